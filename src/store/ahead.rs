@@ -14,43 +14,43 @@ use super::preload::STRETCH_BYTES;
 use super::segment::Segment;
 use crate::env::Mapping;
 
-/// Bytes that are read at once, at most, unless one record is longer.
+/// The most bytes in one file read, unless a single record is longer.
 const SPAN_MAX: u64 = 64 << 10;
-/// Bytes of other queues' records between two of this queue that are read along. To copy more of them takes longer than
-/// another read.
+/// The largest gap between two records of a queue that one file read spans. Copying a larger gap takes longer than a
+/// second read.
 const GAP_MAX: u64 = 2 << 10;
-/// Bytes that one question covers, at most. Beyond that, one for each record is cheaper.
-const ASKED_MAX: u64 = 512 << 10;
+/// The most bytes that one page cache residency check covers. Beyond that, a check for each record is cheaper.
+const RESIDENCY_CHECK_MAX: u64 = 512 << 10;
 
 /// Copies the records of one pull out of the log, and reads neighbouring ones ahead.
-pub(super) struct Ahead<'a> {
+pub(super) struct ReadAhead<'a> {
     store: &'a Store,
     segments: &'a Segments,
     wait: Wait,
-    /// Where the last record that the pull probably wants ends.
+    /// The log position at which the last record that the pull will probably return ends.
     pub horizon: u64,
-    /// A part of the log that is in the page cache, its mapping and the base of its segment.
+    /// A range of the log that is known to be in the page cache, with its segment's mapping and base position.
     cached: Option<(Range<u64>, &'a dyn Mapping, u64)>,
-    /// Bytes that were read from the file, and their position.
+    /// The log position of `bytes`, the read-ahead buffer.
     at: u64,
     bytes: Vec<u8>,
-    /// The stretch of the last record that may have come from the device.
+    /// The number of the stretch ([`STRETCH_BYTES`] of the log) with the last record that may have come from the disk.
     pub stretch: Option<u64>,
-    /// The last stretch that was looked up, and whether it is preloaded.
+    /// The number of the stretch ([`STRETCH_BYTES`] of the log) that was looked up last, and whether it is preloaded.
     looked_up: Option<(u64, bool)>,
 }
 
-impl<'a> Ahead<'a> {
-    pub(super) fn new(store: &'a Store, segments: &'a Segments, wait: Wait) -> Ahead<'a> {
+impl<'a> ReadAhead<'a> {
+    pub(super) fn new(store: &'a Store, segments: &'a Segments, wait: Wait) -> ReadAhead<'a> {
         let bytes = Vec::new();
-        Ahead { store, segments, wait, horizon: 0, cached: None, at: 0, bytes, stretch: None, looked_up: None }
+        ReadAhead { store, segments, wait, horizon: 0, cached: None, at: 0, bytes, stretch: None, looked_up: None }
     }
 
-    /// Appends the record of `entry` to `out`. If it has to be read from the file, those of the entries `behind` it are read
-    /// along. `false` if it is not there.
+    /// Appends the record of `entry` to `out`. If that needs a file read, the same read fetches nearby records of the
+    /// following entries, `behind`. Returns `false` if the record is not in the confirmed log.
     ///
     /// # Errors
-    /// If the record cannot be read. That others behind it cannot be is no error.
+    /// If this record cannot be read. A failure to read ahead is no error.
     #[inline]
     pub(super) fn read(
         &mut self,
@@ -94,7 +94,7 @@ impl<'a> Ahead<'a> {
             self.stretch = Some(at / STRETCH_BYTES);
         }
         if let Some(Ok(mapping)) = (is_preloaded || log.is_recent(at)).then(|| segment.mapping()) {
-            let end = if self.horizon.wrapping_sub(at) <= ASKED_MAX { self.horizon } else { 0 };
+            let end = if self.horizon.wrapping_sub(at) <= RESIDENCY_CHECK_MAX { self.horizon } else { 0 };
             let len = end.clamp(entry.end().0, limit) - at;
             let cached = mapping.cached_len((at - segment.base()) as usize, len as usize);
             self.cached = Some((at..at + cached as u64, &**mapping, segment.base()));
@@ -104,7 +104,7 @@ impl<'a> Ahead<'a> {
             self.wait.check()?;
         }
         self.stretch = Some(at / STRETCH_BYTES);
-        if !self.give(at, size, out) {
+        if !self.copy_buffered(at, size, out) {
             self.read_file(segment, entry, span(entry, behind, limit), out)?;
         }
         Ok(true)
@@ -130,8 +130,8 @@ impl<'a> Ahead<'a> {
         self.looked_up.get_or_insert_with(look_up).1
     }
 
-    /// Appends the `size` bytes at `at` to `out`, if they were read along.
-    fn give(&self, at: u64, size: usize, out: &mut Vec<u8>) -> bool {
+    /// Appends the `size` bytes at position `at` to `out`, if they are in the read-ahead buffer.
+    fn copy_buffered(&self, at: u64, size: usize, out: &mut Vec<u8>) -> bool {
         part(&self.bytes, self.at, at, size).map(|bytes| out.extend_from_slice(bytes)).is_some()
     }
 }
@@ -142,7 +142,8 @@ fn part(bytes: &[u8], base: u64, at: u64, size: usize) -> Option<&[u8]> {
     bytes.get(start..start.checked_add(size)?)
 }
 
-/// How many bytes to read at once: from the beginning of an entry's record on, below `end`.
+/// The length of one read that covers the record of `entry` and nearby records of the following entries, up to position
+/// `end`.
 fn span(entry: &QueueEntry, behind: impl Iterator<Item = QueueEntry>, end: u64) -> u64 {
     let start = entry.physical.0;
     let mut last = entry.end().0;

@@ -15,16 +15,18 @@ use super::handle::Store;
 use super::paths;
 use crate::env::{Canary, OpenMode, Space};
 
-/// The ballast is two segments, but no more than this: a page for each of 8,192 queues.
+/// The limit on the size of the ballast (reserved disk space), which is otherwise two segments: a page for each of
+/// 8,192 queues.
 const BYTES_MAX: u64 = 32 << 20;
-/// A disk with room for more segments has no ballast made.
+/// No ballast file is created on a disk with room for this many segments.
 const SEGMENTS_LEFT: u64 = 64;
-/// In how many pieces it is given up.
+/// The number of steps in which the ballast file is shrunk to nothing.
 const PIECES: u64 = 8;
 
 impl Store {
-    /// Makes the ballast, or makes it whole again, unless the store's partition is far from full or has nothing to spare. The
-    /// length of one that an earlier process made does not say that it has its blocks.
+    /// Creates the ballast file (reserved disk space) or restores its full size, unless the partition is far from full
+    /// or has no space to spare. Each process allocates it again, since the file's length does not prove that it has
+    /// blocks.
     pub(super) async fn keep_ballast(&self, space: Space) -> io::Result<()> {
         let bytes = self.ballast_bytes();
         let is_wanted = (2 * bytes..SEGMENTS_LEFT * self.segment_size()).contains(&space.available);
@@ -36,7 +38,8 @@ impl Store {
         Ok(())
     }
 
-    /// Frees a piece of the ballast if `error` is for want of space. True if it did: what failed is worth another try.
+    /// Shrinks the ballast file (reserved disk space) by one step if `error` is an out-of-space error. Returns whether
+    /// it did, so that a retry may succeed.
     pub fn shed_ballast(&self, error: &io::Error) -> bool {
         let disk = &self.env.disk;
         let path = paths::ballast(&self.options.root);
@@ -48,7 +51,8 @@ impl Store {
         disk.open(&path, OpenMode::CreateOrOpen).and_then(|file| file.set_len(rest)).is_ok()
     }
 
-    /// Writes a queue's entries to its files, with space of the ballast if there is no other; `keep` of them stay in memory too.
+    /// Writes a queue's entries to its files, and keeps the newest `keep` in memory too. On a full disk it frees
+    /// reserved space and retries.
     pub(super) fn write_entries(&self, queue: &ConsumeQueue, keep: usize) -> io::Result<()> {
         loop {
             match queue.write_tail(&self.files, keep) {

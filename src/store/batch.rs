@@ -9,38 +9,41 @@ use super::index::KeyHashes;
 use crate::env::Millis;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-/// Encoded records back to back and what the writer has to know of each. Reusable: `clear` keeps the memory.
+/// Encoded records back to back, with the metadata that the log writer needs for each. Reusable: `clear` keeps the
+/// memory.
 #[derive(Default)]
 pub struct AppendBatch {
-    /// Records of `encode_record`, one behind the other.
+    /// The records from `encode_record`, back to back.
     pub bytes: Vec<u8>,
-    /// One for each record, in order of `start`.
+    /// One item for each record, in order of `start`.
     pub items: Vec<AppendItem>,
-    /// It makes room: what it copies can be deleted then. So a disk that is nearly full takes it.
+    /// Whether the batch lets retention delete old segments, for example by copying their waiting messages. Such a
+    /// batch is accepted even when a full disk blocks sends.
     pub makes_room: bool,
 }
 
 /// One record of an [`AppendBatch`].
 #[derive(Clone)]
 pub struct AppendItem {
-    /// Where it begins in the batch's bytes.
+    /// Where the record begins in the batch's bytes.
     pub start: usize,
-    /// Bytes of it.
+    /// The record's length in bytes.
     pub len: usize,
-    /// Where it is to be found by consumers.
+    /// The consume queue that gets the record's entry.
     pub queue: Arc<ConsumeQueue>,
-    /// What its entry says about it.
+    /// The tags code for the record's consume queue entry.
     pub tags_code: TagsCode,
-    /// Neighbours with the same id are one unit.
+    /// Adjacent items with the same id are stored atomically.
     pub group: GroupId,
-    /// What it is known by if it is sent again; without it every send is stored.
+    /// The key for deduplication. Without one, a retried send is stored again.
     pub unique: Option<UniqueSend>,
-    /// What the index will hold of it, by [`key_hashes`](super::key_hashes); without it that is read from the log.
+    /// The message's [`key_hashes`](super::key_hashes) for the index. With `None`, the index reads the keys from the
+    /// log.
     pub keys: Option<KeyHashes>,
 }
 
-/// Neighbouring items of one id are stored together: all or none, in one segment, with offsets in a row. Used for the
-/// messages of a client batch; single messages have ids of their own.
+/// Adjacent items with the same id are stored together: all or none, in one segment, with consecutive queue offsets.
+/// The messages of a client batch share an id, and each single message has a different one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupId(pub u32);
 
@@ -49,7 +52,7 @@ pub struct GroupId(pub u32);
 pub enum TagsCode {
     /// The hash of the tag, 0 without one.
     Fixed(i64),
-    /// The time of delivery: this many milliseconds after the message is stored. For entries of the delay topic.
+    /// The delivery time, in milliseconds after the store time. For entries of the delay topic.
     DeliverAfter(i64),
 }
 
@@ -63,33 +66,32 @@ impl TagsCode {
     }
 }
 
-/// Where a message went. It is readable at once under ASYNC_FLUSH and after the next sync under SYNC_FLUSH.
+/// The position and offset of a stored message. It is readable at once under ASYNC_FLUSH, and after the next fsync
+/// under SYNC_FLUSH.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stored {
-    /// Where its record begins in the log; part of its id.
+    /// Where the record begins in the commit log. This is part of the message id.
     pub physical: PhysicalOffset,
     /// Where the record ends: it survives a power cut once the log is flushed up to here.
     pub end: PhysicalOffset,
-    /// Its number in its queue.
     pub queue_offset: QueueOffset,
-    /// When it was stored.
     pub store_time: Millis,
-    /// It was stored by an earlier send, of whose answer this is the rest; nothing is stored now.
+    /// Set if the send was a duplicate, and nothing was stored. The other fields then describe the original message.
     pub repeated: Option<Repeated>,
 }
 
-/// What became of one item.
+/// The result of appending one [`AppendItem`].
 pub type AppendResult = Result<Stored, StoreError>;
 
 impl AppendBatch {
-    /// Adds the record that was just encoded to the end of `bytes`, beginning at `start`, as a unit of its own.
+    /// Adds an item for the record from `start` to the end of `bytes`, with a new [`GroupId`].
     pub fn push(&mut self, start: usize, queue: Arc<ConsumeQueue>, tags_code: TagsCode) -> &mut AppendItem {
         let group = self.next_group();
         self.push_to_group(start, queue, tags_code, group)
     }
 
-    /// Adds the record that was just encoded to the end of `bytes`, beginning at `start`, to a unit that
-    /// [`AppendBatch::next_group`] named. Only the newest unit can grow.
+    /// Adds an item for the record from `start` to the end of `bytes` to `group`, an id from
+    /// [`AppendBatch::next_group`]. Only the newest group can grow.
     pub fn push_to_group(
         &mut self,
         start: usize,
@@ -108,7 +110,7 @@ impl AppendBatch {
         GroupId(self.items.last().map_or(0, |item| item.group.0.wrapping_add(1)))
     }
 
-    /// Empties it.
+    /// Empties the batch, and keeps its memory.
     pub fn clear(&mut self) {
         self.bytes.clear();
         self.items.clear();

@@ -1,4 +1,4 @@
-//! The store's `checkpoint` file: up to which store time things are on disk.
+//! The store's `checkpoint` file: the store times up to which the log, the consume queues and the index are fsynced.
 
 use std::io;
 use std::path::Path;
@@ -17,7 +17,7 @@ pub const CHECKPOINT_LEN: usize = 4096;
 const FIELDS_LEN: usize = 40;
 const _: () = assert!(FIELDS_LEN == 5 * size_of::<i64>());
 
-/// What the timestamps may be behind the truth: recovery starts this much earlier.
+/// A safety margin: recovery starts this much earlier than the checkpoint's timestamps say.
 const MARGIN_MS: i64 = 3000;
 
 /// Values of the checkpoint (RocketMQ's `StoreCheckpoint`).
@@ -25,7 +25,7 @@ const MARGIN_MS: i64 = 3000;
 /// ```text
 /// | physicMsgTimestamp 8 | logicsMsgTimestamp 8 | indexMsgTimestamp 8 | masterFlushedOffset 8 | confirmPhyOffset 8 |
 /// ```
-/// All big-endian `i64`. Any value is accepted: a damaged checkpoint only makes recovery start earlier or later, and
+/// All big-endian `i64`. Any value is accepted: a corrupt checkpoint only makes recovery start earlier or later, and
 /// recovery checks what it reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Checkpoint {
@@ -35,7 +35,7 @@ pub struct Checkpoint {
     pub logics_msg_timestamp: Millis,
     /// End time of the last finished and synced index file.
     pub index_msg_timestamp: Millis,
-    /// Flushed position of the master, as a slave last heard it.
+    /// The master's flushed position, as last reported to this slave.
     pub master_flushed_offset: i64,
     /// Confirmed position in controller mode; elsewhere the start of the last valid record that recovery saw.
     pub confirm_phy_offset: i64,
@@ -61,7 +61,7 @@ impl Checkpoint {
         }
     }
 
-    /// The whole file.
+    /// Returns the content of the whole file.
     pub fn encode(&self) -> [u8; CHECKPOINT_LEN] {
         let mut bytes = [0; CHECKPOINT_LEN];
         let fields = [
@@ -87,7 +87,7 @@ impl Checkpoint {
         Millis(self.physic_msg_timestamp.min(self.logics_msg_timestamp).0.saturating_sub(MARGIN_MS).max(0))
     }
 
-    /// Like [`Checkpoint::min_timestamp`], and in the index as well.
+    /// Like [`Checkpoint::min_timestamp`], but the records up to this time are in the index as well.
     pub fn min_timestamp_index(&self) -> Millis {
         self.min_timestamp().min(self.index_msg_timestamp)
     }
@@ -117,8 +117,8 @@ pub struct CheckpointFile {
 }
 
 impl CheckpointFile {
-    /// Opens the file, making it with zeros if it is missing or short, and returns what it holds. A new name is made
-    /// to last by the next [`Disk::sync_dir`] of its directory; losing it is safe.
+    /// Opens the file and returns its values. A missing or short file is filled with zeros. A new file's name is
+    /// durable only after the next [`Disk::sync_dir`] of its directory, but losing it is safe.
     pub fn open(disk: &dyn Disk, path: &Path) -> io::Result<(CheckpointFile, Checkpoint)> {
         let file = disk.open(path, OpenMode::CreateOrOpen)?;
         let checkpoint = read(&*file)?;

@@ -13,9 +13,10 @@ use super::read::EXAMINED_MIN;
 use crate::env::File;
 use crate::proto::QueueOffset;
 
-/// Records with at most so many bytes between them are fetched as one piece: a request costs the device more than that.
+/// Records at most this many bytes apart are prefetched in one request, since a second request would cost the disk
+/// more.
 const GAP_MAX: u64 = 16 << 10;
-/// Bytes that are fetched for one read, at most.
+/// The most bytes that are prefetched for one read.
 const PREFETCHED_MAX: u64 = 4 << 20;
 
 /// Whether a read may block.
@@ -33,7 +34,8 @@ impl Wait {
         }
     }
 
-    /// For data that is known to be cold.
+    /// Fails with `WouldBlock` if the read must not block. Call it before reading data that is known not to be in the
+    /// page cache.
     pub(super) fn check(self) -> io::Result<()> {
         match self {
             Wait::Never => Err(io::ErrorKind::WouldBlock.into()),
@@ -50,8 +52,8 @@ impl StoreError {
 }
 
 impl Store {
-    /// Has the device fetch, side by side, up to `records` records that a read from `from` on will want by their tags code.
-    /// Waits for the queue's entries. Errors are left to the read.
+    /// Starts concurrent disk reads for up to `records` records from offset `from` on whose tags code passes
+    /// `is_wanted`. Blocks while it reads the queue's entries. Ignores errors, which the later read reports.
     pub(crate) fn prefetch(
         &self,
         queue: &ConsumeQueue,

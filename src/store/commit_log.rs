@@ -30,7 +30,7 @@ impl Deref for CommitLog {
     }
 }
 
-/// Segments without a gap, oldest first. Replaced as a whole when one comes or goes.
+/// The log's contiguous segments, oldest first. The list is copied on write when a segment is added or removed.
 #[derive(Clone, Default)]
 pub(crate) struct Segments {
     list: VecDeque<Arc<Segment>>,
@@ -55,7 +55,7 @@ impl CommitLog {
         Arc::clone(&self.segments.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Replaces the row of segments by what `change` makes of it.
+    /// Applies `change` to the list of segments. Readers keep the version that they already hold.
     pub(crate) fn change_segments(&self, change: impl FnOnce(&mut Segments)) {
         let mut current = self.segments.write().unwrap_or_else(PoisonError::into_inner);
         change(Arc::make_mut(&mut current));
@@ -138,7 +138,7 @@ impl Segments {
         self.list.push_back(segment);
     }
 
-    /// Removes `oldest`, unless that is done: retention and a slave that begins anew may both be at it.
+    /// Removes `oldest` if it is still the first segment. Retention can race with a slave that discards its whole log.
     pub(crate) fn remove_oldest(&mut self, oldest: &Arc<Segment>) {
         if self.list.front().is_some_and(|first| Arc::ptr_eq(first, oldest)) {
             self.list.pop_front();

@@ -26,22 +26,20 @@ use crate::env::{Disk, OpenMode};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfigLoadError {
-    /// There are files, but none of them holds a complete version. Starting with nothing would lose what they held.
+    /// Neither the main file nor its backup holds a complete version, although at least one exists. Starting empty
+    /// would lose their content.
     #[error("{} and its backup are both unusable: {main}; {backup}", path.display())]
     Unusable {
-        /// The main file.
+        /// The path of the main file, not of its backup.
         path: PathBuf,
         /// What is wrong with the main file.
         main: String,
         /// What is wrong with the backup.
         backup: String,
     },
-    /// The disk would not say.
     #[error("cannot read {}: {error}", path.display())]
     Io {
-        /// The file that was read.
         path: PathBuf,
-        /// What the disk said.
         error: io::Error,
     },
 }
@@ -53,21 +51,18 @@ pub enum ConfigSaveError {
     /// The content is longer than the file may be.
     #[error("{} would have {len} bytes, its limit is {limit}", path.display())]
     TooLarge {
-        /// The main file.
         path: PathBuf,
         /// Length of the refused content in bytes.
         len: u64,
         /// The limit in bytes.
         limit: u64,
     },
-    /// The disk refused a step.
+    /// A step of the save failed with an I/O error.
     #[error("cannot {step} {}: {error}", path.display())]
     Io {
-        /// What was tried.
+        /// The step that failed, as words for the message.
         step: &'static str,
-        /// The main file.
         path: PathBuf,
-        /// What the disk said.
         error: io::Error,
     },
 }
@@ -107,10 +102,12 @@ impl<T> Loaded<T> {
     }
 }
 
-/// Sees that the names in a directory, its own and all above it survive a power cut: who made them may have died before the sync.
+/// Fsyncs `directory` and all its ancestors, so that their entries survive a power cut. The process that created them
+/// may have crashed before its fsync.
 ///
 /// # Errors
-/// The disk's. That a directory cannot be listed or written is none: nothing was made there.
+/// I/O errors. A directory that cannot be listed or written is skipped, because this process cannot have created
+/// anything there.
 pub async fn sync_names(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
     for above in directory.ancestors() {
         match disk.sync_dir(if above == Path::new("") { Path::new(".") } else { above }).await {
@@ -121,7 +118,8 @@ pub async fn sync_names(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Whether the failed sync of a directory says that this process cannot have made a name there.
+/// Whether a failed directory fsync can be ignored, because the error shows that this process cannot have created a
+/// file there.
 pub(crate) fn needs_no_sync(error: &io::Error) -> bool {
     use io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem};
     // File systems that cannot be written may have no sync at all, which Linux calls an invalid argument.
@@ -179,18 +177,19 @@ impl ConfigFile {
         Ok((ConfigFile { disk, path, len_max, main_is_good, failed_saves: 0 }, loaded))
     }
 
-    /// The main file.
+    /// The path of the main file, not of its backup.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Saves that failed since the start; a metric. A failed save must not go unseen: what it held is lost on restart.
+    /// The number of failed saves since the start, for a metric. Operators need to see them, since unsaved changes are
+    /// lost on restart.
     pub fn failed_saves(&self) -> u64 {
         self.failed_saves
     }
 
-    /// Replaces the content. When this returns `Ok`, `content` has survived a sync and so has its name. After an error
-    /// the content on disk is the one before or `content`, complete in both cases.
+    /// Replaces the content. When this returns `Ok`, the file and its directory are fsynced. After an error, the disk
+    /// holds either the previous content or `content`, complete in both cases.
     pub async fn save(&mut self, content: &[u8]) -> Result<(), ConfigSaveError> {
         let saved = self.try_save(content).await;
         if saved.is_err() {
@@ -216,8 +215,8 @@ impl ConfigFile {
         self.disk.sync_dir(&directory).await.map_err(|error| self.failed("fsync the directory of", error))
     }
 
-    /// Step 1. The file is made anew, never emptied: after an earlier failure its old name may share the bytes of a
-    /// version in use.
+    /// Step 1 of a save: writes and fsyncs `<f>.tmp`. A leftover file is removed instead of truncated, because after an
+    /// earlier failure it may share its data with a version in use.
     async fn write_new(&self, content: &[u8]) -> Result<(), ConfigSaveError> {
         let new = with_suffix(&self.path, ".tmp");
         match self.disk.remove_file(&new) {
@@ -235,13 +234,13 @@ impl ConfigFile {
             refused => refused,
         };
         written.map_err(|error| {
-            // On a full disk the partial version would keep its space; that it stays when this fails too is harmless.
+            // On a full disk, the partial file would waste space. If removing it fails too, no harm is done.
             let _ = self.disk.remove_file(&new);
             self.failed("write the new version of", error)
         })
     }
 
-    /// Steps 2 and 3, without a wait between them.
+    /// Steps 2 and 3 of a save: renames `<f>` to `<f>.bak`, and `<f>.tmp` to `<f>`, without an await between them.
     fn put_in_place(&mut self) -> Result<(), ConfigSaveError> {
         if std::mem::replace(&mut self.main_is_good, false) {
             self.disk

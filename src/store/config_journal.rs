@@ -1,7 +1,7 @@
 //! An append-only journal of changes, for a config file that is too large to rewrite for each one.
 //!
 //! ```text
-//! <f>.changes:  block | block | …        each a snapshot, only ever added, synced before anybody is told
+//! <f>.changes:  block | block | …        each a snapshot, only ever added, fsynced before the response
 //! ```
 //!
 //! Each block identifies the version of `<f>` that it applies to, by length and checksum. Blocks for any other version
@@ -18,7 +18,7 @@ use crate::env::{invariant, Canaries, Canary, Disk, File, OpenMode};
 
 const KIND: Kind = Kind { magic: *b"metaqCHG", version: 1 };
 
-/// A content of the file that is written whole.
+/// Identifies one version of a config file's content, by length and checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContentId {
     len: u64,
@@ -26,13 +26,12 @@ pub struct ContentId {
 }
 
 impl ContentId {
-    /// Of these bytes.
     pub fn of(content: &[u8]) -> ContentId {
         ContentId { len: content.len() as u64, crc: crc32fast::hash(content) }
     }
 }
 
-/// One of the changes: a name and what it has become, in the words of whoever keeps the table; `None` if it is gone.
+/// A change to one entry of a table: its name and its new encoded value, or `None` if it was deleted.
 pub type Change = (String, Option<Vec<u8>>);
 
 #[derive(Serialize, Deserialize)]
@@ -45,7 +44,7 @@ struct Block {
 pub struct ConfigJournal {
     disk: Arc<dyn Disk>,
     path: PathBuf,
-    /// Open once something was added.
+    /// The journal's file, which is opened for the first append.
     file: Option<Arc<dyn File>>,
     end: u64,
     follows: Option<ContentId>,
@@ -53,10 +52,11 @@ pub struct ConfigJournal {
 }
 
 impl ConfigJournal {
-    /// The journal of the config file at `config`, which holds `content`, and its changes, the oldest first.
+    /// Opens the journal of the config file at `config`. Returns it with the changes that apply to the version
+    /// `content`, oldest first.
     ///
     /// # Errors
-    /// The disk's. Damage is none: it ends what counts.
+    /// I/O errors. A corrupt block is no error: it ends the journal.
     pub fn open(
         disk: Arc<dyn Disk>,
         config: &Path,
@@ -80,12 +80,12 @@ impl ConfigJournal {
         Ok((journal, changes))
     }
 
-    /// The same journal with planted bugs.
+    /// Enables the simulator's planted bugs in this journal.
     pub(crate) fn with_canaries(self, canaries: Canaries) -> ConfigJournal {
         ConfigJournal { canaries, ..self }
     }
 
-    /// Bytes of the changes that count.
+    /// The length in bytes of the journal's valid blocks.
     pub fn len(&self) -> u64 {
         self.end
     }
@@ -95,11 +95,8 @@ impl ConfigJournal {
         self.end == 0
     }
 
-    /// Adds changes of a file that holds `content`. When this returns `Ok` they have survived a sync. After an error
-    /// they may be there or not, and the file has to be written whole.
-    ///
-    /// # Errors
-    /// The disk's.
+    /// Appends changes to the version `content` of the config file. When this returns `Ok`, they are fsynced. After an
+    /// error they may or may not be stored, and the caller must rewrite the whole config file.
     pub async fn add(&mut self, content: ContentId, changes: Vec<Change>) -> io::Result<()> {
         let block = snapshot::encode(KIND, &Block { follows: content, changes }).map_err(io::Error::other)?;
         let file = self.begin(content).await?;
@@ -110,7 +107,8 @@ impl ConfigJournal {
         Ok(())
     }
 
-    /// The changes are in the file itself now: they go. If they cannot, they count for nothing all the same.
+    /// Removes the journal, after the config file was rewritten with its changes. If the removal fails, the stale
+    /// blocks are ignored anyway.
     pub fn forget(&mut self) {
         self.file = None;
         self.end = 0;
@@ -118,7 +116,7 @@ impl ConfigJournal {
         let _ = self.disk.remove_file(&self.path);
     }
 
-    /// The file to add to, which ends where the changes end.
+    /// Returns the journal's file for appending, truncated to its valid blocks.
     async fn begin(&mut self, content: ContentId) -> io::Result<Arc<dyn File>> {
         if self.follows != Some(content) {
             self.forget();
@@ -127,7 +125,7 @@ impl ConfigJournal {
             return Ok(Arc::clone(file));
         }
         let file = self.disk.open(&self.path, OpenMode::CreateOrOpen)?;
-        // What is left of others would stand behind a shorter block.
+        // Otherwise stale bytes would remain after a shorter new block.
         file.set_len(self.end)?;
         if !self.canaries.has(Canary::JournalNameNotSynced) {
             self.disk.sync_dir(self.path.parent().unwrap_or(Path::new(""))).await?;
@@ -150,7 +148,7 @@ impl ConfigJournal {
     }
 }
 
-/// The block at the beginning and its length; `None` if there is no whole one.
+/// Decodes the first block of `bytes`, and returns it with its length. `None` if it is incomplete or corrupt.
 fn first_block(bytes: &[u8]) -> Option<(Block, usize)> {
     let len = snapshot::length(bytes)?;
     let block = snapshot::decode(KIND, bytes.get(..len)?).ok()?;

@@ -5,8 +5,8 @@
 //! ([`Store::on_damage`]), readers wait until the record is restored from another broker's log, and skip it only if no
 //! broker has it.
 //!
-//! The checksum covers the body. Of the rest, size, position, topic, queue and number are compared with what the queue
-//! says; damage to other fields (flags, times, hosts, properties) cannot be seen.
+//! The checksum covers only the body. Size, position, topic, queue id and queue offset are compared with the consume
+//! queue. Corruption of other fields (flags, times, hosts, properties) cannot be detected.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -23,64 +23,63 @@ use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordView};
 use crate::proto::PhysicalOffset;
 
-/// Damaged records that are known at once; further ones are passed over until some of these are mended.
+/// The most corrupt records that are tracked at once. Readers skip further ones until some of these are repaired.
 const KNOWN_MAX: usize = 1_024;
-/// What nobody had is asked for again after this long, in milliseconds.
-const AGAIN_MS: u64 = 60_000;
+/// How long to wait before retrying the repair of a record that no replica had, in milliseconds.
+const REPAIR_RETRY_MS: u64 = 60_000;
 
-/// What is known of damage.
+/// The corrupt records that have been found, by log position, and the callback that triggers their repair.
 #[derive(Default)]
-pub(crate) struct Damage {
+pub(crate) struct CorruptRecords {
     records: Mutex<BTreeMap<u64, State>>,
-    told: OnceLock<Box<dyn Fn() + Send + Sync>>,
+    on_corruption: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// Somebody may have it.
-    Wanted,
-    /// Nobody had it before. It is asked for again, and readers do not wait.
-    WantedAgain,
-    /// Nobody had it then.
+    /// A repair from another replica is pending, and readers wait for it.
+    Repairing,
+    /// The repair is being retried after no replica had the record. Readers do not wait for it.
+    Retrying,
+    /// No replica had the record at this monotonic time.
     Lost(Millis),
 }
 
-impl Damage {
+impl CorruptRecords {
     fn records(&self) -> MutexGuard<'_, BTreeMap<u64, State>> {
         self.records.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Store {
-    /// From now on `told` hears when a damaged record is found: [`Store::damaged`] names them. Only the first call counts.
-    pub fn on_damage(&self, told: impl Fn() + Send + Sync + 'static) {
-        let _ = self.damage.told.set(Box::new(told));
+    /// Registers a callback that runs when a corrupt record needs repair. [`Store::damaged`] lists those records. Only
+    /// the first call has an effect.
+    pub fn on_damage(&self, on_corruption: impl Fn() + Send + Sync + 'static) {
+        let _ = self.corrupt_records.on_corruption.set(Box::new(on_corruption));
     }
 
-    /// Where damaged records begin that are wanted.
+    /// The positions of the corrupt records that are to be fetched from another replica.
     pub fn damaged(&self) -> Vec<PhysicalOffset> {
-        let records = self.damage.records();
-        let wanted = records.iter().filter(|(_, state)| matches!(state, State::Wanted | State::WantedAgain));
+        let records = self.corrupt_records.records();
+        let wanted = records.iter().filter(|(_, state)| matches!(state, State::Repairing | State::Retrying));
         wanted.map(|(at, _)| PhysicalOffset(*at)).collect()
     }
 
-    /// How many damaged records of the log readers pass over, because nobody had them.
+    /// How many corrupt records readers skip, because no replica had them.
     pub(crate) fn lost_records(&self) -> usize {
-        self.damage.records().range(self.log.min()..).filter(|(_, state)| **state != State::Wanted).count()
+        self.corrupt_records.records().range(self.log.min()..).filter(|(_, state)| **state != State::Repairing).count()
     }
 
-    /// Nobody has the record at `at`: readers go on behind it.
+    /// Marks the corrupt record at `at` as lost, because no replica has it. Readers then skip it.
     pub fn give_up_record(&self, at: PhysicalOffset) {
         let now = self.monotonic();
-        if let Some(state) = self.damage.records().get_mut(&at.0) {
+        if let Some(state) = self.corrupt_records.records().get_mut(&at.0) {
             *state = State::Lost(now);
         }
     }
 
-    /// Writes the record at `at` again, as another broker has it. `false` if these bytes are not that record.
-    ///
-    /// # Errors
-    /// If the disk refuses.
+    /// Overwrites the corrupt record at `at` with another broker's copy. Returns `false` if `bytes` are not that
+    /// record.
     pub async fn mend(&self, at: PhysicalOffset, bytes: &[u8]) -> Result<bool, StoreError> {
         let failed = StoreError::io("repair a corrupt record");
         let segments = self.log.segments();
@@ -91,7 +90,7 @@ impl Store {
         if !is_record || end > segment.end().min(self.log.end()) {
             return Ok(false);
         }
-        // It reaches into no other record, or it is not the one that was here.
+        // Bytes that would overlap the next valid record cannot be the original record.
         if Scanner::new(&segments).next_record(at.0).map_err(failed)? < end {
             return Ok(false);
         }
@@ -100,15 +99,15 @@ impl Store {
         file.write_at(at.0 - segment.base(), bytes).map_err(failed)?;
         file.sync().await.map_err(StoreError::io_at("fsync a repaired record", segment.path()))?;
         if at >= self.deleted_at(&record.topic()).await {
-            self.enter_again(&record).map_err(StoreError::io("add a repaired record to its consume queue"))?;
+            self.restore_queue_entry(&record).map_err(StoreError::io("add a repaired record to its consume queue"))?;
         }
-        self.damage.records().remove(&at.0);
+        self.corrupt_records.records().remove(&at.0);
         Ok(true)
     }
 
-    /// A start that could not read a record has left a filler in its place in the queue, and has the queue begin behind it
-    /// if it was the first.
-    fn enter_again(&self, record: &RecordView<'_>) -> io::Result<()> {
+    /// Restores the consume queue entry of a repaired record. Recovery replaces the entry of an unreadable record with
+    /// a filler, or raises the queue's minimum past it if it was the first.
+    fn restore_queue_entry(&self, record: &RecordView<'_>) -> io::Result<()> {
         let number = record.queue_offset();
         let at = number.0.saturating_mul(CQ_UNIT_SIZE as u64);
         let has_place = |queue: &Arc<ConsumeQueue>| {
@@ -129,11 +128,8 @@ impl Store {
         Ok(())
     }
 
-    /// Reads on in the log from `from`, about `most` bytes, and takes note of what is damaged. Returns where to go on, from
-    /// the beginning again after the end.
-    ///
-    /// # Errors
-    /// If the disk cannot read.
+    /// Verifies about `most` bytes of the log from `from` on, and reports corrupt records for repair. Returns the
+    /// position for the next call. At the log's end, scrubbing wraps around to the start.
     pub fn scrub(&self, from: PhysicalOffset, most: u64) -> Result<PhysicalOffset, StoreError> {
         let failed = StoreError::io("read the commit log");
         let segments = self.log.segments();
@@ -158,7 +154,8 @@ impl Store {
         Ok(PhysicalOffset(at))
     }
 
-    /// Looks whether a whole record, or a filler, begins at `at`, where one must.
+    /// Reports corruption unless a valid record or an end-of-segment marker begins at `at`, which must be a record
+    /// boundary.
     pub fn look_at(&self, at: PhysicalOffset) {
         let segments = self.log.segments();
         if at.0 >= self.log.min() && at.0 < self.log.end() {
@@ -168,17 +165,18 @@ impl Store {
         }
     }
 
-    /// The record at `at` is damaged; `true` if readers should wait for it.
+    /// Reports the record at `at` as corrupt, and requests its repair. Returns whether readers should wait for the
+    /// repair.
     pub(crate) fn note_damage(&self, at: PhysicalOffset) -> bool {
-        let Some(told) = self.damage.told.get().filter(|_| !self.env.canary(Canary::DamageSkipped)) else {
+        let Some(on_corruption) = self.corrupt_records.on_corruption.get().filter(|_| !self.env.canary(Canary::DamageSkipped)) else {
             return false;
         };
         let now = self.monotonic();
-        let mut records = self.damage.records();
+        let mut records = self.corrupt_records.records();
         let wants = match records.get(&at.0) {
-            Some(State::Wanted) => return true,
-            Some(State::WantedAgain) => return false,
-            Some(State::Lost(since)) => now.since(*since) >= AGAIN_MS,
+            Some(State::Repairing) => return true,
+            Some(State::Retrying) => return false,
+            Some(State::Lost(since)) => now.since(*since) >= REPAIR_RETRY_MS,
             None => records.len() < KNOWN_MAX,
         };
         if !wants {
@@ -186,19 +184,20 @@ impl Store {
         }
         let was_lost = records.contains_key(&at.0);
         crate::sometimes!(was_lost, "a lost record was asked for again");
-        records.insert(at.0, if was_lost { State::WantedAgain } else { State::Wanted });
+        records.insert(at.0, if was_lost { State::Retrying } else { State::Repairing });
         drop(records);
-        told();
-        // Who has waited once does not wait again.
+        on_corruption();
+        // Readers wait only for the first repair attempt.
         !was_lost
     }
 
     /// Whether the record at `at` is known to be corrupt, and readers should wait for it.
     pub(crate) fn awaits_repair(&self, at: PhysicalOffset) -> bool {
-        self.damage.records().get(&at.0) == Some(&State::Wanted)
+        self.corrupt_records.records().get(&at.0) == Some(&State::Repairing)
     }
 
-    /// Whether a record there may come from the device, and is to be compared with its checksum.
+    /// Whether the checksum of the record at `at` must be verified, because it may come from the disk instead of the
+    /// page cache.
     pub(crate) fn verifies(&self, at: PhysicalOffset) -> bool {
         at.0 < self.trusted_from.load(Ordering::Relaxed) || !self.log.is_recent(at.0)
     }
@@ -208,7 +207,7 @@ impl Store {
     }
 }
 
-/// Whether these bytes are a whole record of `queue` with this number.
+/// Whether `bytes` are exactly one record with a valid checksum, which belongs to `queue` at queue offset `number`.
 pub(crate) fn is_whole(bytes: &[u8], queue: &ConsumeQueue, number: u64) -> bool {
     match parse(bytes, BodyCrc::Verify) {
         Ok(Parsed::Record(record)) => {

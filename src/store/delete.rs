@@ -17,15 +17,16 @@ use crate::proto::message::system;
 use crate::proto::PhysicalOffset;
 
 impl Store {
-    /// Deletes the queues of a topic and their files; its records stay in the log until their segments expire. Gives
-    /// back the dead handles, so that the caller can answer whoever is parked on them. A topic of the same name starts
-    /// anew at offset 0. When this returns `Ok`, no crash brings the queues back; after an error one may, and deleting the
-    /// topic again makes it sure.
+    /// Deletes a topic's consume queues and their files. Its records stay in the log until their segments expire.
+    /// Returns the deleted queues, so that the caller can respond to their long polls. A new topic of the same name
+    /// starts at offset 0.
+    ///
+    /// After `Ok`, no crash brings the queues back. After an error a crash may, until the deletion is repeated.
     pub async fn delete_topic(&self, topic: &str) -> Result<Vec<Arc<ConsumeQueue>>, StoreError> {
         self.delete_topics(&[topic]).await
     }
 
-    /// The same for several, with one save and one fsync for all.
+    /// [`Store::delete_topic`] for several topics, with one save and one fsync for all.
     pub(crate) async fn delete_topics(&self, topics: &[&str]) -> Result<Vec<Arc<ConsumeQueue>>, StoreError> {
         let topics = Vec::from_iter(topics.iter().copied().filter(|topic| paths::is_directory_name(topic)));
         if topics.is_empty() {
@@ -41,11 +42,12 @@ impl Store {
             let removed = self.queues.remove_topic(topic);
             self.abandon(&removed);
             lite_names.push(self.lite.delete_parent(topic, u64::MAX));
-            // From here on the writer takes nothing for these queues, and a new topic's records come behind.
+            // The writer now rejects appends to these queues, so records after the log's current end belong to a new
+            // topic.
             if may_have_waiting || removed.iter().any(|queue| queue.next() > 0) {
                 ends.push((topic, self.log.end()));
             }
-            // Before anything is waited for: a new topic of that name may make the directory again.
+            // Move the directory away before any await, because a new topic of the same name may create it again.
             removals.push(trash::discard(&self.env.disk, &directory, &directory.join(topic), removed.first()));
             all_removed.extend(removed);
         }
@@ -58,9 +60,9 @@ impl Store {
         Ok(all_removed)
     }
 
-    /// Deletes what a topic has of records below `deleted_at`: its master deleted it when the log ended there. What lies
-    /// behind is a newer topic's of the same name, whose queues stay; what is still to come from below makes no queue.
-    /// Otherwise as [`Store::delete_topic`].
+    /// Like [`Store::delete_topic`], for a slave whose master deleted the topic at log position `deleted_at`. Queues
+    /// with later records belong to a new topic of the same name, and stay. Earlier records that are still to be
+    /// replicated get no queue entry.
     pub async fn delete_topic_below(
         &self,
         topic: &str,
@@ -69,7 +71,7 @@ impl Store {
         self.delete_topics_below(&[(topic, deleted_at)]).await
     }
 
-    /// The same for several, with one save for all.
+    /// [`Store::delete_topic_below`] for several topics, with one save for all.
     pub(crate) async fn delete_topics_below(
         &self,
         deletions: &[(&str, PhysicalOffset)],
@@ -78,14 +80,14 @@ impl Store {
         if deletions.is_empty() {
             return Ok(Vec::new());
         }
-        // First of all: from here on the writer makes no queue of an older record.
+        // Add the tombstones first, so that the writer creates no queue for a record of a deleted topic.
         let mut deleted_topics = self.deleted_topics.lock().await;
         deletions.iter().for_each(|(topic, deleted_at)| deleted_topics.add(topic, deleted_at.0));
         drop(deleted_topics);
         let queues_folder = paths::consume_queue_dir(&self.options.root);
         let mut removed = Vec::new();
         for (topic, deleted_at) in &deletions {
-            // A queue's numbers begin anew with the topic, and the queue with them: none has records on both sides.
+            // A recreated topic gets new queues, so no queue has records on both sides of `deleted_at`.
             removed.extend(self.queues.remove_some(topic, |queue| queue.extent().last_end <= deleted_at.0));
         }
         self.abandon(&removed);
@@ -106,33 +108,34 @@ impl Store {
         Ok(removed)
     }
 
-    /// Where the log ended when topics were deleted of which it still has records.
+    /// The tombstones: for each deleted topic that may still have records in the log, the log's end at its deletion.
     pub async fn deletions(&self) -> BTreeMap<Arc<str>, PhysicalOffset> {
         let deleted = self.deleted_topics.lock().await;
         deleted.ends().iter().map(|(topic, end)| (Arc::clone(topic), PhysicalOffset(end))).collect()
     }
 
-    /// On a slave: the topics that the log has shown to be deleted and made again, since the last call. Consumer offsets that
-    /// were copied before that call are those of the old topic.
+    /// At a slave: returns the topics that the replicated log has shown to be deleted and recreated since the last
+    /// call. Consumer offsets that were copied before this call belong to the old topic.
     pub(crate) async fn take_topics_begun_anew(&self) -> BTreeSet<Arc<str>> {
         std::mem::take(&mut self.deleted_topics.lock().await.begun_anew)
     }
 
-    /// The topic's records below this belong to no queue.
+    /// The log position at which `topic` was last deleted, or 0. Its records below that position belong to no queue.
     pub async fn deleted_at(&self, topic: &str) -> PhysicalOffset {
         PhysicalOffset(self.deleted_topics.lock().await.ends().of(topic))
     }
 
-    /// The log goes on from `end` otherwise than it did at the master, where topics may have been deleted behind that: what
-    /// comes to lie there now is not theirs.
+    /// Lowers all tombstones of deleted topics to `end`, where this log diverges from the old master's. Records that
+    /// are written there later must not count as deleted.
     pub async fn end_deletions_at(&self, end: PhysicalOffset) -> Result<(), StoreError> {
         let mut deleted = self.deleted_topics.lock().await;
         deleted.on_recovered(self.log.min(), end.0);
         deleted.save(0).await.map_err(StoreError::io("save the list of deleted topics"))
     }
 
-    /// A slave hears that its master writes in `epoch`, by its log or by its tables, whichever comes first. What a master of
-    /// another epoch deleted beyond this log's end may lie in a part that is lost; the present one tells what still holds.
+    /// At a slave: notes the master's current `epoch`, learned from its log or its tables. If the epoch has changed,
+    /// tombstones beyond this log's end are lowered to that end, since they may point into a tail that was lost. The
+    /// current master sends those that still apply.
     pub async fn expect_deletions_of(&self, epoch: Option<i32>) -> Result<(), StoreError> {
         let mut deleted = self.deleted_topics.lock().await;
         if epoch.is_some()
@@ -144,12 +147,13 @@ impl Store {
         deleted.save(0).await.map_err(StoreError::io("save the list of deleted topics"))
     }
 
-    /// Writes down which topics are deleted, if that could not be done at once or has changed with the log.
+    /// Saves the tombstones of deleted topics if they have changed, or if an earlier save failed.
     pub(crate) async fn save_deleted_topics(&self) -> io::Result<()> {
         self.deleted_topics.lock().await.save(self.log.min()).await
     }
 
-    /// Whether the log holds messages that wait or have waited for a time or a commit, and so may be any topic's.
+    /// Whether the log holds delayed, timed or half messages. They are stored under system topics, and may be destined
+    /// for any topic.
     fn has_waiting_messages(&self) -> bool {
         let queues = [system::SCHEDULE_TOPIC, system::TIMER_TOPIC, system::TRANS_HALF_TOPIC]
             .into_iter()
@@ -165,7 +169,7 @@ impl Store {
         self.queues_changed.fetch_or(!queues.is_empty(), Ordering::AcqRel);
     }
 
-    /// Waits for the `removals` of files, and meanwhile saves where the log ended for each topic.
+    /// Awaits the `removals` of files, and concurrently saves a tombstone for each topic and log position in `ends`.
     async fn finish_deletion(
         &self,
         removals: Vec<BoxFuture<'static, io::Result<()>>>,

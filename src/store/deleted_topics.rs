@@ -30,13 +30,13 @@ const LEN_MAX: u64 = 64 << 20;
 pub(crate) struct Ends(BTreeMap<Arc<str>, u64>);
 
 impl Ends {
-    /// For a store that is not open. A file that cannot be read counts as empty.
+    /// Reads the tombstones of a store that is not open. A file that cannot be read counts as empty.
     pub(crate) fn read(disk: &dyn Disk, root: &Path) -> Ends {
         let bytes = disk.read_to_end(&paths::deleted_topics(root), LEN_MAX as usize).unwrap_or_default();
         Ends::decode(&bytes).unwrap_or_default()
     }
 
-    /// Records of this topic belong to a queue only from here on.
+    /// The log position at which `topic` was last deleted, or 0. Only its records from there on belong to a queue.
     pub(crate) fn of(&self, topic: &str) -> u64 {
         self.0.get(topic).copied().unwrap_or(0)
     }
@@ -45,7 +45,8 @@ impl Ends {
         self.0.iter().map(|(topic, end)| (topic, *end))
     }
 
-    /// The log goes from `min` to `end` now. Whatever lay above `end` is lost, and its positions are given out again.
+    /// Adjusts the tombstones to a log that spans `min..end`. Drops expired ones, and lowers those above `end`, since
+    /// those positions will be reused.
     fn fit(&mut self, min: u64, end: u64) {
         self.0.values_mut().for_each(|deleted_at| *deleted_at = end.min(*deleted_at));
         self.0.retain(|_, deleted_at| *deleted_at > min);
@@ -60,26 +61,28 @@ impl Ends {
     }
 }
 
-/// The table and its file.
+/// The tombstones of deleted topics, and the file that stores them.
 pub(crate) struct DeletedTopics {
     ends: Ends,
-    /// What the file holds.
+    /// The tombstones as they were last saved.
     saved: Ends,
     file: ConfigFile,
-    /// On a slave: the epoch of the master's log to which positions beyond the own log's end belong.
+    /// At a slave: the master's epoch to which tombstones beyond this log's end refer.
     pub(crate) epoch: Option<i32>,
-    /// On a slave: see [`super::Store::take_topics_begun_anew`]. It is not saved.
+    /// At a slave: the topics that the log has shown to be deleted and recreated, for
+    /// [`super::Store::take_topics_begun_anew`]. This is not saved.
     pub(crate) begun_anew: BTreeSet<Arc<str>>,
 }
 
 impl DeletedTopics {
-    /// Loads the file. One that cannot be read is set aside with a warning: its topics may come back, no message is lost.
+    /// Loads the tombstones. An unreadable file is removed with a warning: its deleted topics may reappear, but no
+    /// message is lost.
     pub(crate) fn open(env: &Env, root: &Path) -> Result<DeletedTopics, OpenError> {
         let path = paths::deleted_topics(root);
         let open = || ConfigFile::open(Arc::clone(&env.disk), path.clone(), LEN_MAX, Ends::decode);
         let opened = open().or_else(|error| {
             tracing::warn!(%error, "cannot read the list of deleted topics; deleted topics may reappear");
-            // What is missing needs no removal; what cannot be removed fails again.
+            // Ignore errors: a file may be missing, and one that cannot be removed makes the second `open` fail.
             let _ = env.disk.remove_file(&path);
             let _ = env.disk.remove_file(&path.with_extension("bak"));
             open()
@@ -93,18 +96,18 @@ impl DeletedTopics {
         &self.ends
     }
 
-    /// The topic's records below `log_end` belong to no queue any more.
+    /// Adds a tombstone: the topic's records below `log_end` belong to no queue.
     pub(crate) fn add(&mut self, topic: &str, log_end: u64) {
         let end = self.ends.0.entry(topic.into()).or_default();
         *end = log_end.max(*end);
     }
 
-    /// Recovery found that the log goes from `min` to `end`.
+    /// Adjusts the tombstones to a log that spans `min..end`, after recovery or a truncation.
     pub(crate) fn on_recovered(&mut self, min: u64, end: u64) {
         self.ends.fit(min, end);
     }
 
-    /// Writes the file if it is not what it should be. `log_min` is where the log begins.
+    /// Saves the tombstones if they have changed, without those at or below `log_min`, the start of the log.
     pub(crate) async fn save(&mut self, log_min: u64) -> io::Result<()> {
         if self.ends == self.saved {
             return Ok(());

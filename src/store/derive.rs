@@ -7,8 +7,8 @@ use crate::env::Millis;
 use crate::proto::message::{hash, properties, sys_flag, system, DelayLevels, RecordView};
 use crate::proto::PhysicalOffset;
 
-/// Whether a record of this sysFlag stands in its consume queue: half messages of the old kind and rollbacks do not,
-/// and use no queue offset.
+/// Whether a record with this sysFlag gets a consume queue entry. Records of the transaction types prepared and
+/// rollback do not, and use no queue offset.
 pub fn has_entry(sys_flag: i32) -> bool {
     let kind = sys_flag::transaction_type(sys_flag);
     kind == sys_flag::TRANSACTION_NONE || kind == sys_flag::TRANSACTION_COMMIT
@@ -19,7 +19,8 @@ pub fn tags_code(topic: &str, properties: &str, levels: &DelayLevels) -> TagsCod
     due_code(topic, properties, levels).unwrap_or_else(|| code_of(properties::find(properties, properties::TAGS)))
 }
 
-/// The same, and the hashes of the keys, from one pass over the properties: a slave needs both of every record.
+/// Returns a record's [`tags_code`] and its key hashes, from one pass over the properties. A slave needs both for every
+/// record.
 pub(crate) fn tags_code_and_keys(record: &RecordView<'_>, topic: &str, levels: &DelayLevels) -> (TagsCode, KeyHashes) {
     let names = [properties::TAGS, properties::UNIQ_KEY, properties::KEYS];
     let [tag, unique_key, keys] = properties::find_each(record.properties_bytes(), names);
@@ -43,7 +44,7 @@ fn code_of(tag: Option<impl AsRef<[u8]>>) -> TagsCode {
     TagsCode::Fixed(tag.map_or(0, hash::tags_code))
 }
 
-/// The entry of a record that lies at `physical`; `None` if it stands in no queue.
+/// The consume queue entry of the record at `physical`, or `None` if its transaction type gets no entry.
 pub(crate) fn entry_of(record: &RecordView<'_>, physical: PhysicalOffset, levels: &DelayLevels) -> Option<QueueEntry> {
     has_entry(record.sys_flag()).then(|| {
         let code = tags_code(&record.topic(), &record.properties(), levels);

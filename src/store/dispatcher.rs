@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::cold::Wait;
 use super::error::StoreError;
 use super::handle::Store;
-use super::index::{Fed, IndexRecord, Progress};
+use super::index::{HashedRecord, IndexRecord, Progress};
 use super::recovery::Scanner;
 use crate::env::{debug_invariant, BoxFuture, Millis, Threshold};
 use crate::proto::message::parse;
@@ -18,13 +18,13 @@ use crate::proto::PhysicalOffset;
 
 /// Bytes of log read at once.
 const CHUNK: usize = 256 << 10;
-/// Records of the log writer's that are dispatched in one step.
+/// The most records that one step indexes from the key hashes that the log writer passes on.
 const FED_AT_ONCE: usize = 512;
 
-/// What a step did.
+/// The result of one step of the [`Dispatcher`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dispatched {
-    /// There is more to do at once.
+    /// More work is pending: run the next step at once.
     More,
     /// Everything confirmed is dispatched; entries may still wait to be written, for up to a second.
     CaughtUp,
@@ -33,11 +33,11 @@ pub enum Dispatched {
 /// Builds the index. There is exactly one per store.
 pub struct Dispatcher {
     store: Arc<Store>,
-    /// Records that begin below have been dispatched.
+    /// The log position up to which records have been dispatched.
     position: u64,
     buffer: Vec<u8>,
-    /// Room for what the log writer told of.
-    fed: Vec<Fed>,
+    /// A reusable buffer for the key hashes that the log writer passes on.
+    fed: Vec<HashedRecord>,
 }
 
 impl Dispatcher {
@@ -46,7 +46,7 @@ impl Dispatcher {
         Dispatcher { store, position, buffer: Vec::new(), fed: Vec::new() }
     }
 
-    /// Records that begin below this have been dispatched.
+    /// The log position up to which records have been dispatched.
     pub fn position(&self) -> PhysicalOffset {
         PhysicalOffset(self.position)
     }
@@ -56,8 +56,8 @@ impl Dispatcher {
         self.store.log.confirmed().saturating_sub(self.position)
     }
 
-    /// Does the next step: some 256 KiB of log, or a piece of what waits to be written. After an error the same step
-    /// is tried again next time; wait a little.
+    /// Runs one step: indexes about 256 KiB of log, or writes some buffered index entries to their file. After an
+    /// error, the next call retries the same step, so the caller should pause first.
     pub fn dispatch_some(&mut self, now: Millis) -> Result<Dispatched, StoreError> {
         let store = Arc::clone(&self.store);
         let Some(index) = &store.index else {
@@ -94,7 +94,8 @@ impl Dispatcher {
         }
     }
 
-    /// Dispatches records that the log writer told of; `false` if it told of none that follow here.
+    /// Indexes the next records from the key hashes that the log writer passed on. Returns `false` if there are none
+    /// for the current position.
     fn dispatch_fed(&mut self, now: Millis) -> Result<bool, StoreError> {
         let store = Arc::clone(&self.store);
         let Some(index) = &store.index else { return Ok(false) };
@@ -102,14 +103,15 @@ impl Dispatcher {
         index.feed.take(self.position, store.log.confirmed(), FED_AT_ONCE, &mut self.fed);
         let Some(end) = self.fed.last().map(|last| last.end) else { return Ok(false) };
         debug_invariant!(end <= store.log.end(), "INV-IDX-1: the index gets an entry above the log's end");
-        // After an error they are read from the log, and the index knows those that it has.
+        // After an error, these records are read from the log instead, and the index skips the keys that it already
+        // has.
         index.put_fed(&self.fed, now).map_err(StoreError::index)?;
         self.advance(end);
         Ok(true)
     }
 
-    /// Syncs index files that have been finished, for the checkpoint to say so; run it beside the dispatcher, after
-    /// every step or every few seconds.
+    /// Returns a job that fsyncs full index files, so that the checkpoint can advance. Run it concurrently with the
+    /// dispatcher, after every step or every few seconds.
     pub fn sync_finished(&self) -> Option<BoxFuture<'static, Result<(), StoreError>>> {
         self.store.index.as_ref()?;
         let store = Arc::clone(&self.store);
@@ -128,7 +130,7 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// STO-11: what has expired is not there any more to be dispatched.
+    /// STO-11: moves the position past segments that retention deleted before they were dispatched.
     fn skip_expired(&mut self) {
         let min = self.store.log.min();
         if self.position < min {
@@ -158,7 +160,7 @@ impl Dispatcher {
         read(chunk.max(size as usize), &mut self.buffer).map(drop)
     }
 
-    /// Gives every whole record of `bytes` to the index.
+    /// Adds the keys of every complete record in `bytes` to the index.
     fn dispatch_records(&mut self, bytes: &[u8], now: Millis) -> Result<(), StoreError> {
         let mut rest = bytes;
         while !rest.is_empty() {
@@ -172,11 +174,11 @@ impl Dispatcher {
                     self.advance(self.position + u64::from(size));
                     return Ok(());
                 }
-                // The rest of it comes with the next chunk.
+                // The rest of this record comes with the next chunk.
                 Err(RecordError::Truncated { .. } | RecordError::TooShort { .. }) if rest.len() < bytes.len() => {
                     return Ok(());
                 }
-                Err(error) => return self.skip_damage(&error),
+                Err(error) => return self.skip_corruption(&error),
             }
         }
         Ok(())
@@ -188,8 +190,8 @@ impl Dispatcher {
             .map_err(StoreError::index)
     }
 
-    /// Damage inside the log: recovery kept what follows, and so does the dispatcher.
-    fn skip_damage(&mut self, error: &RecordError) -> Result<(), StoreError> {
+    /// Skips corrupt bytes in the middle of the log, and resumes at the next valid record, as recovery does.
+    fn skip_corruption(&mut self, error: &RecordError) -> Result<(), StoreError> {
         let next = Scanner::new(&self.store.log.segments()).next_record(self.position);
         let to = next.map_err(StoreError::io("read the commit log"))?.min(self.store.log.confirmed());
         crate::sometimes!("the dispatcher left out damaged records");
@@ -204,7 +206,7 @@ impl Dispatcher {
     }
 }
 
-/// Shows a record to the index.
+/// Calls `use_it` with the [`IndexRecord`] of the record at position `at`.
 pub(crate) fn with_index_record<T>(
     record: &RecordView<'_>,
     at: PhysicalOffset,

@@ -25,37 +25,39 @@ use crate::proto::PhysicalOffset;
 
 /// The longest file that is read, in bytes.
 const FILE_LEN_MAX: u64 = 1 << 20;
-/// Numbers that a broker's id takes of an epoch's.
+/// An epoch number is a counter times this, plus a part that is derived from the broker's id.
 const IDS: i32 = 1000;
-/// First numbers are drawn below this, in units of [`IDS`].
+/// The upper bound for the random counter in a new store's first epoch number. The counter is multiplied by [`IDS`].
 const FIRST_MAX: u64 = 1_000_000;
-/// Starts and elections by which two logs of one history may be apart while they share no epoch.
+/// The most starts and elections by which two logs without a common epoch may differ and still count as copies of the
+/// same log.
 const STARTS_APART_MAX: u32 = 100;
 
-/// Why bytes are no epoch file.
+/// The error for a malformed epoch file.
 #[derive(Debug, thiserror::Error)]
 #[error("line {line} of the epoch file is malformed")]
 pub struct EpochError {
     line: usize,
 }
 
-/// Epochs in order: numbers and starts grow.
+/// A log's epochs, oldest first. Both their numbers and their start positions increase.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Epochs(Vec<Epoch>);
 
-/// Where a slave's log leaves its master's.
+/// Where a slave's log diverges from its master's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Parting {
-    /// Both are equal up to here.
+    /// Both logs are equal up to this position.
     At(PhysicalOffset),
-    /// Whatever they share lies before the master's first epoch, which begins here; it has expired there.
+    /// The logs share no epoch, and any common part has expired at the master, whose first epoch begins at this
+    /// position.
     Before(PhysicalOffset),
-    /// They share nothing.
+    /// The logs are unrelated.
     Foreign,
 }
 
 impl Epochs {
-    /// Reads the file's content.
+    /// Parses the content of an epoch file.
     ///
     /// # Errors
     /// Names the first line that is wrong.
@@ -84,19 +86,17 @@ impl Epochs {
         Ok(epochs)
     }
 
-    /// The file's content.
+    /// Returns the content of the epoch file.
     pub fn encode(&self) -> String {
         let entry = |epoch: &Epoch| format!("{}-{}\n", epoch.number, epoch.start.0);
         let entries: String = self.0.iter().map(entry).collect();
         format!("{}\n{}\n{entries}", self.0.len(), checksum(&entries))
     }
 
-    /// All of them.
     pub fn list(&self) -> &[Epoch] {
         &self.0
     }
 
-    /// The newest.
     pub fn last(&self) -> Option<Epoch> {
         self.0.last().copied()
     }
@@ -110,33 +110,34 @@ impl Epochs {
         later
     }
 
-    /// The log ends at `end` now: epochs that begin there or behind have nothing in it.
+    /// Drops the epochs that begin at or after `end`, where the log has been truncated.
     pub fn cut(&mut self, end: PhysicalOffset) {
         self.0.retain(|epoch| epoch.start < end);
     }
 
-    /// Takes the last one back.
+    /// Removes the newest epoch.
     pub fn withdraw(&mut self) {
         self.0.pop();
     }
 
-    /// The log begins at `min` now: epochs that end there or before have nothing in it. The last one stays.
+    /// Drops the epochs that end at or before `min`, the log's new start. The newest epoch always stays.
     pub fn trim(&mut self, min: PhysicalOffset) {
         let gone = self.0.partition_point(|epoch| epoch.start <= min).saturating_sub(1);
         self.0.drain(..gone);
     }
 
-    /// Begins an epoch of the master `broker_id` at `end`, where its log ends. `drawn` is any number, for the first one.
+    /// Begins an epoch of the master `broker_id` at `end`, where its log ends. `drawn` is a random number, used only
+    /// for a store's first epoch.
     pub fn begin(&mut self, end: PhysicalOffset, broker_id: u64, drawn: u64) -> Epoch {
         let base = self.last().map_or((drawn % FIRST_MAX + 1) as i32, |last| last.number / IDS + 1);
         let id = match broker_id {
-            // It takes the place of empty epochs, and tells of a promotion if one of them did.
+            // The new epoch replaces empty ones. It keeps their id digits, which mark a promotion.
             0 => self.0.iter().filter(|epoch| epoch.start >= end).map(|epoch| epoch.number % IDS).max().unwrap_or(0),
             id => ((id - 1) % (IDS as u64 - 1)) as i32 + 1,
         };
         let before = self.last().map(|last| last.number);
         let epoch = self.begin_numbered(end, base.saturating_mul(IDS).saturating_add(id));
-        // A file or a master can name the highest number, which has no successor.
+        // An epoch from a file or a master can have the highest possible number, which has no successor.
         invariant!(
             before < Some(epoch.number) || before == Some(i32::MAX),
             "INV-HA-4: a new epoch's number is not above the last one's"
@@ -144,7 +145,7 @@ impl Epochs {
         epoch
     }
 
-    /// Begins the epoch `number` at `end`. It has to be above that of every epoch that begins before.
+    /// Begins the epoch `number` at `end`. The number must be above that of every epoch that begins earlier.
     pub(crate) fn begin_numbered(&mut self, end: PhysicalOffset, number: i32) -> Epoch {
         self.cut(end);
         let start = if self.0.is_empty() { PhysicalOffset(0) } else { end };
@@ -162,7 +163,7 @@ impl Epochs {
         Some((epoch, self.0.get(behind).map(|next| next.start)))
     }
 
-    /// Where a slave with these epochs, whose log ends at `end`, leaves a master with the epochs and the end given.
+    /// Finds where a slave's log, which has these epochs and ends at `end`, diverges from the master's.
     pub fn parting(&self, end: PhysicalOffset, master: &[Epoch], master_end: PhysicalOffset) -> Parting {
         let ends = |epochs: &[Epoch], index: usize, last| epochs.get(index + 1).map_or(last, |next: &Epoch| next.start);
         for (index, own) in self.0.iter().enumerate().rev() {
@@ -175,31 +176,33 @@ impl Epochs {
             }
         }
         match (self.last(), master.first()) {
-            // Whatever this log is, it has nothing: the master's is as good as any.
+            // An empty log can follow any master.
             _ if end.0 == 0 => Parting::At(end),
-            // A log without epochs was copied from somewhere, or is a slave's of the plain protocol.
+            // A log without epochs was copied by hand, or replicated with the HA protocol that has no epochs.
             (None, _) if end <= master_end => Parting::At(end),
             (_, Some(first)) if !self.0.iter().any(|own| Epochs::are_related(own.number, first.number)) => {
                 Parting::Foreign
             }
-            // All of the master's log is known, and none of it is here: one of the two lost its first record, or never got it.
+            // The master's epochs cover its whole log, and none is shared. One of the two brokers lost its first
+            // record, or never got it.
             (Some(_), Some(first)) if first.start.0 == 0 => Parting::At(first.start),
             (Some(last), Some(first)) if last.number < first.number => Parting::Before(first.start),
             _ => Parting::Foreign,
         }
     }
 
-    /// Whether two epochs count on from the same first number. Another history has drawn its own.
+    /// Whether two epoch numbers are close enough to descend from the same random first number. An unrelated log has a
+    /// different one.
     pub(crate) fn are_related(one: i32, other: i32) -> bool {
         (one / IDS).abs_diff(other / IDS) <= STARTS_APART_MAX
     }
 
-    /// Whether an epoch is in both lists, which proves that two logs have one history.
+    /// Whether an epoch is in both lists, which proves that the two logs have a common origin.
     pub(crate) fn shares_one_with(&self, other: &Epochs) -> bool {
         self.0.iter().rev().any(|own| other.0.contains(own))
     }
 
-    /// The lineage of a log with these epochs that ends at `end`.
+    /// Returns the epochs that begin before `end`, together with `end`, for comparing this log with another.
     pub fn up_to(&self, end: PhysicalOffset) -> Lineage {
         let mut epochs = self.clone();
         epochs.cut(end);
@@ -211,7 +214,7 @@ fn is_promotion(epoch: &Epoch) -> bool {
     epoch.number % IDS != 0
 }
 
-/// Who wrote a log, and how far: enough to compare it with another broker's.
+/// A log's epochs and its end position: enough to compare it with another broker's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lineage {
     epochs: Epochs,
@@ -225,12 +228,13 @@ impl From<&MasterHandshake> for Lineage {
 }
 
 impl Lineage {
-    /// As a broker tells it; Apache's tell no epochs. A master's last epoch counts even while it is empty.
-    pub fn of(told: &HaRuntimeInfo) -> Lineage {
-        let epochs = told.epochs.as_ref().and_then(|text| Epochs::decode(text.as_bytes()).ok()).unwrap_or_default();
-        let end = told.ha_client_runtime_info.max_offset.max(told.master_commit_log_max_offset);
+    /// Extracts the epochs and the log's end from a broker's HA status. Apache's brokers report no epochs. A master's
+    /// last epoch is included even while it is empty.
+    pub fn of(info: &HaRuntimeInfo) -> Lineage {
+        let epochs = info.epochs.as_ref().and_then(|text| Epochs::decode(text.as_bytes()).ok()).unwrap_or_default();
+        let end = info.ha_client_runtime_info.max_offset.max(info.master_commit_log_max_offset);
         let end = PhysicalOffset(end.max(0) as u64);
-        if told.master {
+        if info.master {
             Lineage { epochs, end }
         } else {
             epochs.up_to(end)
@@ -242,13 +246,13 @@ impl Lineage {
         self.end
     }
 
-    /// The number of the epoch that wrote its last byte.
+    /// The number of the log's newest epoch.
     pub(crate) fn last_epoch(&self) -> Option<i32> {
         self.epochs.last().map(|epoch| epoch.number)
     }
 
-    /// Which of two logs is the newer one. Where they have parted, it is the one that a promotion continued, else the one
-    /// with the later epoch, however long the other one is; where they have not, the longer one.
+    /// Orders two logs, the newer one being greater. Among the epochs after their last common one, the later promotion
+    /// wins, and then the later epoch, regardless of length. Otherwise the longer log wins.
     pub fn compare(&self, other: &Lineage) -> Ordering {
         let rank = |branch: &[Epoch]| {
             let promotion = branch.iter().rfind(|epoch| is_promotion(epoch));
@@ -258,14 +262,15 @@ impl Lineage {
         by_epochs.unwrap_or(Ordering::Equal).then(self.end.cmp(&other.end))
     }
 
-    /// From where on this log holds what the promotion of `master`, or of one before it, went on without.
+    /// The position from which this log holds records that `master`'s log lacks because of a promotion. `None` if there
+    /// are no such records.
     pub fn left_behind_by(&self, master: &Lineage) -> Option<PhysicalOffset> {
         let (_, theirs) = self.branches(master)?;
         let Parting::At(at) = self.epochs.parting(self.end, master.epochs.list(), master.end) else { return None };
         (at < self.end && theirs.iter().any(is_promotion) && self.compare(master).is_lt()).then_some(at)
     }
 
-    /// The epochs of both behind the last common one; `None` if it cannot be told where they part.
+    /// The epochs of both logs after their last common one. `None` if the point of divergence is unknown.
     fn branches<'a>(&'a self, other: &'a Lineage) -> Option<(&'a [Epoch], &'a [Epoch])> {
         let own = self.epochs.list();
         let theirs = other.epochs.list();
@@ -279,7 +284,7 @@ impl Lineage {
     }
 }
 
-/// The epochs and their file.
+/// A store's epochs, and the file that holds them.
 pub struct EpochFile {
     epochs: Epochs,
     file: ConfigFile,
@@ -294,20 +299,19 @@ impl EpochFile {
     /// Reads the file of the store at `root`; no epochs if there is none.
     ///
     /// # Errors
-    /// If neither it nor its backup can be used: without epochs a slave cannot tell whether its log is its master's.
+    /// If neither the file nor its backup can be used. Without epochs, a slave cannot tell whether its log matches its
+    /// master's.
     pub fn open(disk: &Arc<dyn Disk>, root: &Path) -> Result<EpochFile, ConfigLoadError> {
         let (file, loaded) = ConfigFile::open(Arc::clone(disk), EpochFile::path(root), FILE_LEN_MAX, Epochs::decode)?;
         Ok(EpochFile { epochs: loaded.into_value().unwrap_or_default(), file })
     }
 
-    /// What is wrong with the file of the store at `root`, whatever its backup holds: numbers and starts have to grow.
-    ///
-    /// # Errors
-    /// What the disk said.
+    /// Describes what is wrong with the epoch file of the store at `root`, even if its backup is valid. `None` if
+    /// nothing is.
     pub fn fault(disk: &Arc<dyn Disk>, root: &Path) -> io::Result<Option<String>> {
         let path = EpochFile::path(root);
         match ConfigFile::open(Arc::clone(disk), path.clone(), FILE_LEN_MAX, Epochs::decode) {
-            // A save that was cut off leaves only the backup.
+            // An interrupted save leaves only the backup, which is no fault.
             Ok((_, Loaded::Backup { main, .. })) => Ok(disk.exists(&path).then_some(main)),
             Ok(_) => Ok(None),
             Err(error @ ConfigLoadError::Unusable { .. }) => Ok(Some(error.to_string())),
@@ -320,10 +324,10 @@ impl EpochFile {
         &self.epochs
     }
 
-    /// Saves other ones.
+    /// Replaces the epochs, and saves them if they differ.
     ///
     /// # Errors
-    /// What the disk said; the epochs are as before.
+    /// I/O errors. The epochs in memory are then unchanged.
     pub async fn save(&mut self, epochs: Epochs) -> Result<(), ConfigSaveError> {
         if epochs != self.epochs {
             self.file.save(epochs.encode().as_bytes()).await?;
@@ -364,7 +368,7 @@ mod tests {
         assert_eq!((first.number, first.start.0), (4_712_002, 0));
         let second = own.begin(PhysicalOffset(900), 2, 1);
         assert_eq!((second.number, second.start.0), (4_713_002, 900));
-        // All of the second is lost: the third takes its place, with another number.
+        // The second epoch has no records, so the third replaces it, with a new number.
         let third = own.begin(PhysicalOffset(900), 0, 1);
         assert_eq!((third.number, third.start.0), (4_714_002, 900));
         assert_eq!(own.list().len(), 2);
@@ -435,7 +439,7 @@ mod tests {
         assert_eq!((longer.compare(&later), later.compare(&longer)), (Ordering::Less, Ordering::Greater));
     }
 
-    /// What two logs share says nothing about either of them, and neither does the part of it that has expired.
+    /// Common epochs do not affect the comparison of two logs, whether or not they have expired.
     #[test]
     fn only_the_epochs_behind_the_last_common_one_decide() {
         let histories: [&[(i32, u64)]; 4] =

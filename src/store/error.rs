@@ -13,7 +13,7 @@ pub(crate) fn is_out_of_space(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
-/// Whether an error says that too many files are open, for which there is no kind.
+/// Whether an error says that too many files are open. `io::ErrorKind` has no variant for that.
 pub(crate) fn is_out_of_descriptors(error: &io::Error) -> bool {
     const ENFILE: i32 = 23;
     const EMFILE: i32 = 24;
@@ -29,8 +29,8 @@ struct AtPath {
     error: io::Error,
 }
 
-/// For `map_err`: names `path` in an error, and keeps its kind. An error that has a path keeps that one, since a step may
-/// fail on another disk than the one it is about. A read that would only have to wait is no failure.
+/// For `map_err`: adds `path` to an error, and keeps its kind. An error that already has a path keeps it, since the
+/// failure may be on another disk. `WouldBlock` passes unchanged, because it is no failure.
 pub(super) fn at_path(path: &Path) -> impl FnOnce(io::Error) -> io::Error + '_ {
     move |error| {
         let has_path = error.get_ref().is_some_and(|inner| inner.is::<AtPath>() || inner.is::<Unreadable>());
@@ -41,7 +41,7 @@ pub(super) fn at_path(path: &Path) -> impl FnOnce(io::Error) -> io::Error + '_ {
     }
 }
 
-/// Takes the path out of an error. `otherwise` stands for it if the error has none.
+/// Splits an error into its path and its cause. Uses the path `otherwise` if the error has none.
 fn split_path(error: io::Error, otherwise: &Path) -> AtPath {
     error.downcast().unwrap_or_else(|error| AtPath { path: otherwise.to_owned(), error })
 }
@@ -50,40 +50,35 @@ fn split_path(error: io::Error, otherwise: &Path) -> AtPath {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OpenError {
-    /// Another process, perhaps a Java broker, has it open.
+    /// Another process, perhaps a Java broker, has the store open.
     #[error("store {} is in use by another process", .root.display())]
     Locked {
-        /// The store's root.
         root: PathBuf,
     },
     /// Another broker writes a folder of this store, such as that of the commit log.
     #[error("{} is in use by another broker", .directory.display())]
     FolderLocked {
-        /// The folder.
         directory: PathBuf,
     },
     /// The folder holds data of Apache RocketMQ that metaq cannot serve.
     #[error("{} holds {what}, which metaq does not support", .path.display())]
     Unserved {
-        /// Where the data is.
         path: PathBuf,
-        /// What it is.
+        /// A description of the unsupported data.
         what: String,
-        /// What an operator can do.
+        /// Advice for the operator, which is shown as a hint.
         way_out: &'static str,
     },
-    /// An option that no store can be opened with.
+    /// An option has an invalid value.
     #[error("{what}")]
     Options {
-        /// What is wrong with which option.
         what: String,
     },
-    /// A file that does not belong where it lies.
+    /// A file in the commit log's directory has an unexpected name or size.
     #[error("{} {what}", .path.display())]
     Foreign {
-        /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// What is wrong with the file.
         what: String,
     },
     /// A segment in the middle of the log is missing.
@@ -91,49 +86,45 @@ pub enum OpenError {
     Gap {
         /// Where the missing segment begins.
         expected: u64,
-        /// Where the next one does.
+        /// Where the next existing segment begins.
         found: u64,
     },
-    /// The store had a log, and has none. To begin a new one would set back the offsets of all groups, for good.
+    /// The store once had a commit log, but no segment is left. Starting a new log would permanently reset the offsets
+    /// of all consumer groups.
     #[error("this store had messages, but {} holds no commit log segment", .directory.display())]
     LogMissing {
-        /// Where it was looked for.
         directory: PathBuf,
     },
     /// The store was closed with a longer log than its files hold.
     #[error("the commit log reached position {needed}, but the files in {} end at {limit}", .directory.display())]
     LogIncomplete {
-        /// Where the files are.
         directory: PathBuf,
-        /// Where the last one ends.
+        /// The log position at which the last segment file ends.
         limit: u64,
-        /// Where the last record ended.
+        /// The log position at which the last record ended when the store was closed.
         needed: u64,
     },
-    /// The device cannot give back what was written.
+    /// Reading a file failed, for example on a bad sector.
     #[error("cannot read {} at byte {at}: {error}", .path.display())]
     Unreadable {
-        /// The file.
         path: PathBuf,
         /// Where the read began, in the file.
         at: u64,
-        /// What the disk said.
         error: io::Error,
     },
-    /// The disk refused.
+    /// A file operation failed.
     #[error("cannot {action} {}: {error}", .path.display())]
     Io {
-        /// What was tried.
+        /// The operation that failed, as words for the message.
         action: &'static str,
-        /// On which file or directory.
         path: PathBuf,
-        /// What the disk said.
         error: io::Error,
     },
 }
 
 impl OpenError {
-    /// For `map_err`: the disk refused to `action` the file at `path`, unless the error names another.
+    /// For `map_err`: builds the error for a failed `action` on `path`. If the I/O error already names a path, that one
+    /// is used.
     pub(crate) fn io<'a>(action: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> OpenError + 'a {
         move |error| match error.downcast() {
             Ok(Unreadable { path, at, error }) => OpenError::Unreadable { path, at, error },
@@ -144,7 +135,7 @@ impl OpenError {
         }
     }
 
-    /// What to do about it, where that is known.
+    /// Advice for the operator on how to fix this error, if there is any.
     pub fn hint(&self) -> Option<&'static str> {
         let queue = |path: &Path| path.components().any(|part| part.as_os_str() == "consumequeue");
         match self {
@@ -196,91 +187,77 @@ impl Unreadable {
     }
 }
 
-/// Why a running store does not do what it was asked to.
+/// An error of an open store.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StoreError {
-    /// It takes no writes at present; the text names the reason, the limit and the directory.
+    /// The store rejects writes at present. The text names the reason, and any limit and directory.
     #[error("{reason}")]
     Refused {
         /// Whether and when writes may work again.
         refusal: Refusal,
-        /// The reason in words.
         reason: Arc<str>,
     },
-    /// The record, or the client batch it is part of, can never be stored here.
+    /// The record, or the client batch that it belongs to, exceeds the size limit.
     #[error("a message of {bytes} bytes cannot be stored, the limit is {limit}")]
     TooLarge {
         /// Bytes of the record or of the whole batch.
         bytes: u64,
-        /// The most that could be stored.
         limit: u64,
     },
-    /// A record is not as it was written, and is being looked for elsewhere.
+    /// A record is corrupt, and a copy is being fetched from another replica.
     #[error("the record at {} is corrupt; a repair from another replica is in progress", .at.0)]
     Damaged {
-        /// Where it lies in the log.
         at: PhysicalOffset,
     },
-    /// The bytes given for a record are not one.
+    /// The bytes to append are not a valid record.
     #[error("the bytes to append are not a record")]
     Malformed,
     /// The topic was deleted after the queue's handle was taken.
     #[error("queue {queue_id} of topic {topic} was deleted")]
     QueueDeleted {
-        /// The topic.
         topic: Arc<str>,
-        /// The queue.
         queue_id: u32,
     },
-    /// The topic cannot be a directory's name, or the queue's number is above 2³¹ − 1.
+    /// The topic is not a valid directory name, or the queue id is above 2³¹ − 1.
     #[error("queue {queue_id} of topic `{topic}` is not a valid queue")]
     NoSuchQueue {
-        /// The topic.
         topic: Arc<str>,
-        /// The queue.
         queue_id: u32,
     },
-    /// More queues than `queues_max`.
+    /// Creating the queue would exceed `queues_max`.
     #[error("the store is at its limit of {limit} queues")]
     TooManyQueues {
-        /// The limit.
         limit: usize,
     },
-    /// Consumers may have read what was to be taken back.
+    /// A truncation would remove confirmed records, which consumers may have read.
     #[error("the log is confirmed up to {} and cannot be truncated below that", .confirmed.0)]
     Confirmed {
-        /// Up to where.
         confirmed: PhysicalOffset,
     },
-    /// Nothing readable lies at this position.
+    /// No readable record begins at this position.
     #[error("no message begins at position {} of the commit log", .at.0)]
     NoRecord {
-        /// The position asked for.
         at: PhysicalOffset,
     },
     /// The message has left the local log, and has to be loaded from the bucket first.
     #[error("message {} of queue {queue_id} of topic {topic} is being loaded from the bucket; try again", .offset.0)]
     InBucket {
-        /// The topic.
         topic: Arc<str>,
-        /// The queue.
         queue_id: u32,
         /// The first offset that the read needs.
         offset: QueueOffset,
     },
-    /// The message has left the local log, and the bucket does not give it at present.
+    /// The message has left the local log, and cannot be read from object storage at present.
     #[error("cannot read from the bucket: {what}")]
     Bucket {
-        /// Why not.
         what: Arc<str>,
     },
-    /// The disk refused to read or to write.
+    /// A read or write on the disk failed.
     #[error("cannot {action}: {error}")]
     Io {
-        /// What was tried.
+        /// The operation that failed, as words for the message.
         action: &'static str,
-        /// What the disk said.
         error: Arc<io::Error>,
     },
 }
@@ -290,7 +267,7 @@ impl StoreError {
         move |error| StoreError::Io { action, error: Arc::new(error) }
     }
 
-    /// The same for an error that does not name its [path](at_path) yet.
+    /// Like [`StoreError::io`], and adds `path` if the I/O error [has none](at_path) yet.
     pub(super) fn io_at<'a>(action: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> StoreError + 'a {
         move |error| StoreError::io(action)(at_path(path)(error))
     }
@@ -318,15 +295,15 @@ pub enum Refusal {
     Poisoned,
     /// The partition is fuller than `diskSpaceWarningLevelRatio`; ends when there is space again.
     DiskFull,
-    /// The next segment cannot be made; tried again with the next message.
+    /// The next segment cannot be created. The next send tries again.
     NoSegment,
     /// Consume-queue files cannot be written; ends when they can.
     QueueFiles,
     /// The store is closing.
     Closing,
-    /// Too few slaves have what is there already.
+    /// Too few slaves have replicated the records that are already stored.
     NotReplicated,
-    /// The log is a copy of a master's: only what the master has is appended.
+    /// The broker is a slave: its log accepts only records that are replicated from the master.
     Following,
 }
 

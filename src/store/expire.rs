@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::atomic::Ordering;
 
-use super::consume_queue::search::first_living;
+use super::consume_queue::search::first_unexpired;
 use super::consume_queue::{ConsumeQueue, CQ_UNIT_SIZE};
 use super::error::{Refusal, StoreError};
 use super::handle::Store;
@@ -14,8 +14,8 @@ use crate::proto::message::system::is_internal_topic;
 use crate::proto::PhysicalOffset;
 
 impl Store {
-    /// One pass of retention: shows `guard` the disk and carries out what it decides. To be called every 10 s, from one
-    /// task. It blocks its thread while it reads queues and frees files.
+    /// Runs one pass of retention: reports the disk usage to `guard`, and carries out its decisions. Call it every 10
+    /// s, from one task. It blocks its thread while it reads queues and frees files.
     pub async fn clean(&self, guard: &mut DiskGuard) -> Result<(), StoreError> {
         let mut now = self.env.expiry_time();
         if self.env.canary(Canary::DeleteYoungFiles) {
@@ -33,7 +33,7 @@ impl Store {
         guard.set_successor(self.successor());
         guard.on_pass(&seen, &mut effects);
         let (count, reason) = match effects.last() {
-            Some(&RetentionEffect::DeleteSegments { reason, .. }) => (self.unheld(guard, &seen, reason), Some(reason)),
+            Some(&RetentionEffect::DeleteSegments { reason, .. }) => (self.deletable_count(guard, &seen, reason), Some(reason)),
             _ => (0, None),
         };
         if let Some(reason) = reason.filter(|_| count > 0) {
@@ -51,7 +51,8 @@ impl Store {
             let (log, queues) = self.spaces();
             guard.decide_writes(&Observation { log, queues, ..seen }, &mut effects);
         }
-        // Only the last decision counts: a refusal that the deletion has ended would fail sends for nothing.
+        // Apply only the last decision about writes. If the deletion has freed enough space, sends must not fail in
+        // between.
         match effects.iter().rfind(|effect| !matches!(effect, RetentionEffect::DeleteSegments { .. })) {
             Some(RetentionEffect::StopWrites(refusal)) => {
                 let or_enough = |bytes| format!(", or with {bytes} bytes free (diskSpaceEnoughBytes)");
@@ -71,7 +72,7 @@ impl Store {
         self.keep_ballast(space).await.map_err(StoreError::io_at("create the ballast file", &self.options.root))
     }
 
-    /// Whether the oldest segment has to stay until the catalog changes.
+    /// Whether the oldest segment must stay because object storage's catalog does not yet list it as safely uploaded.
     pub(super) fn waits_for_bucket(&self) -> bool {
         self.tier.has_bucket() && self.tier.hold() < self.log.min() + self.segment_size()
     }
@@ -81,7 +82,8 @@ impl Store {
         let segments = self.log.segments();
         let facts = segments.iter().map(|segment| {
             let modified = match self.env.disk.metadata(segment.path()) {
-                // An operator has removed it, and its space comes free only when it is let go here.
+                // An operator has removed the file. Treat it as expired, since its space is freed only when the store
+                // closes it.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Millis(0),
                 metadata => metadata?.modified,
             };
@@ -94,12 +96,13 @@ impl Store {
             .map_err(StoreError::io_at("inspect the commit log's files", &self.options.commit_log_dir))
     }
 
-    /// Queues that had messages and have no record left: a copy of the log does not tell how their numbers go on.
+    /// The next offsets of the queues whose messages have all expired. A slave cannot derive them from the replicated
+    /// log.
     pub fn expired_queues(&self) -> ExpiredQueues {
         self.queues_below(self.log.min())
     }
 
-    /// The same for a log that begins at `log_min`.
+    /// [`Store::expired_queues`] for a log that begins at `log_min`.
     pub(crate) fn queues_below(&self, log_min: u64) -> ExpiredQueues {
         let mut expired = ExpiredQueues::default();
         for queue in self.queues.all() {
@@ -111,7 +114,7 @@ impl Store {
         expired
     }
 
-    /// Refuses sends because a disk is too full, with this reason; `None` takes them again.
+    /// Rejects sends with this reason because a disk is too full. `None` accepts them again.
     pub fn set_disk_full(&self, reason: Option<String>) {
         match reason {
             Some(reason) => drop(self.state.refuse(Refusal::DiskFull, || reason)),
@@ -119,10 +122,12 @@ impl Store {
         }
     }
 
-    /// Deletes the oldest `count` segments, but never the last one, then what pointed into them: the queues' minimum
-    /// rises (a queue without any message left keeps its offsets), and queue files without a living entry go. A segment that
-    /// is pinned stays, and those behind it: see [`Store::pin`]. Returns
-    /// the log's new minimum. If a file cannot be deleted it stops there: the log never gets a gap.
+    /// Deletes up to `count` of the oldest segments, but never the last one. Then raises the queues' minimum offsets,
+    /// and deletes expired queue and index files. A queue without any message left keeps its offsets. Returns the log's
+    /// new minimum.
+    ///
+    /// Deletion stops at a [pinned](Store::pin) segment, and at a file that cannot be deleted, so the log never gets a
+    /// gap.
     ///
     /// Readers that are in a deleted segment finish undisturbed.
     pub async fn delete_oldest_segments(&self, count: usize) -> Result<PhysicalOffset, StoreError> {
@@ -145,8 +150,8 @@ impl Store {
 
     async fn delete_oldest_segment(&self) -> Result<(), StoreError> {
         let segments = self.log.segments();
-        // Queue entries that a power cut may take derive from the log again; without it their numbers would be given
-        // out twice.
+        // Keep a segment until its queue entries are fsynced. Recovery rebuilds lost entries from the log, and without
+        // it their offsets would be assigned twice.
         let deletable = self.log.flushed().min(self.log.confirmed()).min(self.queues_synced.load(Ordering::Acquire));
         let pinned = match self.env.canary(Canary::RetentionTakesTimers) {
             true => u64::MAX,
@@ -163,7 +168,8 @@ impl Store {
             return Ok(());
         };
         if self.tier.has_bucket() {
-            // First, so that a reader who misses a record knows that the bucket has it.
+            // Raise the queues' minimums before the deletion, so that a reader that misses a record looks in the
+            // bucket.
             for queue in
                 self.queues.all().iter().filter(|queue| !queue.is_deleted() && !is_internal_topic(queue.topic()))
             {
@@ -173,7 +179,7 @@ impl Store {
             }
         }
         invariant!(oldest.end() <= self.log.confirmed(), "INV-LOG-1: min would pass confirmed");
-        // Readers finish in the open file. One that cannot be opened is removed all the same.
+        // Keep the file open, so that running reads can finish. If it cannot be opened, it is removed anyway.
         let _ = oldest.pin();
         match self.env.disk.remove_file(oldest.path()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -184,7 +190,7 @@ impl Store {
         }
         self.log.change_segments(|segments| segments.remove_oldest(oldest));
         tracing::info!(segment = %oldest.path().display(), "deleted the oldest segment");
-        // One after the other: a power cut must not bring back an older one without its successor.
+        // Fsync after each removal, so that a power cut cannot bring back a segment without its successor.
         let directory = &self.options.commit_log_dir;
         self.env
             .disk
@@ -193,7 +199,7 @@ impl Store {
             .map_err(StoreError::io_at("fsync the commit log's directory", directory))
     }
 
-    /// Brings every queue in line with the log's minimum.
+    /// Raises each queue's minimum past the entries of deleted segments, and deletes its expired files.
     fn correct_queues(&self) -> io::Result<()> {
         for queue in &self.queues.all() {
             if !queue.is_deleted() {
@@ -209,13 +215,14 @@ impl Store {
     }
 
     fn first_at_or_above(&self, queue: &ConsumeQueue, position: u64) -> io::Result<u64> {
-        first_living(queue.min().0, queue.max().0, position, |number| queue.entry(&self.files, number))
+        first_unexpired(queue.min().0, queue.max().0, position, |number| queue.entry(&self.files, number))
     }
 
-    /// Deletes the files that end at or below the queue's minimum, but never the last one: it keeps the numbers going.
+    /// Deletes the queue files that end at or below the queue's minimum. The last file stays, because it preserves the
+    /// next offset.
     fn delete_queue_files(&self, queue: &ConsumeQueue) -> io::Result<()> {
         let Some(first) = queue.first_file() else { return Ok(()) };
-        // Files of entries that are still in memory do not exist, but they do not matter here either.
+        // The last file may not exist yet if its entries are still in memory. That does not matter here.
         let last = self.files.base(queue.max().0.saturating_sub(1) * CQ_UNIT_SIZE as u64);
         let end = self.files.base(queue.min().0 * CQ_UNIT_SIZE as u64).min(last);
         let mut bases = (first..end).step_by(self.files.file_size() as usize);

@@ -9,10 +9,10 @@ use super::options::StoreOptions;
 use super::paths;
 use crate::env::{offload, Disk, OpenMode};
 
-/// The segment that is being written. It gets its name once it is whole and synced.
+/// The file name of the segment that is being written. It is renamed once it is complete and fsynced.
 const UNFINISHED: &str = "unfinished";
 
-/// The folder of one store.
+/// The staging folder for lost segments that a slave fetches again from its master.
 #[derive(Clone)]
 pub(crate) struct Fetched {
     disk: Arc<dyn Disk>,
@@ -29,7 +29,7 @@ impl Fetched {
         self.log_dir.join("fetched")
     }
 
-    /// Takes the bytes that the log has at `at`. They come in order, from the start of a segment on.
+    /// Stages the log's bytes at position `at`. Calls must come in log order, beginning at the start of a segment.
     pub(crate) async fn write(&self, at: u64, bytes: Vec<u8>) -> io::Result<()> {
         let this = self.clone();
         offload(&*self.disk, async move {
@@ -42,7 +42,7 @@ impl Fetched {
         .await
     }
 
-    /// Returns how many bytes the segment has taken.
+    /// Writes as much of `bytes` as fits into the segment at `at`, and returns that length.
     async fn write_within_segment(&self, at: u64, bytes: &[u8]) -> io::Result<usize> {
         let folder = self.folder();
         let within = at % self.segment_size;
@@ -62,14 +62,14 @@ impl Fetched {
         self.disk.exists(&self.folder())
     }
 
-    /// Whether it has the segment before the one at `first`. An interrupted fetch has not.
+    /// Whether the segment just before position `first` is staged. After an interrupted fetch it is not.
     pub(super) fn leads_up_to(&self, first: u64) -> bool {
         let base = first.checked_sub(self.segment_size);
         base.is_some_and(|base| self.disk.exists(&self.folder().join(paths::file_name(base))))
     }
 
-    /// Moves the segments that lead up to the one at `first` into the log, and removes the others. The newest goes first, so
-    /// that a crash leaves no gap.
+    /// Moves the staged segments that directly precede position `first` into the log, and removes the others. The
+    /// newest is moved first, so that a crash leaves no gap.
     pub(super) async fn put_before(&self, mut first: u64) -> io::Result<()> {
         while self.leads_up_to(first) {
             let base = first - self.segment_size;

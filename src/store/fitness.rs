@@ -9,7 +9,8 @@ use crate::env::Space;
 use crate::proto::controller::Fitness;
 
 impl Store {
-    /// How it stands now, which the next pass of retention may be the first to act on.
+    /// Rates how fit this store is to be a master's, from its write failures, disk usage and clock. The rating is
+    /// current, even before the next pass of retention.
     pub(crate) fn fitness(&self, policy: &RetentionPolicy) -> Fitness {
         let refuses = matches!(
             self.refusal(),
@@ -20,15 +21,15 @@ impl Store {
         }
         let (log, queues) = self.spaces();
         let of_disk = policy.fitness([log, queues], self.segment_size());
-        // The ages of segments come from the machine's clock, whatever the controllers say.
+        // Segment ages are measured with this machine's clock, so a skewed clock lowers the rating.
         match self.env.checked_clock.as_ref().and_then(|clock| clock.skew_ms()) {
             Some(_) => of_disk.max(Fitness::WrongClock),
             None => of_disk,
         }
     }
 
-    /// A member of this fitness is ready to take over, or soon will be. While it [relieves](Fitness::relieves) this store,
-    /// retention deletes nothing early and does not stop writes.
+    /// Sets the fitness of the replica that can take over as the master, if there is one. While that replica is [fit
+    /// enough](Fitness::relieves), retention neither deletes unexpired segments nor stops writes.
     pub(crate) fn await_successor(&self, fitness: Option<Fitness>) {
         *self.successor.lock().unwrap_or_else(PoisonError::into_inner) = fitness;
     }
@@ -37,7 +38,7 @@ impl Store {
         *self.successor.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The partitions of the commit log and of the consume queues.
+    /// The disk space on the partitions of the commit log and of the consume queues.
     pub(super) fn spaces(&self) -> (Option<Space>, Option<Space>) {
         (self.env.disk.space(&self.options.commit_log_dir).ok(), self.env.disk.space(&self.options.root).ok())
     }

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use super::batch::TagsCode;
 use super::commit_log::CommitLog;
 use super::consume_queue::{ConsumeQueue, QueueFiles};
-use super::damage::Damage;
+use super::damage::CorruptRecords;
 use super::deleted_topics::DeletedTopics;
 use super::error::{Refusal, StoreError};
 use super::holds::Holds;
@@ -16,7 +16,7 @@ use super::lite::Lite;
 use super::options::{FlushMode, StoreOptions};
 use super::preload::Preload;
 use super::queues::Queues;
-use super::seldom::Seldom;
+use super::seldom::LogRateLimit;
 use super::state::WriteState;
 use super::tier::Tiering;
 use super::{derive, paths};
@@ -28,7 +28,7 @@ use crate::proto::PhysicalOffset;
 pub struct Store {
     pub(crate) env: Env,
     pub(crate) options: StoreOptions,
-    /// Whoever had it open before has closed it cleanly.
+    /// Whether the previous process closed the store cleanly.
     pub(crate) was_closed: bool,
     pub(crate) log: CommitLog,
     pub(crate) queues: Queues,
@@ -36,44 +36,48 @@ pub struct Store {
     pub(crate) index: Option<IndexService>,
     /// `indexMsgTimestamp` as the index last gave it, for the checkpoint.
     pub(crate) index_synced: AtomicI64,
-    /// Up to where the log is in the index.
+    /// The log position up to which records are in the key index.
     pub(crate) dispatched: AtomicU64,
     /// Records below this have their queue entries in synced files.
     pub(crate) queues_synced: AtomicU64,
-    /// The same as the saved queue table says it. On a full disk it stays behind.
+    /// The log position that the saved table of queue lengths covers. On a full disk it lags behind `queues_synced`.
     pub(crate) queue_table_end: AtomicU64,
-    /// Since the queue table was saved, queues were deleted or renumbered, of which the log says nothing.
+    /// Whether queues were deleted or renumbered since the table of queue lengths was saved. The log does not record
+    /// such changes.
     pub(crate) queues_changed: AtomicBool,
-    /// Held over saves of the file; nothing else is asked for meanwhile.
+    /// The tombstones of deleted topics. The lock is held while their file is saved, and no other lock is taken
+    /// meanwhile.
     pub(crate) deleted_topics: futures::lock::Mutex<DeletedTopics>,
-    /// Records at or above this wait in the log for something, and stay.
+    /// Retention keeps the records from this position on, because some still wait for delivery. See [`Store::pin`].
     pub(crate) pinned: AtomicU64,
-    /// The same for the journal of POP consumers.
+    /// Retention keeps the records from this position on, because the journal of POP consumers needs them.
     pub(crate) journal_pinned: AtomicU64,
-    /// Retention wants records below this to go.
+    /// The log position up to which retention has tried to delete segments.
     pub(crate) unwanted: AtomicU64,
-    /// What else keeps expired segments.
+    /// The reserve times, delayed messages and open transactions that keep expired segments.
     pub(crate) holds: Holds,
     pub(crate) tier: Tiering,
     pub(crate) lite: Lite,
-    /// The disk refused the space for a segment; for the next pass of retention.
+    /// Whether allocating a segment has failed for lack of space since the last pass of retention.
     pub(crate) no_space: AtomicBool,
-    /// See [`Store::segment_size`].
+    /// The size of each segment. An empty slave may replace it with its master's.
     pub(super) segment_size: AtomicU64,
-    /// See [`Store::may_change_segment_size`].
+    /// Whether no setting fixes the segment size, so that an empty slave may adopt its master's.
     pub(super) is_segment_size_open: AtomicBool,
-    /// See [`Store::allow_bodies_of`].
+    /// The largest record that may be appended. It grows when `maxMessageSize` is raised.
     pub(super) record_size_max: AtomicU64,
-    /// See [`Store::await_successor`].
+    /// The fitness of the replica that can take over as the master. See [`Store::await_successor`].
     pub(crate) successor: Mutex<Option<Fitness>>,
-    /// This process has made the [`ballast`](super::ballast), and has shed none of it since.
+    /// Whether this process has allocated the [`ballast`](super::ballast) file (reserved disk space), and has not
+    /// shrunk it since.
     pub(crate) has_ballast: AtomicBool,
-    /// Records that are damaged.
-    pub(crate) damage: Damage,
-    /// This process has written the log from here on, and no sync of it has failed.
+    /// The corrupt records that have been found.
+    pub(crate) corrupt_records: CorruptRecords,
+    /// The position from which this process has written the log, so that recent records need no checksum verification.
+    /// A failed fsync sets it to `u64::MAX`.
     pub(crate) trusted_from: AtomicU64,
-    /// For the lines about messages that are damaged.
-    pub(crate) damage_told: Seldom,
+    /// The rate limit for log lines about corrupt messages.
+    pub(crate) corruption_log_limit: LogRateLimit,
     pub(crate) preload: Mutex<Preload>,
     pub(crate) state: WriteState,
     pub(crate) counters: Counters,
@@ -95,17 +99,15 @@ pub(crate) struct Counters {
 pub struct Statistics {
     /// Messages stored since the start.
     pub messages_appended: u64,
-    /// Bytes of their records.
+    /// The total size of the records stored since the start.
     pub bytes_appended: u64,
     /// Messages read by [`Store::read`].
     pub messages_read: u64,
-    /// Bytes of their records.
+    /// The total size of the records read by [`Store::read`].
     pub bytes_read: u64,
     /// Successful syncs of the log.
     pub syncs: u64,
-    /// Queues there are.
     pub queues: usize,
-    /// Segments there are.
     pub segments: usize,
 }
 
@@ -115,25 +117,25 @@ impl Store {
         &self.options
     }
 
-    /// When a send counts as stored.
     pub fn flush_mode(&self) -> FlushMode {
         self.options.flush
     }
 
-    /// A queue, if it has ever been asked for or holds a message.
+    /// Returns a consume queue, or `None` if it has not been created.
     pub fn queue(&self, topic: &str, queue_id: u32) -> Option<Arc<ConsumeQueue>> {
         self.queues.get(topic, queue_id)
     }
 
-    /// Where the next message of a queue goes, whether consumers see those before it or not; 0 if there is no queue.
-    /// Offsets of groups are measured by it: what a group has consumed elsewhere may only not be confirmed here yet.
+    /// The offset that a queue's next message gets, counting unconfirmed messages, or 0 if there is no such queue.
+    /// Consumer offsets are compared with this, because messages that a group consumed at another replica may still be
+    /// unconfirmed here.
     pub fn stored_end(&self, topic: &str, queue_id: i32) -> i64 {
         let queue = u32::try_from(queue_id).ok().and_then(|id| self.queue(topic, id));
         queue.map_or(0, |queue| i64::try_from(queue.stored_end().0).unwrap_or(i64::MAX))
     }
 
-    /// A queue, made if it is missing. It takes no disk space before its first message. Keep the handle: looking it up
-    /// costs more than storing a message.
+    /// Returns a consume queue, and creates it if it is missing. It takes no disk space before its first message. Keep
+    /// the handle: looking it up costs more than storing a message.
     pub fn queue_or_create(&self, topic: &str, queue_id: u32) -> Result<Arc<ConsumeQueue>, StoreError> {
         if !paths::is_directory_name(topic) || i32::try_from(queue_id).is_err() {
             return Err(StoreError::NoSuchQueue { topic: topic.into(), queue_id });
@@ -161,22 +163,22 @@ impl Store {
         PhysicalOffset(self.log.min())
     }
 
-    /// Readers see records that end at or below this.
+    /// The confirmed position: readers see the records that end at or below it.
     pub fn confirmed(&self) -> PhysicalOffset {
         PhysicalOffset(self.log.confirmed())
     }
 
-    /// Everything below this has survived a sync.
+    /// The position up to which the log is fsynced.
     pub fn flushed(&self) -> PhysicalOffset {
         PhysicalOffset(self.log.flushed())
     }
 
-    /// Where the next record goes, or the filler before it.
+    /// The log's end: where the next record or end-of-segment marker is written.
     pub fn end(&self) -> PhysicalOffset {
         PhysicalOffset(self.log.end())
     }
 
-    /// Records below this are in the index.
+    /// The log position up to which records are in the key index.
     pub fn dispatched(&self) -> PhysicalOffset {
         PhysicalOffset(self.dispatched.load(Ordering::Acquire))
     }
@@ -186,7 +188,7 @@ impl Store {
         self.state.refusal()
     }
 
-    /// Whether an fsync has failed, so that it takes no writes until it is opened again.
+    /// Whether a write or fsync has failed, so that the store rejects writes until it is reopened.
     pub(crate) fn has_failed(&self) -> bool {
         self.state.poisoned().is_some()
     }
@@ -200,12 +202,13 @@ impl Store {
         }
     }
 
-    /// From now on no segment is deleted that reaches above `from`, however full the disk is. `None` lets them all go.
+    /// Keeps retention from deleting any segment that reaches above `from`, however full the disk is. `None` removes
+    /// the pin.
     pub fn pin(&self, from: Option<PhysicalOffset>) {
         self.pinned.store(from.map_or(u64::MAX, |from| from.0), Ordering::Release);
     }
 
-    /// Below this nothing is pinned, see [`Store::pin`].
+    /// The position from which retention keeps the log, as set by [`Store::pin`].
     pub fn pinned(&self) -> Option<PhysicalOffset> {
         let pinned = self.pinned.load(Ordering::Acquire);
         (pinned != u64::MAX).then_some(PhysicalOffset(pinned))
@@ -216,12 +219,14 @@ impl Store {
         self.journal_pinned.store(from.map_or(u64::MAX, |from| from.0), Ordering::Release);
     }
 
-    /// The lower of the two pins; `u64::MAX` without any.
+    /// The position from which retention must keep the log: the lower of [`Store::pin`] and [`Store::pin_journal`], or
+    /// `u64::MAX` without either.
     pub(super) fn kept_from(&self) -> u64 {
         self.pinned.load(Ordering::Acquire).min(self.journal_pinned.load(Ordering::Acquire))
     }
 
-    /// Retention wants to delete what lies below this: who has pinned it should put it into the log again.
+    /// The position up to which retention has tried to delete segments. A component that has pinned records below it
+    /// should append them again, and move its pin.
     pub fn unwanted(&self) -> PhysicalOffset {
         PhysicalOffset(self.unwanted.load(Ordering::Acquire))
     }

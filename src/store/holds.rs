@@ -21,9 +21,9 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 /// For each queue of the delay topic, the first message that is not delivered.
 pub(crate) type DelayProgress = BTreeMap<u32, QueueOffset>;
 
-/// What the broker has promised to keep. Retention asks once per pass.
+/// The broker's view of which messages must outlive `fileReservedTime`. Retention queries it once per pass.
 pub(crate) trait Promises: Send + Sync {
-    /// `None` if this broker delivers no delayed messages.
+    /// The delivery progress of each delay level. `None` if this broker delivers no delayed messages.
     fn delay_progress(&self) -> Option<DelayProgress>;
 
     /// The first half message that may be open, by the saved progress. `None` if this broker decides no transactions.
@@ -32,10 +32,10 @@ pub(crate) trait Promises: Send + Sync {
     /// The topics that have a reserve time, with that time in milliseconds.
     fn reserve_times(&self) -> Vec<(Arc<str>, i64)>;
 
-    /// A pass of retention begins.
+    /// Called at the start of each pass of retention.
     fn on_pass(&self);
 
-    /// Segments have been deleted.
+    /// Called after retention has deleted segments.
     fn on_deleted(&self, store: &Store);
 }
 
@@ -44,19 +44,19 @@ pub(crate) trait Promises: Send + Sync {
 pub(crate) struct Holds {
     promises: OnceLock<Box<dyn Promises>>,
     delays: Mutex<Option<Delays>>,
-    /// Delayed messages below this position keep retention from deleting.
+    /// Delayed and half messages below this position block retention, and are to be copied to the log's end.
     wanted: AtomicU64,
-    /// The last attempt to move such messages failed.
+    /// Whether the last attempt to copy the messages that block retention failed.
     moving_fails: AtomicBool,
-    /// Asks for the half messages below `wanted` to be written again.
+    /// A callback that requests new copies of the open half messages that block retention.
     roll_halves: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
 
-/// A delivered message holds its segment until its copy is synced and confirmed: otherwise a power cut or an election could
-/// lose both.
+/// The delivery progress of the delay levels, as retention sees it. A delivered message keeps its segment until its
+/// copy is fsynced and confirmed: otherwise a power cut or an election could lose both.
 struct Delays {
     synced: DelayProgress,
-    /// Progress that counts once the log is synced up to that position.
+    /// Newer delivery progress, which takes effect once the log is fsynced and confirmed up to the given position.
     unsynced: Option<(DelayProgress, PhysicalOffset)>,
 }
 
@@ -69,12 +69,13 @@ impl Delays {
 }
 
 impl Holds {
-    /// Retention asks `promises` from now on. The first call counts.
+    /// Registers the object that tells retention which messages to keep. Only the first call has an effect.
     pub(crate) fn set_promises(&self, promises: Box<dyn Promises>) {
         let _ = self.promises.set(promises);
     }
 
-    /// The first call counts.
+    /// Registers the callback that runs when open half messages block retention, and must be written again. Only the
+    /// first call has an effect.
     pub(crate) fn on_wanted_halves(&self, roll: Box<dyn Fn() + Send + Sync>) {
         let _ = self.roll_halves.set(roll);
     }
@@ -87,12 +88,12 @@ impl Holds {
         self.promises.get().inspect(|promises| promises.on_deleted(store));
     }
 
-    /// Delayed and half messages below this position are to be moved.
+    /// The position below which delayed and half messages block retention, and are to be copied to the log's end.
     pub(crate) fn wanted(&self) -> PhysicalOffset {
         PhysicalOffset(self.wanted.load(Ordering::Acquire))
     }
 
-    /// Notes whether the copies of wanted messages could be stored.
+    /// Records whether the last attempt to copy the messages that block retention failed.
     pub(crate) fn set_moving_fails(&self, fails: bool) {
         self.moving_fails.store(fails, Ordering::Release);
     }
@@ -103,7 +104,7 @@ impl Holds {
 }
 
 impl Store {
-    /// Begins a pass of retention.
+    /// Samples the delivery progress of the delay levels, at the start of a pass of retention.
     pub(super) fn note_delay_progress(&self) {
         let progress = self.holds.promises.get().and_then(|promises| promises.delay_progress());
         let mut delays = self.holds.delays();
@@ -121,8 +122,9 @@ impl Store {
         delays.on_flushed(safe);
     }
 
-    /// How many of the segments that `guard` wants to delete for `reason` can go.
-    pub(super) fn unheld(&self, guard: &DiskGuard, seen: &Observation<'_>, reason: DeleteReason) -> usize {
+    /// Returns how many of the segments that `guard` would delete are not held by a reserve time, a delayed message or
+    /// an open transaction. Requests new copies of the messages that hold the others.
+    pub(super) fn deletable_count(&self, guard: &DiskGuard, seen: &Observation<'_>, reason: DeleteReason) -> usize {
         let end = |segment: &Segment| PhysicalOffset(segment.base.0 + segment.len);
         let mut segments = seen.segments.to_vec();
         let reserved_from = self.reserved_from(seen.now, guard.reserved_ms());
@@ -137,7 +139,8 @@ impl Store {
             is_forced || reserved_from.is_none_or(|from| segments[..count].iter().all(|it| end(it) <= from)),
             "INV-RET-2: a segment expires with a message within its topic's reserve.time"
         );
-        // A full disk that takes no copies would stay full for ever.
+        // If a full disk has no room for copies of the waiting messages, delete them anyway. Otherwise it would stay
+        // full forever.
         if (is_forced || seen.no_space) && self.holds.moving_fails.swap(false, Ordering::AcqRel) {
             crate::sometimes!("retention gave up waiting messages that a full disk could not move");
             return count;
@@ -184,7 +187,8 @@ impl Store {
 
     /// The position of the oldest message within its topic's reserve time, of the topics that ask for more than `usual_ms`.
     fn reserved_from(&self, now: Millis, usual_ms: i64) -> Option<PhysicalOffset> {
-        // With a bucket, that keeps them. But lite consumers read only the local log.
+        // With object storage, the bucket keeps messages for their reserve time. Only lite topics still need the local
+        // log.
         let has_catalog = self.tier.catalog(|_| ()).is_some();
         let mut topics = self.holds.promises.get().filter(|_| !has_catalog || self.lite.is_used())?.reserve_times();
         topics.retain(|(topic, _)| !has_catalog || self.lite.is_parent(topic));

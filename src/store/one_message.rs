@@ -12,9 +12,10 @@ use crate::proto::QueueOffset;
 #[must_use]
 pub(crate) enum Presence {
     Found,
-    /// It lies above the confirmed position, as after a start of a master that waits for its slaves. Read it again later.
+    /// The message is above the confirmed position, for example while a restarted master waits for its slaves. Retry
+    /// later.
     Unconfirmed,
-    /// It has expired or is corrupt.
+    /// The message has expired or is corrupt.
     Gone,
 }
 
@@ -28,7 +29,7 @@ impl Store {
         out: &mut Vec<u8>,
     ) -> Result<Presence, StoreError> {
         let (outcome, _) = self.read_as(wait, queue, offset, &ReadLimits::new(1, 0), &mut Only(offset), out)?;
-        // The maximum that the read has seen: the queue's may have passed the offset since.
+        // Compare with the maximum that the read saw, since the queue may have grown past the offset meanwhile.
         Ok(match outcome.records {
             0 if offset >= outcome.max => Presence::Unconfirmed,
             0 => Presence::Gone,
@@ -37,7 +38,7 @@ impl Store {
     }
 }
 
-/// Ends a read after its first entry.
+/// A filter that matches only this offset, and ends a read after its first entry.
 struct Only(QueueOffset);
 
 impl MessageFilter for Only {

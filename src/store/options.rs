@@ -9,22 +9,23 @@ use crate::proto::message::DelayLevels;
 /// When a send counts as stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FlushMode {
-    /// Once a sync covers it (`SYNC_FLUSH`): it survives a power cut. Consumers see it only then.
+    /// `SYNC_FLUSH`: a send is stored once an fsync covers it, so it survives a power cut. Consumers see it only then.
     Sync,
-    /// Once it is written (`ASYNC_FLUSH`): it survives the end of the process, and a power cut after the next sync.
+    /// `ASYNC_FLUSH`: a send is stored once it is written. It survives a process crash at once, and a power cut after
+    /// the next fsync.
     Async,
 }
 
-/// Everything that decides how a store lies on disk and what it promises. Sizes are in bytes.
+/// The options for a store's layout on disk and its durability. Sizes are in bytes.
 #[derive(Clone, Debug)]
 pub struct StoreOptions {
     /// `storePathRootDir`.
     pub root: PathBuf,
     /// `storePathCommitLog`, by default `commitlog` below the root.
     pub commit_log_dir: PathBuf,
-    /// `mappedFileSizeCommitLog`, by default 1 GiB. An existing log has to have the same.
+    /// `mappedFileSizeCommitLog`, by default 1 GiB. It must match an existing log.
     pub segment_size: u64,
-    /// `mappedFileSizeConsumeQueue`, a multiple of 20, by default 6,000,000. An existing store has to have the same.
+    /// `mappedFileSizeConsumeQueue`, a multiple of 20, by default 6,000,000. It must match an existing store.
     pub queue_file_size: u64,
     /// `maxHashSlotNum`, by default 5,000,000.
     pub index_slots: u32,
@@ -43,7 +44,7 @@ pub struct StoreOptions {
     pub memory_window: u64,
     /// Consume-queue files kept open at once.
     pub open_queue_files_max: usize,
-    /// Queues a store may have.
+    /// The most consume queues that the store may have.
     pub queues_max: usize,
 }
 
@@ -84,7 +85,8 @@ impl Store {
         self.record_size_max.load(Ordering::Relaxed)
     }
 
-    /// After a change of `maxMessageSize`. The bound never falls, because delayed messages and retries are appended again.
+    /// Raises the limit on record size after a change of `maxMessageSize`. The limit never falls, because delayed
+    /// messages and retries are appended again.
     pub(crate) fn allow_bodies_of(&self, bytes: u32) {
         self.record_size_max.fetch_max(record_size_max(bytes), Ordering::Relaxed);
     }

@@ -12,18 +12,18 @@ use super::handle::Store;
 use super::segment::Segment;
 use crate::env::{Disk, OpenMode};
 
-/// With so many files nothing more is cut until somebody has removed some.
+/// The most files in the quarantine. At this limit, truncations fail until an operator removes some.
 const FILES_MAX: usize = 1024;
 /// Bytes copied at once.
 const CHUNK: u64 = 1 << 20;
-/// The file that is being written.
+/// The temporary name of a file that is being written.
 const UNFINISHED: &str = "unfinished";
 
 fn directory(root: &Path) -> PathBuf {
     root.join("parked")
 }
 
-/// The parked files of the store at `root`, oldest first.
+/// Lists the quarantined files (truncated tails of the log) of the store at `root`, oldest first.
 ///
 /// # Errors
 /// If their folder is there and cannot be read.
@@ -33,10 +33,7 @@ pub fn files(disk: &dyn Disk, root: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(entries.iter().filter(|entry| entry.name != UNFINISHED).map(|entry| directory.join(&entry.name)).collect())
 }
 
-/// The records of a parked file, one behind the other; a filler may end them.
-///
-/// # Errors
-/// What the disk said.
+/// Reads a quarantined file: records back to back, possibly followed by an end-of-segment marker.
 pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<Vec<u8>> {
     let file = disk.open(path, OpenMode::Read)?;
     let mut bytes = vec![0; file.len()? as usize];
@@ -45,7 +42,7 @@ pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<Vec<u8>> {
 }
 
 impl Store {
-    /// Copies a range of the log that begins with a record. When this returns the copy survives a power cut.
+    /// Copies a range of the log into the quarantine, and fsyncs the copy. The range must begin with a record.
     pub(super) async fn park(&self, range: Range<u64>) -> io::Result<()> {
         let disk = &*self.env.disk;
         let root = &self.options.root;

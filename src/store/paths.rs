@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-/// Digits of a file's name: its first byte's position in the family of files.
+/// The digits in the name of a segment or queue file. The name is the position of the file's first byte.
 const NAME_DIGITS: usize = 20;
 
 /// The name of the file that begins at `base`.
@@ -15,7 +15,8 @@ pub fn file_base(name: &str) -> Option<u64> {
     (name.len() == NAME_DIGITS && name.bytes().all(|b| b.is_ascii_digit())).then(|| name.parse().ok()).flatten()
 }
 
-/// Is in the first replica group's store until `metaq store restore --groups` has restored all of them.
+/// A marker file in the first replica group's store. It exists until `metaq store restore --groups` has restored all
+/// groups.
 pub(crate) const RESTORING_GROUPS: &str = "restoringGroups";
 
 /// The consume queues' directory.
@@ -54,17 +55,17 @@ pub fn lite_dir(root: &Path) -> PathBuf {
     root.join("lite")
 }
 
-/// metaq's own blocks for a full disk, see [`super::ballast`]; RocketMQ ignores them.
+/// The file that reserves space for use on a full disk, see [`super::ballast`]; RocketMQ ignores it.
 pub fn ballast(root: &Path) -> PathBuf {
     root.join("ballast")
 }
 
-/// The marker that stands while the store is open.
+/// The marker file that exists while the store is open. If a start finds it, the last exit was unclean.
 pub fn abort(root: &Path) -> PathBuf {
     root.join("abort")
 }
 
-/// The marker that stands until a restore is finished.
+/// The marker file that exists until a restore from a backup is finished.
 pub fn restoring(root: &Path) -> PathBuf {
     root.join("restoring")
 }

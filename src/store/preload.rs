@@ -1,11 +1,13 @@
 //! Read-ahead for consumers that work off a backlog.
 //!
-//! Where much of a stretch of the log is read from the device, a job loads it and the next ones in large pieces, so that the
-//! following pulls find their records in the page cache. For a while those are read through the mapping, like the newest. A
-//! stretch that the device refuses stays with reads from the file. The entries of a queue are loaded ahead of its reader too.
+//! The log is divided into *stretches* of 4 MiB. When consumers read much of one stretch from the disk, a job loads it
+//! and the next ones, so that the following pulls find their records in the page cache. For a while those are read
+//! through the mapping, like the newest. A stretch that fails to load is still read from the file. A queue's entries
+//! are loaded ahead of its reader too.
 //!
-//! A backlog yields to producers: while the log grows, the job rests after each stretch for as long as that took, and cold reads wait
-//! with it. A reader that needs less than half of the device's time stays behind the job, and notices nothing.
+//! Producers have priority: while the log grows, the job pauses after each stretch for as long as the load took, and
+//! cold reads wait too. A reader that needs less than half of the disk's time stays behind the job, and is not slowed
+//! down.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -18,35 +20,37 @@ use super::consume_queue::ConsumeQueue;
 use super::handle::Store;
 use crate::env::{BoxFuture, Mapping};
 
-/// Bytes of a stretch; number `n` begins at `n` times as many. One that lies in two files is never loaded.
+/// The size of a *stretch*, the unit of read-ahead in the log. Stretch `n` begins at `n * STRETCH_BYTES`. A stretch
+/// that spans two segments is never loaded.
 pub(super) const STRETCH_BYTES: u64 = 4 << 20;
-/// So many bytes that are read of a stretch make the next ones worth loading.
+/// Read-ahead starts once consumers have read this many bytes of one stretch of the log.
 const DENSE_BYTES: u64 = STRETCH_BYTES / 8;
-/// Stretches that are loaded ahead: some 40 ms of a reader at full speed.
+/// How many stretches of the log are loaded ahead: about 40 ms for a reader at full speed.
 const AHEAD: u64 = 4;
-/// Stretches of which something is known: enough for a dozen readers at different places.
+/// The most stretches of the log that are tracked: enough for a dozen readers at different positions.
 const KNOWN_MAX: usize = 64;
-/// How long a stretch is not loaded again.
-const STAYS: Duration = Duration::from_secs(5);
-/// How long a stretch that could not be loaded is left alone: a device may take seconds over each try at a bad sector.
-const SHUNNED: Duration = Duration::from_secs(600);
-/// The log counts as growing for so long after it has grown.
+/// How long a preloaded stretch of the log is assumed to stay in the page cache.
+const LOADED_TTL: Duration = Duration::from_secs(5);
+/// How long to wait before retrying a stretch of the log that failed to load. A disk may spend seconds on each read of
+/// a bad sector.
+const FAILED_LOAD_BACKOFF: Duration = Duration::from_secs(600);
+/// How long after an append the log still counts as growing, so that read-ahead yields to producers.
 const GROWING: Duration = Duration::from_secs(1);
-/// The longest rest, so that a device that stalls once does not stall readers twice.
+/// The longest pause between two loads, so that a disk that stalls once does not stall readers twice.
 const REST_MAX: Duration = Duration::from_millis(50);
-/// A timer would stretch a shorter one to this.
+/// Shorter pauses are skipped, because a timer would round them up to this.
 const REST_MIN: Duration = Duration::from_millis(1);
-/// Whoever reads past a multiple of so many entries gets twice as many loaded.
+/// When a reader passes a multiple of this many queue entries, twice as many are loaded ahead.
 const ENTRIES_STEP: u64 = 1 << 15;
 
-/// What is read and what is loaded. Times are monotonic.
+/// The state of read-ahead: which stretches of the log consumers read, and which are loaded. Times are monotonic.
 #[derive(Default)]
 pub(crate) struct Preload {
-    /// Stretches and the bytes read of each, the youngest last.
+    /// The numbers of recently read stretches of the log, with the bytes read from each. The newest is last.
     read: VecDeque<(u64, u64)>,
-    /// The youngest last.
-    tried: VecDeque<Tried>,
-    /// The stretch from which on loading is due.
+    /// The recent attempts to load a stretch of the log. The newest is last.
+    tried: VecDeque<LoadAttempt>,
+    /// The number of the stretch at which the next read-ahead job starts, if one is due.
     due: Option<u64>,
     under_way: bool,
     /// The log's end at the last load, and until when it counts as growing.
@@ -54,16 +58,17 @@ pub(crate) struct Preload {
     rests_until: Duration,
 }
 
-/// A stretch that a job was at.
-struct Tried {
+/// An attempt to load a stretch of the log into the page cache.
+struct LoadAttempt {
     stretch: u64,
     loaded: bool,
-    /// When that means nothing any more.
+    /// The monotonic time at which this result expires.
     until: Duration,
 }
 
 impl Preload {
-    /// So many bytes of old records were read of a stretch.
+    /// Records that a consumer read `bytes` of old records from `stretch`, and schedules read-ahead once enough was
+    /// read there.
     pub(super) fn on_read(&mut self, stretch: u64, bytes: u64) {
         let known = self.read.iter().rposition(|(known, _)| *known == stretch);
         let bytes = bytes + known.and_then(|place| self.read.remove(place)).map_or(0, |(_, before)| before);
@@ -88,7 +93,7 @@ impl Preload {
         self.tried.iter().rev().find(|tried| tried.stretch == stretch && now < tried.until).map(|tried| tried.loaded)
     }
 
-    /// What a job is to load now; nothing while another one is under way.
+    /// Starts a read-ahead job, and returns the stretches that it must load. Returns none while another job runs.
     fn begin(&mut self, now: Duration) -> Vec<u64> {
         let Some(due) = self.due.take_if(|_| !self.under_way) else { return Vec::new() };
         let missing: Vec<u64> = (due..=due + AHEAD).filter(|stretch| self.outcome(*stretch, now).is_none()).collect();
@@ -96,7 +101,8 @@ impl Preload {
         missing
     }
 
-    /// A load has taken this `time`, and the log ends at `end`.
+    /// Records the `time` that a load took. If the log's `end` has moved recently, schedules a pause of the same length
+    /// for the producers' sake.
     fn on_loaded(&mut self, time: Range<Duration>, end: u64) {
         let (known, until) = self.growth.get_or_insert((end, Duration::ZERO));
         if std::mem::replace(known, end) != end {
@@ -107,20 +113,20 @@ impl Preload {
         }
     }
 
-    /// Returns the stretch that is forgotten for this one.
+    /// Records an attempt to load `stretch`. Returns the oldest tracked stretch if it had to be evicted.
     fn on_tried(&mut self, stretch: u64, loaded: bool, now: Duration) -> Option<u64> {
         self.tried.retain(|tried| tried.stretch != stretch);
-        self.tried.push_back(Tried { stretch, loaded, until: now + if loaded { STAYS } else { SHUNNED } });
+        self.tried.push_back(LoadAttempt { stretch, loaded, until: now + if loaded { LOADED_TTL } else { FAILED_LOAD_BACKOFF } });
         (self.tried.len() > KNOWN_MAX).then(|| self.tried.pop_front())?.map(|oldest| oldest.stretch)
     }
 }
 
 impl Store {
-    /// The job that loads what readers of old records will want next, if one is due. Ask after a read of these entries of
-    /// `queue` that was cold, and run the job to its end beside the readers; without it they are only slower.
+    /// Returns a read-ahead job, if one is due. Call it after a cold read of the offsets `read` of `queue`, and run the
+    /// job to completion in the background. Without the job, readers are only slower.
     pub fn preload_job(self: &Arc<Self>, queue: &ConsumeQueue, read: Range<u64>) -> Option<BoxFuture<'static, ()>> {
         if read.start / ENTRIES_STEP < read.end / ENTRIES_STEP {
-            // Whoever reads them hears of what is wrong with them.
+            // Errors are ignored here: the reader of these entries will get them.
             let load = self.files.load_ahead(queue, read.end, ENTRIES_STEP)?;
             return Some(Box::pin(load.map(drop)));
         }
@@ -138,7 +144,7 @@ impl Store {
         }))
     }
 
-    /// To be awaited before a consumer's read that needs the device.
+    /// Sleeps while read-ahead pauses for the producers' sake. Await it before a consumer's read that needs the disk.
     pub(crate) async fn yield_to_sends(&self) {
         let rest = self.preload().rests_until.saturating_sub(self.env.clock.monotonic());
         if rest >= REST_MIN {
@@ -152,13 +158,14 @@ impl Store {
         let loaded = mapping.load(at, STRETCH_BYTES as usize).await.is_ok();
         self.preload().on_loaded(began..self.env.clock.monotonic(), self.log.end());
         let forgotten = self.preload().on_tried(stretch, loaded, self.env.clock.monotonic());
-        // Else the process's page tables would grow with the backlog.
+        // Unmap the evicted stretch's pages, or the process's page tables would grow with the backlog.
         if let Some((mapping, at)) = forgotten.and_then(|stretch| self.mapping_of(stretch)) {
             mapping.release(at, STRETCH_BYTES as usize).await;
         }
     }
 
-    /// Where a stretch is mapped, if all of it is written.
+    /// The mapping that holds a stretch of the log, and its offset there. `None` unless the stretch is fully written
+    /// and within one segment.
     fn mapping_of(&self, stretch: u64) -> Option<(Arc<dyn Mapping>, usize)> {
         let at = stretch * STRETCH_BYTES;
         let segments = self.log.segments();
@@ -203,7 +210,7 @@ mod tests {
 
     #[test]
     fn what_the_device_refused_is_not_asked_for_again_soon() {
-        for (now, wanted) in [(STAYS, &[0, 1, 3, 4][..]), (SHUNNED, &[0, 1, 2, 3, 4])] {
+        for (now, wanted) in [(LOADED_TTL, &[0, 1, 3, 4][..]), (FAILED_LOAD_BACKOFF, &[0, 1, 2, 3, 4])] {
             let mut preload = Preload::default();
             preload.on_tried(2, false, NOW);
             assert!(!preload.is_loaded(2, || NOW));
@@ -217,6 +224,6 @@ mod tests {
         let mut preload = Preload::default();
         assert!((0..KNOWN_MAX as u64).all(|stretch| preload.on_tried(stretch, true, NOW).is_none()));
         assert_eq!(preload.on_tried(100, true, NOW), Some(0));
-        assert!(preload.is_loaded(1, || NOW) && !preload.is_loaded(1, || STAYS) && !preload.is_loaded(0, || NOW));
+        assert!(preload.is_loaded(1, || NOW) && !preload.is_loaded(1, || LOADED_TTL) && !preload.is_loaded(0, || NOW));
     }
 }

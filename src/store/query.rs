@@ -12,8 +12,9 @@ use crate::proto::message::record::{BodyCrc, Parsed};
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
 use crate::proto::PhysicalOffset;
 
-/// Bytes of records in one answer, at most, unless the first is longer: a frame, less room for its header.
-const ANSWER_BYTES_MAX: usize = MAX_FRAME_LEN - 4096;
+/// The most bytes of records in one response: a frame, less room for its header. The first record is returned even if
+/// it is longer.
+const RESPONSE_BYTES_MAX: usize = MAX_FRAME_LEN - 4096;
 
 /// What [`Store::query_by_key`] found, besides the records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,7 +35,7 @@ impl Store {
         self.query_stored_in(query, &(Millis(i64::MIN)..=Millis(i64::MAX)), out)
     }
 
-    /// The same, but only records whose store time lies within the times of the query.
+    /// Like [`Store::query_by_key`], but returns only records whose store time is exactly within the query's range.
     pub(crate) fn query_by_key_and_time(
         &self,
         query: &KeyQuery<'_>,
@@ -54,14 +55,14 @@ impl Store {
         let mut failed = None;
         let mut bytes = 0;
         let found = index.query(query, &mut |at| {
-            if bytes > ANSWER_BYTES_MAX {
+            if bytes > RESPONSE_BYTES_MAX {
                 return false;
             }
             record.clear();
             match self.record_at(at, &mut record) {
                 Ok(()) if answers(&record, at, query, stored) => {
                     bytes += record.len();
-                    bytes <= ANSWER_BYTES_MAX.max(record.len())
+                    bytes <= RESPONSE_BYTES_MAX.max(record.len())
                 }
                 Ok(()) | Err(StoreError::NoRecord { .. }) => false,
                 Err(error) => {
@@ -77,7 +78,7 @@ impl Store {
             last_update_offset: found.last_update_offset,
         };
         for at in found.offsets {
-            // It may have expired a moment ago.
+            // The record may have expired since the index was searched.
             if self.record_at(at, out).is_ok() {
                 answer.records += 1;
             }

@@ -24,21 +24,22 @@ pub(crate) const TABLE_LEN_MAX: u64 = 256 << 20;
 pub(crate) struct QueueTable {
     /// Every record below this position of the log has its entry in the files.
     pub log_end: u64,
-    /// Where the last record before begins, and when it was stored: tells whether the table belongs to a log.
+    /// The position of the last record before `log_end`. With `last_store_time`, it shows whether the table matches a
+    /// log.
     pub last_record: u64,
-    /// See `last_record`.
+    /// The store time of the record at `last_record`.
     pub last_store_time: Millis,
-    /// After a clean exit: where the last indexed record begins, and up to where the log was looked at for keys. The
-    /// second cannot be told from the index itself, since records without keys leave no trace there.
+    /// After a clean exit: the position of the last record that has an entry in the key index.
     pub index_next: u64,
-    /// See `index_next`.
+    /// After a clean exit: the position up to which the log was scanned for keys. The index cannot tell this, since
+    /// records without keys leave no trace there.
     pub indexed: u64,
-    /// By topic and queue id.
+    /// Each queue's range of offsets, by topic and queue id.
     pub queues: BTreeMap<(Arc<str>, u32), QueueExtent>,
 }
 
 impl QueueTable {
-    /// The lengths of `queues`; the rest is the caller's to fill in.
+    /// Returns a table with the lengths of `queues`. The caller fills in the other fields.
     pub(crate) fn of(queues: &[Arc<ConsumeQueue>]) -> QueueTable {
         QueueTable { queues: QueueTable::extents(queues, ConsumeQueue::extent), ..QueueTable::default() }
     }
@@ -48,7 +49,7 @@ impl QueueTable {
         extent: impl Fn(&ConsumeQueue) -> QueueExtent,
     ) -> BTreeMap<(Arc<str>, u32), QueueExtent> {
         let extents = queues.iter().map(|queue| ((Arc::clone(queue.topic()), queue.id()), extent(queue)));
-        // A queue that never had an entry has no file to miss.
+        // Skip queues that never had an entry: they have no file that could be lost.
         extents.filter(|(_, extent)| extent.next > 0).collect()
     }
 

@@ -1,4 +1,4 @@
-//! All consume queues of a store, by topic and number.
+//! All consume queues of a store, by topic and queue id.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -7,7 +7,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use super::consume_queue::ConsumeQueue;
 use super::error::StoreError;
 
-/// The queues. Looked up once per session and queue, not once per message.
+/// The registry of consume queues. A session looks a queue up once, not for each message.
 pub(crate) struct Queues {
     max: AtomicUsize,
     inner: RwLock<Inner>,
@@ -25,7 +25,7 @@ impl Queues {
         Queues { max: AtomicUsize::new(max), inner: RwLock::default() }
     }
 
-    /// Changes the limit; what is there stays.
+    /// Changes the limit on the number of queues. Existing queues stay.
     pub(crate) fn set_max(&self, max: usize) {
         self.max.store(max, Ordering::Relaxed);
     }
@@ -58,7 +58,7 @@ impl Queues {
         Ok(queue)
     }
 
-    /// Takes a topic's queues out.
+    /// Removes and returns all queues of a topic.
     pub(crate) fn remove_topic(&self, topic: &str) -> Vec<Arc<ConsumeQueue>> {
         let mut inner = self.inner.write().unwrap_or_else(PoisonError::into_inner);
         let removed: Vec<_> = inner.topics.remove(topic).into_iter().flat_map(BTreeMap::into_values).collect();
@@ -66,11 +66,11 @@ impl Queues {
         removed
     }
 
-    /// Takes those of a topic's queues out that are to go.
-    pub(crate) fn remove_some(&self, topic: &str, goes: impl Fn(&ConsumeQueue) -> bool) -> Vec<Arc<ConsumeQueue>> {
+    /// Removes and returns the queues of a topic that match the predicate.
+    pub(crate) fn remove_some(&self, topic: &str, should_remove: impl Fn(&ConsumeQueue) -> bool) -> Vec<Arc<ConsumeQueue>> {
         let mut inner = self.inner.write().unwrap_or_else(PoisonError::into_inner);
         let Some(queues) = inner.topics.get_mut(topic) else { return Vec::new() };
-        let removed: Vec<_> = queues.values().filter(|queue| goes(queue)).cloned().collect();
+        let removed: Vec<_> = queues.values().filter(|queue| should_remove(queue)).cloned().collect();
         queues.retain(|_, queue| !removed.iter().any(|gone| Arc::ptr_eq(gone, queue)));
         if queues.is_empty() {
             inner.topics.remove(topic);
@@ -87,7 +87,7 @@ impl Queues {
         self.read().topics.keys().cloned().collect()
     }
 
-    /// Every queue, in order of topic and number.
+    /// Every queue, in order of topic and queue id.
     pub(crate) fn all(&self) -> Vec<Arc<ConsumeQueue>> {
         self.read().topics.values().flat_map(BTreeMap::values).cloned().collect()
     }

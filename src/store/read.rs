@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::atomic::Ordering;
 
-use super::ahead::Ahead;
+use super::ahead::ReadAhead;
 use super::cold::Wait;
 use super::consume_queue::{ConsumeQueue, EntryBlock, QueueEntry};
 use super::damage::is_whole;
@@ -23,60 +23,57 @@ pub struct ReadLimits {
     pub records: u32,
     /// Bytes wanted; the first record is returned whatever its size.
     pub bytes: u32,
-    /// What one answer holds at most of records near the end of the log.
+    /// The limit on one response for recent records, which are near the end of the log.
     pub recent: Portion,
-    /// What it holds at most of records further back.
+    /// The limit on one response for older records, which may have to be read from the disk.
     pub cold: Portion,
 }
 
-/// The most that one answer holds; the first record always fits.
+/// The most records and bytes in one response. The first record always fits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Portion {
-    /// Records.
     pub records: u32,
-    /// Bytes.
     pub bytes: u32,
 }
 
 impl Default for Portion {
-    /// 32 records and 256 KiB, RocketMQ's portion from memory.
+    /// 32 records and 256 KiB, RocketMQ's limits for a pull from memory.
     fn default() -> Portion {
         Portion { records: 32, bytes: 256 << 10 }
     }
 }
 
 impl ReadLimits {
-    /// So many records and bytes, in portions of the default size.
+    /// Limits a read to `records` and `bytes`, with the default limits for recent and cold records.
     pub fn new(records: u32, bytes: u32) -> ReadLimits {
         ReadLimits { records, bytes, recent: Portion::default(), cold: Portion::default() }
     }
 }
 
-/// What a filter is told of an entry before its record is read.
+/// The data of a consume queue entry that a filter sees before the record is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EntryForFilter {
-    /// The entry's number.
     pub offset: QueueOffset,
     /// Hash of the tag; in the delay topic the time of delivery.
     pub tags_code: i64,
-    /// Where the record lies.
     pub physical: PhysicalOffset,
-    /// Bytes of the record.
+    /// The record's size in bytes.
     pub size: u32,
 }
 
 /// Chooses messages. A closure over entries is a filter; one that has to see records implements the trait.
 pub trait MessageFilter {
-    /// Whether the entry's message may be wanted.
+    /// Whether the message may match, judging by its queue entry alone.
     fn matches_entry(&mut self, entry: &EntryForFilter) -> bool;
 
-    /// Whether the message is wanted, now that its record is there.
+    /// Whether the message matches, judging by its record. Called only if its entry has matched.
     fn matches_record(&mut self, record: &[u8]) -> bool {
         let _ = record;
         true
     }
 
-    /// Whether it has done as much work as one read may ask: the read ends behind the last message it decided on.
+    /// Whether the filter has used up its work budget for one read. The read then ends after the last message that it
+    /// evaluated.
     fn is_exhausted(&self) -> bool {
         false
     }
@@ -88,10 +85,10 @@ impl<F: FnMut(&EntryForFilter) -> bool> MessageFilter for F {
     }
 }
 
-/// RocketMQ's `GetMessageStatus`. A queue that does not exist is the caller's case.
+/// RocketMQ's `GetMessageStatus`. The caller handles a queue that does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadStatus {
-    /// At least one record.
+    /// At least one record was read.
     Found,
     /// Entries were looked at, none matched.
     NoMatchedMessage,
@@ -99,11 +96,11 @@ pub enum ReadStatus {
     MessageWasRemoving,
     /// The entries cannot be found; never the case with intact files.
     OffsetFoundNull,
-    /// Above everything stored; the next to read is where the next message goes.
+    /// The offset is above everything stored. The next offset to read is the queue's end.
     OffsetOverflowBadly,
-    /// At the maximum, or among messages that are not confirmed yet: wait for the next one.
+    /// The offset is the queue's maximum, or that of an unconfirmed message. The consumer should wait.
     OffsetOverflowOne,
-    /// Below the minimum.
+    /// The offset is below the queue's minimum.
     OffsetTooSmall,
     /// The queue never had a message.
     NoMessageInQueue,
@@ -112,7 +109,6 @@ pub enum ReadStatus {
 /// What a read found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadOutcome {
-    /// What was found.
     pub status: ReadStatus,
     /// Where to read next.
     pub next: QueueOffset,
@@ -127,10 +123,10 @@ pub struct ReadOutcome {
 }
 
 impl Store {
-    /// Appends records of `queue` from number `from` on to `out`, raw and one behind the other, as far as `limits`
-    /// allow. A short answer is no sign of the end. No record above the confirmed position is ever returned.
+    /// Appends the raw records of `queue` from offset `from` on to `out`, as far as `limits` allow. A short result does
+    /// not mean that the queue has ended. No record above the confirmed position is ever returned.
     ///
-    /// An error only if nothing could be read; `out` is as before then.
+    /// Fails only if nothing could be read. `out` is then unchanged.
     pub fn read(
         &self,
         queue: &ConsumeQueue,
@@ -158,7 +154,7 @@ impl Store {
         if !self.tier.has_bucket() {
             return read;
         }
-        // Only now: a read that retention has overtaken may have passed over records.
+        // Check the minimum after the read: if retention overtook it, it may have skipped records that the bucket has.
         if from < queue.min() {
             out.truncate(start);
             return self.read_below_min(queue, from, limits, filter, out);
@@ -198,7 +194,7 @@ impl Store {
             return Ok(outcome(ReadStatus::OffsetOverflowOne, from));
         }
         let segments = self.log.segments();
-        let mut scan = Scan::new(self, limits, Ahead::new(self, &segments, wait), out);
+        let mut scan = Scan::new(self, limits, ReadAhead::new(self, &segments, wait), out);
         let end = max.0.min(from.0.saturating_add(EXAMINED_MIN.max(u64::from(limits.records))));
         scan.run(wait, queue, from.0, end, filter)?;
         let records = scan.records;
@@ -223,8 +219,8 @@ impl Store {
         Ok((outcome, scan.ahead.stretch.is_some()))
     }
 
-    /// Appends up to `max` entries of `queue` from number `from` on to `out`, each with its number, and reads no records.
-    /// None is appended for what was never written. A short answer is no sign of the end.
+    /// Appends up to `max` entries of `queue` from offset `from` on to `out`, each with its offset. Reads no records,
+    /// and skips fillers. A short result does not mean that the queue has ended.
     pub fn entries(
         &self,
         queue: &ConsumeQueue,
@@ -236,7 +232,7 @@ impl Store {
         self.entries_below(queue, from, end, out)
     }
 
-    /// As [`Store::entries`], and those whose records are not confirmed yet as well: nothing that a consumer may see.
+    /// Like [`Store::entries`], but includes the entries of unconfirmed records, which must not reach a consumer.
     pub(crate) fn entries_unconfirmed_too(
         &self,
         queue: &ConsumeQueue,
@@ -273,7 +269,7 @@ impl Store {
         Ok(())
     }
 
-    /// When the message with number `offset` was stored; `None` if it is not there.
+    /// The store time of the message at `offset`, or `None` if it does not exist.
     pub fn store_time(&self, queue: &ConsumeQueue, offset: QueueOffset) -> Result<Option<Millis>, StoreError> {
         if offset < queue.min() || offset >= queue.max() {
             return Ok(None);
@@ -290,12 +286,13 @@ impl Store {
         self.store_time(queue, queue.min())
     }
 
-    /// What counts as recent from now on, see [`StoreOptions::memory_window`](super::StoreOptions).
+    /// Sets how close to the log's end a record must be to count as in memory. See
+    /// [`StoreOptions::memory_window`](super::StoreOptions).
     pub fn set_memory_window(&self, bytes: u64) {
         self.log.set_memory_window(bytes);
     }
 
-    /// Whether an entry is there and its record is near enough to the log's end to be in memory, presumably.
+    /// Whether the message at `offset` exists, and is near enough to the log's end that it is probably in memory.
     pub fn is_recent(&self, queue: &ConsumeQueue, offset: QueueOffset) -> bool {
         self.was_recent(queue, offset, self.log.end())
     }
@@ -312,25 +309,25 @@ impl Store {
     }
 }
 
-/// One read under way.
+/// The state of one running read of a queue.
 struct Scan<'a> {
     store: &'a Store,
     limits: &'a ReadLimits,
     out: &'a mut Vec<u8>,
     start: usize,
     records: usize,
-    /// Number of the next entry to look at.
+    /// The queue offset of the next entry to examine.
     next: u64,
-    /// A matching entry's record is gone.
+    /// Whether the record of a matching entry had expired or was corrupt.
     missing: bool,
     cold: bool,
-    ahead: Ahead<'a>,
-    /// The next entry, as long as none was passed over.
+    ahead: ReadAhead<'a>,
+    /// The offset after the last entry whose record was read. It equals `next` unless entries were skipped since.
     unbroken: u64,
 }
 
 impl<'a> Scan<'a> {
-    fn new(store: &'a Store, limits: &'a ReadLimits, ahead: Ahead<'a>, out: &'a mut Vec<u8>) -> Scan<'a> {
+    fn new(store: &'a Store, limits: &'a ReadLimits, ahead: ReadAhead<'a>, out: &'a mut Vec<u8>) -> Scan<'a> {
         let start = out.len();
         Scan { store, limits, out, start, records: 0, next: 0, missing: false, cold: false, ahead, unbroken: 0 }
     }
@@ -373,8 +370,8 @@ impl<'a> Scan<'a> {
         Ok(())
     }
 
-    /// The queue's files have nothing where an entry was written. After a failed sync the next start writes it again, and
-    /// consumers wait for that.
+    /// Handles an entry that is missing from the queue's files. After a failed fsync this is an error, because a
+    /// restart rebuilds the entry and consumers must not skip it. Otherwise it is logged as corruption.
     fn no_entry(&self, queue: &ConsumeQueue) -> Result<(), StoreError> {
         if queue.is_deleted() {
             return Ok(());
@@ -383,11 +380,12 @@ impl<'a> Scan<'a> {
             let lost = io::Error::other("a failed fsync has lost entries; restart the broker");
             return self.failed(StoreError::io("read the consume queue")(lost));
         }
-        self.tell_damage(queue, None);
+        self.log_corruption(queue, None);
         Ok(())
     }
 
-    /// What has been read already is worth an answer; the next read meets the error again.
+    /// Returns `error` only if no record has been read yet. Otherwise the partial result is sent, and the next read
+    /// hits the error again.
     fn failed(&self, error: StoreError) -> Result<(), StoreError> {
         if self.records > 0 {
             Ok(())
@@ -396,7 +394,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Looks at one entry; `false` if the answer is full without it.
+    /// Filters one entry, and appends its record if it matches. Returns `false` if the response has no room for it.
     fn add(
         &mut self,
         queue: &ConsumeQueue,
@@ -425,7 +423,7 @@ impl<'a> Scan<'a> {
                 return Err(StoreError::Damaged { at: physical });
             }
             self.missing = true;
-            self.tell_damage(queue, Some(physical));
+            self.log_corruption(queue, Some(physical));
         } else if filter.matches_record(&self.out[before..]) {
             debug_invariant!(
                 entry.end() <= self.store.confirmed(),
@@ -444,7 +442,8 @@ impl<'a> Scan<'a> {
         entry: &QueueEntry,
         behind: impl Iterator<Item = QueueEntry>,
     ) -> Result<bool, StoreError> {
-        // Where a filter wants few messages those between them are not worth reading.
+        // Read ahead only if the previous entry was read too. With a selective filter, the following records are
+        // probably not needed.
         let wants_all = self.unbroken == self.next;
         self.unbroken = self.next + 1;
         let before = self.out.len();
@@ -456,14 +455,14 @@ impl<'a> Scan<'a> {
         Ok(keep_record_of(self.out, before, entry.physical))
     }
 
-    /// An entry's message is not where it should be: if it has not expired it is damaged, and its consumers miss it.
-    fn tell_damage(&self, queue: &ConsumeQueue, at: Option<PhysicalOffset>) {
+    /// Logs a rate-limited warning that a pull skipped a corrupt message, unless the message has merely expired.
+    fn log_corruption(&self, queue: &ConsumeQueue, at: Option<PhysicalOffset>) {
         if at.is_some_and(|at| at < self.store.min()) {
             return;
         }
         crate::sometimes!("a pull met a damaged record");
         let now = self.store.env.clock.monotonic_ms();
-        if let Some(left_out) = self.store.damage_told.ask(now) {
+        if let Some(left_out) = self.store.corruption_log_limit.ask(now) {
             let topic = queue.topic();
             let id = queue.id();
             tracing::warn!(

@@ -24,8 +24,8 @@ impl Store {
         self.record_below(wait, self.log.confirmed(), at, out)
     }
 
-    /// As [`Store::record_at`], for the broker itself: a record that is not confirmed yet is there as well. A slave that
-    /// becomes the master may have been told last of much less than it holds.
+    /// Like [`Store::record_at`], but also reads unconfirmed records, for the broker's own use. A newly promoted master
+    /// may hold far more than it knows to be confirmed.
     ///
     /// # Errors
     /// [`StoreError::NoRecord`] if no record begins there.
@@ -55,7 +55,7 @@ impl Store {
     fn record_below(&self, wait: Wait, limit: u64, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {
         let segments = self.log.segments();
         let start = out.len();
-        // Its head first: any four bytes would do for a size, of up to a whole segment.
+        // Validate the header first. Any four bytes could pass for a size, of up to a whole segment.
         let found = self.read_record(wait, &segments, limit, at, record::OVERHEAD_V1, out)?;
         let size = out[start..].first_chunk().map_or(0, |bytes| u32::from_be_bytes(*bytes));
         out.truncate(start);
@@ -63,7 +63,7 @@ impl Store {
         if size == 0 || !self.read_record(wait, &segments, limit, at, size, out)? {
             return Err(StoreError::NoRecord { at });
         }
-        if self.verifies(at) && is_damaged(&out[start..]) {
+        if self.verifies(at) && is_corrupt(&out[start..]) {
             self.note_damage(at);
             out.truncate(start);
             return Err(StoreError::NoRecord { at });
@@ -71,8 +71,8 @@ impl Store {
         Ok(())
     }
 
-    /// Appends the `size` bytes at `at`, a record below `limit` or its beginning; `false` if none begins there, because it
-    /// has expired, or never was. Nothing is compared with a checksum.
+    /// Appends the first `size` bytes of the record at `at`, which must end at or below `limit`. Returns `false` if no
+    /// record begins there, or it has expired. Verifies no checksum.
     fn read_record(
         &self,
         wait: Wait,
@@ -104,7 +104,8 @@ impl Store {
     }
 }
 
-/// Takes what stands from `start` on out again if it was read from `at` and is no record of there; `false` then.
+/// Checks that `out[start..]` begins with a record that was written at position `at`. If not, removes those bytes and
+/// returns `false`.
 pub(super) fn keep_record_of(out: &mut Vec<u8>, start: usize, at: PhysicalOffset) -> bool {
     let right = is_record_of(&out[start..], at);
     if !right {
@@ -120,7 +121,7 @@ fn is_record_of(bytes: &[u8], at: PhysicalOffset) -> bool {
     matches!(magic, Some(MAGIC_V1 | MAGIC_V2)) && written.map(|p| u64::from_be_bytes(*p)) == Some(at.0)
 }
 
-/// Whether a record's bytes are not as they were written.
-fn is_damaged(bytes: &[u8]) -> bool {
+/// Whether a record fails to parse, or has a wrong body checksum.
+fn is_corrupt(bytes: &[u8]) -> bool {
     parse(bytes, BodyCrc::Verify).is_err()
 }

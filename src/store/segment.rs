@@ -14,7 +14,7 @@ use super::error::at_path;
 use super::paths;
 use crate::env::{Canary, Env, File, Mapping, OpenMode};
 
-/// Bytes that [`Segment::rewrite`] takes at once.
+/// The bytes that [`Segment::rewrite`] copies at once.
 const REWRITE_CHUNK: u64 = 1 << 20;
 
 /// A segment: `size` bytes of the log from byte `base` on, in a file of that length.
@@ -22,27 +22,28 @@ pub(crate) struct Segment {
     base: u64,
     size: u64,
     file: SegmentFile,
-    /// Made when it is first needed: old segments are read from the file.
+    /// The file's memory mapping, created on first use. Old segments are read from the file instead.
     mapping: OnceLock<Arc<dyn Mapping>>,
-    /// Whether the disk has taken the space of the whole file; a mapped page without space would kill the process.
+    /// Whether disk space is allocated for the whole file. Writing to a mapped page without space would kill the
+    /// process.
     allocated: AtomicBool,
 }
 
 impl Segment {
-    /// An existing file, whose length the caller has checked. Whether its space is taken is not known.
+    /// Opens an existing segment file, whose length the caller has checked. Its disk space may not be allocated.
     pub(crate) fn open(env: &Env, directory: &Path, base: u64, size: u64) -> io::Result<Segment> {
         let file = SegmentFile::open(env, directory.join(paths::file_name(base)))?;
         Ok(Segment { base, size, file, mapping: OnceLock::new(), allocated: AtomicBool::new(false) })
     }
 
-    /// Makes a pinned segment of zeros. When this returns, file, length and name survive a power cut, and later writes
-    /// cannot fail for want of space.
+    /// Creates a zero-filled segment, and keeps its file open. When this returns, the file, its length and its name
+    /// survive a power cut, and later writes cannot fail for lack of space.
     pub(crate) async fn create(env: Env, directory: PathBuf, base: u64, size: u64) -> io::Result<Segment> {
         let path = directory.join(paths::file_name(base));
-        // A file of this name can only be a leftover: the log ends before it.
+        // An existing file of this name is a leftover, since the log ends before it.
         let file = env.disk.open(&path, OpenMode::Truncate)?;
         if let Err(error) = take_space(&env, &directory, &*file, size).await {
-            // Half a segment is of no use, and its space is needed.
+            // A partly allocated segment is useless, and its space is needed.
             let _ = env.disk.remove_file(&path);
             return Err(error);
         }
@@ -54,12 +55,12 @@ impl Segment {
         Ok(Segment { base, size, file, mapping: OnceLock::new(), allocated: AtomicBool::new(true) })
     }
 
-    /// Position in the log of its first byte.
+    /// The log position of the segment's first byte.
     pub(crate) fn base(&self) -> u64 {
         self.base
     }
 
-    /// Position in the log behind its last byte.
+    /// The log position just after the segment's last byte.
     pub(crate) fn end(&self) -> u64 {
         self.base + self.size
     }
@@ -73,17 +74,18 @@ impl Segment {
         self.file.get()
     }
 
-    /// Keeps the file open: before the log is written here, and before the file is removed under its readers.
+    /// Keeps the file open. Call it before writing to the segment, and before removing a file that readers may still
+    /// use.
     pub(crate) fn pin(&self) -> io::Result<()> {
         self.file.pin()
     }
 
-    /// Lets the file be closed while it is not in use. The segment is full and synced.
+    /// Lets the file be closed while it is not in use. Call it once the segment is full and fsynced.
     pub(crate) fn unpin(&self) {
         self.file.unpin();
     }
 
-    /// The whole file in memory.
+    /// Returns the memory mapping of the whole file, and creates it on first use.
     pub(crate) fn mapping(&self) -> io::Result<&Arc<dyn Mapping>> {
         if let Some(mapping) = self.mapping.get() {
             return Ok(mapping);
@@ -92,7 +94,7 @@ impl Segment {
         Ok(self.mapping.get_or_init(|| mapping))
     }
 
-    /// Says of the part of a range of the log that lies here that it has been written through the mapping for good.
+    /// Releases the mapped pages of this segment within the log range `written`, which the writer has finished with.
     pub(crate) async fn release(&self, written: &Range<u64>) {
         let Some(mapping) = self.mapping.get() else { return };
         let from = written.start.max(self.base);
@@ -106,7 +108,7 @@ impl Segment {
         self.allocated.load(Ordering::Relaxed)
     }
 
-    /// Takes the space of the whole file.
+    /// Allocates disk space for the whole file.
     pub(crate) async fn allocate(&self) -> io::Result<()> {
         self.file()?.allocate(self.size).await?;
         self.allocated.store(true, Ordering::Relaxed);
@@ -118,17 +120,17 @@ impl Segment {
     pub(crate) async fn clear_from(&self, end: u64) -> io::Result<()> {
         let file = self.file()?;
         file.set_len(end.saturating_sub(self.base))?;
-        // On a full disk the space comes later, or sends are refused; the store can be read either way.
+        // On a full disk, the next append retries the allocation or is rejected. The store can be read either way.
         if self.allocate().await.is_err() {
-            // It keeps what it got, which is all there was.
+            // A failed allocation keeps its blocks, which are all the free space there was. Truncate to release them.
             file.set_len(end.saturating_sub(self.base))?;
             file.set_len(self.size)?;
         }
         file.sync().await
     }
 
-    /// Writes what is there once more, between two positions in the log: the next sync brings it to the device whatever
-    /// became of earlier ones.
+    /// Writes the bytes between two log positions back unchanged. That dirties their pages, so the next fsync writes
+    /// them even if an earlier one failed.
     pub(crate) fn rewrite(&self, from: u64, to: u64) -> io::Result<()> {
         let mut bytes = Vec::new();
         let mut at = from;
@@ -146,7 +148,8 @@ impl Segment {
         self.fill(Wait::ForDevice, at, into)
     }
 
-    /// Appends `len` bytes to `out`, or none. A bad sector is an error here and would be the end of the process in a mapping.
+    /// Reads `len` bytes from the file and appends them to `out`, or none on an error. A bad sector is an error here,
+    /// whereas through the mapping it would kill the process.
     pub(super) fn append_from_file(&self, wait: Wait, at: u64, len: usize, out: &mut Vec<u8>) -> io::Result<()> {
         let start = out.len();
         out.resize(start + len, 0);
@@ -161,10 +164,10 @@ impl Segment {
     }
 }
 
-/// Does not try what cannot succeed: until it fails an allocation holds all free space, other files find none, and retention
-/// takes the disk for full.
+/// Allocates `size` bytes, but fails early if the disk has less free. A doomed allocation holds all free space until it
+/// fails, so other writes would fail and retention would see a full disk.
 async fn take_space(env: &Env, directory: &Path, file: &dyn File, size: u64) -> io::Result<()> {
-    // Some file systems say 0 of everything.
+    // Some file systems report 0 for both total and free space.
     if env.disk.space(directory).is_ok_and(|space| space.total > 0 && space.available < size) {
         return Err(io::ErrorKind::StorageFull.into());
     }

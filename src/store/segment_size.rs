@@ -18,12 +18,13 @@ use crate::env::{invariant, Disk};
 pub(crate) const DEFAULT: u64 = 1 << 30;
 /// The smallest size that is chosen. It holds the largest message.
 const CHOSEN_MIN: u64 = 32 << 20;
-/// Retention frees whole segments, and two are allocated at any time.
+/// A new store picks a segment size such that this many fit its disk. Retention frees only whole segments, and two are
+/// allocated at any time.
 const SEGMENTS_PER_STORE: u64 = 10;
 const RECORD_BYTES_MAX: u64 = 64;
 
-/// The size that the store has or, for a new one, that suits a disk with so many `stores` and is at most `new_max`.
-/// Reads only.
+/// Returns the segment size of an existing store. For a new one, returns a size of at most `new_max` that suits a disk
+/// shared by this many `stores`. Writes nothing.
 pub(crate) fn find(disk: &Arc<dyn Disk>, options: &StoreOptions, stores: u16, new_max: u64) -> io::Result<u64> {
     let root = &options.root;
     let recorded = open_record(disk, root).map(|(_, recorded)| recorded);
@@ -42,14 +43,15 @@ pub(crate) fn find(disk: &Arc<dyn Disk>, options: &StoreOptions, stores: u16, ne
         return Ok(len);
     }
     Ok(match recorded? {
-        // An earlier release makes a single segment as long as its settings say.
+        // An earlier release sizes a single segment by its settings, so the file may be longer than the recorded size.
         Some(recorded) => recorded.max(len),
         None if bases.len() == 1 && was_closed && len.is_power_of_two() => len,
         None => DEFAULT,
     })
 }
 
-/// Makes [`find`] give `size`. Call it before the first segment of that size is created.
+/// Saves `size`, so that [`find`] returns it at the next start. Call it before the first segment of that size is
+/// created.
 pub(crate) async fn record(disk: &Arc<dyn Disk>, root: &Path, size: u64) -> io::Result<()> {
     let (mut file, recorded) = open_record(disk, root).or_else(|_unusable| {
         let path = record_path(root);
@@ -87,7 +89,8 @@ fn available(disk: &dyn Disk, directory: &Path) -> Option<u64> {
     places.find_map(|place| disk.space(place).ok()).map(|space| space.available)
 }
 
-/// A power of two, so that similar disks agree.
+/// The segment size for a disk with `available` bytes that is shared by `stores`. It is a power of two, so that similar
+/// disks get the same size.
 fn fitting(available: u64, stores: u16) -> u64 {
     let share = available / (SEGMENTS_PER_STORE * u64::from(stores.max(1)));
     1 << share.clamp(CHOSEN_MIN, DEFAULT).ilog2()
@@ -100,17 +103,18 @@ impl Store {
         self.segment_size.load(Ordering::Relaxed)
     }
 
-    /// No setting has fixed the size.
+    /// Notes that no setting fixes the segment size, so an empty slave may adopt its master's.
     pub(crate) fn leave_segment_size_open(&self) {
         self.is_segment_size_open.store(true, Ordering::Relaxed);
     }
 
-    /// Whether this store would take a master's size. As a slave, it creates no segment until its first record comes.
+    /// Whether this store would adopt a master's segment size. As a slave, it then creates no segment until its first
+    /// record arrives.
     pub(crate) fn may_change_segment_size(&self) -> bool {
         self.is_segment_size_open.load(Ordering::Relaxed) && self.end().0 == 0
     }
 
-    /// For a slave's log that has no segment.
+    /// Adopts the master's segment size, at a slave whose log has no segment yet.
     pub(crate) async fn set_segment_size(&self, size: u64) -> io::Result<()> {
         invariant!(self.log.segments().first().is_none(), "INV-HA-1: a log with segments changes their size");
         record(&self.env.disk, self.root(), size).await?;

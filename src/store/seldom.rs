@@ -4,19 +4,20 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 use crate::env::Millis;
 
-/// The least time between two lines.
+/// The minimum time between two log lines.
 const BETWEEN_MS: i64 = 10_000;
 
-/// Lets one line through every 10 s.
+/// Lets one log line through every 10 s.
 #[derive(Debug, Default)]
-pub(crate) struct Seldom {
-    /// When the next line may come, in monotonic time.
+pub(crate) struct LogRateLimit {
+    /// The monotonic time from which the next log line may be written.
     next: AtomicI64,
     left_out: AtomicU64,
 }
 
-impl Seldom {
-    /// Whether a line may be written now, and how many were left out since the last one. `now` is monotonic.
+impl LogRateLimit {
+    /// If a log line may be written at the monotonic time `now`, returns how many were suppressed since the last one.
+    /// Otherwise returns `None`.
     pub(crate) fn ask(&self, now: Millis) -> Option<u64> {
         let next = self.next.load(Ordering::Relaxed);
         let after = now.0.saturating_add(BETWEEN_MS);
@@ -36,7 +37,7 @@ mod tests {
 
     #[test]
     fn one_line_in_ten_seconds() {
-        let seldom = Seldom::default();
+        let seldom = LogRateLimit::default();
         let asked: Vec<_> = [0, 1, 9_999, 10_000, 10_001, 25_000].map(|now| seldom.ask(Millis(now))).into();
         assert_eq!(asked, [Some(0), None, None, Some(2), None, Some(1)]);
     }

@@ -19,33 +19,33 @@ pub const CONTENT_LEN_MAX: usize = 256 << 20;
 const HEAD_LEN: usize = 16;
 const CRC_LEN: usize = 4;
 
-/// What a snapshot holds. A change of the content's layout raises `version`; old versions count as absent.
+/// Identifies the type of a snapshot's content. A change of the content's layout raises `version`, and old versions
+/// count as absent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Kind {
-    /// Tells snapshots apart.
+    /// Identifies the type of the content.
     pub magic: [u8; 8],
-    /// Of the content's layout.
+    /// The version of the content's layout.
     pub version: u32,
 }
 
-/// Why bytes are no snapshot.
+/// Why a snapshot cannot be encoded or decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// Bytes are missing or too many.
+    /// The snapshot is shorter or longer than its header says.
     #[error("its length does not match its header")]
     Length,
-    /// It holds something else, or another version of it.
+    /// The magic or the version is not the expected one.
     #[error("it has an unknown type or version")]
     Kind,
-    /// A bit has changed.
     #[error("its checksum is wrong")]
     Checksum,
-    /// The content cannot be read although it is what was written: a bug of the writer.
+    /// The content cannot be encoded, or cannot be decoded although its checksum is right.
     #[error("its content cannot be decoded")]
     Content,
 }
 
-/// The snapshot of a value.
+/// Encodes a value as a versioned, checksummed snapshot.
 ///
 /// # Errors
 /// [`SnapshotError::Content`] if the value does not go into [`CONTENT_LEN_MAX`] bytes.
@@ -64,10 +64,10 @@ pub fn encode<T: Serialize>(kind: Kind, value: &T) -> Result<Vec<u8>, SnapshotEr
     Ok(out)
 }
 
-/// The value of a snapshot.
+/// Verifies a snapshot and decodes its value.
 ///
 /// # Errors
-/// Any [`SnapshotError`]; damaged bytes are never a value.
+/// Any [`SnapshotError`]. Corrupt bytes never yield a value.
 pub fn decode<T: DeserializeOwned>(kind: Kind, bytes: &[u8]) -> Result<T, SnapshotError> {
     let (covered, checksum) = bytes.split_last_chunk::<CRC_LEN>().ok_or(SnapshotError::Length)?;
     let (magic, rest) = covered.split_first_chunk::<8>().ok_or(SnapshotError::Length)?;
@@ -85,14 +85,14 @@ pub fn decode<T: DeserializeOwned>(kind: Kind, bytes: &[u8]) -> Result<T, Snapsh
     decode_content(content).ok_or(SnapshotError::Content)
 }
 
-/// Bytes of the snapshot that begins here, by its own words; `None` if there are too few to tell. For files that hold one
-/// after the other.
+/// The total length of the snapshot at the start of `bytes`, according to its header. `None` if the header is
+/// incomplete or the length too large. For files that hold several snapshots.
 pub fn length(bytes: &[u8]) -> Option<usize> {
     let content = bytes.get(HEAD_LEN - 4..HEAD_LEN)?.first_chunk().map(|length| u32::from_be_bytes(*length))? as usize;
     (content <= CONTENT_LEN_MAX).then_some(HEAD_LEN + content + CRC_LEN)
 }
 
-/// `None` unless `content` is exactly one value.
+/// Decodes `content`. Returns `None` unless it is exactly one value.
 fn decode_content<T: DeserializeOwned>(content: &[u8]) -> Option<T> {
     let mut decoder = DecoderImpl::new(SliceReader::new(content), config(), ());
     // bincode allocates a string by its stated length if that fits into what is left of the limit. The limit is a
@@ -118,9 +118,9 @@ mod tests {
     fn a_damaged_or_foreign_snapshot_is_refused() {
         let bytes = encode(KIND, &vec![("topic".to_owned(), 7_u64)]).unwrap();
         for at in 0..bytes.len() {
-            let mut damaged = bytes.clone();
-            damaged[at] ^= 1;
-            assert!(decode::<Vec<(String, u64)>>(KIND, &damaged).is_err(), "byte {at}");
+            let mut corrupt = bytes.clone();
+            corrupt[at] ^= 1;
+            assert!(decode::<Vec<(String, u64)>>(KIND, &corrupt).is_err(), "byte {at}");
             assert!(decode::<Vec<(String, u64)>>(KIND, &bytes[..at]).is_err(), "cut at {at}");
         }
         let newer = Kind { version: 2, ..KIND };

@@ -25,8 +25,8 @@ impl WriteState {
         Some(StoreError::Refused { refusal: *refusal, reason: Arc::clone(reason) })
     }
 
-    /// Refuses writes until [`WriteState::allow`] and returns the error they get. Of several reasons of one kind the
-    /// first is told.
+    /// Rejects writes until [`WriteState::allow`], and returns the error that they get. If this kind of refusal is
+    /// already active, its first reason is kept.
     pub(crate) fn refuse(&self, refusal: Refusal, reason: impl FnOnce() -> String) -> StoreError {
         let mut reasons = self.reasons();
         let reason = reasons.entry(refusal).or_insert_with(|| {
@@ -41,7 +41,7 @@ impl WriteState {
         StoreError::Refused { refusal, reason: Arc::clone(reason) }
     }
 
-    /// This reason is gone.
+    /// Clears one kind of refusal. Writes resume once none is left.
     pub(crate) fn allow(&self, refusal: Refusal) {
         assert_ne!(refusal, Refusal::Poisoned, "only opening the store again cures it");
         if !self.refusing.load(Ordering::Acquire) {
@@ -54,10 +54,10 @@ impl WriteState {
         self.refusing.store(!reasons.is_empty(), Ordering::Release);
     }
 
-    /// The error of a poisoned store.
+    /// The error for writes if the store is poisoned, that is, if a write or fsync has failed.
     pub(crate) fn poisoned(&self) -> Option<StoreError> {
         let refused = self.refusal()?;
-        // The most serious reason, which is told first.
+        // Poisoning is the most serious reason, so `refusal` returns it before any other.
         matches!(refused, StoreError::Refused { refusal: Refusal::Poisoned, .. }).then_some(refused)
     }
 

@@ -18,12 +18,13 @@ pub(crate) struct SystemTopic {
 }
 
 impl SystemTopic {
-    /// Creates the queue if it is missing.
+    /// Opens a queue of a system topic, and creates it if it is missing.
     pub(crate) fn open(store: &Store, topic: &str, queue_id: u32, host: SocketAddr) -> Result<SystemTopic, StoreError> {
         Ok(SystemTopic { queue: store.queue_or_create(topic, queue_id)?, host })
     }
 
-    /// Adds a record to `batch` as a new unit, and returns the unit's id. The caller hands the batch to the log writer.
+    /// Adds a record to `batch` with a new [`GroupId`], and returns that id. The caller hands the batch to the log
+    /// writer.
     pub(crate) fn append_to(
         &self,
         batch: &mut AppendBatch,

@@ -37,8 +37,8 @@ impl Store {
         first_reached(min, max, probe).map(QueueOffset)
     }
 
-    /// The offset that belongs to a time: always between the queue's minimum and maximum. A binary search that reads
-    /// one record per step; store times never fall along a queue.
+    /// Finds the queue offset for a store time. The result is always between the queue's minimum and maximum. This is a
+    /// binary search that reads one record per step, since store times never decrease along a queue.
     pub fn offset_by_time(
         &self,
         queue: &ConsumeQueue,

@@ -10,15 +10,16 @@ use futures::future::{ready, FutureExt};
 use super::consume_queue::ConsumeQueue;
 use crate::env::{offload, BoxFuture, Disk};
 
-/// How their names in the `consumequeue` folder begin. No topic's name has a dot.
+/// The name prefix of a deleted queue's folder within `consumequeue`. No topic's name has a dot.
 const PREFIX: &str = ".deleted-";
 
-/// Whether an entry of the `consumequeue` folder is one.
+/// Whether an entry of the `consumequeue` folder holds deleted queues that await removal.
 pub(super) fn is_trash(name: &str) -> bool {
     name.starts_with(PREFIX)
 }
 
-/// Frees the path `folder` at once, and returns the removal of what it held. `queue` is one of its deleted queues, if it has any.
+/// Renames `folder` so that its path is free at once, and returns a future that removes its content. `queue` is any
+/// deleted queue in it, whose serial number makes the new name unique.
 pub(super) fn discard(
     disk: &Arc<dyn Disk>,
     queues_folder: &Path,
@@ -29,7 +30,7 @@ pub(super) fn discard(
         return ready(Ok(())).boxed();
     }
     let renamed = queue.map(|queue| queues_folder.join(format!("{PREFIX}{}", queue.serial())));
-    // A full disk may have no room for a name.
+    // On a full disk the rename may fail. The folder is then removed synchronously.
     let Some(renamed) = renamed.filter(|renamed| disk.rename(folder, renamed).is_ok()) else {
         return ready(disk.remove_dir_all(folder)).boxed();
     };
@@ -38,7 +39,7 @@ pub(super) fn discard(
     async move { offload(&*disk, async move { removing.remove_dir_all(&renamed) }).await }.boxed()
 }
 
-/// Removes all that are left.
+/// Removes the folders of deleted queues that a crash has left behind.
 pub(super) fn empty(disk: &dyn Disk, queues_folder: &Path) -> io::Result<()> {
     let left = disk.read_dir(queues_folder)?.into_iter().filter(|entry| entry.is_dir && is_trash(&entry.name));
     left.into_iter().try_for_each(|entry| disk.remove_dir_all(&queues_folder.join(entry.name)))

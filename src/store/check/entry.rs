@@ -4,17 +4,17 @@ use crate::proto::message::{hash, properties, sys_flag, system, DelayLevels, Rec
 
 /// Bytes of a consume-queue entry: physical offset 8, size 4, tags code 8.
 pub(super) const SIMPLE_SIZE: u64 = 20;
-/// Bytes of a batch-consume-queue entry: the above, then store time 8, base offset 8, batch size 2, compacted offset 4,
-/// reserved 4.
+/// Bytes of a batch-consume-queue entry: physical offset 8, size 4, tags code 8, store time 8, base offset 8, batch
+/// size 2, compacted offset 4, reserved 4.
 pub(super) const BATCH_SIZE: u64 = 46;
 /// Bytes of a `consumequeue_ext` unit before its bitmap: size 2, tags code 8, store time 8, bitmap size 2.
 pub(super) const EXT_HEAD_SIZE: usize = 20;
 /// Tags codes up to this one are addresses in `consumequeue_ext`.
 const EXT_ADDRESS_MAX: i64 = i32::MIN as i64 - 1;
-/// Size in entries that only fill the front of a queue's first file.
+/// The record size in a filler entry, which pads a queue's first file up to the first real entry.
 const PRE_BLANK_SIZE: i32 = i32::MAX;
 
-/// What every entry has.
+/// A decoded entry of a simple or batch consume queue.
 #[derive(Clone, Copy)]
 pub(super) struct Entry {
     pub(super) phy_offset: i64,
@@ -23,7 +23,7 @@ pub(super) struct Entry {
     pub(super) batch: Option<BatchPart>,
 }
 
-/// What an entry of a batch consume queue has besides.
+/// The additional fields of an entry of a batch consume queue.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct BatchPart {
     store_time: i64,
@@ -83,19 +83,19 @@ impl Entry {
         (self.tags_code <= EXT_ADDRESS_MAX).then(|| self.tags_code.wrapping_sub(i64::MIN) as u64)
     }
 
-    /// True if its records have expired.
+    /// Whether the entry's record has expired from a log that begins at `log_min`.
     pub(super) fn ends_below(&self, log_min: u64) -> bool {
         self.phy_offset >= 0 && self.phy_offset as u64 + self.size.max(0) as u64 <= log_min
     }
 }
 
 impl BatchPart {
-    /// The number of the batch's first message.
+    /// The queue offset of the batch's first message.
     pub(super) fn base_offset(&self) -> u64 {
         self.base_offset.max(0) as u64
     }
 
-    /// What the entry of a record has to say in a batch queue.
+    /// The fields that a record's entry must have in a batch consume queue.
     pub(super) fn of(view: &RecordView<'_>, properties: &str) -> BatchPart {
         let inner = view.sys_flag() & sys_flag::INNER_BATCH != 0;
         let property = |name| properties::find_number::<i64>(properties, name).unwrap_or(-1);
@@ -109,7 +109,7 @@ impl BatchPart {
     }
 }
 
-/// Tags code and store time of an ext unit; `None` if its sizes do not fit.
+/// Decodes the tags code and store time of a `consumequeue_ext` unit. `None` if its size fields are inconsistent.
 pub(super) fn decode_ext(head: &[u8; EXT_HEAD_SIZE]) -> Option<(i64, i64)> {
     let size = number(head, 0, 2);
     let bitmap = number(head, 18, 2);
@@ -120,7 +120,7 @@ pub(super) fn decode_ext(head: &[u8; EXT_HEAD_SIZE]) -> Option<(i64, i64)> {
 mod tests {
     use super::*;
 
-    /// The entries of the format page.
+    /// Decodes the example entries from the documentation of the file formats.
     #[test]
     fn entries_are_read_as_documented() {
         let bytes = |hex: &str| -> Vec<u8> {

@@ -9,9 +9,9 @@ use std::sync::Arc;
 use super::report::{CheckReport, Severity};
 use crate::env::{Disk, OpenMode};
 
-/// Units read at once.
+/// How many queue entries are read at once, as one cached window.
 const WINDOW_UNITS: u64 = 200;
-/// Windows kept in memory.
+/// The most windows of queue entries that are cached.
 const WINDOWS_MAX: usize = 1024;
 
 /// The files of one queue.
@@ -21,13 +21,13 @@ pub(super) struct Family {
     pub(super) base: u64,
     file_len: u64,
     files: u64,
-    /// Bytes of a unit; no unit lies in two files.
+    /// The size of one entry in bytes. No entry spans two files.
     unit: u64,
 }
 
 impl Family {
-    /// Lists the files of a directory; `None` if there are none. Whatever stops a broker from loading them is a
-    /// finding.
+    /// Lists a queue's files in `directory`, or returns `None` if there are none. Anything that would stop a broker
+    /// from loading them is added to `report`.
     pub(super) fn list(
         disk: &dyn Disk,
         directory: PathBuf,
@@ -40,12 +40,12 @@ impl Family {
             let len = disk.metadata(&path)?.len;
             match super::parse_base(&entry.name) {
                 None => {
-                    report.damage(&path, 0, "invalid name for a consume queue file: RocketMQ would refuse to start")
+                    report.corruption(&path, 0, "invalid name for a consume queue file: RocketMQ would refuse to start")
                 }
                 Some(_) if len == 0 => report.add(Severity::Repairable, &path, 0, "empty queue file"),
                 Some(base) if family.files == 0 => {
                     if len % unit != 0 || base % unit != 0 {
-                        report.damage(&path, 0, "name or length is not a whole number of entries");
+                        report.corruption(&path, 0, "name or length is not a whole number of entries");
                         return Ok(None);
                     }
                     family.base = base;
@@ -54,19 +54,19 @@ impl Family {
                 }
                 Some(base) if base == family.end() && len == family.file_len => family.files += 1,
                 Some(_) => {
-                    report.damage(&path, 0, "the file is not contiguous with the previous one, or differs in length")
+                    report.corruption(&path, 0, "the file is not contiguous with the previous one, or differs in length")
                 }
             }
         }
         Ok((family.files > 0).then_some(family))
     }
 
-    /// Position behind the last file.
+    /// The byte position at which the last file ends.
     pub(super) fn end(&self) -> u64 {
         self.base + self.files * self.file_len
     }
 
-    /// File and byte of a position.
+    /// The file that holds `position`, and the offset within it.
     pub(super) fn place(&self, position: u64) -> (PathBuf, u64) {
         let position = position.clamp(self.base, self.end());
         let base = position - (position - self.base) % self.file_len;
@@ -77,7 +77,7 @@ impl Family {
         self.directory.join(format!("{base:020}"))
     }
 
-    /// Reads at a position, past no file's end. Returns how much it got.
+    /// Reads at `position`, within one file. Returns the number of bytes read.
     pub(super) fn read_at(&self, disk: &dyn Disk, position: u64, into: &mut [u8]) -> io::Result<usize> {
         if position < self.base || position >= self.end() {
             return Ok(0);
@@ -91,7 +91,7 @@ impl Family {
     }
 }
 
-/// Reads units of many families through windows, a bounded number of which is kept.
+/// A bounded read cache for the entries of many consume queues.
 pub(super) struct Windows {
     disk: Arc<dyn Disk>,
     kept: HashMap<(usize, u64), Vec<u8>>,
@@ -102,7 +102,8 @@ impl Windows {
         Windows { disk, kept: HashMap::new() }
     }
 
-    /// The unit at a position; `None` outside of the files. `id` tells the families apart.
+    /// Returns the entry at byte `position` of a queue's files, or `None` outside them. `id` identifies the queue in
+    /// the cache.
     pub(super) fn unit(&mut self, id: usize, family: &Family, position: u64) -> io::Result<Option<&[u8]>> {
         if position < family.base || position >= family.end() {
             return Ok(None);

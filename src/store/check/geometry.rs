@@ -8,10 +8,10 @@ use crate::store::index::{IndexEntry, IndexGeometry, IndexHeader, ENTRY_SIZE, HE
 
 /// Bytes read at once; a multiple of the size of an entry.
 const WINDOW: usize = 3200 * ENTRY_SIZE;
-/// RocketMQ's defaults have four entries a slot, and who changes one of the two mostly changes both.
+/// RocketMQ's defaults have four entries for each slot, and operators who change the sizes usually keep that ratio.
 const ENTRIES_PER_SLOT: u64 = 4;
 
-/// The geometry of a file; `None` if no geometry explains it.
+/// Infers the numbers of slots and entries of an index file. `None` if none fit its length and content.
 pub(super) fn detect(file: &dyn File) -> io::Result<Option<IndexGeometry>> {
     let len = file.len()?;
     let mut header = [0; HEADER_SIZE];
@@ -27,11 +27,11 @@ pub(super) fn detect(file: &dyn File) -> io::Result<Option<IndexGeometry>> {
         }
         first = first.or(Some(geometry));
     }
-    // A damaged file of the usual kind fits nothing, and then the usual is the best guess.
+    // No geometry fits the content of a corrupt file. The best guess is then a usual one that matches its length.
     Ok(search(file, len, &header)?.or(first))
 }
 
-/// A slot and its entries.
+/// The bytes of one slot and its share of the entries, at the default ratio.
 const SLOTTED_ENTRIES_SIZE: u64 = SLOT_SIZE as u64 + ENTRIES_PER_SLOT * ENTRY_SIZE as u64;
 
 /// The geometry of `slots` slots whose entries fill the rest of `len` bytes.
@@ -55,13 +55,14 @@ fn fits(file: &dyn File, header: &[u8; HEADER_SIZE], geometry: IndexGeometry) ->
         && (1..header.index_count).contains(&u32::from_be_bytes(slot)))
 }
 
-/// Mere zeros, as before the first entry, would pass for one of the log's first record.
+/// Whether `entry` can be the file's first. A hash of 0 is rejected, because unused zero bytes would pass for an entry
+/// of the record at position 0.
 fn begins(entry: &IndexEntry, header: &IndexHeader) -> bool {
     entry.key_hash != 0 && entry.previous == 0 && entry.phy_offset == header.begin_phy_offset.0 as i64
 }
 
-/// Looks for the first entry: the slots before it take whole numbers of four bytes and the entries behind it of twenty,
-/// so it can stand at every twentieth byte only.
+/// Infers the geometry by scanning for the first entry. Entries have 20 bytes and end with the file, so only every
+/// twentieth byte is a candidate.
 fn search(file: &dyn File, len: u64, header: &[u8; HEADER_SIZE]) -> io::Result<Option<IndexGeometry>> {
     let mut window = vec![0; WINDOW];
     let mut at = HEADER_SIZE as u64 + (len - HEADER_SIZE as u64) % ENTRY_SIZE as u64;
@@ -74,7 +75,7 @@ fn search(file: &dyn File, len: u64, header: &[u8; HEADER_SIZE]) -> io::Result<O
             let Ok(decoded) = IndexHeader::decode(header, geometry) else { continue };
             let entry: &[u8; ENTRY_SIZE] = chunk.try_into().expect("a chunk has the size of an entry");
             let entry = IndexEntry::decode(entry);
-            // A slot with empty ones behind it would pass for an entry of the log's first record too.
+            // A used slot followed by empty ones would also pass for an entry of the record at position 0.
             let may_be_slot = entry.phy_offset == 0 && entry.key_hash < decoded.index_count;
             if !may_be_slot && begins(&entry, &decoded) && fits(file, header, geometry)? {
                 return Ok(Some(geometry));

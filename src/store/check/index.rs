@@ -16,10 +16,11 @@ use crate::store::index::{
 /// Bytes read at once.
 const WINDOW: u64 = 64 * 1024;
 
-/// Keys and time of the record that the last entry pointed to: entries of one record follow each other.
+/// Caches the keys and store time of the record that the last index entry pointed to, since one record's entries are
+/// adjacent.
 struct LastRecord {
     at: i64,
-    /// Hashes of its keys and its tag, sorted; `None` if there is no record.
+    /// The sorted hashes of the record's keys and tag. `None` if no record is at that position.
     hashes: Option<Vec<u32>>,
     stored: Millis,
 }
@@ -59,13 +60,13 @@ pub(super) fn check(
         file.read_at(0, &mut header)?;
         match IndexHeader::decode(&header, geometry) {
             Ok(header) => check_file(&path, &*file, geometry, &header, log, report)?,
-            Err(error) => report.damage_if_closed(&path, 0, error.to_string()),
+            Err(error) => report.corruption_if_closed(&path, 0, error.to_string()),
         }
     }
     Ok(())
 }
 
-/// Follows the entries in the order in which they were put and so knows what every slot must hold in the end.
+/// Checks an index file's entries in insertion order, which also yields the value that each slot must hold.
 fn check_file(
     path: &Path,
     file: &dyn File,
@@ -90,7 +91,7 @@ fn check_file(
             let slot = &mut newest[geometry.slot_of(entry.key_hash) as usize];
             if entry.previous != *slot as i32 {
                 let what = format!("entry {number} follows {} in its chain, not {}", *slot, entry.previous);
-                report.damage_if_closed(path, at + 16, what);
+                report.corruption_if_closed(path, at + 16, what);
             }
             *slot = number;
             if number == 1 {
@@ -106,12 +107,12 @@ fn check_file(
             "the header spans {} to {}, the entries {} to {}",
             header.begin_phy_offset.0, header.end_phy_offset.0, ends.0, ends.1
         );
-        report.damage_if_closed(path, 16, what);
+        report.corruption_if_closed(path, 16, what);
     }
     check_slots(path, file, geometry, header, &newest, report)
 }
 
-#[allow(clippy::too_many_arguments)] // an entry, where it lies and what it is compared with
+#[allow(clippy::too_many_arguments)] // an entry, its position, and the data to check it against
 fn check_entry(
     path: &Path,
     at: u64,
@@ -143,17 +144,17 @@ fn check_entry(
     match &last.hashes {
         None => {
             let what = format!("entry {number} points to {}, where no record starts", entry.phy_offset);
-            report.damage_if_closed(path, at + 4, what);
+            report.corruption_if_closed(path, at + 4, what);
         }
         Some(hashes) if hashes.binary_search(&entry.key_hash).is_err() => {
             let what = format!("entry {number}: the record at {} has no key of that hash", entry.phy_offset);
-            report.damage_if_closed(path, at, what);
+            report.corruption_if_closed(path, at, what);
         }
-        // The first entry's time counts from the file before, see IndexEntry::time_diff.
+        // The first entry is exempt, because its time is relative to the previous file. See `IndexEntry::time_diff`.
         Some(_) if number > 1 && entry.time_diff != header.time_diff(last.stored) as i32 => {
             let expected = header.time_diff(last.stored);
             let what = format!("entry {number} has time {} s, its record {expected} s", entry.time_diff);
-            report.damage_if_closed(path, at + 12, what);
+            report.corruption_if_closed(path, at + 12, what);
         }
         Some(_) => report.index_entries += 1,
     }
@@ -165,7 +166,7 @@ fn check_entry(
         };
         if in_header != last.stored {
             let what = format!("{field} is {}, its record has {}", in_header.0, last.stored.0);
-            report.damage_if_closed(path, at, what);
+            report.corruption_if_closed(path, at, what);
         }
     }
     Ok(())
@@ -186,7 +187,7 @@ fn check_slots(
             let found = u32::from_be_bytes([raw[0], raw[1], raw[2], raw[3]]);
             if found != expected {
                 let at = at + (place * SLOT_SIZE) as u64;
-                report.damage_if_closed(path, at, format!("the slot holds entry {found}, its newest is {expected}"));
+                report.corruption_if_closed(path, at, format!("the slot holds entry {found}, its newest is {expected}"));
             }
         }
         Ok(())
@@ -194,12 +195,12 @@ fn check_slots(
     let used = newest.iter().filter(|number| **number != 0).count();
     if used != header.hash_slot_count as usize {
         let what = format!("the header counts {} slots in use, there are {used}", header.hash_slot_count);
-        report.damage_if_closed(path, 32, what);
+        report.corruption_if_closed(path, 32, what);
     }
     Ok(())
 }
 
-/// Reads a range in windows.
+/// Reads `len` bytes from `start` on in chunks of `window` bytes, and calls `each` with every chunk and its position.
 fn read_windows(
     file: &dyn File,
     start: u64,

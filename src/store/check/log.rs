@@ -11,7 +11,7 @@ use crate::proto::PhysicalOffset;
 
 /// Bytes read at once.
 const WINDOW: usize = 256 * 1024;
-/// No record is longer; a size above it is damage, and must not make the check take as much memory.
+/// An upper bound on a record's size. A larger size field is corrupt, and must not make the check allocate that much.
 const RECORD_MAX: usize = 128 * 1024 * 1024;
 
 /// A segment file.
@@ -21,7 +21,7 @@ struct Segment {
     len: u64,
 }
 
-/// The commit log, read through a window.
+/// A buffered reader of the commit log's files.
 pub(super) struct LogReader {
     disk: Arc<dyn Disk>,
     segments: Vec<Segment>,
@@ -30,20 +30,20 @@ pub(super) struct LogReader {
     window_at: (usize, u64),
 }
 
-/// What stands where a record should.
+/// What the check finds at a position where a record should begin.
 enum Step {
-    /// A record of so many bytes.
+    /// A valid record of this many bytes.
     Record(u64),
-    /// The filler of the segment.
+    /// The end-of-segment marker.
     Blank,
     /// Nothing was written from here on.
     End,
-    /// The bytes are neither.
+    /// Corrupt bytes. `go_on_after` is their length, if the check can continue after them.
     Bad { what: String, go_on_after: Option<u64> },
 }
 
 impl LogReader {
-    /// Lists the segments. Whatever stops a broker from loading them is a finding.
+    /// Lists the segments. Anything that would stop a broker from loading them is added to `report`.
     pub(super) fn open(disk: Arc<dyn Disk>, directory: &Path, report: &mut CheckReport) -> io::Result<LogReader> {
         let mut segments: Vec<Segment> = Vec::new();
         for entry in super::list(&*disk, directory)? {
@@ -53,7 +53,7 @@ impl LogReader {
             }
             let len = disk.metadata(&path)?.len;
             match super::parse_base(&entry.name) {
-                None => report.damage(&path, 0, "invalid name for a segment: RocketMQ would refuse to start"),
+                None => report.corruption(&path, 0, "invalid name for a segment: RocketMQ would refuse to start"),
                 Some(_) if len == 0 => report.add(Severity::Repairable, &path, 0, "empty segment"),
                 Some(base) => segments.push(Segment { base, path, len }),
             }
@@ -61,7 +61,7 @@ impl LogReader {
         for pair in segments.windows(2) {
             if pair[1].base != pair[0].base + pair[0].len {
                 let what = format!("the previous segment ends at {}", pair[0].base + pair[0].len);
-                report.damage(&pair[1].path, 0, what);
+                report.corruption(&pair[1].path, 0, what);
             }
         }
         for (number, pair) in segments.windows(2).enumerate().filter(|(_, pair)| pair[1].len != pair[0].len) {
@@ -69,8 +69,8 @@ impl LogReader {
             let next = if shorter_last { "; the next start extends it to that length" } else { "" };
             let what = format!("{} bytes, the previous segment has {}{next}", pair[1].len, pair[0].len);
             match shorter_last {
-                true => report.damage_if_closed(&pair[1].path, 0, what),
-                false => report.damage(&pair[1].path, 0, what),
+                true => report.corruption_if_closed(&pair[1].path, 0, what),
+                false => report.corruption(&pair[1].path, 0, what),
             }
         }
         report.segments = segments.len();
@@ -79,7 +79,7 @@ impl LogReader {
         Ok(LogReader { disk, segments, open: None, window: Vec::new(), window_at: (0, 0) })
     }
 
-    /// Reads all records in order and hands the good ones on.
+    /// Verifies all records in order, and calls `on_record` for each valid one.
     pub(super) fn walk(
         &mut self,
         property_crc: bool,
@@ -94,7 +94,7 @@ impl LogReader {
         Ok(())
     }
 
-    /// False if the log ends in this segment.
+    /// Verifies the records of one segment. Returns `false` if the log ends in it.
     fn walk_segment(
         &mut self,
         number: usize,
@@ -141,18 +141,19 @@ impl LogReader {
                 Step::Bad { what, go_on_after } => {
                     let ends = go_on_after.is_none() && number + 1 == self.segments.len();
                     let next = if ends { "; the next start truncates the log here" } else { "" };
-                    report.damage_if_closed(&path, at, format!("{what}{next}"));
+                    report.corruption_if_closed(&path, at, format!("{what}{next}"));
                     let Some(size) = go_on_after else { return Ok(false) };
                     at += size;
                 }
             }
         }
-        report.damage(&path, at, "the segment has no end-of-segment marker");
+        report.corruption(&path, at, "the segment has no end-of-segment marker");
         report.log_end = PhysicalOffset(base + len);
         Ok(true)
     }
 
-    /// What an unreadable record means: the end of the log, or damage, and then whether records go on behind it.
+    /// Classifies an unreadable record as the log's end or as corruption, and finds out whether records continue after
+    /// it.
     fn judge(&mut self, number: usize, at: u64, error: RecordError) -> io::Result<Step> {
         let head = self.bytes(number, at, BLANK_SIZE)?;
         let size = u32::from_be_bytes([head[0], head[1], head[2], head[3]]);
@@ -174,19 +175,19 @@ impl LogReader {
         Ok(Step::Bad { what: error.to_string(), go_on_after: goes_on.then_some(u64::from(size)) })
     }
 
-    /// Segments behind the log's end are prepared ones, and those hold zeros.
+    /// Checks that the segments after the log's end begin with zeros, as preallocated ones do.
     fn check_behind_end(&mut self, from: usize, report: &mut CheckReport) -> io::Result<()> {
         for number in from..self.segments.len() {
             let head = self.bytes(number, 0, BLANK_SIZE)?;
             if head.iter().any(|byte| *byte != 0) {
                 let what = format!("the log ends at {} but this later segment contains data", report.log_end.0);
-                report.damage_if_closed(&self.segments[number].path, 0, what);
+                report.corruption_if_closed(&self.segments[number].path, 0, what);
             }
         }
         Ok(())
     }
 
-    /// The record at a position of the log, for those who follow a pointer.
+    /// Reads the record at a log position, or describes what is there instead.
     pub(super) fn record(&mut self, at: PhysicalOffset) -> io::Result<Result<RecordView<'_>, String>> {
         let number = self.segments.partition_point(|segment| segment.base <= at.0);
         let segment = number.checked_sub(1).map(|number| &self.segments[number]);

@@ -26,7 +26,7 @@ use super::index::IndexGeometry;
 use crate::env::{DirEntry, Disk};
 use crate::proto::message::DelayLevels;
 
-/// What the check has to know about a store, since its files do not say.
+/// The broker settings that the check needs, since a store's files do not record them.
 #[derive(Clone, Debug)]
 pub struct CheckOptions {
     /// Directory of the commit log if it is not `commitlog` in the store (`storePathCommitLog`).
@@ -35,7 +35,7 @@ pub struct CheckOptions {
     pub delay_levels: DelayLevels,
     /// `maxHashSlotNum` and `maxIndexNum`; `None`: as each file's length and content suggest.
     pub index_geometry: Option<IndexGeometry>,
-    /// Whether each record has to end with its own CRC (`enabledAppendPropCRC`).
+    /// Whether each record has to end with a CRC property (`enabledAppendPropCRC`).
     pub property_crc: bool,
     /// How many findings of each severity are listed; all are counted.
     pub findings_max: usize,
@@ -71,7 +71,7 @@ pub fn check_store(disk: &Arc<dyn Disk>, root: &Path, options: &CheckOptions) ->
         report.add(Severity::Note, &path, 0, format!("{error}; a broker rebuilds it from the commit log"));
     }
     if let Some(fault) = EpochFile::fault(disk, root)? {
-        report.damage(&EpochFile::path(root), 0, fault);
+        report.corruption(&EpochFile::path(root), 0, fault);
     }
     Ok(report)
 }
@@ -80,9 +80,9 @@ fn check_checkpoint(disk: &dyn Disk, path: &Path, report: &mut CheckReport) -> i
     match disk.metadata(path) {
         Ok(metadata) if metadata.len != CHECKPOINT_LEN as u64 => {
             let what = format!("{} bytes, a checkpoint has {CHECKPOINT_LEN}", metadata.len);
-            report.damage_if_closed(path, 0, what);
+            report.corruption_if_closed(path, 0, what);
         }
-        // Any content will do, but a broker does not start without reading it.
+        // Any content is valid, but a broker does not start if it cannot read the file.
         Ok(_) => drop(Checkpoint::load(disk, path)?),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             report.add(Severity::Note, path, 0, "missing: after a crash, recovery scans the whole log");

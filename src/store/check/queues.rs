@@ -20,33 +20,33 @@ use crate::proto::PhysicalOffset;
 use crate::store::deleted_topics::Ends;
 use crate::store::trash::is_trash;
 
-/// A queue and how far the log has come in it.
+/// The state of one consume queue while the log is scanned.
 struct Queue {
     files: Family,
     unit: u64,
-    /// Whether it is a delay level's: its tags codes are times of delivery.
+    /// Whether the queue belongs to a delay level, so that its tags codes are delivery times.
     is_delayed: bool,
     /// Records below this position are those of a deleted topic of the same name.
     deleted_at: u64,
-    /// Files of `consumequeue_ext` that hold its tags codes.
+    /// The files in `consumequeue_ext` that hold the queue's tags codes.
     ext: Option<Family>,
-    /// The first entry that a record met.
+    /// The offset of the first entry that matched a record of the log.
     first: Option<u64>,
-    /// The entry behind the last one that a record met.
+    /// The offset after the last entry that matched a record of the log.
     next: u64,
-    /// The number of the last record, and whether it ever was no higher than the one before.
+    /// The queue offset of the queue's last record so far. `went_back` is set once an offset fails to increase.
     last: Option<u64>,
     went_back: bool,
     /// Records whose entry is empty.
     missing: Numbers,
-    /// Records whose entry points elsewhere, and where the first of them lies.
+    /// The records whose queue entry points to another position.
     elsewhere: Numbers,
     first_elsewhere: Option<PhysicalOffset>,
-    /// Records without an entry whose number, or a lower one, was given out again.
+    /// How many records have no entry because their offset was reused, or their topic was deleted.
     superseded: u64,
 }
 
-/// How many records, and the numbers from the lowest up to behind the highest of them.
+/// A summary of some records of a queue: their count, and the range `from..to` of their queue offsets.
 #[derive(Default)]
 struct Numbers {
     count: u64,
@@ -61,7 +61,7 @@ impl Numbers {
         self.count += 1;
     }
 
-    /// Takes out those from `number` on and returns how many.
+    /// Removes the records with offsets from `number` on, and returns how many they were.
     fn cut(&mut self, number: u64) -> u64 {
         let kept = number.saturating_sub(self.from).min(self.count);
         let cut = self.count - kept;
@@ -84,8 +84,8 @@ impl Queue {
         self.files.place(number.saturating_mul(self.unit))
     }
 
-    /// After the whole log: whether records without an entry of their own were superseded by others. Only then were all
-    /// their entries met.
+    /// After the scan: reports the records whose entry points elsewhere. That is no corruption if newer records have
+    /// reused their offsets, and matched all those entries.
     fn settle(&mut self, report: &mut CheckReport) {
         let Numbers { count, from, to } = self.elsewhere;
         let met = self.first.is_some_and(|first| first <= from) && to <= self.next;
@@ -95,7 +95,7 @@ impl Queue {
             let (file, byte) = self.place(from);
             let what = format!("{count} of the entries {from} to {} do not point to their records", to - 1);
             let what = if count == 1 { format!("entry {from} does not point to its record at {}", at.0) } else { what };
-            report.damage(&file, byte, what);
+            report.corruption(&file, byte, what);
         }
         if self.superseded > 0 {
             let what = format!(
@@ -156,7 +156,7 @@ impl QueueChecker {
                 let ext = Family::list(&*self.disk, ext, 1, report)?;
                 let queues = self.by_name.entry(topic.name.clone()).or_default();
                 if queues.insert(queue_id, self.queues.len()).is_some() {
-                    report.damage(
+                    report.corruption(
                         files.directory(),
                         0,
                         "the topic is also in consumequeue: RocketMQ would refuse to start",
@@ -216,14 +216,15 @@ impl QueueChecker {
         self.by_name.get(topic)?.get(&queue_id).copied()
     }
 
-    /// Entries of batch queues are not numbered by queue offset: each record has the next one, behind expired ones.
-    fn batch_number(&mut self, queue: usize, wanted: &Entry, log_min: PhysicalOffset) -> io::Result<u64> {
+    /// Returns the index of a record's entry in a batch queue. Such entries are not indexed by queue offset: each
+    /// record has the next one, after any expired ones.
+    fn batch_number(&mut self, queue: usize, expected: &Entry, log_min: PhysicalOffset) -> io::Result<u64> {
         let mut number = match self.queues[queue].first {
             Some(_) => return Ok(self.queues[queue].next),
             None => self.queues[queue].start(),
         };
         while let Some(entry) = self.entry(queue, number)? {
-            if entry.phy_offset >= wanted.phy_offset || entry.is_empty() || !entry.ends_below(log_min.0) {
+            if entry.phy_offset >= expected.phy_offset || entry.is_empty() || !entry.ends_below(log_min.0) {
                 break;
             }
             number += 1;
@@ -231,25 +232,25 @@ impl QueueChecker {
         Ok(number)
     }
 
-    /// Compares entry `number` of a queue with what it has to be.
+    /// Compares entry `number` of a queue with the entry that its record should have.
     fn compare(
         &mut self,
         queue: usize,
         number: u64,
-        wanted: Entry,
+        expected: Entry,
         stored: i64,
         report: &mut CheckReport,
     ) -> io::Result<()> {
         let found = self.entry(queue, number)?;
-        let at = PhysicalOffset(wanted.phy_offset as u64);
+        let at = PhysicalOffset(expected.phy_offset as u64);
         let state = &mut self.queues[queue];
-        let own_number = wanted.batch.map_or(number, |batch| batch.base_offset());
+        let own_number = expected.batch.map_or(number, |batch| batch.base_offset());
         if state.last.replace(own_number).is_some_and(|last| own_number <= last) {
             state.went_back = true;
             state.superseded += state.missing.cut(number);
         }
-        // The numbers need not go back: a later master may have missed the deletion.
-        if at.0 < state.deleted_at && found.is_none_or(|found| found.phy_offset != wanted.phy_offset) {
+        // A deleted topic's offsets are not always reused, since a later master may have missed the deletion.
+        if at.0 < state.deleted_at && found.is_none_or(|found| found.phy_offset != expected.phy_offset) {
             state.superseded += 1;
             return Ok(());
         }
@@ -257,7 +258,7 @@ impl QueueChecker {
             state.missing.add(number);
             return Ok(());
         };
-        if found.phy_offset != wanted.phy_offset {
+        if found.phy_offset != expected.phy_offset {
             state.elsewhere.add(number);
             state.first_elsewhere.get_or_insert(at);
             return Ok(());
@@ -265,32 +266,32 @@ impl QueueChecker {
         if state.first.is_some() && number > state.next {
             let (file, byte) = state.place(state.next);
             let what = format!("entries {} to {} point to no record of this queue", state.next, number - 1);
-            report.damage(&file, byte, what);
+            report.corruption(&file, byte, what);
         }
         state.first.get_or_insert(number);
         state.next = state.next.max(number + 1);
         report.queue_entries += 1;
         let is_delayed = self.queues[queue].is_delayed;
-        let mut damage = |field: u64, what: String| {
+        let mut corruption = |field: u64, what: String| {
             let (file, byte) = self.queues[queue].place(number);
-            report.damage(&file, byte + field, what);
+            report.corruption(&file, byte + field, what);
         };
-        if found.size != wanted.size {
-            damage(8, format!("entry {number} has size {}, its record {}", found.size, wanted.size));
+        if found.size != expected.size {
+            corruption(8, format!("entry {number} has size {}, its record {}", found.size, expected.size));
         }
-        if found.batch != wanted.batch {
-            damage(20, format!("entry {number} and its record disagree about the batch"));
+        if found.batch != expected.batch {
+            corruption(20, format!("entry {number} and its record disagree about the batch"));
         }
         match self.tags_code(queue, &found, stored)? {
-            Some(code) if code == wanted.tags_code => {}
+            Some(code) if code == expected.tags_code => {}
             Some(code) if is_delayed => {
                 let is = code.saturating_sub(stored);
-                let should = wanted.tags_code.saturating_sub(stored);
-                damage(12, format!("entry {number} has a delay of {is} ms, its delay level {should} ms"));
+                let should = expected.tags_code.saturating_sub(stored);
+                corruption(12, format!("entry {number} has a delay of {is} ms, its delay level {should} ms"));
                 report.other_delays += 1;
             }
-            Some(code) => damage(12, format!("entry {number} has tags code {code}, its record {}", wanted.tags_code)),
-            None => damage(12, format!("entry {number} points to no unit in consumequeue_ext")),
+            Some(code) => corruption(12, format!("entry {number} has tags code {code}, its record {}", expected.tags_code)),
+            None => corruption(12, format!("entry {number} points to no unit in consumequeue_ext")),
         }
         Ok(())
     }
@@ -306,7 +307,7 @@ impl QueueChecker {
         Ok(decode_ext(&head).filter(|(_, time)| *time == stored).map(|(code, _)| code))
     }
 
-    /// After the whole log: what no record met, and records without an entry.
+    /// After the scan of the log: reports entries without a record, and records without an entry.
     pub(super) fn finish(&mut self, report: &mut CheckReport) -> io::Result<()> {
         for queue in 0..self.queues.len() {
             self.queues[queue].settle(report);
@@ -322,7 +323,7 @@ impl QueueChecker {
         Ok(())
     }
 
-    /// Entries before the first one met have to be fillers or of records that expired.
+    /// Checks that all entries before the first one that matched a record are fillers, or belong to expired records.
     fn check_front(&mut self, queue: usize, report: &mut CheckReport) -> io::Result<()> {
         let state = &self.queues[queue];
         let start = state.start();
@@ -336,7 +337,7 @@ impl QueueChecker {
             if entry.is_empty() || !(entry.ends_below(report.log_min.0) || entry.is_pre_blank()) {
                 let (file, byte) = self.queues[queue].place(number);
                 let what = format!("entry {number} points to {}, where this queue has no record", entry.phy_offset);
-                report.damage_if_closed(&file, byte, what);
+                report.corruption_if_closed(&file, byte, what);
                 return Ok(());
             }
         }
@@ -346,7 +347,7 @@ impl QueueChecker {
         Ok(())
     }
 
-    /// Behind the last entry met nothing may follow.
+    /// Checks that no entry follows the last one that matched a record, and reports records that lack an entry.
     fn check_behind(&mut self, queue: usize, report: &mut CheckReport) -> io::Result<()> {
         let next = self.queues[queue].next;
         let entry = self.entry(queue, next)?;
@@ -355,7 +356,7 @@ impl QueueChecker {
         match entry.filter(|entry| !entry.is_empty()) {
             Some(entry) if state.first.is_some() || !entry.is_pre_blank() => {
                 let what = format!("entry {next} points to {}, where this queue has no record", entry.phy_offset);
-                report.damage_if_closed(&file, byte, what);
+                report.corruption_if_closed(&file, byte, what);
             }
             _ if state.missing.count > 0 => {
                 let what = format!("{} records in the log have no entry", state.missing.count);

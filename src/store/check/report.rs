@@ -12,20 +12,18 @@ pub enum Severity {
     Note,
     /// Data that derives from the log is missing or wrong in a way that the next start repairs by itself.
     Repairable,
-    /// Bytes are not what a store wrote, or something points to nothing.
+    /// Corruption: bytes differ from what the store wrote, or an entry points to no record.
     Damage,
 }
 
-/// One thing that was found.
+/// One problem or note from `metaq store check`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// How bad it is.
     pub severity: Severity,
-    /// The file or directory.
     pub file: PathBuf,
-    /// Byte in the file where it starts.
+    /// The byte offset of the problem within the file.
     pub at: u64,
-    /// What it is.
+    /// A description of the problem.
     pub what: String,
 }
 
@@ -45,30 +43,31 @@ impl fmt::Display for Finding {
 pub struct CheckReport {
     /// Whether the store was closed; if not, the next start recovers first, and some of what is found is expected.
     pub closed: bool,
-    /// Commit-log segments.
+    /// The number of commit log segments.
     pub segments: usize,
     /// First position of the log.
     pub log_min: PhysicalOffset,
     /// Position behind the last record.
     pub log_end: PhysicalOffset,
-    /// Records in the log.
+    /// The number of valid records in the log.
     pub records: u64,
-    /// Fillers at the ends of segments.
+    /// The number of end-of-segment markers.
     pub blanks: u64,
-    /// Consume queues.
+    /// The number of consume queues.
     pub queues: u64,
     /// Entries of consume queues that point to their record.
     pub queue_entries: u64,
-    /// Index files.
+    /// The number of index files.
     pub index_files: u64,
     /// Entries of index files that point to a record with that key.
     pub index_entries: u64,
     /// The first findings of each severity, in the order of the check.
     pub findings: Vec<Finding>,
-    /// Findings by severity, those left out included: notes, repairable, damage.
+    /// The number of findings of each [`Severity`], including those left out of the list.
     counts: [u64; 3],
     findings_max: usize,
-    /// So many of the damages are entries of delayed messages with another time than the delay levels give.
+    /// How many of the corruption findings are delayed messages whose delivery time does not match the given delay
+    /// levels.
     pub(crate) other_delays: u64,
 }
 
@@ -84,9 +83,9 @@ impl fmt::Display for CheckReport {
         )?;
         writeln!(f, "consume queues: {} with {} entries", self.queues, self.queue_entries)?;
         writeln!(f, "index: {} files with {} entries", self.index_files, self.index_entries)?;
-        let [notes, repairable, damage] = self.counts;
+        let [notes, repairable, corruption] = self.counts;
         let state = if self.closed { "closed" } else { "not closed" };
-        write!(f, "{state}; {damage} corrupt, {repairable} repaired at start, {notes} notes")
+        write!(f, "{state}; {corruption} corrupt, {repairable} repaired at start, {notes} notes")
     }
 }
 
@@ -113,12 +112,12 @@ impl CheckReport {
         }
     }
 
-    pub(super) fn damage(&mut self, file: &Path, at: u64, what: impl Into<String>) {
+    pub(super) fn corruption(&mut self, file: &Path, at: u64, what: impl Into<String>) {
         self.add(Severity::Damage, file, at, what);
     }
 
-    /// Something that an unclosed store may well have and a closed one must not.
-    pub(super) fn damage_if_closed(&mut self, file: &Path, at: u64, what: impl Into<String>) {
+    /// Adds a finding that is corruption in a cleanly closed store, and merely repairable after a crash.
+    pub(super) fn corruption_if_closed(&mut self, file: &Path, at: u64, what: impl Into<String>) {
         let severity = if self.closed { Severity::Damage } else { Severity::Repairable };
         self.add(severity, file, at, what);
     }

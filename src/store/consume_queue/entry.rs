@@ -11,22 +11,23 @@ const _: () = assert!(CQ_UNIT_SIZE == size_of::<u64>() + size_of::<u32>() + size
 /// Record size of an entry that only fills the file before a queue's first entry.
 const FILLER_SIZE: u32 = 0x7FFF_FFFF;
 
-/// Where a message lies and what filters need of it. Entry `n` of a queue is at byte `n * CQ_UNIT_SIZE` of its files.
+/// A message's position and size in the log, and its tags code. Entry `n` of a queue is at byte `n * CQ_UNIT_SIZE` of
+/// its files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QueueEntry {
     /// Where the record begins.
     pub physical: PhysicalOffset,
-    /// Bytes of the record.
+    /// The record's size in bytes.
     pub size: u32,
     /// Hash of the tag; in the delay topic the time of delivery.
     pub tags_code: i64,
 }
 
 impl QueueEntry {
-    /// Stands where no message has ever been or is any more ("pre-blank").
+    /// The placeholder entry for a queue offset that has no message (RocketMQ's "pre-blank").
     pub const FILLER: QueueEntry = QueueEntry { physical: PhysicalOffset(0), size: FILLER_SIZE, tags_code: 0 };
 
-    /// Whether it is a filler.
+    /// Whether this is [`QueueEntry::FILLER`], the placeholder for an offset without a message.
     pub fn is_filler(&self) -> bool {
         self.size == FILLER_SIZE && self.physical == PhysicalOffset(0)
     }

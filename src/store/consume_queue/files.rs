@@ -14,20 +14,20 @@ use crate::store::cold::Wait;
 use crate::store::error::{at_path, is_out_of_descriptors, Unreadable};
 use crate::store::paths;
 
-/// Reads and writes queue files by byte position in a queue's family of files. Keeps a bounded number of them open and
-/// remembers which have to be synced.
+/// Reads and writes consume queue files, addressed by byte position within a queue. Keeps a bounded number of them
+/// open, and tracks which need an fsync.
 pub(crate) struct QueueFiles {
     disk: Arc<dyn Disk>,
     root: PathBuf,
     file_size: u64,
-    /// Keyed by a queue's serial number and the first byte of the file.
+    /// The open files, by a queue's serial number and the file's first byte position.
     open: QueueDescriptors,
     unsynced: Mutex<Unsynced>,
-    /// A sync has failed: what the kernel still has of the files it may take for clean.
+    /// Whether an fsync has failed. The kernel may then treat unwritten pages as clean.
     sync_failed: AtomicBool,
 }
 
-/// What was written since the last sync.
+/// The queue files and directories that have changed since the last fsync.
 #[derive(Default)]
 pub(crate) struct Unsynced {
     files: BTreeMap<FileKey, (Arc<str>, u32)>,
@@ -46,7 +46,7 @@ impl QueueFiles {
         }
     }
 
-    /// Keeps its open files within the process's limit from now on.
+    /// Makes the open queue files count against the process's shared budget of file descriptors.
     pub(crate) fn share_descriptors(&mut self, env: &Env) {
         self.open = env.descriptors().add_store(self.open.wanted);
     }
@@ -120,8 +120,9 @@ impl QueueFiles {
         Ok(())
     }
 
-    /// Loads the `2 × step` entries from number `from` on, as far as they lie in the file of the middle one: a reader who asks
-    /// at every step finds them all in memory. `None` if that file is still being written, or cannot be mapped.
+    /// Returns a read-ahead job for the `2 × step` entries from offset `from` on, within the file that holds the middle
+    /// one. A reader that calls this every `step` entries finds them all in memory. `None` if that file is still being
+    /// written, or cannot be mapped.
     pub(crate) fn load_ahead(
         &self,
         queue: &ConsumeQueue,
@@ -150,7 +151,7 @@ impl QueueFiles {
         Ok(())
     }
 
-    /// Removes everything from the byte `end` on: later files go, the rest of the file that holds `end` is zeroed.
+    /// Truncates a queue at byte `end`: removes later files, and zeroes the rest of the file that holds `end`.
     pub(crate) fn cut(&self, queue: &ConsumeQueue, end: u64, bases: &[u64]) -> io::Result<()> {
         for &base in bases.iter().filter(|base| **base >= end) {
             self.remove(queue, base)?;
@@ -165,12 +166,12 @@ impl QueueFiles {
         Ok(())
     }
 
-    /// What the file that begins at `base` holds may be in the page cache only.
+    /// Marks the content of the file that begins at `base` as needing an fsync.
     pub(crate) fn note_unsynced(&self, queue: &ConsumeQueue, base: u64) {
         self.unsynced().files.insert((queue.serial(), base), (Arc::clone(queue.topic()), queue.id()));
     }
 
-    /// Neither what the file that begins at `base` holds nor its name need be on disk.
+    /// Marks the file that begins at `base`, and its directories, as needing an fsync.
     pub(crate) fn note_unknown(&self, queue: &ConsumeQueue, base: u64) {
         self.note_unsynced(queue, base);
         self.note_unsynced_names(&self.directory(queue));
@@ -199,8 +200,8 @@ impl QueueFiles {
         std::mem::take(&mut self.unsynced())
     }
 
-    /// Syncs files and directories. After a failed sync no later one succeeds: it would prove nothing. The next start
-    /// then writes again what was not synced before.
+    /// Fsyncs files and directories. Once an fsync has failed, all later calls fail too, since a success would prove
+    /// nothing. The next start rewrites the unsynced entries.
     pub(crate) async fn sync(&self, taken: Unsynced) -> io::Result<()> {
         let result = self.sync_each(&taken).await;
         if result.is_err() {
@@ -218,14 +219,14 @@ impl QueueFiles {
         let mut syncs = FuturesUnordered::new();
         let mut result = Ok(());
         let syncs_max = self.open.syncs_max();
-        // Syncs that wait together share the journal's commits: thousands of files one after the other take seconds.
+        // Concurrent fsyncs share the file system's journal commits. Thousands of files in sequence would take seconds.
         for ((_, base), (topic, id)) in &taken.files {
             if syncs.len() >= syncs_max {
                 result = result.and(syncs.next().await.unwrap_or(Ok(())));
             }
             syncs.push(self.sync_file(paths::queue_dir(&self.root, topic, *id).join(paths::file_name(*base))));
         }
-        // To the end also after a failure: one that nobody takes note of is told to nobody else.
+        // Await all fsyncs even after a failure, because the kernel reports each write-back error only once.
         while let Some(synced) = syncs.next().await {
             result = result.and(synced);
         }
@@ -248,7 +249,7 @@ impl QueueFiles {
     async fn sync_file(&self, path: PathBuf) -> io::Result<()> {
         match self.disk.open(&path, OpenMode::Write) {
             Ok(file) => self.note_failure(file.sync().await).map_err(at_path(&path)),
-            // Deleted meanwhile, by retention or with its topic.
+            // The file was deleted meanwhile, by retention or with its topic.
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(at_path(&path)(error)),
         }
@@ -260,14 +261,15 @@ impl QueueFiles {
     }
 
     fn note_failure(&self, synced: io::Result<()>) -> io::Result<()> {
-        // Without a descriptor no sync has begun.
+        // Running out of file descriptors is no failed fsync, since none was attempted.
         if synced.as_ref().is_err_and(|error| !is_out_of_descriptors(error)) {
             self.sync_failed.store(true, Ordering::Release);
         }
         synced
     }
 
-    /// Bytes at which the files of a queue begin, in order. Files of foreign names are left out, and a deleted queue has none.
+    /// The byte positions at which a queue's files begin, in order. Files with other names are ignored, and a deleted
+    /// queue has none.
     pub(crate) fn bases(&self, queue: &ConsumeQueue) -> io::Result<Vec<u64>> {
         if queue.is_deleted() {
             return Ok(Vec::new());
@@ -280,20 +282,20 @@ impl QueueFiles {
         Ok(entries.iter().filter(|entry| !entry.is_dir).filter_map(|entry| paths::file_base(&entry.name)).collect())
     }
 
-    /// See [`check_file_sizes`].
+    /// Fails if the queue's files do not match the configured file size. See [`check_file_sizes`].
     pub(crate) fn check_sizes(&self, queue: &ConsumeQueue, bases: &[u64]) -> io::Result<()> {
         check_file_sizes(&*self.disk, &self.directory(queue), bases, self.file_size)
     }
 
-    /// Whether a file has the length of all.
+    /// Whether the file that begins at `base` has the configured length.
     pub(crate) fn is_whole(&self, queue: &ConsumeQueue, base: u64) -> io::Result<bool> {
         let path = self.path(queue, base);
         Ok(self.disk.metadata(&path).map_err(at_path(&path))?.len == self.file_size)
     }
 
-    /// Brings a file of another length to that of all, as a crash may have left it.
+    /// Sets the file that begins at `base` to the configured length. A crash may have left it shorter.
     pub(crate) fn complete(&self, queue: &ConsumeQueue, base: u64) -> io::Result<()> {
-        // Its length is looked at when it is opened, and a reader may have done that.
+        // The length is corrected only when the file is opened, so drop any handle that a reader has cached.
         self.open.files.forget((queue.serial(), base));
         self.open(queue, base, true).map(|_| ())
     }
@@ -311,7 +313,7 @@ impl QueueFiles {
         if let Some(file) = self.open.files.get(key) {
             return Ok(file);
         }
-        // The path may lead to a newer topic of the same name.
+        // A deleted queue's path may now belong to a new topic of the same name.
         if queue.is_deleted() {
             return Err(io::ErrorKind::NotFound.into());
         }
@@ -328,7 +330,7 @@ impl QueueFiles {
             other => other?,
         };
         if let Some(len) = create.then(|| file.len()).transpose()?.filter(|len| *len != self.file_size) {
-            // With zeros for its rest, a part of an entry would pass for one of a message without a tag.
+            // Drop a partial entry. Padded with zeros, it would look like a valid entry of a message without a tag.
             if !len.is_multiple_of(CQ_UNIT_SIZE as u64) {
                 file.set_len(len - len % CQ_UNIT_SIZE as u64)?;
             }
@@ -357,9 +359,8 @@ impl QueueFiles {
     }
 }
 
-/// The error for a queue of another file size.
-/// Looks whether a queue's files are of the configured size, going by their names and the first one's length. That may be
-/// shorter: names and lengths survive a power cut each on its own.
+/// Fails if a queue's files do not match the configured `size`, judging by their names and the first one's length. That
+/// file may be shorter, because a power cut can keep a file's name and lose its length.
 pub(crate) fn check_file_sizes(disk: &dyn Disk, directory: &Path, bases: &[u64], size: u64) -> io::Result<()> {
     let Some(first) = bases.first() else { return Ok(()) };
     let path = directory.join(paths::file_name(*first));

@@ -52,12 +52,12 @@ pub(crate) struct EntryBlock {
     len: usize,
 }
 
-/// What recovery and the queue table know of a queue.
+/// A queue's range of offsets and the end of its newest record, as recovery and the saved queue table use them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct QueueExtent {
-    /// First entry a consumer may ask for.
+    /// The first offset that a consumer can read.
     pub min: u64,
-    /// Number of the next entry.
+    /// The offset of the next entry.
     pub next: u64,
     /// Where the newest record of the queue ends in the log; 0 if unknown.
     pub last_end: u64,
@@ -79,12 +79,10 @@ impl ConsumeQueue {
         }
     }
 
-    /// The topic.
     pub fn topic(&self) -> &Arc<str> {
         &self.topic
     }
 
-    /// The queue's number within the topic.
     pub fn id(&self) -> u32 {
         self.id
     }
@@ -110,23 +108,23 @@ impl ConsumeQueue {
         self.deleted.load(Ordering::Acquire)
     }
 
-    /// Parks a reader that has seen everything below `from`: `waiter` is called once, from the log writer, with the
-    /// new maximum, as soon as that is above `from`. If it is already, `waiter` comes back and nothing is parked.
+    /// Registers a long poll for offset `from`. The log writer calls `waiter` once, with the new maximum, as soon as
+    /// that is above `from`. If it already is, or the queue is deleted, `waiter` is returned instead.
     pub fn add_waiter(&self, from: QueueOffset, waiter: Waiter) -> Result<WaiterId, Waiter> {
         self.waiters.park(from, waiter, || self.max() > from || self.is_deleted())
     }
 
-    /// Takes a parked reader back, because it has waited long enough; `None` if it has been called.
+    /// Removes a long poll, for example on its timeout. `None` if its waiter has already been called.
     pub fn remove_waiter(&self, id: WaiterId) -> Option<Waiter> {
         self.waiters.remove(id)
     }
 
-    /// Takes all parked readers, to answer them otherwise: at shutdown, when the topic goes.
+    /// Removes all long polls, so that the caller can respond to them at shutdown or when the topic is deleted.
     pub fn take_waiters(&self) -> Vec<Waiter> {
         self.waiters.take_all()
     }
 
-    /// Readers that are parked.
+    /// The number of long polls that wait on this queue.
     pub fn waiting(&self) -> usize {
         self.waiters.len()
     }
@@ -135,7 +133,7 @@ impl ConsumeQueue {
         self.serial
     }
 
-    /// Number of the next entry. Only the log writer and recovery change it.
+    /// The offset of the next entry. Only the log writer and recovery change it.
     pub(crate) fn next(&self) -> u64 {
         self.next.load(Ordering::Relaxed)
     }
@@ -144,11 +142,11 @@ impl ConsumeQueue {
         self.next.store(next, Ordering::Relaxed);
     }
 
-    /// Adds entries with their numbers, the first being the tail's end. Returns how many entries were to be written to the
-    /// queue's files before, and how many are now.
+    /// Appends entries in memory, each with its offset, which must continue the queue. Returns the number of entries
+    /// not yet written to the files, before and after the call.
     pub(crate) fn push(&self, entries: impl IntoIterator<Item = (u64, QueueEntry)>) -> (usize, usize) {
         let mut tail = self.tail();
-        // A deleted topic takes its queues' entries with it.
+        // Entries for a deleted topic's queue are dropped.
         if self.is_deleted() {
             return (0, 0);
         }
@@ -157,7 +155,7 @@ impl ConsumeQueue {
         (before, tail.unwritten())
     }
 
-    /// Makes everything below `max` visible and wakes who waited for it.
+    /// Makes the offsets below `max` visible to consumers, and wakes the long polls that wait for them.
     pub(crate) fn publish(&self, max: u64) {
         self.max.store(max, Ordering::Release);
         self.waiters.on_published(QueueOffset(max));
@@ -168,7 +166,8 @@ impl ConsumeQueue {
         *self.tail() = Tail::default();
     }
 
-    /// Sets everything, as recovery found it: entries below `extent.next` are in the files from byte `first_file` on.
+    /// Resets the queue to the state that recovery found: entries below `extent.next` are in the files from byte
+    /// `first_file` on.
     pub(crate) fn restore(&self, extent: QueueExtent, first_file: Option<u64>) {
         *self.tail() = Tail::restored(extent, first_file);
         self.min.store(extent.min, Ordering::Release);
@@ -176,7 +175,7 @@ impl ConsumeQueue {
         self.max.store(extent.next, Ordering::Release);
     }
 
-    /// A record before the first that could be read has been mended.
+    /// Lowers the queue's minimum, after a corrupt record before it has been repaired.
     pub(crate) fn lower_min(&self, min: u64) {
         self.min.fetch_min(min, Ordering::AcqRel);
     }
@@ -187,13 +186,13 @@ impl ConsumeQueue {
         self.min.fetch_max(min, Ordering::AcqRel);
     }
 
-    /// Before anybody reads: entries from `max` on are not confirmed yet.
+    /// Hides the unconfirmed entries from `max` on. Call it only before any reader starts.
     pub(crate) fn lower_max(&self, max: u64) {
         self.max.store(max, Ordering::Release);
     }
 
-    /// All its records have expired: its files go, and its numbers go on. A file that a power cut brought back would keep the
-    /// queue from taking its master's numbers, so the removal is durable when this returns.
+    /// Removes all files of a queue whose records have expired, and keeps its next offset. The removal is fsynced,
+    /// because a file that a power cut brought back would keep the queue from adopting its master's offsets.
     pub(crate) async fn forget_all(&self, files: &QueueFiles) -> io::Result<()> {
         let bases = files.bases(self)?;
         for base in &bases {
@@ -206,17 +205,17 @@ impl ConsumeQueue {
         Ok(())
     }
 
-    /// Whether it is nothing but a number: no entry, no file.
+    /// Whether the queue has no entries and no files, only a next offset.
     pub(crate) fn is_bare(&self) -> bool {
         self.min().0 == self.next() && self.first_file().is_none()
     }
 
-    /// Makes `next` the number of the first entry of a queue that has no files.
+    /// Sets the offset of the first entry, in a queue that has no files.
     pub(crate) fn begin_at(&self, next: u64) {
         self.restore(QueueExtent { min: next, next, last_end: 0 }, None);
     }
 
-    /// Takes back the entries from `next` on, which nobody may see yet.
+    /// Truncates the queue at offset `next`. The removed entries must not be visible to consumers yet.
     pub(crate) fn cut(&self, files: &QueueFiles, next: u64) -> io::Result<()> {
         assert!(self.max().0 <= next, "what is confirmed is never taken back");
         let last_end = match next.checked_sub(1) {
@@ -238,19 +237,19 @@ impl ConsumeQueue {
     /// Writes what is not in the files yet and keeps at most `keep` entries in memory.
     pub(crate) fn write_tail(&self, files: &QueueFiles, keep: usize) -> io::Result<()> {
         let mut tail = self.tail();
-        // With the lock held: whoever deletes the topic waits for it before the files go.
+        // Check under the lock. A topic's deletion takes the same lock before it removes the files.
         if self.is_deleted() {
             return Ok(());
         }
         tail.write(self, files, keep)
     }
 
-    /// Gives the tail's memory back if nothing is left to write.
+    /// Frees the in-memory copies of the entries that are already in the files.
     pub(crate) fn rest(&self) {
         self.tail().forget_written(0);
     }
 
-    /// Everything that has been added, whether it is in the files or not.
+    /// The queue's range of offsets, including entries that are only in memory.
     pub(crate) fn extent(&self) -> QueueExtent {
         let tail = self.tail();
         QueueExtent { min: self.min().0, next: tail.next(), last_end: tail.last_end() }
@@ -261,10 +260,10 @@ impl ConsumeQueue {
         self.tail().first_file
     }
 
-    /// Removes the first file if it begins at `base`. Retention does that beside the writer, which may have given the path to
-    /// another queue meanwhile.
+    /// Removes the queue's first file, if that still begins at `base`. Retention runs concurrently with the writer,
+    /// which may have reused the path for another queue.
     pub(crate) fn remove_first_file(&self, files: &QueueFiles, base: u64) -> io::Result<()> {
-        // Its space is freed when it is closed, which is after the lock.
+        // Keep the file open, so that its blocks are freed only after the lock is released.
         let _open = files.open(self, base, false);
         let mut tail = self.tail();
         if self.is_deleted() || tail.first_file != Some(base) {
@@ -281,8 +280,8 @@ impl ConsumeQueue {
         self.tail().first_file = base;
     }
 
-    /// Copies entries from number `from` on, at most [`EntryBlock::CAPACITY`] and none from `end` on. A short block is
-    /// no sign of the end.
+    /// Copies up to [`EntryBlock::CAPACITY`] entries from the offsets `from..end` into `block`. A short block does not
+    /// mean that the queue has ended.
     pub(crate) fn entries(&self, files: &QueueFiles, from: u64, end: u64, block: &mut EntryBlock) -> io::Result<()> {
         self.entries_as(Wait::ForDevice, files, from, end, block)
     }
@@ -312,7 +311,7 @@ impl ConsumeQueue {
         files.read_block_as(wait, self, from, end.min(from + in_files), block)
     }
 
-    /// One entry; `None` if there is none at this number.
+    /// The entry at offset `at`, or `None` if there is none.
     pub(crate) fn entry(&self, files: &QueueFiles, at: u64) -> io::Result<Option<QueueEntry>> {
         let mut block = EntryBlock::default();
         self.entries(files, at, at + 1, &mut block)?;
@@ -321,7 +320,7 @@ impl ConsumeQueue {
     }
 
     fn tail(&self) -> MutexGuard<'_, Tail> {
-        // Nothing panics while it is held, and if something did the tail's numbers would still be consistent.
+        // Ignore poisoning: no code panics under this lock, and the tail's counters would still be consistent.
         self.tail.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -348,7 +347,7 @@ impl EntryBlock {
         QueueEntry::decode_all(self.bytes[..self.len * CQ_UNIT_SIZE].get(first * CQ_UNIT_SIZE..).unwrap_or_default())
     }
 
-    /// Entries read, written ones and others.
+    /// The number of entries in the block, including any that were never written.
     pub(crate) fn len(&self) -> usize {
         self.len
     }

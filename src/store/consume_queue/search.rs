@@ -4,19 +4,19 @@ use std::io;
 
 use super::QueueEntry;
 
-/// What a search learns from one number.
+/// The result of testing one queue offset in a binary search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Probe {
-    /// The wanted one comes later.
+    /// The target comes after this offset.
     Before,
-    /// This one, or an earlier one.
+    /// The target is this offset, or an earlier one.
     Reached,
-    /// Nothing is known here: a filler, or a record that cannot be read.
+    /// The offset gives no information: its entry is a filler, or its record cannot be read.
     Hole,
 }
 
-/// The first number in `low..high` that is [`Probe::Reached`]; `high` if there is none. A hole counts as what follows
-/// it, so that it never hides what lies before.
+/// Finds the first offset in `low..high` that is [`Probe::Reached`], or `high` if there is none. At a [`Probe::Hole`]
+/// the following offsets are probed instead, so a hole never hides an earlier match.
 pub(crate) fn first_reached<E>(
     mut low: u64,
     mut high: u64,
@@ -47,8 +47,8 @@ pub(crate) fn first_reached<E>(
     Ok(reached)
 }
 
-/// The first number in `low..high` whose record lies at or above `log_min`; `high` if there is none.
-pub(crate) fn first_living(
+/// The first offset in `low..high` whose record is at or above `log_min`, or `high` if there is none.
+pub(crate) fn first_unexpired(
     low: u64,
     high: u64,
     log_min: u64,
@@ -62,7 +62,7 @@ pub(crate) fn first_living(
             None => Probe::Hole,
         })
     };
-    // Mostly nothing has changed.
+    // Fast path: usually the first entry has not expired.
     if low < high && probe(low)? == Probe::Reached {
         return Ok(low);
     }
@@ -75,7 +75,7 @@ mod tests {
 
     use super::*;
 
-    /// `b`efore, `r`eached, `.` hole.
+    /// Searches a queue with one character for each offset: `b` is before, `r` is reached, and `.` is a hole.
     fn search(queue: &str) -> u64 {
         let probe = |at: u64| match queue.as_bytes()[at as usize] {
             b'b' => Probe::Before,

@@ -41,7 +41,7 @@ impl Tail {
 
     pub(super) fn push(&mut self, at: u64, entry: &QueueEntry) {
         if self.bytes.is_empty() && self.first_file.is_none() {
-            // The first entry of a queue without files may have any number.
+            // The first entry of a queue without files may have any offset.
             self.first = at;
             self.written = at;
         }
@@ -73,7 +73,7 @@ impl Tail {
         Ok(())
     }
 
-    /// Drops the entries from `next` on. Whether some of them are in the files.
+    /// Drops the entries from offset `next` on. Returns whether some of them were already written to the files.
     pub(super) fn cut(&mut self, next: u64, last_end: u64) -> bool {
         let written_beyond = self.written > next;
         self.bytes.truncate(next.saturating_sub(self.first) as usize * CQ_UNIT_SIZE);

@@ -5,16 +5,17 @@ use std::sync::PoisonError;
 use crate::proto::QueueOffset;
 use crate::sync::{fence, AtomicU32, Mutex, MutexGuard, Ordering};
 
-/// Called once with the queue's new maximum. It runs in the log writer, so it only passes word on.
+/// A long poll's callback, called once with the queue's new maximum. It runs in the log writer, so it should only send
+/// a notification.
 pub type Waiter = Box<dyn FnOnce(QueueOffset) + Send>;
 
-/// Names a parked reader of one queue.
+/// Identifies a long poll that waits on one queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WaiterId(u64);
 
 #[derive(Default)]
 pub(super) struct Waiters {
-    /// Number of parked readers, to be read without the lock.
+    /// The number of waiting long polls, readable without the lock.
     count: AtomicU32,
     parked: Mutex<Parked>,
 }
@@ -26,7 +27,7 @@ struct Parked {
 }
 
 impl Waiters {
-    /// Parks `waiter`, or gives it back if what it waits for `has_come` meanwhile.
+    /// Registers a long poll. Returns `waiter` instead if `has_come` shows that its message has already arrived.
     pub(super) fn park(
         &self,
         from: QueueOffset,
@@ -34,13 +35,13 @@ impl Waiters {
         has_come: impl FnOnce() -> bool,
     ) -> Result<WaiterId, Waiter> {
         let id = self.add(from, waiter);
-        // The writer publishes, fences and looks for waiters; here a waiter is added, and then the length is looked at.
-        // One of the two sees the other.
+        // No wake-up is lost: the writer publishes, fences, and checks for waiters, while this adds a waiter, fences,
+        // and checks the queue's length. At least one side sees the other.
         fence(Ordering::SeqCst);
         has_come().then(|| self.remove(id)).flatten().map_or(Ok(id), Err)
     }
 
-    /// The writer has just published `max`.
+    /// Wakes the long polls for offsets below `max`, which the writer has just published.
     #[inline]
     pub(super) fn on_published(&self, max: QueueOffset) {
         fence(Ordering::SeqCst);
@@ -77,7 +78,7 @@ impl Waiters {
         self.count.load(Ordering::Relaxed) as usize
     }
 
-    /// Calls those who wait for an entry below `max`, in the order in which they were parked, without the lock.
+    /// Calls the waiters for offsets below `max`, in order of registration, and without holding the lock.
     fn wake(&self, max: QueueOffset) {
         let woken: Vec<_> = {
             let mut parked = self.parked();
@@ -90,7 +91,7 @@ impl Waiters {
         }
     }
 
-    /// An idle queue keeps no memory for readers it once had.
+    /// Updates the count after a removal, and frees the list's memory if no waiter is left.
     fn settle(&self, parked: &mut Parked) {
         if parked.readers.is_empty() {
             parked.readers = Vec::new();

@@ -24,25 +24,25 @@ pub use rebuild::{rebuild, Windows};
 /// The longest window: a week, in ms.
 pub const WINDOW_MS_MAX: i64 = 7 * 24 * 3_600_000;
 
-/// What a send is known by, made by its session.
+/// The identity of a send for deduplication: a hash of its topic and unique key, with its deduplication window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UniqueSend {
     key: (u64, u64),
-    /// The hash of its topic's name.
+    /// The hash of the topic's name.
     topic: u64,
     window_ms: u32,
-    /// The queue that its answer names: not where the record lies if the message waits for something.
+    /// The queue id for the send's response. A delayed, timed or half message is stored in a different queue.
     queue_id: u32,
-    /// The `TIMER_OUT_MS` of a message with a time of its own.
+    /// The `TIMER_OUT_MS` (delivery time) of a timed message.
     out_ms: Option<i64>,
 }
 
-/// What a repeated send is answered beside the place of its first record.
+/// The data for the response to a duplicate send, besides the position of the original record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Repeated {
-    /// The queue.
+    /// The queue id in the original response.
     pub queue_id: u32,
-    /// The `TIMER_OUT_MS` of a message with a time of its own, with which it can be taken back.
+    /// The `TIMER_OUT_MS` (delivery time) of a timed message, which is needed to recall it.
     pub out_ms: Option<i64>,
 }
 
@@ -52,12 +52,13 @@ impl UniqueSend {
         UniqueSend::known_by(topic, unique_key, window_ms, queue_id)
     }
 
-    /// The same of a half message. It is none of the topic's messages: a transaction is known by its producers' group, too.
+    /// Like [`UniqueSend::new`], for a half message. Its key includes the producer group, so it never matches an
+    /// ordinary send.
     pub fn half(group: &str, topic: &str, unique_key: &str, window_ms: i64, queue_id: i32) -> Option<UniqueSend> {
         UniqueSend::known_by(topic, (unique_key, group), window_ms, queue_id)
     }
 
-    /// The same with a time of its own.
+    /// Adds the delivery time of a timed message.
     pub fn due(self, out_ms: i64) -> UniqueSend {
         UniqueSend { out_ms: Some(out_ms), ..self }
     }
@@ -108,14 +109,15 @@ impl Entry {
     }
 }
 
-/// The recent sends by their unique keys, with the result that each got. `now` is the time by which records are stored.
+/// The recent sends by their unique keys, with the result that each got. Its methods take the current store time as
+/// `now`.
 #[derive(Debug, Default)]
 pub struct Deduplication {
-    /// In the order of the log.
+    /// The remembered sends, in log order.
     entries: VecDeque<Entry>,
-    /// Where an entry is, counted from the first one that ever was.
+    /// The sequence number of each key's entry. Subtracting `first` gives its index in `entries`.
     places: HashMap<(u64, u64), u64, BuildHasherDefault<KeyHasher>>,
-    /// The number of the first entry.
+    /// The sequence number of the oldest entry in `entries`.
     first: u64,
     keys_max: usize,
 }
@@ -126,18 +128,16 @@ impl Deduplication {
         Deduplication { keys_max, ..Deduplication::default() }
     }
 
-    /// Keys that are known.
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Whether none is.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    /// Whether a unit was stored before: each of its items, with offsets in a row in one queue. A batch of which only a
-    /// part is known is no repetition of anything.
+    /// Whether a single send or a client batch is a duplicate: all its items were stored before, at consecutive offsets
+    /// of one queue. A batch that is only partly known is no duplicate.
     pub(super) fn repeats(&self, group: &[AppendItem], now: Millis) -> bool {
         let Some(first) = group.first().and_then(|item| self.find(item, now)) else { return false };
         group.iter().enumerate().skip(1).all(|(at, item)| {
@@ -148,7 +148,7 @@ impl Deduplication {
         })
     }
 
-    /// The first results of a unit that [repeats](Deduplication::repeats).
+    /// The original results for a send or client batch that is a [duplicate](Deduplication::repeats).
     pub(super) fn first_results<'a>(
         &'a self,
         group: &'a [AppendItem],
@@ -157,7 +157,7 @@ impl Deduplication {
         group.iter().filter_map(move |item| self.find(item, now)).map(Entry::result)
     }
 
-    /// Remembers what an item has become.
+    /// Remembers the result of a stored item, if it has a deduplication key.
     pub(super) fn remember(&mut self, item: &AppendItem, stored: &Stored) {
         let Some(send) = item.unique else { return };
         let queue = Arc::clone(&item.queue);
@@ -216,7 +216,7 @@ impl Deduplication {
     }
 }
 
-/// Keys are hashes already: their second half is as good as all.
+/// A pass-through hasher. The keys are already 128-bit hashes, so their second half serves as the hash.
 #[derive(Default)]
 struct KeyHasher(u64);
 

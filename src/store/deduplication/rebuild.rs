@@ -13,24 +13,23 @@ use crate::store::consume_queue::ConsumeQueue;
 use crate::store::error::StoreError;
 use crate::store::{Boundary, Store};
 
-/// Entries of a queue that are looked at together.
+/// How many queue entries are read at once.
 const BLOCK: usize = 1024;
 
-/// The windows of all topics.
+/// The deduplication windows of all topics.
 pub struct Windows<F> {
-    /// A topic's, in ms; 0 for none.
+    /// Returns a topic's deduplication window in ms, or 0 if it has none.
     pub of: F,
-    /// The longest of them, in ms.
+    /// The longest deduplication window of any topic, in ms.
     pub longest_ms: i64,
 }
 
-/// Topics of messages that wait for something, and are sends to other topics.
+/// The system topics that hold delayed, timed and half messages on behalf of other topics.
 const WAITING: [&str; 3] = [system::SCHEDULE_TOPIC, system::TIMER_TOPIC, system::TRANS_HALF_TOPIC];
 
-/// Reads which sends were stored within the windows of their topics, the newest `keys_max` of them: from the queues of
-/// those topics, of delayed and timed messages and of half ones, backwards in time as far as the windows reach, and nothing
-/// else of the log.
-/// What is not confirmed yet counts: a broker that becomes the master has it, and will confirm it.
+/// Builds the deduplication table from the newest `keys_max` sends within their topics' windows. Reads only the queues
+/// of topics with a window, and those of delayed, timed and half messages. Unconfirmed records are included, because a
+/// broker that becomes the master will confirm them.
 ///
 /// # Errors
 /// If the store cannot be read.
@@ -62,7 +61,7 @@ pub fn rebuild(
     Ok(table)
 }
 
-/// The newest sends; the oldest of them on top.
+/// A bounded heap of the newest sends, with the oldest on top.
 struct Newest {
     sends: BinaryHeap<Reverse<Found>>,
     max: usize,
@@ -87,7 +86,7 @@ impl Newest {
             for (offset, entry) in entries.drain(..) {
                 bytes.clear();
                 match store.stored_record_at(entry.physical, &mut bytes) {
-                    // It is damaged: who sends it again should have it stored.
+                    // The record is corrupt, so a retry of its send should be stored again.
                     Err(StoreError::NoRecord { .. }) => continue,
                     read => read?,
                 }
@@ -111,7 +110,7 @@ impl Newest {
     }
 }
 
-/// Compared by its place in the log.
+/// A stored send, ordered by its log position.
 struct Found {
     physical: PhysicalOffset,
     entry: Entry,
@@ -137,9 +136,10 @@ impl Ord for Found {
     }
 }
 
-/// The send that a record comes from, and when it was stored; that of a message that waits is one to its real topic. What the
-/// broker put there by itself was sent when its original was: a message that was due or committed, a half message whose
-/// producer was asked, a timed one that was put again, and what takes one back.
+/// Returns a record's deduplication key and store time. A delayed, timed or half message is keyed by its real topic.
+///
+/// Returns `None` for records that the broker wrote itself: delivered or committed copies, retries, half messages
+/// rewritten for a back-check, rolled timed messages, and recalls.
 fn unique_send(bytes: &[u8], window_ms: &impl Fn(&str) -> i64) -> Option<(UniqueSend, Millis)> {
     let Ok(Parsed::Record(message)) = record::parse(bytes, BodyCrc::Trust) else { return None };
     let topic = message.topic();

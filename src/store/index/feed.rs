@@ -10,58 +10,58 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use super::keys::KeyHashes;
 use crate::env::Millis;
 
-/// Records that may wait, 56 bytes each: what comes in at full speed until the dispatcher has its turn.
+/// The most records in the queue, at 56 bytes each: enough for sends at full speed until the dispatcher runs.
 const WAITING_MAX: usize = 64 * 1024;
 
-/// A record that is in the log.
+/// The position, store time and key hashes of a new record, which the log writer passes to the index.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Fed {
-    /// Where it begins.
+pub(crate) struct HashedRecord {
+    /// The log position at which the record begins.
     pub(crate) at: u64,
-    /// Where it ends.
+    /// The log position at which the record ends.
     pub(crate) end: u64,
     pub(crate) stored: Millis,
     pub(crate) hashes: KeyHashes,
 }
 
-/// The row, in log order. One writer puts records in, one dispatcher takes them.
+/// A bounded queue of new records' key hashes, in log order. The log writer adds to it, and the dispatcher drains it.
 #[derive(Default)]
 pub(crate) struct Feed {
-    row: Mutex<VecDeque<Fed>>,
+    queue: Mutex<VecDeque<HashedRecord>>,
 }
 
 impl Feed {
     /// Adds records; those that find no room are left to be read from the log.
-    pub(crate) fn put(&self, records: impl Iterator<Item = Fed>) {
-        let mut row = self.lock();
-        let room = WAITING_MAX.saturating_sub(row.len());
-        row.extend(records.take(room));
+    pub(crate) fn put(&self, records: impl Iterator<Item = HashedRecord>) {
+        let mut queue = self.lock();
+        let room = WAITING_MAX.saturating_sub(queue.len());
+        queue.extend(records.take(room));
     }
 
-    /// Forgets records that end above `end`: the log was cut there.
+    /// Drops the records that end above `end`, where the log was truncated.
     pub(crate) fn cut(&self, end: u64) {
         self.lock().retain(|fed| fed.end <= end);
     }
 
     /// Moves the records that follow each other from `from` on and end at or below `limit` to `out`, at most `max`.
-    pub(crate) fn take(&self, from: u64, limit: u64, max: usize, out: &mut Vec<Fed>) {
-        let mut row = self.lock();
-        while row.front().is_some_and(|first| first.at < from) {
-            row.pop_front();
+    pub(crate) fn take(&self, from: u64, limit: u64, max: usize, out: &mut Vec<HashedRecord>) {
+        let mut queue = self.lock();
+        while queue.front().is_some_and(|first| first.at < from) {
+            queue.pop_front();
         }
         let mut next = from;
-        let follows = |fed: &&Fed| std::mem::replace(&mut next, fed.end) == fed.at && fed.end <= limit;
-        let count = row.iter().take(max).take_while(follows).count();
-        out.extend(row.drain(..count));
+        let follows = |fed: &&HashedRecord| std::mem::replace(&mut next, fed.end) == fed.at && fed.end <= limit;
+        let count = queue.iter().take(max).take_while(follows).count();
+        out.extend(queue.drain(..count));
     }
 
-    /// Gives back the memory that no record takes.
+    /// Frees the queue's unused capacity.
     pub(crate) fn rest(&self) {
         self.lock().shrink_to_fit();
     }
 
-    fn lock(&self) -> MutexGuard<'_, VecDeque<Fed>> {
-        self.row.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, VecDeque<HashedRecord>> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -69,8 +69,8 @@ impl Feed {
 mod tests {
     use super::*;
 
-    fn fed(at: u64, end: u64) -> Fed {
-        Fed { at, end, stored: Millis(1), hashes: KeyHashes::new() }
+    fn fed(at: u64, end: u64) -> HashedRecord {
+        HashedRecord { at, end, stored: Millis(1), hashes: KeyHashes::new() }
     }
 
     fn taken(feed: &Feed, from: u64, limit: u64) -> Vec<u64> {

@@ -14,7 +14,7 @@ use super::merge::{valid_number, Merge, Progress};
 use crate::env::{File, Millis};
 use crate::proto::PhysicalOffset;
 
-/// Longest walk along one chain; a longer one means a damaged file or a key repeated a million times.
+/// The longest walk along one hash chain. A longer chain means a corrupt file, or a key repeated a million times.
 const CHAIN_STEPS_MAX: u32 = 1 << 20;
 
 /// Why a file cannot be used as an index. The index derives from the log, so such a file is made again.
@@ -29,10 +29,9 @@ pub enum IndexFileError {
         /// Length of files of the configured geometry in bytes.
         expected: u64,
     },
-    /// The header is damaged.
+    /// The header is corrupt.
     #[error(transparent)]
     Header(#[from] IndexHeaderError),
-    /// The disk would not say.
     #[error(transparent)]
     Io(#[from] io::Error),
 }
@@ -44,21 +43,22 @@ pub struct IndexFull;
 
 /// An index file and the entries that are not in it yet.
 ///
-/// INV-IDX-1: an entry is found from the moment it was put, whether it is in memory, in the file or on its way.
+/// INV-IDX-1: an entry can be found from the moment it was put, whether it is in memory, in the file, or being written.
 pub struct IndexFile {
     file: Arc<dyn File>,
     geometry: IndexGeometry,
-    /// Counts waiting entries too, but not the slots they will open.
+    /// The header, which includes the entries that are only in memory, except in its count of used slots.
     header: IndexHeader,
-    /// Entries in their final form, except that their predecessor is filled in by the merge.
+    /// The encoded entries that are not in the file yet. Their links in the hash chains are filled in when they are
+    /// written.
     waiting: Vec<u8>,
     merge: Option<Merge>,
-    /// See [`Merge::may_have_hooked_until`]; 0 unless the last attempt failed.
-    hooked_until: u32,
+    /// After a failed write: slots in the file may already point to entries below this number. Otherwise 0.
+    linked_until: u32,
 }
 
 impl IndexFile {
-    /// Makes an empty index of a new file that follows one ending with `previous`. Space is taken only as it is used.
+    /// Initializes an empty, sparse index file. `previous` is the header of the file before it.
     pub fn create(
         file: Arc<dyn File>,
         geometry: IndexGeometry,
@@ -67,16 +67,16 @@ impl IndexFile {
         let header = IndexHeader::following(previous);
         file.set_len(geometry.file_len())?;
         file.write_at(0, &header.encode())?;
-        Ok(IndexFile { file, geometry, header, waiting: Vec::new(), merge: None, hooked_until: 0 })
+        Ok(IndexFile { file, geometry, header, waiting: Vec::new(), merge: None, linked_until: 0 })
     }
 
-    /// Takes up an existing file.
+    /// Opens an existing index file, and checks its length and header.
     pub fn open(file: Arc<dyn File>, geometry: IndexGeometry) -> Result<IndexFile, IndexFileError> {
         let header = read_header(&*file, geometry)?;
-        Ok(IndexFile { file, geometry, header, waiting: Vec::new(), merge: None, hooked_until: 0 })
+        Ok(IndexFile { file, geometry, header, waiting: Vec::new(), merge: None, linked_until: 0 })
     }
 
-    /// The header, waiting entries counted in.
+    /// The file's header, including the entries that are still only in memory.
     pub fn header(&self) -> &IndexHeader {
         &self.header
     }
@@ -113,26 +113,26 @@ impl IndexFile {
         Ok(())
     }
 
-    /// Brings a piece of the waiting entries into the file. After an error nothing is lost; call again later.
+    /// Writes a part of the buffered entries to the file. After an error nothing is lost; call again later.
     pub fn write_step(&mut self) -> io::Result<Progress> {
         if self.waiting.is_empty() {
             return Ok(Progress::Done);
         }
         let mut merge = match self.merge.take() {
             Some(merge) => merge,
-            None => Merge::new(self.geometry, self.header, &self.waiting, self.hooked_until),
+            None => Merge::new(self.geometry, self.header, &self.waiting, self.linked_until),
         };
         let opened_before = merge.header().hash_slot_count;
         let progress = merge.step(&*self.file, self.geometry, &mut self.waiting);
         self.header.hash_slot_count += merge.header().hash_slot_count - opened_before;
         match progress {
             Err(error) => {
-                self.hooked_until = merge.may_have_hooked_until();
+                self.linked_until = merge.may_have_linked_until();
                 return Err(error);
             }
             Ok(Progress::More) => self.merge = Some(merge),
             Ok(Progress::Done) => {
-                self.hooked_until = 0;
+                self.linked_until = 0;
                 self.waiting.drain(..merge.len());
                 if self.waiting.is_empty() {
                     self.waiting = Vec::new(); // an idle broker keeps no buffer
@@ -157,7 +157,7 @@ impl IndexFile {
         &self.file
     }
 
-    /// Visits the waiting entries of a hash, newest first.
+    /// Visits the entries with `key_hash` that are not yet in the file, newest first.
     pub(super) fn visit_waiting(&self, key_hash: u32, mut visit: impl FnMut(u32, &IndexEntry)) {
         let first = self.first_waiting();
         for (place, bytes) in self.waiting.chunks_exact(ENTRY_SIZE).enumerate().rev() {
@@ -169,8 +169,8 @@ impl IndexFile {
         }
     }
 
-    /// Number of the newest entry of a hash's slot that is in the file, 0 if there is none. Entries in the file never
-    /// change, so the chain from there on can be walked without holding this file.
+    /// The number of the newest entry in a hash's slot that is already in the file, or 0. Written entries never change,
+    /// so the hash chain can be walked from there without the lock.
     pub(super) fn newest_written(&self, key_hash: u32) -> io::Result<u32> {
         let mut slot = [0; SLOT_SIZE];
         let at = self.geometry.slot_at(self.geometry.slot_of(key_hash));
@@ -178,7 +178,7 @@ impl IndexFile {
         let first = self.first_waiting();
         let mut number = valid_number(i32::from_be_bytes(slot), self.header.index_count);
         while number >= first && number > 0 {
-            // A running merge has changed the slot already; its entries know what came before them.
+            // A running write has already pointed the slot at a buffered entry. Follow the chain back to a written one.
             let at = (number - first) as usize * ENTRY_SIZE + ENTRY_PREVIOUS_AT;
             let previous = valid_number(i32_at(&self.waiting, at), number);
             number = previous;
@@ -233,8 +233,8 @@ pub(super) fn newest_entry(
     Ok(valid_number(i32::from_be_bytes(slot), header.index_count))
 }
 
-/// Visits a chain from entry `newest` to the oldest. Numbers fall along a chain; where they do not, the file is
-/// damaged and the chain ends.
+/// Visits a hash chain from entry `newest` to the oldest. Entry numbers must decrease along a chain. Where they do not,
+/// the file is corrupt and the walk ends.
 pub(super) fn walk_chain(
     file: &dyn File,
     geometry: IndexGeometry,

@@ -72,8 +72,7 @@ impl<'a> IndexRecord<'a> {
 /// Hashes of the keys of a message, each once.
 pub type KeyHashes = SmallVec<[u32; 4]>;
 
-/// Hashes of the keys of a message that goes to `topic` with these values of UNIQ_KEY and KEYS: what the index will hold
-/// of it.
+/// The hashes that the index stores for a message in `topic` with these values of UNIQ_KEY and KEYS.
 #[inline]
 pub fn key_hashes<T: AsRef<[u8]>>(topic: &str, unique_key: Option<T>, keys: Option<T>) -> KeyHashes {
     KeyHasher::new(topic).hashes(unique_key, keys)
@@ -88,19 +87,18 @@ pub fn key_hash(topic: &str, key: &str) -> u32 {
     KeyHasher::new(topic).hash(key)
 }
 
-/// Java's string hash of `topic#…`, ready to go on with a key.
+/// Hashes the keys of one topic. It holds Java's string hash of the prefix `topic#`.
 pub struct KeyHasher {
     prefix: i32,
 }
 
 impl KeyHasher {
-    /// For the messages of a topic.
     #[inline]
     pub fn new(topic: &str) -> KeyHasher {
         KeyHasher { prefix: hash::extend(hash::java_hash(topic), "#") }
     }
 
-    /// As [`key_hashes`].
+    /// The distinct hashes of a message's UNIQ_KEY and space-separated KEYS, as [`key_hashes`] returns them.
     #[inline]
     pub fn hashes<T: AsRef<[u8]>>(&self, unique_key: Option<T>, keys: Option<T>) -> KeyHashes {
         let mut hashes = KeyHashes::new();
@@ -115,7 +113,7 @@ impl KeyHasher {
         hashes
     }
 
-    /// Never negative: the one hash whose negative is itself counts as 0 (IDX-4).
+    /// The absolute value of Java's hash of `topic#key`. `i32::MIN` has none, and counts as 0 (IDX-4).
     fn hash(&self, key: impl AsRef<[u8]>) -> u32 {
         hash::extend(self.prefix, key).checked_abs().unwrap_or(0) as u32
     }
@@ -185,7 +183,7 @@ mod tests {
         assert_eq!(key_hash("TopicTest", "order-1001"), 1_043_804_929);
     }
 
-    /// IDX-1: `AaTopic#BB` and `BBTopic#Aa` have one hash; only the record tells.
+    /// IDX-1: `AaTopic#BB` and `BBTopic#Aa` have the same hash, so only the record can tell them apart.
     #[test]
     fn idx_1_a_candidate_is_checked_against_topic_and_key() {
         assert_eq!(key_hash("AaTopic", "BB"), key_hash("BBTopic", "Aa"));

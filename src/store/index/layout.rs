@@ -73,7 +73,7 @@ impl IndexGeometry {
     }
 }
 
-/// Why a header is not one of a usable file.
+/// The error for an index header with a field that is out of bounds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the index header's {field} is out of bounds")]
 pub struct IndexHeaderError {
@@ -99,7 +99,7 @@ pub struct IndexHeader {
 }
 
 impl IndexHeader {
-    /// Header of a new file behind one that ends with `previous`, or of the very first file.
+    /// The header of a new, empty file. `previous` is the header of the file before it, if any.
     pub fn following(previous: Option<&IndexHeader>) -> IndexHeader {
         let (timestamp, phy_offset) = previous.map_or_else(Default::default, |h| (h.end_timestamp, h.end_phy_offset));
         IndexHeader {
@@ -167,11 +167,11 @@ impl IndexHeader {
 pub struct IndexEntry {
     /// Hash of `topic#key`.
     pub key_hash: u32,
-    /// Start of the record; negative only in a damaged file.
+    /// Start of the record; negative only in a corrupt file.
     pub phy_offset: i64,
-    /// Seconds since the file's first record. That of the first entry counts from the end of the file before.
+    /// Seconds since the file's first record. The first entry counts from the end of the previous file instead.
     pub time_diff: i32,
-    /// The slot's entry before this one, 0 if there is none; negative only in a damaged file.
+    /// The number of the previous entry in the slot's hash chain, or 0. It is negative only in a corrupt file.
     pub previous: i32,
 }
 
@@ -196,10 +196,10 @@ impl IndexEntry {
         bytes
     }
 
-    /// Store time of the record, short of up to a second.
+    /// The record's store time, which may be up to a second too early. `number` is this entry's number in the file.
     pub fn time(&self, number: u32, header: &IndexHeader) -> Millis {
         if number <= 1 {
-            // The first entry's difference was taken before the file knew its own beginning.
+            // The first entry's `time_diff` is relative to the previous file, so use the header's time.
             return header.begin_timestamp;
         }
         header.begin_timestamp.plus(i64::from(self.time_diff) * TIME_RESOLUTION_MS)

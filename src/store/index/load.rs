@@ -10,7 +10,7 @@ use super::names::is_index_name;
 use super::service::{CurrentFile, FinishedFile, IndexError, IndexOptions, IndexService, State};
 use crate::env::{Disk, Millis, OpenMode};
 
-/// What [`IndexService::load`] did; for the log.
+/// What [`IndexService::load`] did, for logging.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct IndexLoadReport {
     /// Files in use.
@@ -22,9 +22,9 @@ pub struct IndexLoadReport {
 }
 
 impl IndexService {
-    /// Takes up the files in the directory. After an abnormal end `synced_until` is the checkpoint's
-    /// `indexMsgTimestamp`: files that end later may be half there and are deleted. So is a file that is not usable, and
-    /// every file behind one that is deleted, since the index has to be complete up to [`IndexService::next`].
+    /// Opens the index files in the directory. After a crash, `synced_until` is the checkpoint's `indexMsgTimestamp`,
+    /// and files that end later are deleted, since they may be partly written. Unusable files are deleted too, as are
+    /// all files after a deleted one: the index must be complete up to [`IndexService::next`].
     pub fn load(
         disk: Arc<dyn Disk>,
         options: IndexOptions,
@@ -51,7 +51,7 @@ impl IndexService {
     fn load_files(&self, synced_until: Option<Millis>, report: &mut IndexLoadReport) -> io::Result<State> {
         let directory = &self.options.directory;
         let (mut good, unusable) = self.read_headers(report)?;
-        // The order of the log counts: names may lie, local time is set back once a year.
+        // Sort by log position. File names are local times, and can be out of order after a clock change.
         good.sort_by(|(a_name, a), (b_name, b)| (a.end_phy_offset, a_name).cmp(&(b.end_phy_offset, b_name)));
         let first_unusable = unusable.iter().map(|(name, _)| name.clone()).min();
         let reason = |name: &str, header: &IndexHeader| {
@@ -60,7 +60,8 @@ impl IndexService {
             } else if synced_until.is_some_and(|synced| header.end_timestamp > synced) {
                 Some("it is newer than the checkpoint and may be partly written".to_string())
             } else if synced_until.is_some() && header.index_count < self.options.geometry.entries() {
-                // Its last record may be of the same millisecond as that of the last finished file.
+                // The time check misses this file if its last record has the same millisecond as the previous file's
+                // last.
                 Some("it was not finished and may be partly written".to_string())
             } else {
                 let lost = first_unusable.as_deref().filter(|lost| *lost < name)?;

@@ -15,7 +15,7 @@ use crate::env::File;
 const GAP_SLOTS: u32 = 512;
 /// Most slots read and written at once.
 const STRETCH_SLOTS: u32 = 4096;
-/// Stretches of slots changed in one step.
+/// How many ranges of slots are read, changed and written in one step.
 const STEP_STRETCHES: u32 = 8;
 /// Bytes of entries written in one step.
 const STEP_BYTES: usize = 64 * 1024;
@@ -29,34 +29,34 @@ pub enum Progress {
     Done,
 }
 
-/// A batch on its way into the file.
+/// The state of an incremental write of a batch of entries into an index file.
 pub(super) struct Merge {
     /// Number of the first entry of the batch.
     first: u32,
-    /// Entries of the batch.
+    /// The number of entries in the batch.
     count: usize,
-    /// The entries of the batch, by slot.
+    /// The entries of the batch, sorted by slot.
     order: Vec<Place>,
-    /// So many of them are in their chains.
-    hooked: usize,
+    /// How many of the batch's entries are already linked into their hash chains.
+    linked: usize,
     /// Bytes of the entries already written.
     written: usize,
     /// The header once the batch is in the file.
     header: IndexHeader,
-    /// Entries below this number may have been hooked in by an attempt that failed.
-    hooked_until: u32,
+    /// A failed earlier attempt may have linked entries below this number into their hash chains.
+    linked_until: u32,
     slots: Vec<u8>,
 }
 
 impl Merge {
-    /// Prepares to bring `entries` into a file; `header` already counts them. `hooked_until` comes from the attempt
-    /// before if that failed, and is 0 otherwise.
-    pub(super) fn new(geometry: IndexGeometry, header: IndexHeader, entries: &[u8], hooked_until: u32) -> Merge {
+    /// Prepares to write `entries` into a file whose `header` already counts them. `linked_until` is
+    /// [`Merge::may_have_linked_until`] of a failed earlier attempt, or 0.
+    pub(super) fn new(geometry: IndexGeometry, header: IndexHeader, entries: &[u8], linked_until: u32) -> Merge {
         let count = entries.len() / ENTRY_SIZE;
         let mut order: Vec<Place> = (0..count as u32).map(|place| Place::of(geometry, entries, place)).collect();
         order.sort_unstable();
         let first = header.index_count - count as u32;
-        Merge { first, count, order, hooked: 0, written: 0, header, hooked_until, slots: Vec::new() }
+        Merge { first, count, order, linked: 0, written: 0, header, linked_until, slots: Vec::new() }
     }
 
     /// Bytes of the batch.
@@ -69,21 +69,23 @@ impl Merge {
         &self.header
     }
 
-    /// After an error: what a new merge has to be told, so that it recognises the slots that this one changed.
-    pub(super) fn may_have_hooked_until(&self) -> u32 {
+    /// After an error: slots in the file may already point to entries below this number. The retry needs it to
+    /// recognize them.
+    pub(super) fn may_have_linked_until(&self) -> u32 {
         self.header.index_count
     }
 
-    /// Does the next piece. `entries` starts with the batch; entries added since may follow.
+    /// Runs the next step of the write: slots first, then entries, then the header. `entries` starts with the batch,
+    /// and newer entries may follow.
     pub(super) fn step(
         &mut self,
         file: &dyn File,
         geometry: IndexGeometry,
         entries: &mut [u8],
     ) -> io::Result<Progress> {
-        if self.hooked < self.count {
+        if self.linked < self.count {
             let mut stretches = 0;
-            while self.hooked < self.count && stretches < STEP_STRETCHES {
+            while self.linked < self.count && stretches < STEP_STRETCHES {
                 self.merge_stretch(file, geometry, entries)?;
                 stretches += 1;
             }
@@ -102,14 +104,14 @@ impl Merge {
 
     /// The next entries whose slots are read and written together.
     fn next_stretch(&self) -> Range<usize> {
-        let rest = &self.order[self.hooked..];
+        let rest = &self.order[self.linked..];
         let near = |pair: &&[Place]| {
             pair[1].slot() - pair[0].slot() <= GAP_SLOTS && pair[1].slot() - rest[0].slot() < STRETCH_SLOTS
         };
-        self.hooked..self.hooked + 1 + rest.windows(2).take_while(near).count()
+        self.linked..self.linked + 1 + rest.windows(2).take_while(near).count()
     }
 
-    /// Reads the next stretch of slots, hooks its entries in and writes it back.
+    /// Reads the next range of slots, links its entries into their hash chains, and writes it back.
     fn merge_stretch(&mut self, file: &dyn File, geometry: IndexGeometry, entries: &mut [u8]) -> io::Result<()> {
         let places = &self.order[self.next_stretch()];
         let start = places[0].slot();
@@ -123,7 +125,7 @@ impl Merge {
         for place in places {
             let number = self.first + place.in_batch();
             let slot_at = (place.slot() - start) as usize * SLOT_SIZE;
-            let previous = valid_number(i32_at(&self.slots, slot_at), number.max(self.hooked_until));
+            let previous = valid_number(i32_at(&self.slots, slot_at), number.max(self.linked_until));
             if previous >= number {
                 continue;
             }
@@ -134,7 +136,7 @@ impl Merge {
         }
         file.write_at(at, &self.slots)?;
         self.header.hash_slot_count += opened;
-        self.hooked += places.len();
+        self.linked += places.len();
         Ok(())
     }
 }

@@ -19,7 +19,7 @@ mod names;
 mod query;
 mod service;
 
-pub(crate) use feed::Fed;
+pub(crate) use feed::HashedRecord;
 pub use file::{IndexFile, IndexFileError, IndexFull};
 pub use keys::{key_hash, key_hashes, IndexRecord, KeyHasher, KeyHashes};
 pub use layout::{IndexEntry, IndexGeometry, IndexHeader, IndexHeaderError, ENTRY_SIZE, HEADER_SIZE, SLOT_SIZE};

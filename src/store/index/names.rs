@@ -19,7 +19,7 @@ pub(super) fn next_name(now: Millis, utc_offset_seconds: i32, newest: Option<&st
     }
 }
 
-/// True for 17 digits; other files in the directory are not ours.
+/// Whether `name` is that of an index file: 17 digits.
 pub(super) fn is_index_name(name: &str) -> bool {
     name.len() == DIGITS && name.bytes().all(|byte| byte.is_ascii_digit())
 }
@@ -40,7 +40,7 @@ fn format(at: PrimitiveDateTime) -> String {
         .unwrap_or_else(|| "0".repeat(DIGITS))
 }
 
-/// The next millisecond; the next number if `name` is no time.
+/// Returns the file name one millisecond after `name`, or the next number if `name` is not a valid time.
 fn successor(name: &str) -> String {
     let number = name.parse::<u64>().unwrap_or(0);
     parse(number)

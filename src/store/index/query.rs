@@ -14,7 +14,7 @@ use crate::proto::PhysicalOffset;
 /// Most records one query returns (`maxMsgsNumBatch`).
 pub const QUERY_RECORDS_MAX: usize = 64;
 
-/// What to look for.
+/// A query of the index by message key.
 #[derive(Clone, Copy, Debug)]
 pub struct KeyQuery<'a> {
     /// Topic of the records.
@@ -29,7 +29,7 @@ pub struct KeyQuery<'a> {
     pub end: Millis,
 }
 
-/// What was found.
+/// The result of a [`KeyQuery`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KeyAnswer {
     /// Starts of the newest records, in log order.
@@ -65,7 +65,7 @@ impl Window {
     }
 }
 
-/// Takes candidates, newest first, until there are enough.
+/// Collects the records that match a query, newest first, up to its limit.
 struct Search<'a> {
     hash: u32,
     window: Window,
@@ -98,7 +98,7 @@ impl Search<'_> {
     }
 }
 
-/// What of the current file is needed to search it without holding the lock.
+/// A snapshot of the active index file, for searching it without holding the lock.
 struct CurrentPart {
     header: IndexHeader,
     /// Matches that are not in the file yet, newest first.
@@ -155,7 +155,7 @@ impl IndexService {
         Ok((Some(part), state.finished.clone()))
     }
 
-    /// True if older files may hold matches.
+    /// Searches the active index file. Returns whether older files may hold matches too.
     fn search_current(&self, part: &CurrentPart, search: &mut Search<'_>) -> io::Result<bool> {
         part.waiting.iter().for_each(|offset| search.offer_offset(*offset));
         if search.done().is_continue() && search.window.meets(&part.header) {
@@ -174,7 +174,7 @@ impl IndexService {
             if search.window.meets(header) {
                 let file = match self.disk.open(&self.options.directory.join(name), OpenMode::Read) {
                     Ok(file) => file,
-                    // It expired a moment ago, and so did those before it.
+                    // Retention has just deleted this file, and so all older ones too.
                     Err(error) if error.kind() == io::ErrorKind::NotFound => break,
                     Err(error) => return Err(error),
                 };

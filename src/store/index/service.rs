@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures::future::BoxFuture;
 
-use super::feed::{Fed, Feed};
+use super::feed::{HashedRecord, Feed};
 use super::file::{newest_entry, walk_chain, IndexFile};
 use super::keys::IndexRecord;
 use super::layout::{IndexGeometry, IndexHeader};
@@ -16,10 +16,10 @@ use super::names;
 use crate::env::{Disk, File, Millis, OpenMode};
 use crate::proto::PhysicalOffset;
 
-/// Waiting entries are brought into the file at least this often.
+/// Buffered index entries are written to their file at least this often.
 const WRITE_INTERVAL_MS: i64 = 1000;
 
-/// How the index is kept.
+/// The options of the key index.
 #[derive(Clone, Debug)]
 pub struct IndexOptions {
     /// Directory of the files, `<store>/index`.
@@ -45,19 +45,16 @@ impl IndexOptions {
     }
 }
 
-/// Something the disk refused. Nothing is lost by it: entries keep waiting, and a record that could not be put is put
-/// again by whoever builds the index.
+/// An I/O error of the index. Nothing is lost: buffered entries stay in memory, and the caller retries a record that
+/// could not be added.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum IndexError {
-    /// The disk refused.
     #[error("cannot {step} in the index {}: {error}", directory.display())]
     Io {
-        /// What was tried.
+        /// The operation that failed, as words for the message.
         step: &'static str,
-        /// Directory of the index.
         directory: PathBuf,
-        /// What the disk said.
         error: io::Error,
     },
 }
@@ -77,7 +74,7 @@ pub(super) struct CurrentFile {
 
 #[derive(Default)]
 pub(super) struct State {
-    /// Oldest first.
+    /// The full index files, oldest first.
     pub(super) finished: Vec<Arc<FinishedFile>>,
     pub(super) current: Option<CurrentFile>,
     /// Finished files not known to be synced.
@@ -88,9 +85,10 @@ pub(super) struct State {
 /// A finished file that waits for its fsync.
 struct Unsynced {
     name: String,
-    /// `None` behind the first [`Unsynced::OPEN_MAX`]: small files can fill faster than they are synced.
+    /// The open file. It is `None` if [`Unsynced::OPEN_MAX`] others already wait, since small files can fill faster
+    /// than they are fsynced.
     file: Option<Arc<dyn File>>,
-    /// The store time of its last entry.
+    /// The store time of the file's last entry.
     end: Millis,
 }
 
@@ -100,7 +98,7 @@ impl Unsynced {
     async fn sync(&self, disk: &dyn Disk, directory: &std::path::Path) -> io::Result<()> {
         match self.file.clone().map_or_else(|| disk.open(&directory.join(&self.name), OpenMode::Write), Ok) {
             Ok(file) => file.sync().await,
-            // It has expired meanwhile.
+            // Retention has deleted the file meanwhile.
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error),
         }
@@ -114,7 +112,7 @@ pub struct IndexService {
     pub(super) options: IndexOptions,
     pub(super) state: Mutex<State>,
     sync_failed: Arc<AtomicBool>,
-    /// Records on their way here.
+    /// The key hashes of new records, which the log writer has queued for indexing.
     pub(crate) feed: Feed,
 }
 
@@ -123,7 +121,7 @@ impl IndexService {
         IndexService { disk, options, state: Mutex::new(state), sync_failed: Arc::default(), feed: Feed::default() }
     }
 
-    /// Where building goes on: records that start below are indexed, the one that starts here may be.
+    /// The position at which indexing resumes. Records below it are indexed, and the record at it may be.
     pub fn next(&self) -> PhysicalOffset {
         self.lock().end().unwrap_or_default()
     }
@@ -167,7 +165,7 @@ impl IndexService {
         state.waiting_entries() >= self.options.batch_entries_max || since.plus(WRITE_INTERVAL_MS) <= now || now < since
     }
 
-    /// Brings a piece of the waiting entries into the file: some hundred microseconds of work.
+    /// Writes a part of the buffered entries to the file, which takes a few hundred microseconds.
     pub fn write_step(&self) -> Result<Progress, IndexError> {
         let mut state = self.lock();
         let progress = match &mut state.current {
@@ -180,9 +178,9 @@ impl IndexService {
         Ok(progress)
     }
 
-    /// Syncs the files that have been finished since the last call. The future's value is the new `indexMsgTimestamp`
-    /// of the checkpoint; `None` if nothing was finished or after a failed sync, since when the index is only as good
-    /// as the log it derives from.
+    /// Fsyncs the files that have filled up since the last call, and yields the checkpoint's new `indexMsgTimestamp`.
+    /// Yields `None` if there are no such files, or if an earlier fsync failed: the checkpoint must not advance after
+    /// that.
     pub fn sync_finished(&self) -> BoxFuture<'static, Result<Option<Millis>, IndexError>> {
         let finished = std::mem::take(&mut self.lock().unsynced);
         let disk = self.disk.clone();
@@ -248,8 +246,8 @@ impl IndexService {
         Ok(count)
     }
 
-    /// Forgets records at and above `log_end`, which recovery cut off: files that know of one go as a whole, and
-    /// building goes on from [`IndexService::next`]. Returns how many files went. Only for recovery, before building.
+    /// Deletes every index file that has an entry at or above `log_end`, and returns how many. Indexing then resumes
+    /// from [`IndexService::next`]. Only for recovery, before indexing starts.
     pub fn truncate(&self, log_end: PhysicalOffset) -> Result<usize, IndexError> {
         let mut state = self.lock();
         let beyond = |header: &IndexHeader| !header.is_empty() && header.end_phy_offset >= log_end;
@@ -295,7 +293,7 @@ impl IndexService {
     }
 
     /// [`IndexService::put_all`] for records whose keys have been hashed, by [`key_hashes`](super::key_hashes).
-    pub(crate) fn put_fed(&self, records: &[Fed], now: Millis) -> Result<(), IndexError> {
+    pub(crate) fn put_fed(&self, records: &[HashedRecord], now: Millis) -> Result<(), IndexError> {
         let mut state = self.lock();
         records
             .iter()
@@ -362,7 +360,7 @@ impl IndexService {
         match IndexFile::create(file, self.options.geometry, previous) {
             Ok(file) => Ok(CurrentFile { file, name }),
             Err(error) => {
-                // A full disk must not be left one more file with each try: the next one has another name.
+                // Remove the file, or each retry on a full disk would leave another one under a new name.
                 self.remove(&path)?;
                 Err(error)
             }

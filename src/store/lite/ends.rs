@@ -7,12 +7,13 @@ use crate::store::snapshot::{self, Kind};
 
 const KIND: Kind = Kind { magic: *b"metaqLTE", version: 1 };
 
-/// Incarnations, each with its next offset when it was found idle. One that has got a message since then goes on (INV-LITE-4).
+/// The idle lite topics to end: each one's incarnation id, and its next offset when it was found idle. A lite topic
+/// that has received a message since then does not end (INV-LITE-4).
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Ends(pub Vec<(u64, u64)>);
 
 impl Ends {
-    /// Bytes for each incarnation.
+    /// The encoded size of one `(id, next offset)` pair.
     pub(crate) const INCARNATION_BYTES: usize = 16;
 
     pub(crate) fn encode(&self) -> Vec<u8> {

@@ -13,7 +13,7 @@ use crate::store::deleted_topics::Ends;
 use crate::store::recovery::Scanner;
 use crate::store::{paths, Store};
 
-/// Removes the saved table for good, so that the next load makes the index from the whole log.
+/// Durably removes the saved table of lite topics, so that the next load rebuilds their index from the whole log.
 pub(in crate::store) async fn forget_table(disk: &dyn Disk, root: &Path) -> io::Result<()> {
     let folder = paths::lite_dir(root);
     if !disk.exists(&folder) {
@@ -24,7 +24,7 @@ pub(in crate::store) async fn forget_table(disk: &dyn Disk, root: &Path) -> io::
 }
 
 impl Store {
-    /// At the end of recovery.
+    /// Loads the index of lite topics at the end of recovery, if its folder exists.
     pub(in crate::store) async fn open_lite(&self) -> io::Result<()> {
         match self.env.disk.exists(&self.lite_folder()) {
             true => self.load_lite().await,
@@ -32,7 +32,8 @@ impl Store {
         }
     }
 
-    /// Before anybody writes: rebuilds the index if its folder is missing although one of these topics has messages.
+    /// Rebuilds the index of lite topics if its folder is missing although one of the `parents` has messages. Call it
+    /// before the first append.
     pub(crate) async fn expect_lite_records_in(&self, parents: &[&str]) -> io::Result<()> {
         let queues = parents.iter().flat_map(|parent| self.queues_of(parent));
         match !self.lite.is_used() && queues.into_iter().any(|queue| queue.next() > queue.min().0) {
@@ -41,7 +42,8 @@ impl Store {
         }
     }
 
-    /// Before the log is cut at `end`: a saved table that knows more must not outlive a crash.
+    /// Removes the saved table of lite topics if it covers the log beyond `end`. Call it before truncating the log
+    /// there, so that a crash cannot leave a stale table.
     pub(in crate::store) async fn forget_lite_beyond(&self, end: u64) -> io::Result<()> {
         let _files = self.lite.files.lock().await;
         if self.lite.table().sealed_to > end && self.env.disk.exists(&self.lite_folder()) {
@@ -51,7 +53,7 @@ impl Store {
         Ok(())
     }
 
-    /// After the log was cut, or has begun anew.
+    /// Reloads the index of lite topics, if it does not match the log after that was truncated or discarded.
     pub(in crate::store) async fn fit_lite_to_log(self: &Arc<Self>) -> io::Result<()> {
         let is_right = (self.log.min()..=self.log.end()).contains(&self.lite.table().known_to());
         if !self.lite.is_used() || is_right || self.env.canary(Canary::LiteSurvivesTruncation) {
@@ -86,12 +88,13 @@ impl Store {
                 }
             })?;
             at = segment_end;
-            // This only bounds memory. A store whose disk is full has to open, so that retention can make room.
+            // Writing the index here only bounds memory, so a failure is ignored. A store on a full disk must open, so
+            // that retention can make room.
             if let Err(error) = self.seal(self.log.flushed(), 2).await {
                 tracing::debug!(%error, "cannot write a run of the lite index");
             }
         }
-        // A deletion may have come meanwhile.
+        // A parent topic may have been deleted during the load.
         let deleted = self.deletions().await;
         let mut table = self.lite.table();
         for (topic, position) in deleted {
@@ -103,11 +106,11 @@ impl Store {
     }
 
     fn empty_lite_table(&self) {
-        // Freed without the lock.
+        // Bind the old table, so that it is freed after the lock is released.
         let _old = self.lite.table().take();
     }
 
-    /// Returns the position as of which it was saved.
+    /// Loads the saved table of lite topics, and returns the log position up to which it is valid.
     fn read_lite_table(&self, deleted: &Ends) -> io::Result<u64> {
         let position = table_file::read(&*self.env.disk, &self.lite_folder(), |part| {
             let mut table = self.lite.table();
@@ -129,7 +132,8 @@ impl Store {
         Ok(position)
     }
 
-    /// The runs that the table does not name, and a table that was not used.
+    /// Removes the index files (runs) that the table does not list, and the saved table itself if it was rebuilt from
+    /// the log.
     async fn remove_unlisted_files(&self) -> io::Result<()> {
         let disk = &*self.env.disk;
         let folder = self.lite_folder();
@@ -148,7 +152,7 @@ impl Store {
         Ok(())
     }
 
-    /// Passes over what is damaged.
+    /// Calls `visit` for each record in the range `log` that is marked for the lite index. Skips corrupt bytes.
     pub(super) fn each_marked_record(&self, log: Range<u64>, mut visit: impl FnMut(&RecordView<'_>)) -> io::Result<()> {
         let segments = self.log.segments();
         let mut scanner = Scanner::new(&segments).for_bytes(log.end - log.start);

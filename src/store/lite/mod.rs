@@ -29,20 +29,20 @@ use crate::proto::message::lite::{self, LitePlace};
 use crate::proto::message::system::LITE_ENDS_TOPIC;
 use crate::proto::message::{parse, BodyCrc, Parsed, RecordView};
 
-/// Incarnations that are looked at or changed under one hold of the lock.
+/// The most lite topics or index entries that are handled under one acquisition of the table's lock.
 pub(crate) const PIECE: usize = 1024;
-/// The entries of one run, at most. Small segments have fewer.
+/// The most entries in one sorted file (run) of the lite index. With small segments the limit is lower.
 const RUN_ENTRIES_MAX: u64 = 1 << 19;
 
 type Listener = Box<dyn Fn(&Change) + Send + Sync>;
 
 /// A store's lite topics.
 pub(crate) struct Lite {
-    /// The store has had a lite record.
+    /// Whether the store has ever had a record of a lite topic.
     is_used: AtomicBool,
-    /// No other lock is taken while it is held.
+    /// The in-memory index of lite topics. No other lock is taken while this one is held.
     table: Mutex<Table>,
-    /// Held while files are written or removed.
+    /// A lock that is held while the lite index's files are written or removed.
     files: futures::lock::Mutex<()>,
     listener: OnceLock<Listener>,
 }
@@ -57,7 +57,7 @@ impl Lite {
         Lite { is_used: false.into(), table: Mutex::new(table), files: Default::default(), listener: OnceLock::new() }
     }
 
-    /// For an empty log.
+    /// Resets the table for a new segment size. The log must be empty.
     pub(super) fn fit_to_segments(&self, segment_size: u64) {
         *self.table() = empty_table(segment_size);
     }
@@ -67,26 +67,27 @@ impl Lite {
         self.is_used.load(Ordering::Acquire)
     }
 
-    /// `listener` hears of each change once its record is confirmed. It runs in the log writer. The first call counts.
+    /// Registers a callback for each change to a lite topic. It runs in the log writer once the change's record is
+    /// confirmed. Only the first call has an effect.
     pub(crate) fn on_confirmed(&self, listener: impl Fn(&Change) + Send + Sync + 'static) {
         let _ = self.listener.set(Box::new(listener));
     }
 
-    pub(super) fn tell(&self, change: &Change) {
+    pub(super) fn notify(&self, change: &Change) {
         self.listener.get().inspect(|listener| listener(change));
     }
 
-    /// The present incarnation of a name.
+    /// The current incarnation of a lite topic: its life since it was created or last expired. `None` if it has none.
     pub(crate) fn incarnation(&self, parent: &str, name: &str) -> Option<IncarnationView> {
         self.table().incarnation(parent, name)
     }
 
-    /// The next [`PIECE`] incarnations that have not ended, by their ids from `from` on.
+    /// Up to [`PIECE`] live lite topics, in order of their incarnation ids, from the id `from` on.
     pub(crate) fn incarnations_from(&self, from: u64) -> Vec<IncarnationView> {
         self.table().incarnations_from(from).take(PIECE).collect()
     }
 
-    /// Calls `visit` with all incarnations that have not ended, a [`PIECE`] at a time and without the lock.
+    /// Calls `visit` with all live lite topics, up to [`PIECE`] at a time, without holding the lock.
     pub(crate) fn each_piece(&self, mut visit: impl FnMut(&[IncarnationView])) {
         let mut piece = self.incarnations_from(0);
         while let Some(last) = piece.last() {
@@ -95,7 +96,7 @@ impl Lite {
         }
     }
 
-    /// `None` if the incarnation has ended.
+    /// The next offset of the lite topic with this incarnation id, or `None` if it has ended.
     pub(crate) fn next_offset(&self, incarnation: u64) -> Option<u64> {
         self.table().next_offset(incarnation)
     }
@@ -104,18 +105,19 @@ impl Lite {
         self.is_used() && self.table().is_parent(topic)
     }
 
-    /// Whether the name exists, or fewer than `names_max` do.
+    /// Whether the lite topic already exists, or the store has fewer than `names_max` lite topics.
     pub(crate) fn has_room_for(&self, parent: &str, name: &str, names_max: usize) -> bool {
         let table = self.table();
         table.names() < names_max || table.incarnation(parent, name).is_some()
     }
 
-    /// Whether so many entries wait for the disk that no more should come.
+    /// Whether so many index entries wait to be written that sends to lite topics should be rejected.
     pub(crate) fn is_behind(&self) -> bool {
         self.table().is_behind()
     }
 
-    /// Ends the incarnations that a topic had below `position`. [`Store::release_incarnations`] frees their memory.
+    /// Ends the lite topics of a deleted parent `topic` that began below `position`, and returns their ids.
+    /// [`Store::release_incarnations`] frees their memory.
     pub(super) fn delete_parent(&self, topic: &str, position: u64) -> NameMap<u64> {
         match self.is_used() {
             true => self.table().take_names(topic, position),
@@ -127,7 +129,8 @@ impl Lite {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The table, for a record at `position`. The log before the first one needs no index.
+    /// Locks the table to add the record at `position`. For the store's first lite record, the index is set to begin
+    /// there.
     fn table_for(&self, position: u64) -> MutexGuard<'_, Table> {
         let mut table = self.table();
         if !self.is_used.swap(true, Ordering::AcqRel) {
@@ -138,7 +141,8 @@ impl Lite {
 }
 
 impl Store {
-    /// At a master: gives a [marked](lite::is_marked) record, which has its position, the next offset of its name.
+    /// At a master: assigns the lite topic's next offset to a [marked](lite::is_marked) record, patches it into
+    /// `bytes`, and indexes the record. Its log position must already be set.
     #[cold]
     pub(super) fn assign_lite(&self, bytes: &mut [u8]) -> Option<Change> {
         let Ok(Parsed::Record(record)) = parse(bytes, BodyCrc::Trust) else { return None };
@@ -151,7 +155,7 @@ impl Store {
         Some(change)
     }
 
-    /// Enters a record as it is in the log (INV-LITE-1).
+    /// Applies a record to the lite index, with the offset that it already has in the log (INV-LITE-1).
     #[cold]
     pub(super) fn enter_lite(&self, record: &RecordView<'_>) -> Option<Change> {
         let position = record.physical_offset().0;
@@ -163,7 +167,7 @@ impl Store {
         Some(self.lite.table_for(position).enter(record, place))
     }
 
-    /// Frees what [`Lite::delete_parent`] has taken out, without holding up the thread.
+    /// Frees the lite topics that [`Lite::delete_parent`] returned, in small batches, so as not to block the thread.
     pub(super) async fn release_incarnations(&self, names: NameMap<u64>) {
         let mut ids = names.into_values();
         while ids.len() > 0 {

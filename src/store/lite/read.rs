@@ -10,46 +10,48 @@ use crate::proto::PhysicalOffset;
 use crate::store::error::{is_out_of_descriptors, StoreError};
 use crate::store::{Store, Wait};
 
-/// Which messages of an incarnation a reader wants.
+/// A request to read a range of offsets from one incarnation of a lite topic.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wanted {
     pub incarnation: u64,
     pub from: u64,
-    /// No offset from here on.
+    /// The exclusive end of the range of offsets.
     pub to: u64,
     pub messages_max: usize,
-    /// The first record is read whatever its size.
+    /// The limit on the total size of the records. The first record is read whatever its size.
     pub bytes_max: usize,
 }
 
-/// What a read has found.
+/// The result of reading a lite topic.
 #[derive(Debug, Default)]
 pub(crate) struct LiteRead {
     pub records: Vec<u8>,
     pub offsets: Vec<u64>,
-    /// Where to go on. Offsets below it that were not read have expired or are corrupt.
+    /// The offset for the next read. Messages below it that were not returned have expired or are corrupt.
     pub next: u64,
 }
 
 impl Store {
-    /// It stops before the first message that is not confirmed. A short result is no sign of the end.
+    /// Reads messages of a lite topic, up to the first unconfirmed one. A short result does not mean that the topic has
+    /// ended.
     ///
     /// # Errors
-    /// Only if nothing was read. With [`Wait::Never`], a read that needs a run is [cold](StoreError::is_cold).
-    pub(crate) fn read_lite(&self, wait: Wait, wanted: Wanted) -> Result<LiteRead, StoreError> {
-        let mut read = LiteRead { next: wanted.from, ..LiteRead::default() };
+    /// Only if nothing was read. With [`Wait::Never`], a read that needs an index file fails as
+    /// [cold](StoreError::is_cold).
+    pub(crate) fn read_lite(&self, wait: Wait, request: Wanted) -> Result<LiteRead, StoreError> {
+        let mut read = LiteRead { next: request.from, ..LiteRead::default() };
         let (entries, end) = self
-            .lite_entries(wait, wanted)
+            .lite_entries(wait, request)
             .map_err(|error| StoreError::io_at("read the index of lite topics", &self.lite_folder())(error))?;
         if entries.is_empty() {
-            read.next = end.min(wanted.to).max(wanted.from);
+            read.next = end.min(request.to).max(request.from);
         }
         for entry in entries {
-            if entry.offset >= wanted.to {
-                read.next = wanted.to;
+            if entry.offset >= request.to {
+                read.next = request.to;
                 break;
             }
-            let is_full = !read.records.is_empty() && read.records.len() + entry.size as usize > wanted.bytes_max;
+            let is_full = !read.records.is_empty() && read.records.len() + entry.size as usize > request.bytes_max;
             if is_full || entry.position + u64::from(entry.size) > self.log.confirmed() {
                 break;
             }
@@ -64,11 +66,11 @@ impl Store {
         Ok(read)
     }
 
-    /// The first offset of an incarnation from `from` on that retention has not deleted. It may read runs.
+    /// A lite topic's first offset from `from` on that retention has not deleted. It may block on reading index files.
     pub(crate) fn first_lite_offset(&self, incarnation: u64, mut from: u64) -> io::Result<u64> {
         loop {
-            let wanted = Wanted { incarnation, from, to: u64::MAX, messages_max: 1, bytes_max: 0 };
-            let (entries, end) = self.lite_entries(Wait::ForDevice, wanted)?;
+            let request = Wanted { incarnation, from, to: u64::MAX, messages_max: 1, bytes_max: 0 };
+            let (entries, end) = self.lite_entries(Wait::ForDevice, request)?;
             match entries.first() {
                 Some(entry) if entry.position < self.log.min() => from = entry.offset + 1,
                 Some(entry) => return Ok(entry.offset),
@@ -77,7 +79,7 @@ impl Store {
         }
     }
 
-    /// The offset behind an incarnation's last confirmed message.
+    /// The offset after a lite topic's last confirmed message.
     pub(crate) fn confirmed_lite_end(&self, incarnation: &super::IncarnationView) -> u64 {
         let confirmed = self.log.confirmed();
         let table = self.lite.table();
@@ -85,9 +87,10 @@ impl Store {
         unconfirmed.last().map_or(incarnation.next, |first| first.offset.min(incarnation.next))
     }
 
-    /// The first entries from `wanted.from` on that are left, and the offset behind those that have been in runs.
-    fn lite_entries(&self, wait: Wait, wanted: Wanted) -> io::Result<(Vec<Entry>, u64)> {
-        let Wanted { incarnation, from, messages_max, .. } = wanted;
+    /// Returns a lite topic's oldest remaining index entries from the requested offset on, and the offset up to which
+    /// its entries have been written to index files.
+    fn lite_entries(&self, wait: Wait, request: Wanted) -> io::Result<(Vec<Entry>, u64)> {
+        let Wanted { incarnation, from, messages_max, .. } = request;
         let (mut oldest, in_runs) = {
             let table = self.lite.table();
             if table.is_loading {
@@ -99,7 +102,7 @@ impl Store {
         while oldest.first().is_none_or(|first| first.offset > from) {
             let Some(run) = self.newest_run(&self.lite.table(), incarnation, below) else { break };
             wait.check()?;
-            let found = self.find_in(run, wanted)?;
+            let found = self.find_in(run, request)?;
             below = found.first().map_or(run.start, |first| first.earlier_below.min(run.start));
             if !found.is_empty() {
                 oldest = found;
@@ -118,7 +121,7 @@ impl Store {
         match run.open(&*self.env.disk, &folder).and_then(|file| file.find(incarnation, from, messages_max)) {
             Err(_) if run.start < self.log.min() || self.env.canary(Canary::LiteCorruptRunSkipped) => Ok(Vec::new()),
             Err(error) if !is_out_of_descriptors(&error) => {
-                if self.lite.table().damaged.insert(run.start) {
+                if self.lite.table().corrupt_runs.insert(run.start) {
                     tracing::warn!(file = %run.path(&folder).display(), %error, "cannot read a run of the lite index");
                 }
                 Err(io::Error::other("a part of it is being rebuilt; try again"))
@@ -127,7 +130,8 @@ impl Store {
         }
     }
 
-    /// `false` if it has expired, or is corrupt and no other replica has it.
+    /// Appends the record of `entry` to `out`. Returns `false` if it has expired, or is corrupt and no repair is
+    /// pending.
     fn read_lite_record(&self, wait: Wait, entry: &Entry, out: &mut Vec<u8>) -> Result<bool, StoreError> {
         let start = out.len();
         let read =

@@ -19,26 +19,28 @@ const ENTRY_BYTES: usize = 36;
 const PAGE_ENTRIES: usize = 112;
 const PAGE_BYTES: usize = PAGE_ENTRIES * ENTRY_BYTES + size_of::<u32>();
 
-/// Where a message of an incarnation lies in the log.
+/// An entry of the lite index: the log position and size of one message of a lite topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
     pub incarnation: u64,
     pub offset: u64,
     pub position: u64,
     pub size: u32,
-    /// The incarnation's earlier runs begin below this position, so a reader passes over those in between.
+    /// Earlier index files (runs) with entries of this lite topic begin below this log position, so a reader skips the
+    /// files in between.
     pub earlier_below: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Run {
-    /// The part of the log.
+    /// The start of the range of the log that this index file covers.
     pub start: u64,
     pub end: u64,
     pub entries: u64,
 }
 
-/// A run's file. Each page that it reads is verified; a corrupt one is [`io::ErrorKind::InvalidData`].
+/// An open, sorted file of the lite index. Each page is verified when it is read, and a corrupt one is
+/// [`io::ErrorKind::InvalidData`].
 pub(super) struct RunFile {
     run: Run,
     file: Arc<dyn File>,
@@ -49,7 +51,7 @@ impl Run {
         folder.join(paths::file_name(self.start))
     }
 
-    /// Writes and syncs its file. Its name is durable once the folder is synced.
+    /// Writes `entries` to this run's index file, and fsyncs it. The file's name is durable once the folder is fsynced.
     pub(super) async fn write(&self, disk: &dyn Disk, folder: &Path, entries: &[Entry]) -> io::Result<()> {
         let mut bytes = Vec::with_capacity(entries.len().div_ceil(PAGE_ENTRIES) * PAGE_BYTES);
         for (number, page) in (0..).zip(entries.chunks(PAGE_ENTRIES)) {

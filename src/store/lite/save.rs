@@ -14,7 +14,8 @@ use crate::store::error::StoreError;
 use crate::store::{paths, Store};
 
 impl Store {
-    /// Does whatever is due. To be called soon after sends, and every few seconds.
+    /// Removes expired files of the lite index, rebuilds corrupt ones, and writes new ones. Call it soon after sends,
+    /// and every few seconds.
     pub(crate) async fn maintain_lite(&self) -> Result<(), StoreError> {
         if !self.lite.is_used() {
             return Ok(());
@@ -30,7 +31,7 @@ impl Store {
         maintained.await.map_err(StoreError::io_at("save the index of lite topics", &self.lite_folder()))
     }
 
-    /// Once it exists, a start looks for lite records.
+    /// Durably creates the folder of the lite index. A start loads that index only if the folder exists.
     pub(in crate::store) async fn make_lite_folder(&self) -> io::Result<()> {
         if !self.env.disk.exists(&self.lite_folder()) {
             self.env.disk.create_dir_all(&self.lite_folder())?;
@@ -43,7 +44,8 @@ impl Store {
         paths::lite_dir(self.root())
     }
 
-    /// Turns the closed tails that end by `safe` into runs, but for the newest `spared`, and saves the table.
+    /// Writes the closed batches of in-memory entries that end at or below `safe` to index files (runs), except for the
+    /// newest `spared`. If `spared` is 0, it also saves the table.
     pub(super) async fn seal(&self, safe: u64, spared: usize) -> io::Result<()> {
         loop {
             let Some(tail) = self.lite.table().next_to_seal(safe, spared) else { break };
@@ -81,7 +83,8 @@ impl Store {
         Ok(())
     }
 
-    /// A run's records lie in the segment in which it begins.
+    /// Deletes the index files (runs) that begin below the log's minimum. Each covers only one segment, so all its
+    /// records have expired.
     fn remove_expired_runs(&self) -> io::Result<()> {
         loop {
             let oldest = self.lite.table().runs.values().next().copied();
@@ -93,7 +96,7 @@ impl Store {
 
     async fn repair_runs(&self) -> io::Result<()> {
         loop {
-            let Some(start) = self.lite.table().damaged.first().copied() else { return Ok(()) };
+            let Some(start) = self.lite.table().corrupt_runs.first().copied() else { return Ok(()) };
             let run = self.lite.table().runs.get(&start).copied();
             if let Some(run) = run {
                 let run = self.write_run_again(run).await?;
@@ -103,7 +106,7 @@ impl Store {
                 table.runs.insert(start, run);
                 table.is_unsaved = true;
             }
-            self.lite.table().damaged.remove(&start);
+            self.lite.table().corrupt_runs.remove(&start);
         }
     }
 
@@ -115,7 +118,8 @@ impl Store {
                 offset: place.offset,
                 position: record.physical_offset().0,
                 size: record.total_size(),
-                // The log does not say which of the earlier runs have the incarnation.
+                // The log does not say which earlier index files have entries of this lite topic, so readers must try
+                // the previous one.
                 earlier_below: run.start,
             }));
         })?;
@@ -126,7 +130,8 @@ impl Store {
     }
 }
 
-/// For a store that is not open: the files of its index that a broker would rebuild, and why. Its log begins at `log_min`.
+/// Verifies the lite index of a closed store whose log begins at `log_min`. Returns the files that a broker would
+/// rebuild, each with its error.
 pub(in crate::store) fn check(disk: &dyn Disk, root: &Path, log_min: u64) -> Vec<(PathBuf, io::Error)> {
     let folder = paths::lite_dir(root);
     if !disk.exists(&folder) {

@@ -17,27 +17,27 @@ use crate::maps::{NameMap, PackedMap};
 use crate::proto::message::lite::LitePlace;
 use crate::proto::message::RecordView;
 
-/// Sends are refused once the closed tails have the entries of so many full ones.
+/// Sends to lite topics are rejected once enough entries for this many full index files wait to be written.
 const CLOSED_MAX: usize = 2;
 
-/// What a record has done to the table.
+/// A change that a record has made to the lite topics.
 #[derive(Debug)]
 pub(crate) enum Change {
     Message {
         parent: Arc<str>,
         name: Arc<str>,
     },
-    /// `master` is the broker that wrote the record.
+    /// These lite topics have expired. `master` is the broker that wrote the record that ends them.
     Ended {
         incarnations: Vec<IncarnationView>,
         master: SocketAddr,
     },
 }
 
-/// An incarnation at one moment. Unconfirmed messages count.
+/// A copy of the state of one incarnation of a lite topic, including its unconfirmed messages.
 #[derive(Clone, Debug)]
 pub(crate) struct IncarnationView {
-    /// The log position of its first message.
+    /// The incarnation's id, which is the log position of its first message.
     pub id: u64,
     pub parent: Arc<str>,
     pub name: Arc<str>,
@@ -45,7 +45,7 @@ pub(crate) struct IncarnationView {
     pub last: Last,
 }
 
-/// The newest message of an incarnation.
+/// The newest message of a lite topic.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Last {
     pub position: u64,
@@ -53,16 +53,17 @@ pub(crate) struct Last {
     pub queue_id: i32,
 }
 
-/// How much of an incarnation is in runs.
+/// How much of a lite topic's index has been written to sorted files (runs).
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct InRuns {
-    /// The offset behind the last one there.
+    /// The offset after the lite topic's last entry in an index file.
     pub next: u64,
-    /// Its runs begin below this position; 0 if it has none.
+    /// All index files with entries of the lite topic begin below this log position. It is 0 if there are none.
     pub below: u64,
 }
 
-/// An incarnation as of a run's end. `last` may be of a later message, which can only delay its end.
+/// A lite topic's saved state, as of the end of the newest index file. `last` may describe a later message, which can
+/// only delay the topic's expiry.
 #[derive(Serialize, Deserialize)]
 pub(super) struct SavedIncarnation {
     pub id: u64,
@@ -78,8 +79,8 @@ struct Incarnation {
     next: u64,
     last: Last,
     in_runs: InRuns,
-    /// The record that has ended it begins just below this. It stays in the table until a run ends behind that record,
-    /// which may be cut off.
+    /// One more than the position of the record that ended this lite topic. The entry stays in the table until an index
+    /// file covers that record, since the log may still be truncated.
     ended_below: Option<NonZeroU64>,
 }
 
@@ -89,35 +90,36 @@ const _: () = assert!(size_of::<Incarnation>() <= 80);
 #[allow(clippy::redundant_allocation, reason = "each incarnation has one, and it is half the size of an `Arc<str>`")]
 struct Parent(Arc<Arc<str>>);
 
-/// The entries of a part of the log, within one segment.
+/// The in-memory lite index entries for one range of the log, within one segment.
 #[derive(Default)]
 pub(super) struct Tail {
     pub log: Range<u64>,
-    /// Position and size by incarnation and offset.
+    /// Each record's position and size, by incarnation id and offset.
     pub entries: PackedMap<(u64, u64), (u64, u32)>,
-    /// Its entries and the incarnations that it has ended.
+    /// The number of entries in this range of the log, plus the number of lite topics that ended in it.
     changes: usize,
 }
 
 pub(super) struct Table {
     segment_size: u64,
     changes_max: usize,
-    /// By parent and name: the incarnation that has not ended.
+    /// The incarnation id of each live lite topic, by parent and name.
     names: BTreeMap<Parent, NameMap<u64>>,
     name_count: usize,
     incarnations: PackedMap<u64, Incarnation>,
     tail: Tail,
-    /// Earlier tails, the oldest first. Each becomes a run once it is confirmed and synced.
+    /// Completed batches of in-memory entries, oldest first. Each is written to an index file once its records are
+    /// confirmed and fsynced.
     closed: VecDeque<Arc<Tail>>,
-    /// By where they begin.
+    /// The sorted index files, by the log position at which each begins.
     pub runs: BTreeMap<u64, Run>,
-    /// Runs that a reader has found corrupt or missing.
-    pub damaged: BTreeSet<u64>,
-    /// Where the last tail ended that is no longer in memory.
+    /// The start positions of the index files that a reader has found corrupt or missing.
+    pub corrupt_runs: BTreeSet<u64>,
+    /// The log position up to which entries have moved from memory to index files.
     pub sealed_to: u64,
-    /// The table's file lacks a run.
+    /// Whether the list of index files has changed since the table was saved.
     pub is_unsaved: bool,
-    /// It is being made from the log, and says nothing yet.
+    /// Whether the table is being rebuilt from the log, and must not be read yet.
     pub is_loading: bool,
 }
 
@@ -132,31 +134,31 @@ impl Table {
             tail: Tail::default(),
             closed: VecDeque::new(),
             runs: BTreeMap::new(),
-            damaged: BTreeSet::new(),
+            corrupt_runs: BTreeSet::new(),
             sealed_to: 0,
             is_unsaved: false,
             is_loading: false,
         }
     }
 
-    /// Leaves an empty table that is being loaded, and returns what it was.
+    /// Replaces the table with an empty one that is marked as loading, and returns the old one.
     pub(super) fn take(&mut self) -> Table {
         std::mem::replace(self, Table { is_loading: true, ..Table::new(self.segment_size, self.changes_max) })
     }
 
-    /// For an empty table: no lite record lies before `position`.
+    /// Starts an empty table at `position`. The log has no lite record before it.
     pub(super) fn begin_at(&mut self, position: u64) {
         self.resume_at(position);
         self.close(position);
     }
 
-    /// For a table that has been read from its file.
+    /// Continues a table that was loaded from its file at `position`, as of which it was saved.
     pub(super) fn resume_at(&mut self, position: u64) {
         self.sealed_to = position;
         self.tail.log = position..position;
     }
 
-    /// It is right for any log that has the same bytes up to here.
+    /// The log position that the table covers. The table is valid for any log with the same bytes up to there.
     pub(super) fn known_to(&self) -> u64 {
         self.tail.log.end
     }
@@ -178,7 +180,8 @@ impl Table {
         Some(self.incarnations.get(&id)?.view(id))
     }
 
-    /// The place of a name's next message, if that lies at `position`.
+    /// Returns the incarnation id and offset for a lite topic's next message. A new incarnation gets the message's
+    /// `position` as its id.
     pub(super) fn next_place<'a>(&self, parent: &str, name: &'a str, position: u64) -> LitePlace<'a> {
         let id = self.names.get(parent).and_then(|names| names.get(name));
         let known = id.and_then(|id| Some((*id, self.incarnations.get(id)?.next)));
@@ -200,7 +203,8 @@ impl Table {
             .map(|(id, incarnation)| incarnation.view(*id))
     }
 
-    /// An incarnation that it does not know begins here, also with a later offset: this log may lack its first messages.
+    /// Adds a message to the index. An unknown incarnation is created, even at an offset above 0, since this log may
+    /// lack its first messages.
     pub(super) fn enter(&mut self, record: &RecordView<'_>, place: LitePlace<'_>) -> Change {
         let position = record.physical_offset().0;
         self.make_room(record);
@@ -222,7 +226,7 @@ impl Table {
         Change::Message { parent: incarnation.parent.name(), name: Arc::clone(&incarnation.name) }
     }
 
-    /// It takes the place of an earlier incarnation of its name, which ends at `position`.
+    /// Adds an incarnation of a lite topic. An earlier one of the same name ends at `position`.
     pub(super) fn insert(
         &mut self,
         SavedIncarnation { id, parent, name, last, in_runs }: SavedIncarnation,
@@ -274,10 +278,10 @@ impl Table {
         Change::Ended { incarnations, master: record.store_host() }
     }
 
-    /// Takes out the names of a topic whose incarnations began below `position`.
+    /// Removes the names of the lite topics in `parent` that began below `position`, and returns them with their ids.
     pub(super) fn take_names(&mut self, parent: &str, position: u64) -> NameMap<u64> {
         let Some((parent, mut names)) = self.names.remove_entry(parent) else { return NameMap::default() };
-        // At a slave, a later topic of that name may be here already.
+        // A slave may already have lite topics of a recreated parent, which must stay.
         let later = self
             .incarnations
             .range(position..=u64::MAX)
@@ -308,7 +312,8 @@ impl Table {
         self.tail.log.end = position + u64::from(record.total_size());
     }
 
-    /// All records below `position` have been entered.
+    /// Closes the current batch of in-memory entries if it began before the segment of `position`. All records below
+    /// `position` must already be indexed.
     pub(super) fn close_before_segment_of(&mut self, position: u64) {
         let base = position - position % self.segment_size;
         if self.tail.log.start < base {
@@ -321,7 +326,8 @@ impl Table {
         self.closed.push_back(Arc::new(Tail { log: tail.log.start..end, ..tail }));
     }
 
-    /// The oldest closed tail, if it ends by `safe` and more than `spared` are closed.
+    /// The oldest closed batch of in-memory entries, if it ends at or below `safe` and more than `spared` batches are
+    /// closed.
     pub(super) fn next_to_seal(&self, safe: u64, spared: usize) -> Option<Arc<Tail>> {
         self.closed.front().filter(|tail| tail.log.end <= safe && self.closed.len() > spared).cloned()
     }
@@ -330,7 +336,7 @@ impl Table {
         self.incarnations.get(&incarnation).map(|incarnation| incarnation.in_runs).unwrap_or_default()
     }
 
-    /// These entries, in their order, are in the run that begins at `run`.
+    /// Records that these sorted `entries` have been written to the index file that begins at position `run`.
     pub(super) fn on_written(&mut self, run: u64, entries: &[Entry]) {
         for entry in entries {
             let in_runs = InRuns { next: entry.offset.saturating_add(1), below: run + 1 };
@@ -340,13 +346,14 @@ impl Table {
         }
     }
 
-    /// The oldest closed tail is no longer needed.
+    /// Drops the oldest closed batch of in-memory entries, which has been written to an index file.
     pub(super) fn on_sealed(&mut self) {
         self.sealed_to = self.closed.pop_front().map_or(self.sealed_to, |tail| tail.log.end);
         self.is_unsaved = true;
     }
 
-    /// What to save of `count` incarnations from the id `from` on, and where to go on. It drops those that have ended for good.
+    /// Examines `count` lite topics from the id `from` on. Returns those to save, and the id at which to continue.
+    /// Drops those whose end is already covered by the index files.
     pub(super) fn piece_to_save(&mut self, from: u64, count: usize) -> (Vec<SavedIncarnation>, Option<u64>) {
         let mut saved = Vec::new();
         let mut ended = Vec::new();
@@ -365,7 +372,7 @@ impl Table {
         (saved, next)
     }
 
-    /// An incarnation's entries in memory from `from` on, in order.
+    /// A lite topic's in-memory index entries from offset `from` on, in order.
     pub(super) fn in_memory(&self, incarnation: u64, from: u64) -> impl DoubleEndedIterator<Item = Entry> + '_ {
         let tails = self.closed.iter().map(|tail| &**tail).chain([&self.tail]);
         let entries = tails.flat_map(move |tail| tail.entries.range((incarnation, from)..=(incarnation, u64::MAX)));
@@ -412,7 +419,7 @@ mod tests {
     use super::*;
     use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed};
 
-    /// The writer can store a message between the scan for idle incarnations and the record that ends them.
+    /// The writer can store a message between the scan for idle lite topics and the record that ends them.
     #[test]
     fn an_incarnation_that_has_got_a_message_since_it_was_found_idle_goes_on() {
         let host = "127.0.0.1:1".parse().unwrap();

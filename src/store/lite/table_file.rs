@@ -13,14 +13,14 @@ use crate::env::{Disk, OpenMode};
 use crate::store::snapshot::{self, Kind};
 
 const KIND: Kind = Kind { magic: *b"metaqLTT", version: 1 };
-/// More than any part has.
+/// The size of the read buffer, which exceeds that of any encoded [`Part`].
 const READ_BYTES: usize = 1 << 20;
 
 #[derive(Serialize, Deserialize)]
 pub(super) enum Part {
     Runs(Vec<Run>),
     Incarnations(Vec<SavedIncarnation>),
-    /// The last part.
+    /// The file's last part, with the log position as of which the table was saved.
     At {
         position: u64,
     },
@@ -30,7 +30,7 @@ pub(super) fn path(folder: &Path) -> PathBuf {
     folder.join("table")
 }
 
-/// Replaces the file. No tail may be sealed meanwhile.
+/// Atomically replaces the table's file. No index file may be written meanwhile.
 pub(super) async fn save(disk: &dyn Disk, folder: &Path, lite: &Lite) -> io::Result<()> {
     let new = folder.join("table.tmp");
     remove(disk, &new)?;
@@ -52,13 +52,14 @@ pub(super) async fn save(disk: &dyn Disk, folder: &Path, lite: &Lite) -> io::Res
     let position = lite.table().sealed_to;
     write(Part::At { position })?;
     file.sync().await?;
-    // The runs' names first.
+    // The names of the index files must be durable before the table that lists them.
     disk.sync_dir(folder).await?;
     disk.rename(&new, &path(folder))?;
     disk.sync_dir(folder).await
 }
 
-/// Calls `take` with each part, and returns the position. After an error, what it has taken is worth nothing.
+/// Calls `take` with each part of the table's file, and returns the log position as of which it was saved. After an
+/// error, the caller must discard the parts.
 pub(super) fn read(disk: &dyn Disk, folder: &Path, mut take: impl FnMut(Part)) -> io::Result<u64> {
     let file = disk.open(&path(folder), OpenMode::Read)?;
     let mut buffer = vec![0; READ_BYTES];
@@ -80,7 +81,7 @@ pub(super) fn read(disk: &dyn Disk, folder: &Path, mut take: impl FnMut(Part)) -
     }
 }
 
-/// A file that is missing needs no removal.
+/// Removes a file. A missing file is no error.
 pub(super) fn remove(disk: &dyn Disk, path: &Path) -> io::Result<()> {
     match disk.remove_file(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),

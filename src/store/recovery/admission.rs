@@ -20,16 +20,16 @@ use crate::store::queue_table::{QueueTable, TABLE_LEN_MAX};
 /// The most bytes of `consumerOffset.json`.
 const OFFSETS_LEN_MAX: u64 = 256 << 20;
 
-/// Whose log it is.
+/// The role in which a broker opens its store, which decides whether a short log is an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LogOwner {
-    /// This broker's: what it lacks is lost.
+    /// The broker is a master, so records that its log lacks are lost.
     Master,
-    /// A master's. A slave gets again what it lacks, and its offsets may be ahead of its log.
+    /// The broker is a slave. It replicates missing records again, and its consumer offsets may be ahead of its log.
     Slave,
 }
 
-/// Refuses a folder that cannot be served whole. Reads only.
+/// Fails if the store's folder has data that metaq cannot serve, or has lost all or the end of its log. Writes nothing.
 pub(super) fn check(disk: &Arc<dyn Disk>, options: &StoreOptions, owner: LogOwner) -> Result<(), OpenError> {
     let root = &options.root;
     let directory = &options.commit_log_dir;
@@ -37,7 +37,7 @@ pub(super) fn check(disk: &Arc<dyn Disk>, options: &StoreOptions, owner: LogOwne
     let log_limit = segments::survey(&**disk, options)?.last().map(|base| base + options.segment_size);
     let is_ours = last_used_by_metaq(&**disk, root).is_some();
     let is_closed = !disk.exists(&paths::abort(root));
-    // With a table the usual start needs no scan of each queue.
+    // The saved queue table records the log's end, so a normal start need not scan every queue.
     let has_table = disk.exists(&paths::queue_table(root));
     let queues_max = if has_table && log_limit.is_some() { 1 } else { usize::MAX };
     let queues_end = queues_end(&**disk, options, queues_max)?;
@@ -45,21 +45,23 @@ pub(super) fn check(disk: &Arc<dyn Disk>, options: &StoreOptions, owner: LogOwne
 
     let Some(limit) = log_limit else {
         let table_end = table_end().unwrap_or(0);
-        // Recovery empties a first segment whose records were never synced, and may crash before it cuts the queues.
+        // Recovery empties a first segment whose records were never fsynced, and may crash before it truncates the
+        // queues.
         let was_emptied =
             !is_closed && disk.exists(&directory.join(paths::file_name(0))) && !has_synced_a_record(&**disk, root);
-        // A log without a file ends where its first will begin: at 0, or where a slave's master begins.
+        // A log without files ends at a segment boundary: at 0, or where a slave's master begins. Any other end proves
+        // that it had records.
         let had_log = !table_end.is_multiple_of(options.segment_size)
             // A slave removes its queues and its log when both have expired on the master, and may crash meanwhile.
             || queues_end > table_end && !(is_ours && (owner == LogOwner::Slave || was_emptied))
             || !is_ours && (has_synced_a_record(&**disk, root) || owner == LogOwner::Master && has_offsets(disk, root));
         return if had_log { Err(OpenError::LogMissing { directory: directory.clone() }) } else { Ok(()) };
     };
-    // Recovery would make it longer, and Apache RocketMQ could not open it any more.
+    // Recovery would extend a short last segment, and Apache RocketMQ could then not open it.
     if is_closed && !is_ours {
         segments::check_len(&**disk, options, limit - options.segment_size)?;
     }
-    // After a crash queues may be ahead of the log.
+    // Check only after a clean exit, since a crash can leave queues ahead of the log.
     if is_closed && owner == LogOwner::Master {
         let needed = queues_end.max(table_end().unwrap_or(0));
         if needed > limit {
@@ -69,7 +71,7 @@ pub(super) fn check(disk: &Arc<dyn Disk>, options: &StoreOptions, owner: LogOwne
     Ok(())
 }
 
-/// What a file or its backup holds. Whoever needs the file reports that it cannot be read.
+/// Parses a config file or its backup. Returns `None` if that fails, which the file's actual user reports later.
 fn load<T, E: std::fmt::Display>(
     disk: &Arc<dyn Disk>,
     path: &Path,
@@ -88,7 +90,8 @@ fn has_offsets(disk: &Arc<dyn Disk>, root: &Path) -> bool {
     offsets.is_some_and(|offsets| offsets.offset_table.values().flat_map(|of| of.values()).any(|offset| *offset > 0))
 }
 
-/// Where the newest record ends that the first `queues_max` queues point to. Their files have to be of the configured size.
+/// The end of the newest record that the first `queues_max` non-empty queues point to. Fails if their files do not have
+/// the configured size.
 fn queues_end(disk: &dyn Disk, options: &StoreOptions, queues_max: usize) -> Result<u64, OpenError> {
     let queues = paths::consume_queue_dir(&options.root);
     let mut end = 0;
@@ -112,7 +115,7 @@ fn queues_end(disk: &dyn Disk, options: &StoreOptions, queues_max: usize) -> Res
     Ok(end)
 }
 
-/// The last entry of a queue's file. Recovery reports a file that cannot be read.
+/// The last entry of a queue's file. `None` if it has none or cannot be read, which recovery reports later.
 fn last_entry(disk: &dyn Disk, path: &Path) -> Option<QueueEntry> {
     let file = disk.open(path, OpenMode::Read).ok()?;
     let mut low = 0;

@@ -8,11 +8,13 @@ use crate::proto::PhysicalOffset;
 use crate::store::commit_log::Segments;
 use crate::store::dispatcher::with_index_record;
 
-/// Records that are looked at between two files. Each that a broker of ours stores has a key.
+/// The most records that are checked for keys between two index files. A few are enough, since every message that metaq
+/// stores has a key.
 const RECORDS_MAX: usize = 16;
 
-/// Where the first file begins that has records with keys before it which no file has. `spans` are the starts of each file's
-/// first and last record, oldest first. What cannot be read shows no gap.
+/// Finds the first index file that is preceded by unindexed records with keys, and returns the position of its first
+/// record. `spans` holds the positions of each file's first and last record, oldest first. Unreadable records count as
+/// no gap.
 pub(super) fn first(segments: &Segments, spans: &[(PhysicalOffset, PhysicalOffset)]) -> Option<PhysicalOffset> {
     let log_min = segments.first()?.base();
     let mut scanner = Scanner::new(segments).record_by_record();

@@ -53,14 +53,15 @@ impl Locks {
         Ok(())
     }
 
-    /// Locks the root, which exists, making its lock file if needed.
+    /// Locks the store's root, which must exist. Creates the lock file if needed.
     pub(super) fn take_root(&mut self, disk: &dyn Disk, root: &Path) -> Result<(), OpenError> {
         if self.root.is_some() {
             return Ok(());
         }
         let path = paths::lock(root);
         if !disk.exists(&path) {
-            // RocketMQ's content. Written first: where locks belong to the process, closing any handle releases them.
+            // Write RocketMQ's content before locking. Where locks belong to the process, closing any handle of the
+            // file releases them.
             let file = disk.open(&path, OpenMode::CreateOrOpen).map_err(OpenError::io("open", &path))?;
             file.write_at(0, b"lock").map_err(OpenError::io("write", &path))?;
         }

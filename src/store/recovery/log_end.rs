@@ -12,20 +12,20 @@ use crate::proto::message::record::{BodyCrc, RecordView};
 use crate::proto::PhysicalOffset;
 use crate::store::derive;
 
-/// Where the log ends.
+/// The log's end, and what recovery's scan found on the way there.
 pub(super) struct LogEnd {
     pub at: u64,
-    /// Whether something other than zeros follows.
+    /// Whether bytes other than zeros follow the log's end.
     pub dirty: bool,
-    /// Records read on the way.
+    /// The number of records that the scan read.
     pub records: u64,
-    /// Where the last one begins and when it was stored; `None` if none was read.
+    /// The position and store time of the last record, or `None` if the scan read none.
     pub last: Option<(u64, Millis)>,
-    /// From here on no sync is known to have covered the log; `None` if one covered all of it.
+    /// The position from which the log may not be fsynced. `None` if all of it is.
     pub unsynced_from: Option<u64>,
 }
 
-/// Walks over the log as `plan` says.
+/// Scans the log from the position in `plan` to its end, and replays each record into its consume queue.
 pub(super) fn read(
     recovery: &Recovery<'_>,
     plan: &Plan,
@@ -40,11 +40,11 @@ pub(super) fn read(
         let stop = Scanner::new(&recovery.segments).blind_to_tears(blind).walk(end.at, verify_from, |at, record| {
             end.records += 1;
             end.last = Some((at, record.store_timestamp()));
-            // One of the same millisecond may have come after the sync.
+            // A record with the checkpoint's exact timestamp may have been appended after the fsync.
             if end.unsynced_from.is_none() && record.store_timestamp() >= recovery.checkpoint.physic_msg_timestamp {
                 end.unsynced_from = Some(at);
             }
-            give(recovery, replays, at, record)
+            replay_record(recovery, replays, at, record)
         })?;
         match stop {
             Stop::EndOfFiles { at } => {
@@ -80,8 +80,8 @@ pub(super) fn read(
     }
 }
 
-/// Gives a record to its queue.
-fn give(recovery: &Recovery<'_>, replays: &mut Replays, at: u64, record: &RecordView<'_>) -> io::Result<()> {
+/// Replays a record into its consume queue.
+fn replay_record(recovery: &Recovery<'_>, replays: &mut Replays, at: u64, record: &RecordView<'_>) -> io::Result<()> {
     let levels = &recovery.options.delay_levels;
     let Some(mut entry) = derive::entry_of(record, PhysicalOffset(at), levels) else { return Ok(()) };
     if recovery.env.canary(Canary::RebuiltWithoutTag) {
@@ -89,7 +89,7 @@ fn give(recovery: &Recovery<'_>, replays: &mut Replays, at: u64, record: &Record
     }
     let (topic, Ok(id)) = (record.topic(), u32::try_from(record.queue_id())) else { return Ok(()) };
     let number = record.queue_offset().0;
-    // No queue can be that long; such a number would only make the files explode.
+    // Such an offset is corrupt: its byte position in the queue's files would overflow.
     if number > i64::MAX as u64 / 20 {
         return Ok(());
     }
@@ -107,8 +107,8 @@ fn give(recovery: &Recovery<'_>, replays: &mut Replays, at: u64, record: &Record
     replay.on_record(&recovery.files, recovery.log_range().0, number, &entry)
 }
 
-/// Where to read on behind a bad record at `at`, if it is damage to something that was synced once; `None` if the log
-/// ends there, because a crash came before it was complete.
+/// Decides what an invalid record at `at` means. If it was once fsynced, it is corrupt, and this returns the position
+/// at which to resume. `None` means that a crash interrupted its write, and the log ends there.
 fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Result<Option<u64>> {
     let next_segment = recovery.segments.find(at).map_or(at, |segment| segment.end());
     let mut scanner = Scanner::new(&recovery.segments);
@@ -116,15 +116,16 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
         return Ok(Some(plan.verify_from.min(scanner.next_record(at)?)));
     }
     let is_written = !matches!(bad, Bad::Unwritten);
-    // A slave or a member copies the rest of the log again. With a hole in it, it would pass for complete in an election.
+    // Only a master keeps records after a zeroed range. Other replicas copy the rest again, since a log with a hole
+    // would look complete in an election.
     if !is_written && recovery.owner == LogOwner::Master {
         if let Some(next) = confirmed_behind_zeros(recovery, &mut scanner, at)? {
             return Ok(Some(next));
         }
     }
-    // A record of the checkpoint's time may have come right behind the sync that the checkpoint tells of. One before
-    // that time was synced, and so was everything before it; after a clean exit all is. What was confirmed was synced too,
-    // which also tells of the records of that last millisecond, such as those of a batch.
+    // Everything was fsynced after a clean exit, and so was all up to a record older than the checkpoint's time. A
+    // record with exactly that time, as in a batch, may have come after the fsync. It counts as fsynced only if the
+    // position is confirmed.
     let was_synced = recovery.exit == Exit::Clean || is_written && at < recovery.checkpoint.confirmed().0;
     let is_synced =
         |first: &RecordView<'_>| was_synced || first.store_timestamp() < recovery.checkpoint.physic_msg_timestamp;
@@ -135,7 +136,7 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
             return Ok(record.is_some_and(|record| is_synced(&record)).then_some(next));
         }
     }
-    // The next segment may begin with damage, too: its first whole record tells.
+    // The next segment may begin with corruption too, so its first valid record decides.
     let whole = match scanner.is_unwritten(next_segment)? || scanner.behind(next_segment)?.is_some() {
         true => next_segment,
         false => scanner.next_record(next_segment)?,
@@ -144,8 +145,8 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
     Ok(is_synced(&first).then_some(next_segment))
 }
 
-/// The first whole record behind zeros at `at`, if it lies below the checkpoint's confirmed position. At a usual end of the
-/// log nothing is read.
+/// Finds the first valid record after the zeros at `at`, if it is below the checkpoint's confirmed position. At a
+/// normal end of the log, nothing is read.
 ///
 /// Records behind zeros may also be left over from a truncation that a power cut interrupted. Those never lie below that
 /// position: a truncation lowers it on disk first, and it rises only over what is synced. Store times alone prove no such
@@ -154,7 +155,7 @@ fn confirmed_behind_zeros(recovery: &Recovery<'_>, scanner: &mut Scanner<'_>, mu
     let limit = recovery.checkpoint.confirmed().0.min(recovery.log_range().1);
     while at < limit {
         if let Some(record) = scanner.record_at(at, BodyCrc::Verify)? {
-            // RocketMQ also confirms what it has not synced.
+            // RocketMQ also confirms records that it has not fsynced, so check the store time too.
             let is_synced =
                 recovery.exit == Exit::Clean || record.store_timestamp() <= recovery.checkpoint.physic_msg_timestamp;
             return Ok(is_synced.then_some(at));

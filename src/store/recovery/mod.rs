@@ -44,7 +44,7 @@ use plan::{decide, Facts, Plan};
 use queues::{QueueReplay, Replays};
 pub(super) use scan::Scanner;
 
-/// Everything at hand while a store is recovered.
+/// The working state of a store's recovery.
 struct Recovery<'a> {
     env: &'a Env,
     options: &'a StoreOptions,
@@ -54,19 +54,20 @@ struct Recovery<'a> {
     segments: Segments,
     files: QueueFiles,
     queues: Queues,
-    /// Topics that are gone although the log holds records of theirs.
+    /// The tombstones of deleted topics whose records are still in the log.
     deleted: Ends,
 }
 
-/// What a run found.
+/// The result of one pass of recovery.
 struct Recovered {
     plan: Plan,
     end: LogEnd,
-    /// The table, if it was used.
+    /// The saved table of queue lengths, if recovery used it.
     table: Option<QueueTable>,
-    /// The table was used, and the log shows that queues lack entries from before it.
+    /// Whether the log shows that queues lack entries that the saved queue table should cover. Recovery must then run
+    /// again without the table.
     incomplete: bool,
-    /// Queues with entries that found no place on a full disk.
+    /// The queues with entries that are only in memory, because the disk is full.
     unwritten: Vec<Arc<ConsumeQueue>>,
     repairs: Vec<Repair>,
 }
@@ -125,7 +126,8 @@ impl Recovery<'_> {
                 unwritten.extend(finished.unwritten);
             }
             if short_queue.is_some() {
-                // The table vouches for the entries that were made again, and the next recovery looks at its last one only.
+                // Fsync the rebuilt entries now. The queue table claims that they are on disk, and the next recovery
+                // checks only each queue's last one.
                 match self.files.sync(self.files.take_unsynced()).await {
                     Err(error) if is_out_of_space(&error) => {}
                     synced => synced.map_err(io())?,
@@ -135,12 +137,12 @@ impl Recovery<'_> {
         Ok(Recovered { plan, end, table, incomplete, unwritten, repairs })
     }
 
-    /// Takes up the index files that can be trusted, and says from where on records are to be indexed.
+    /// Loads the index files that can be trusted. Returns the index, and the log position at which indexing resumes.
     fn load_index(&self, recovered: &Recovered) -> Result<(Option<IndexService>, u64), OpenError> {
         let end = recovered.end.at;
         let directory = paths::index_dir(&self.options.root);
         if !self.options.index_enabled {
-            // A later start with the index would not know that these files went through a crash.
+            // Remove the index files after a crash. A later start with the index enabled would wrongly trust them.
             if self.exit == Exit::Unclean && self.env.disk.exists(&directory) {
                 self.env.disk.remove_dir_all(&directory).map_err(OpenError::io("remove", &directory))?;
             }
@@ -170,7 +172,8 @@ impl Recovery<'_> {
         let table = recovered.table.as_ref().filter(|table| {
             self.exit == Exit::Clean && loaded.deleted.is_empty() && cut == 0 && table.index_next == next
         });
-        // An index without files ends at 0, and so did one that held only the log's first record.
+        // An index whose files were lost reports position 0, like one that holds only the log's first record. Tell the
+        // two apart.
         let is_lost = || end > 0 && index.spans().is_empty() && index_gap::has_keys_at_zero(&self.segments);
         let from = table.filter(|_| !is_lost()).map_or(next, |table| table.indexed.max(next));
         Ok((Some(index), from.clamp(self.log_range().0, end)))
@@ -181,16 +184,17 @@ impl Recovery<'_> {
         (first, self.segments.last().map_or(0, |last| last.end()))
     }
 
-    /// Removes queues of deleted topics that a power cut brought back, and forgets those that a table from before the
-    /// deletion names. Whatever a newer topic of the same name has in its queues lies behind both, and is read again.
+    /// Removes deleted topics' queues that a power cut brought back, and drops them from a queue table that predates
+    /// the deletion. The records of a recreated topic come after the table and the deletion, so recovery rebuilds its
+    /// queues.
     async fn remove_deleted(&self, mut table: Option<&mut QueueTable>) -> Result<(), OpenError> {
         let queue_dir = paths::consume_queue_dir(&self.options.root);
         super::trash::empty(&*self.env.disk, &queue_dir)
             .map_err(OpenError::io("remove deleted queues in", &queue_dir))?;
         let mut removed = false;
         for (topic, deleted_at) in self.deleted.iter() {
-            // A newer table was made after it, and tells what files the newer topic has; once the topic's records have
-            // expired only the files tell.
+            // Keep the files if the table was saved after the deletion, since it then describes the recreated topic.
+            // Keep them too if the deletion point has expired, since the log could not rebuild them.
             let newer = table.as_ref().is_some_and(|table| table.log_end > deleted_at);
             if newer || deleted_at <= self.log_range().0 || !paths::is_directory_name(topic) {
                 continue;
@@ -211,7 +215,7 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// The queues on disk and those the table names.
+    /// Lists the queues that have a directory on disk or an entry in the saved queue table.
     fn find_queues(&self, table: Option<&QueueTable>) -> io::Result<Replays> {
         let mut replays = Replays::default();
         let mut find = |topic: &str, id: u32| -> io::Result<()> {
@@ -224,7 +228,7 @@ impl Recovery<'_> {
         let directory = paths::consume_queue_dir(&self.options.root);
         for topic in self.env.disk.read_dir(&directory)?.iter().filter(|entry| entry.is_dir) {
             for entry in self.env.disk.read_dir(&directory.join(&topic.name))?.iter().filter(|entry| entry.is_dir) {
-                // RocketMQ skips other names too.
+                // Skip directories whose names are not queue ids, as RocketMQ does.
                 if let Ok(id) = entry.name.parse::<i32>().map(u32::try_from) {
                     find(&topic.name, id.map_err(io::Error::other)?)?;
                 }
@@ -236,11 +240,11 @@ impl Recovery<'_> {
         Ok(replays)
     }
 
-    /// Whether the table belongs to the log: the record that it calls the last one is there.
+    /// Whether the saved queue table matches this log: its last record is there, with the same store time.
     fn is_of_this_log(&self, table: &QueueTable) -> io::Result<bool> {
         let (log_min, log_limit) = self.log_range();
         if table.log_end <= log_min || table.log_end > log_limit {
-            // An empty log has nothing to compare, and nothing to lose.
+            // There is no record to compare, so accept only an empty table at the log's start.
             return Ok(table.log_end == log_min && table.queues.is_empty());
         }
         let mut scanner = Scanner::new(&self.segments);
@@ -251,11 +255,12 @@ impl Recovery<'_> {
         }))
     }
 
-    /// Whether the record an entry points to is this queue's with this number.
+    /// Whether `entry` points to the record of this topic and queue with queue offset `number`.
     fn vouches(&self, topic: &str, id: u32, number: u64, entry: &QueueEntry) -> io::Result<bool> {
         let mut scanner = Scanner::new(&self.segments);
         let Some(record) = scanner.record_at(entry.physical.0, BodyCrc::Trust)? else { return Ok(false) };
-        // A sector may end within an entry, before the last four bytes at the latest. Other codes may be RocketMQ's own.
+        // A torn entry ends in at least four zero bytes. Only then is the tags code compared, since RocketMQ may store
+        // other codes.
         let is_torn = entry.tags_code as u32 == 0
             && derive::entry_of(&record, entry.physical, &self.options.delay_levels) != Some(*entry);
         Ok(entry.physical.0 >= self.deleted.of(topic)
@@ -266,14 +271,15 @@ impl Recovery<'_> {
             && record.queue_offset().0 == number)
     }
 
-    /// Takes the table's lengths, looks whether the files have them, and returns where the shortest of the others ends.
+    /// Adopts the queue lengths of the saved table, and checks them against the files. If any queue's files fall short,
+    /// returns the lowest log position from which one must be rebuilt.
     fn trust_table(&self, table: &QueueTable, replays: &mut Replays) -> io::Result<Option<u64>> {
         let mut short = None;
         for replay in replays.iter_mut() {
             let name = (Arc::clone(replay.queue.topic()), replay.queue.id());
             let intact = match table.queues.get(&name) {
                 Some(extent) => replay.trust_table(&self.files, *extent, self.log_range().0..table.log_end)?,
-                // After a clean exit there can be no such queue: somebody put it there.
+                // After a clean exit the table lists every queue, so this one was added from outside.
                 None if self.exit == Exit::Clean => false,
                 None => {
                     replay.trust_nothing();
@@ -291,8 +297,8 @@ impl Recovery<'_> {
         Ok(short)
     }
 
-    /// The newest segment whose first record is older than everything the checkpoint vouches for; the first one if
-    /// there is none.
+    /// The start of the newest segment whose first record the checkpoint shows to be fsynced in both log and queues.
+    /// Falls back to the first segment.
     fn checkpoint_segment(&self) -> io::Result<u64> {
         let vouched = self.checkpoint.min_timestamp();
         for segment in self.segments.iter().rev() {
@@ -307,7 +313,7 @@ impl Recovery<'_> {
         Ok(self.segments.first().map_or(0, |first| first.base()))
     }
 
-    /// Removes what lies behind the log's end and makes sure that everything before it is on disk.
+    /// Removes all data after the log's end, and makes sure that everything before it is fsynced.
     async fn end_log(
         &mut self,
         end: &LogEnd,
@@ -319,18 +325,18 @@ impl Recovery<'_> {
         let last = self.segments.last().filter(|last| end.at < last.end()).cloned();
         if let Some(last) = &last {
             last.pin().map_err(OpenError::io("open", last.path()))?;
-            // After our own clean exit nothing but zeros is there.
+            // After a clean exit of metaq, only zeros follow the end, so clearing them can be skipped.
             let ours = table.is_some_and(|table| table.log_end == end.at);
             if self.exit == Exit::Clean && ours && !end.dirty {
-                // On a full disk the store can be read, and every append tries again.
+                // Ignore a full disk: the store can still be read, and every append retries the allocation.
                 let _ = last.allocate().await;
             } else {
                 last.clear_from(end.at).await.map_err(OpenError::io("zero the tail of", last.path()))?;
             }
         }
         if self.exit == Exit::Unclean {
-            // What a killed process wrote may be in the page cache only, and consumers are about to see it. After a failed
-            // sync the kernel even takes such pages for clean, so that only writing them again makes a sync bring them.
+            // A killed process's writes may be only in the page cache, and consumers are about to see them. After a
+            // failed fsync the kernel even treats such pages as clean, so they are written again before the fsync.
             let from = end.unsynced_from.unwrap_or(end.at);
             for segment in self.segments.iter().filter(|segment| segment.end() > from) {
                 let rewritten = segment.rewrite(from.max(segment.base()), end.at.min(segment.end()));

@@ -18,7 +18,7 @@ use crate::store::checkpoint::CheckpointFile;
 use crate::store::commit_log::CommitLog;
 use crate::store::config_file::{needs_no_sync, ConfigFile};
 use crate::store::consume_queue::{QueueFiles, CQ_UNIT_SIZE};
-use crate::store::damage::Damage;
+use crate::store::damage::CorruptRecords;
 use crate::store::deleted_topics::{DeletedTopics, Ends};
 use crate::store::dispatcher::Dispatcher;
 use crate::store::error::{is_out_of_space, OpenError};
@@ -31,31 +31,31 @@ use crate::store::paths;
 use crate::store::queue_table::{QueueTable, TABLE_LEN_MAX};
 use crate::store::queues::Queues;
 use crate::store::segment_size;
-use crate::store::seldom::Seldom;
+use crate::store::seldom::LogRateLimit;
 use crate::store::state::WriteState;
 use crate::store::writer::{LogWriter, StateFiles};
 
-/// An open store.
+/// The parts of a newly opened store.
 pub struct Opened {
-    /// For everybody.
+    /// The shared handle, for readers on any thread.
     pub store: Arc<Store>,
-    /// For the one who writes.
+    /// The only writer of the commit log.
     pub writer: LogWriter,
-    /// For the one who builds the index.
+    /// The builder of the key index.
     pub dispatcher: Dispatcher,
-    /// What was found and changed.
+    /// What recovery found and repaired.
     pub report: RecoveryReport,
 }
 
 /// Opens the store at `options.root`, made if it is missing, and recovers it from whatever state it was left in.
 ///
-/// When this returns, everything readable has survived a sync, and queues and log agree. A folder that is in use, or that
-/// cannot be served whole, is refused and left as it was.
+/// When this returns, everything readable is fsynced, and the queues agree with the log. A folder that is in use, or
+/// has data that metaq cannot serve, is refused and left unchanged.
 pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError> {
     admit(env, options, LogOwner::Master).await?.open(env).await
 }
 
-/// A store whose folders exist, are locked, and can be served whole.
+/// A store that is ready for recovery: its folders exist, are locked, and hold only data that metaq can serve.
 #[derive(Clone)]
 pub(crate) struct Admitted {
     options: StoreOptions,
@@ -64,13 +64,14 @@ pub(crate) struct Admitted {
 }
 
 impl Admitted {
-    /// The second half of [`open`].
+    /// Recovers the store: the second half of [`open`].
     pub(crate) async fn open(self, env: &Env) -> Result<Opened, OpenError> {
         recover(env, self.options, self.owner, self.locks).await
     }
 }
 
-/// The first half of [`open`]. A broker reads its config files between the two, when nobody else can write them.
+/// Checks, creates and locks the store's folders: the first half of [`open`]. A broker reads its config files between
+/// the two halves, when no other process can write them.
 pub(crate) async fn admit(env: &Env, options: StoreOptions, owner: LogOwner) -> Result<Admitted, OpenError> {
     check_options(&options)?;
     let mut locks = Locks::default();
@@ -102,7 +103,7 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
     };
     let mut recovery = Recovery { env, options: &options, owner, exit, checkpoint, segments, files, queues, deleted };
     let recovered = match recovery.run(table).await? {
-        // The table promised more than the files hold; the log has to tell.
+        // The queue files hold less than the saved table claims, so recover again from the whole log.
         Recovered { incomplete: true, .. } => recovery.run(None).await?,
         recovered => recovered,
     };
@@ -110,7 +111,8 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
         queue_table = forget_queue_table(env, &options.root).await?;
     }
     let (index, dispatch_from) = recovery.load_index(&recovered)?;
-    // Files that are made again have old times, for which the checkpoint must not vouch before they are synced.
+    // Lower the checkpoint's index time. Rebuilt index files have old times, and would otherwise count as fsynced
+    // before they are.
     let indexed = index.as_ref().map(IndexService::finished_until);
     if let Some(indexed) = indexed.filter(|indexed| *indexed < checkpoint.index_msg_timestamp) {
         checkpoint.index_msg_timestamp = indexed;
@@ -122,14 +124,15 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
     let log_end = recovered.end.at;
     deleted_topics.on_recovered(segments.first().map_or(0, |first| first.base()), log_end);
     match deleted_topics.save(0).await {
-        // The store has to open for retention to make room; it is saved with the next queue table.
+        // The store must open on a full disk, so that retention can make room. The tombstones are saved with the next
+        // queue table.
         Err(error) if is_out_of_space(&error) => {}
         saved => saved.map_err(OpenError::io("write", &paths::deleted_topics(&options.root)))?,
     }
     let in_table = recovered.table.as_ref().map(|table| (table.last_record, table.last_store_time));
     let last_record = recovered.end.last.or(in_table).unwrap_or_default();
-    // A slave copies a lost tail again with its old store times, and the checkpoint must not vouch for that before it is
-    // synced. The time stays above 0, which says that the store has had a log.
+    // Lower the checkpoint to the log's last record. A slave replicates a lost tail again with its old store times,
+    // which must not count as fsynced. The time stays above 0, which shows that the store has had a log.
     let synced_until = last_record.1.max(Millis(1));
     let confirmed = checkpoint.confirmed().0;
     if confirmed > log_end && owner == LogOwner::Master {
@@ -144,7 +147,7 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
         checkpoint.physic_msg_timestamp = checkpoint.physic_msg_timestamp.min(synced_until);
         checkpoint.confirm_phy_offset = checkpoint.confirm_phy_offset.min(log_end as i64);
         match checkpoint_file.save(&checkpoint).await {
-            // It is saved again once the disk has room for a record.
+            // The checkpoint is saved again once the disk has room for a record.
             Err(error) if is_out_of_space(&error) => {}
             saved => saved.map_err(OpenError::io("write", &path))?,
         }
@@ -157,7 +160,7 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
         repairs,
     };
     let table_end = recovered.table.map_or(0, |table| table.log_end);
-    // The folders that this start has made.
+    // Lock the folders that this start has created.
     locks.take_existing(&*env.disk, &options)?;
     let store = Arc::new(Store {
         was_closed: exit == Exit::Clean,
@@ -185,9 +188,9 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
         no_space: AtomicBool::new(false),
         successor: Default::default(),
         has_ballast: AtomicBool::new(false),
-        damage: Damage::default(),
+        corrupt_records: CorruptRecords::default(),
         trusted_from: AtomicU64::new(log_end),
-        damage_told: Seldom::default(),
+        corruption_log_limit: LogRateLimit::default(),
         preload: Mutex::default(),
         state: WriteState::default(),
         counters: Counters::default(),
@@ -200,8 +203,8 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
     Ok(Opened { store, writer, dispatcher, report })
 }
 
-/// Without its index and the tables of its queues and lite topics, a start reads the whole log, and so gives
-/// the records of these segments their entries.
+/// Prepends the segments that were fetched again from the master to the log. First removes the key index and the saved
+/// tables of queues and lite topics, so that this start reads the whole log and indexes those segments too.
 async fn put_back_fetched(env: &Env, options: &StoreOptions) -> Result<(), OpenError> {
     let fetched = Fetched::of(&env.disk, options);
     if !fetched.is_there() {
@@ -244,9 +247,9 @@ fn check_options(options: &StoreOptions) -> Result<(), OpenError> {
     Ok(())
 }
 
-/// Makes the directories that are missing and sees that all their names, and those above them, survive a power cut: also
-/// of those that were there, because an earlier start may have made them and died before its sync. The same goes
-/// for a segment or config file that it made last, on which this start will build.
+/// Creates the missing directories, and fsyncs all their ancestors and the log and config directories. Existing ones
+/// are included, because an earlier start may have created a directory, segment or config file and crashed before its
+/// fsync.
 async fn make_directories(env: &Env, options: &StoreOptions) -> Result<(), OpenError> {
     let mut parents = BTreeSet::new();
     for directory in [&options.root, &options.commit_log_dir, &paths::consume_queue_dir(&options.root)] {
@@ -267,7 +270,8 @@ async fn make_directories(env: &Env, options: &StoreOptions) -> Result<(), OpenE
     Ok(())
 }
 
-/// Makes the marker that an unclean exit leaves, before anything changes. Tells whether one was there.
+/// Durably creates the `abort` marker, before recovery changes anything. If it already existed, the last exit was
+/// unclean.
 async fn mark_open(env: &Env, root: &Path) -> Result<Exit, OpenError> {
     let abort = paths::abort(root);
     let exit = if env.disk.exists(&abort) { Exit::Unclean } else { Exit::Clean };
@@ -280,7 +284,7 @@ fn open_queue_table(env: &Env, root: &Path) -> Result<(ConfigFile, Option<QueueT
     let path = paths::queue_table(root);
     let open = || ConfigFile::open(Arc::clone(&env.disk), path.clone(), TABLE_LEN_MAX, QueueTable::decode);
     let opened = open().or_else(|error| {
-        // Both versions are unusable. The log knows everything the table does.
+        // Both the file and its backup are unusable. That loses nothing, since recovery can read the log instead.
         tracing::warn!(%error, "ignoring the saved queue table");
         remove_queue_table(env, root);
         open()
@@ -289,7 +293,7 @@ fn open_queue_table(env: &Env, root: &Path) -> Result<(ConfigFile, Option<QueueT
     Ok((file, loaded.into_value()))
 }
 
-/// Removes a table that does not belong to the log: when the log has grown it might look as if it did.
+/// Durably removes a saved queue table that does not match the log. Once the log has grown, it could seem to match.
 pub(in crate::store) async fn forget_queue_table(env: &Env, root: &Path) -> Result<ConfigFile, OpenError> {
     remove_queue_table(env, root);
     env.disk.sync_dir(root).await.map_err(OpenError::io("sync", root))?;
@@ -298,7 +302,7 @@ pub(in crate::store) async fn forget_queue_table(env: &Env, root: &Path) -> Resu
 
 fn remove_queue_table(env: &Env, root: &Path) {
     let path = paths::queue_table(root);
-    // What is missing needs no removal; what cannot be removed is not trusted either.
+    // Ignore errors: a file may be missing, and one that stays is checked against the log before use.
     let _ = env.disk.remove_file(&path);
     let _ = env.disk.remove_file(&path.with_extension("bak"));
 }

@@ -1,9 +1,9 @@
 //! The decision table for where recovery starts to read and to verify the log. Each row has a test.
 
-/// How the store was left.
+/// How the previous process that used the store ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// It was closed: everything was synced and the marker removed.
+    /// The store was closed: everything was fsynced, and the `abort` marker removed.
     Clean,
     /// The process ended, the machine stopped, or closing was not finished.
     Unclean,
@@ -15,24 +15,25 @@ pub(super) struct Facts {
     pub exit: Exit,
     /// Start of the log.
     pub log_min: u64,
-    /// Start of its last segment.
+    /// The start of the log's last segment.
     pub last_segment: u64,
-    /// Every record below is in the queues' files, says the queue table; `None` without a table of this log.
+    /// The position up to which the saved queue table says that all records have queue entries. `None` if no table
+    /// matches this log.
     pub table: Option<u64>,
-    /// A queue has lost files or entries; those up to this position are still there.
+    /// Set if a queue has lost files or entries: the log position up to which its entries are intact.
     pub short_queue: Option<u64>,
-    /// The newest segment whose first record is older than everything the checkpoint vouches for; only asked for without
-    /// a table.
+    /// The start of the newest segment whose first record the checkpoint shows to be fsynced. Used only without a saved
+    /// queue table.
     pub checkpoint_segment: u64,
 }
 
-/// What to read and how carefully.
+/// The log positions from which recovery reads records, and from which it verifies them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Plan {
     /// Records from here on are read and get their queue entries.
     pub read_from: u64,
-    /// From here on bodies are compared with their CRC, and the first bad record is the end of the log. Bad records
-    /// before are damage: they were once synced, and what follows them stays.
+    /// From this position on, body CRCs are verified, and an invalid record may be the log's end. An invalid record
+    /// before it was once fsynced, so it is corruption, and later records are kept.
     pub verify_from: u64,
 }
 
@@ -45,9 +46,9 @@ pub(super) struct Plan {
 /// | clean | none | any | the log's start | the last segment |
 /// | unclean | none | any | the log's start | the segment the checkpoint vouches for |
 ///
-/// A clean exit leaves a table whose log end is the log's end, so that nothing is read. An unclean one leaves what was
-/// written since the last save of the table. Without a table, as in the store of a Java broker, nothing else tells
-/// whether a queue's directory or tail is missing than the log itself.
+/// A clean exit leaves a table that covers the whole log, so nothing is read. After an unclean exit, recovery reads
+/// what was written since the table was saved. Without a table, as in a Java broker's store, only the log can show
+/// whether a queue's directory or tail is missing.
 pub(super) fn decide(facts: &Facts) -> Plan {
     match (facts.table, facts.exit) {
         (Some(log_end), _) => {

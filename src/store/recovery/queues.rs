@@ -19,49 +19,52 @@ use crate::store::error::is_out_of_space;
 const PIECE: usize = 256;
 const UNIT: u64 = CQ_UNIT_SIZE as u64;
 
-/// A queue put in order.
+/// The result of recovering one consume queue.
 pub(super) struct Finished {
     pub repairs: Vec<Repair>,
-    /// The queue, if it has entries that found no place on a full disk.
+    /// The queue, if some of its entries are only in memory because the disk is full.
     pub unwritten: Option<Arc<ConsumeQueue>>,
 }
 
-/// One queue while the log is read.
+/// The state of one consume queue while recovery replays the log into it.
 pub(super) struct QueueReplay {
     pub queue: Arc<ConsumeQueue>,
-    /// First bytes of its files.
+    /// The byte positions at which the queue's files begin.
     bases: Vec<u64>,
-    /// What is trusted, and grows as records are read.
+    /// The range of offsets whose entries are trusted. It grows as records are replayed.
     pub extent: QueueExtent,
-    /// Entries that were right before anything was read.
+    /// The queue's next offset before the replay, for the report.
     pub(super) was: u64,
     /// Whether `extent.next` is known: from the table, from entries on disk or from a record.
     known: bool,
-    /// The number that the table says comes next: it is not given out twice, whatever is lost.
+    /// The next offset according to the saved queue table. Lower offsets are not reused, even if the queue's files and
+    /// records are lost.
     floor: u64,
     /// Records below this position have their entries.
     skip_below: u64,
-    /// Records below this position are of a topic that was deleted.
+    /// Records below this position belong to a deleted topic of the same name.
     born_at: u64,
-    /// A record whose number the queue had before, or lies far ahead. The next record tells whether that number is corrupt.
+    /// The offset and entry of a record whose offset goes back or jumps far ahead. The queue's next record decides
+    /// whether that offset is corrupt.
     held: Option<(u64, QueueEntry)>,
-    /// How the store was left.
     exit: Exit,
-    /// Entries that wait to be compared and written, from number `piece_at` on.
+    /// Encoded entries, from offset `piece_at` on, that are still to be compared with the files and written.
     piece: Vec<u8>,
     piece_at: u64,
     replaced: u64,
-    /// The disk is full: what is still to be written waits in memory.
+    /// Whether a write has failed for lack of space. The remaining entries then stay in memory.
     disk_full: bool,
-    /// The disk had no room for the fillers before the first entry. The log writer makes the first file, with those.
+    /// Whether the disk had no room for the fillers before the queue's first entry. The log writer then creates the
+    /// first file later.
     lacks_first_file: bool,
-    /// Whether files may hold something behind the end.
+    /// Whether the queue's files may hold stale entries after its end.
     touched: bool,
     repairs: Vec<Repair>,
 }
 
 impl QueueReplay {
-    /// A queue as it lies on disk. Nothing of it is trusted yet. Records below `born_at` are of a deleted topic.
+    /// Lists a queue's files, without trusting any entry yet. Records below `born_at` belong to a deleted topic of the
+    /// same name.
     pub(super) fn find(
         queue: Arc<ConsumeQueue>,
         files: &QueueFiles,
@@ -91,15 +94,15 @@ impl QueueReplay {
         })
     }
 
-    /// Trusts what the queue table says, that all records in `log` have their entries, if the files are there to back it. `false`
-    /// if the queue is shorter.
+    /// Adopts `extent` from the saved queue table, which covers the range `log`. Returns `false` if the queue's files
+    /// hold less than that.
     pub(super) fn trust_table(
         &mut self,
         files: &QueueFiles,
         mut extent: QueueExtent,
         log: Range<u64>,
     ) -> io::Result<bool> {
-        // Retention may have taken files since the table was written.
+        // Retention may have deleted files since the table was saved.
         if let Some(first) =
             self.bases.first().map(|base| base / UNIT).filter(|first| (extent.min + 1..extent.next).contains(first))
         {
@@ -114,7 +117,8 @@ impl QueueReplay {
         self.skip_below = log.end;
         let Some(newest) = extent.next.checked_sub(1) else { return Ok(true) };
         if extent.min == extent.next && extent.last_end == 0 && self.bases.is_empty() {
-            // A slave's queue that never had its files. Its first record says where it begins; without one the table does.
+            // This is a slave's queue that never had files. It begins at its first record in the log, or else at the
+            // table's offset.
             self.extent = QueueExtent::default();
             self.known = false;
             return Ok(true);
@@ -122,26 +126,27 @@ impl QueueReplay {
         let wanted = files.base(extent.min.min(newest) * UNIT)..=files.base(newest * UNIT);
         let mut there = 0;
         for base in self.bases.iter().filter(|base| wanted.contains(base)) {
-            // The newest one may be shorter, as long as it has the last entry.
+            // The newest file may be short, as long as it has the last entry.
             there += u64::from(base == wanted.end() || self.is_filled(files, *base)?);
         }
         let complete = there == (wanted.end() - wanted.start()) / files.file_size() + 1;
         if complete {
-            // Perhaps nothing is ever written there again, and RocketMQ does not start with a short file.
+            // Extend a short last file now. It may never be written again, and RocketMQ does not start with a short
+            // file.
             files.complete(&self.queue, *wanted.end())?;
         }
         Ok(complete && self.on_disk(files, newest)?.is_some_and(|last| last.end().0 == extent.last_end))
     }
 
-    /// A queue that the table does not know: all its records lie behind the table's log end, and whatever its files
-    /// hold without one is left over from a deleted topic.
+    /// Distrusts the files of a queue that the saved queue table does not list. All its records come after the table's
+    /// position, so any other entries are left over from a deleted topic.
     pub(super) fn trust_nothing(&mut self) {
         self.touched = true;
     }
 
-    /// Trusts the entries on disk up to the first that is missing, if `is_right` knows the record of the last one and they
-    /// begin no later than the queue did when the table was written, at `min`.
-    /// Returns the position up to which the queue has entries of all records; `u64::MAX` if it never had any.
+    /// Trusts the entries on disk up to the first missing one, if `is_right` accepts the last of them, and they begin
+    /// no later than `min`, the queue's minimum in the saved table. Returns the log position up to which the queue is
+    /// complete, or `u64::MAX` if it never had an entry.
     pub(super) fn trust_disk(
         &mut self,
         files: &QueueFiles,
@@ -153,12 +158,12 @@ impl QueueReplay {
         self.skip_below = 0;
         self.was = 0;
         if min.is_none() && self.bases.is_empty() {
-            // A crash took all records of a new queue, and left its directory. The table is right not to know it.
+            // A crash lost all records of a new queue, and left only its directory. Nothing needs rebuilding.
             return Ok(u64::MAX);
         }
         let Some((first, end)) = self.valid_range(files, true)? else { return Ok(0) };
         let Some(last) = self.last_record(files, first, end)? else { return Ok(0) };
-        // The names of the first files are gone: what they held lies in the log.
+        // The queue's first files are lost, so it must be rebuilt from the log's start.
         if min.is_some_and(|min| first > min) {
             return Ok(0);
         }
@@ -170,14 +175,15 @@ impl QueueReplay {
         self.known = true;
         self.skip_below = last.end().0;
         if self.exit == Exit::Unclean {
-            // The table is of a deleted topic, perhaps, and a killed process has left the new one's entries unsynced.
+            // These entries need an fsync: the table may describe a deleted topic, and a killed process may have left
+            // the new one's entries unsynced.
             self.bases.iter().for_each(|base| files.note_unknown(&self.queue, *base));
         }
         Ok(self.skip_below)
     }
 
-    /// Takes the entries on disk for what they are, to be compared with a log that begins at `log_min`: those of
-    /// records before stay.
+    /// Prepares to compare all entries on disk with a log that begins at `log_min`. Entries of earlier records are kept
+    /// as they are.
     pub(super) fn compare_all(&mut self, files: &QueueFiles, log_min: u64) -> io::Result<()> {
         if let Some((first, end)) = self.valid_range(files, false)? {
             self.extent = QueueExtent { min: first, next: end, last_end: 0 };
@@ -188,7 +194,7 @@ impl QueueReplay {
         Ok(())
     }
 
-    /// A record of this queue lies in the log, which begins at `log_min`.
+    /// Replays one record with queue offset `number` into this queue. The log begins at `log_min`.
     pub(super) fn on_record(
         &mut self,
         files: &QueueFiles,
@@ -220,15 +226,15 @@ impl QueueReplay {
         Ok(())
     }
 
-    /// Whether a number counts only if the next record continues from it. Were it corrupt, a step back would drop
-    /// entries, and a leap over living messages could fill the disk with fillers.
+    /// Whether the offset `number` is accepted only if the queue's next record continues from it. If it were corrupt, a
+    /// step back would drop entries, and a far jump could fill the disk with fillers.
     fn needs_successor(&self, files: &QueueFiles, log_min: u64, number: u64) -> bool {
         let is_far = number > self.extent.next + files.file_size() / UNIT;
         let is_leap = is_far && !self.bases.contains(&files.base(number * UNIT));
         number < self.extent.next || is_leap && self.extent.last_end > log_min
     }
 
-    /// Adds an entry whose number may lie before or beyond the queue's end.
+    /// Adds an entry at offset `number`, which may be before or beyond the queue's end.
     fn go_to(&mut self, files: &QueueFiles, log_min: u64, number: u64, entry: &QueueEntry) -> io::Result<()> {
         match number.cmp(&self.extent.next) {
             Ordering::Less => self.start_again(number),
@@ -238,14 +244,14 @@ impl QueueReplay {
         self.add(files, number, entry)
     }
 
-    /// Whether the queue can have come to this number. Numbers are dense, and every message takes its bytes of the log:
-    /// a higher number is damage to the one field that no checksum covers, and following it would lose the queue.
+    /// Whether the queue can have reached offset `number`, given that each message takes a minimum of bytes in the log.
+    /// A higher offset is corrupt, which no checksum detects, and following it would lose the queue.
     fn is_possible(&self, number: u64, entry: &QueueEntry) -> bool {
         let (next, from) = if self.known { (self.extent.next, self.extent.last_end) } else { (0, 0) };
         number.saturating_sub(next) <= entry.physical.0.saturating_sub(from) / OVERHEAD_V1 as u64
     }
 
-    /// A record whose number cannot be right.
+    /// Reports a record with the impossible queue offset `found`. The record gets no entry.
     fn leave_out(&mut self, found: u64, entry: &QueueEntry) {
         let queue = self.name();
         let at = entry.physical;
@@ -253,8 +259,8 @@ impl QueueReplay {
         self.repairs.push(Repair::ImpossibleOffset { queue, at, next, found });
     }
 
-    /// The queue went back to a number it had before: its topic was deleted and made again, or a broker gave the number
-    /// out twice. The newer records count.
+    /// Rewinds the queue to an offset that the log has twice, because the topic was recreated or a broker reused the
+    /// offset. The newer records win.
     fn start_again(&mut self, number: u64) {
         self.piece.truncate(number.saturating_sub(self.piece_at) as usize * CQ_UNIT_SIZE);
         self.repairs.push(Repair::OffsetReused { queue: self.name(), was: self.extent.next, is: number });
@@ -276,8 +282,9 @@ impl QueueReplay {
         Ok(())
     }
 
-    /// The whole log was read without damage, from `log_min` on. If it has no record of this queue, entries that point into it
-    /// are of records that a crash took: their places were written anew, and a second crash undid the cut of the queue.
+    /// Drops entries that point into the log although it has no record of this queue. Call it only after the whole log
+    /// was read without corruption. Such entries remain if one crash lost their records, and a second one undid the
+    /// queue's truncation.
     pub(super) fn drop_unvouched(&mut self, files: &QueueFiles, log_min: u64) -> io::Result<()> {
         if self.known || !self.repairs.is_empty() {
             return Ok(());
@@ -288,11 +295,12 @@ impl QueueReplay {
         }
     }
 
-    /// All records have been read; the log ends at `log_end` and begins at `log_min`. Puts the files in order and gives
-    /// the queue its extent.
+    /// Finishes the replay of a log that spans `log_min..log_end`: writes and truncates the queue's files, and sets its
+    /// offsets.
     pub(super) fn finish(mut self, files: &QueueFiles, log_min: u64, log_end: u64) -> io::Result<Finished> {
         match self.held.take() {
-            // No other record tells whether it is damaged: these two numbers are what a new start or a repeat gives.
+            // No later record confirms this offset. Accept it if it is 0, as in a recreated topic, or repeats the last
+            // one.
             Some((held, entry)) if held == 0 || held + 1 == self.extent.next => {
                 self.start_again(held);
                 self.add(files, held, &entry)?;
@@ -302,7 +310,7 @@ impl QueueReplay {
         }
         self.write_piece(files)?;
         if !self.known {
-            // No record of it is left in the log; its entries keep the numbers going.
+            // The log has no record of this queue, so the entries on disk determine its next offset.
             let min = self.extent.min;
             let next = self.extent.next;
             self.extent.last_end = self.last_record(files, min, next)?.map_or(0, |last| last.end().0);
@@ -310,11 +318,11 @@ impl QueueReplay {
         if self.extent.last_end > log_end {
             self.cut_to_log(files, log_end)?;
         }
-        // A power cut took its records and the names of its first files, and a later file says where it begins. The next
-        // recovery would take a record with that number for damaged.
+        // The log is too short for this offset if a power cut lost the queue's records and first files, and left a
+        // later file. The next recovery would treat a record with that offset as corrupt.
         let is_baseless = self.extent.min == self.extent.next && self.extent.next > log_end / OVERHEAD_V1 as u64;
         if !self.known && (self.extent.next < self.floor || is_baseless) {
-            // Neither its records nor the files that tell of them are there any more.
+            // The queue's records and files are lost, so it restarts empty at the saved table's offset.
             for base in self.bases.drain(..) {
                 files.remove(&self.queue, base)?;
             }
@@ -325,7 +333,8 @@ impl QueueReplay {
         if !waiting.is_empty() {
             self.extent.next = self.piece_at;
         }
-        // Whether there is anything behind the end of a queue that was written to would take longer to find out than to clear it.
+        // Always truncate a queue that the replay has touched: that is cheaper than checking for stale entries after
+        // its end.
         if self.touched || self.exit == Exit::Unclean && self.goes_on_behind(files, self.extent.next) {
             files.cut(&self.queue, self.extent.next * UNIT, &self.bases)?;
             self.bases.retain(|base| *base < self.extent.next * UNIT);
@@ -360,7 +369,7 @@ impl QueueReplay {
         self.bases.drain(..strays).try_for_each(|base| files.remove(&self.queue, base))
     }
 
-    /// Whether the log skipped numbers of this queue.
+    /// Whether the replay found offsets of this queue that have neither a record nor an entry.
     pub(super) fn lacks_entries(&self) -> bool {
         self.repairs.iter().any(|repair| matches!(repair, Repair::EntriesMissing { .. }))
     }
@@ -369,7 +378,8 @@ impl QueueReplay {
         QueueName { topic: Arc::clone(self.queue.topic()), id: self.queue.id() }
     }
 
-    /// The first record that is found has this number: entries on disk stay if they lead up to it.
+    /// Starts the replay at `number`, the offset of the queue's first record in the log. Entries on disk stay if they
+    /// lead up to it.
     fn begin(&mut self, files: &QueueFiles, number: u64) -> io::Result<()> {
         self.known = true;
         let QueueExtent { min, next, .. } = self.extent;
@@ -382,7 +392,8 @@ impl QueueReplay {
         Ok(())
     }
 
-    /// Writes the waiting entries where they differ from what is on disk.
+    /// Writes the buffered entries to the queue's files. After a clean exit, it skips the write if the files already
+    /// match.
     fn write_piece(&mut self, files: &QueueFiles) -> io::Result<()> {
         if self.piece.is_empty() || self.lacks_first_file {
             return Ok(());
@@ -390,8 +401,8 @@ impl QueueReplay {
         let at = self.piece_at * UNIT;
         let mut there = vec![0; self.piece.len()];
         let read = files.read(&self.queue, at, &mut there)?;
-        // What is right need not be on disk: a killed process leaves it in the page cache, and after a failed sync the
-        // kernel takes it for clean there, so that only writing it again makes the next sync bring it.
+        // After a crash, write even matching entries. They may be only in the page cache, where a failed fsync leaves
+        // them marked as clean.
         if self.exit == Exit::Unclean || there != self.piece || read < there.len() {
             let (old, _) = there.as_chunks::<CQ_UNIT_SIZE>();
             let (new, _) = self.piece.as_chunks::<CQ_UNIT_SIZE>();
@@ -399,7 +410,7 @@ impl QueueReplay {
             self.replaced += wrong.count() as u64;
             match files.write(&self.queue, at, &self.piece) {
                 Err(error) if is_out_of_space(&error) => {
-                    // The store has to open for retention to make room.
+                    // The store must open on a full disk, so that retention can make room.
                     self.disk_full = true;
                     return Ok(());
                 }
@@ -422,7 +433,7 @@ impl QueueReplay {
         }
     }
 
-    /// Steps back over entries of records that are not in the log any more.
+    /// Drops the queue's last entries as long as their records end after `log_end`.
     fn cut_to_log(&mut self, files: &QueueFiles, log_end: u64) -> io::Result<()> {
         self.touched = true;
         let mut last_end = 0;

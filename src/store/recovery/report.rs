@@ -1,4 +1,4 @@
-//! What recovery did, for the log and for tests.
+//! The report of what recovery did, for logging and for tests.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -10,20 +10,18 @@ use crate::proto::PhysicalOffset;
 /// What opening a store found and changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecoveryReport {
-    /// How the store was left.
     pub exit: Exit,
-    /// Where the log was read from.
+    /// The position at which recovery began to read the log.
     pub read_from: PhysicalOffset,
-    /// Where the log ends now.
+    /// The log's end after recovery.
     pub log_end: PhysicalOffset,
-    /// Records that were read.
     pub records_read: u64,
-    /// What was wrong and is right now, or is known to be lost.
+    /// The repairs that recovery made, and the losses that it found.
     pub repairs: Vec<Repair>,
 }
 
 impl RecoveryReport {
-    /// Stretches of the log that are damaged, and where it goes on behind each.
+    /// The corrupt ranges of the log: where each begins, and where valid records resume.
     pub fn damage(&self) -> impl Iterator<Item = (PhysicalOffset, PhysicalOffset)> + '_ {
         self.repairs.iter().filter_map(|repair| match repair {
             Repair::Damage { at, resumed, .. } => Some((*at, *resumed)),
@@ -32,108 +30,96 @@ impl RecoveryReport {
     }
 }
 
-/// One thing that recovery put right or found lost.
+/// One repair that recovery made, or one loss that it found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Repair {
-    /// A file of the log without content, left by a crash between making and sizing it, was removed.
+    /// An empty segment file was removed. A crash had come between creating and sizing it.
     EmptySegmentRemoved {
-        /// The file.
         path: PathBuf,
     },
-    /// The last file of the log had another length than all files have, and was brought to it.
+    /// The last segment file was too short, and was extended to the segment size.
     SegmentSized {
-        /// The file.
         path: PathBuf,
-        /// Its length before.
+        /// The file's length before the repair.
         was: u64,
-        /// Its length now.
+        /// The file's length after the repair.
         is: u64,
     },
-    /// A file of the log behind its end was removed.
+    /// A segment file after the log's end was removed.
     SegmentRemoved {
-        /// The file.
         path: PathBuf,
     },
-    /// The log ended with something that is no complete record; it was cut off.
+    /// The log ended with an incomplete record, which was truncated.
     TailCut {
-        /// Where the log ends now.
+        /// The log's end after the truncation.
         at: PhysicalOffset,
-        /// What is wrong with what follows.
+        /// Why the truncated bytes were not a valid record.
         what: String,
     },
-    /// Something in the middle of the log, once synced, cannot be read any more; the rest is kept.
+    /// Fsynced records in the middle of the log are corrupt. The records after them are kept.
     Damage {
-        /// Where the first bad record begins.
+        /// The position of the first corrupt record.
         at: PhysicalOffset,
-        /// Where reading went on.
+        /// The position at which valid records resume.
         resumed: PhysicalOffset,
-        /// What is wrong.
+        /// Why the record is invalid.
         what: String,
     },
     /// A queue got entries that its files lacked.
     QueueExtended {
-        /// The queue.
         queue: QueueName,
-        /// Entries that were right.
+        /// The queue's next offset before the repair.
         was: u64,
-        /// Entries now.
+        /// The queue's next offset after the repair.
         is: u64,
     },
-    /// A queue had entries of records that are not in the log.
+    /// A queue was truncated, because its last entries pointed to records that are not in the log.
     QueueCut {
-        /// The queue.
         queue: QueueName,
-        /// Entries before.
+        /// The queue's next offset before the repair.
         was: u64,
-        /// Entries now.
+        /// The queue's next offset after the repair.
         is: u64,
     },
-    /// Entries of a queue pointed elsewhere than their records are.
+    /// Entries of a queue did not match their records, and were rewritten.
     EntriesReplaced {
-        /// The queue.
         queue: QueueName,
-        /// How many.
         count: u64,
     },
-    /// The log lacks records of a queue; its entries there are fillers now.
+    /// The log lacks records of a queue. Their offsets got placeholder entries.
     EntriesMissing {
-        /// The queue.
         queue: QueueName,
-        /// The first missing number.
+        /// The first missing offset.
         from: u64,
-        /// The first one that is there again.
+        /// The offset after the last missing one.
         to: u64,
     },
-    /// A record claims a number that its queue cannot have reached; it is left out.
+    /// A record has a queue offset that its queue cannot have reached. It gets no entry.
     ImpossibleOffset {
-        /// The queue.
         queue: QueueName,
         /// Where the record begins.
         at: PhysicalOffset,
-        /// The number that was expected.
+        /// The queue offset that was expected.
         next: u64,
-        /// The number found.
+        /// The queue offset in the record.
         found: u64,
     },
-    /// The log holds two records with the same number in a queue, written by a broker that gave it out twice or for a
-    /// topic deleted in between; the newer one counts.
+    /// The log holds two records with the same offset in one queue, because a broker reused it or the topic was
+    /// recreated. The newer record wins.
     OffsetReused {
-        /// The queue.
         queue: QueueName,
-        /// The next number by the older records.
+        /// The queue's next offset according to the older records.
         was: u64,
-        /// The number found.
+        /// The queue offset in the newer record.
         is: u64,
     },
 }
 
-/// A queue by topic and number.
+/// Identifies a queue by topic and queue id.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct QueueName {
-    /// The topic.
     pub topic: Arc<str>,
-    /// The number.
     pub id: u32,
 }
 

@@ -9,7 +9,7 @@ use crate::store::commit_log::Segments;
 use crate::store::error::Unreadable;
 use crate::store::segment::Segment;
 
-/// A disk writes so many bytes whole or not at all.
+/// The size of a disk sector, which is written completely or not at all.
 const SECTOR: u64 = 512;
 /// Bytes read at once.
 const CHUNK: usize = 1 << 20;
@@ -19,20 +19,20 @@ const CHUNK: usize = 1 << 20;
 pub(crate) enum Bad {
     /// Nothing was ever written here.
     Unwritten,
-    /// What stands here is no valid record.
+    /// The bytes are not a valid record.
     Record(RecordError),
-    /// It is a record, or a filler, that was written for another place.
+    /// The record or end-of-segment marker is valid, but was written for another position.
     Misplaced,
-    /// A part of it never reached the disk.
+    /// A torn write: part of the record never reached the disk.
     Torn,
 }
 
 /// Where a walk over records stopped.
 #[derive(Debug)]
 pub(crate) enum Stop {
-    /// At the end of the last segment.
+    /// The scan reached the end of the last segment.
     EndOfFiles { at: u64 },
-    /// At something else than a record.
+    /// The scan reached bytes that are not a valid record.
     Bad { at: u64, bad: Bad },
 }
 
@@ -54,7 +54,7 @@ pub(crate) struct Scanner<'a> {
     buffer: Vec<u8>,
     buffered_at: u64,
     finds_tears: bool,
-    /// Bytes that are read at a time, at least.
+    /// The minimum size of one file read.
     chunk: usize,
 }
 
@@ -63,23 +63,23 @@ impl<'a> Scanner<'a> {
         Scanner { segments, buffer: Vec::new(), buffered_at: 0, finds_tears: true, chunk: CHUNK }
     }
 
-    /// For looks at single records, far from each other.
+    /// Turns off read-ahead, for reading single records that are far apart.
     pub(super) fn record_by_record(self) -> Scanner<'a> {
         Scanner { chunk: 0, ..self }
     }
 
-    /// For a walk that ends after so many bytes: what lies behind them is not read ahead.
+    /// Limits read-ahead for a scan of only `bytes` bytes.
     pub(crate) fn for_bytes(self, bytes: u64) -> Scanner<'a> {
         Scanner { chunk: bytes.min(CHUNK as u64) as usize, ..self }
     }
 
-    /// A planted bug: whatever fits is a record.
+    /// Enables a planted bug for the simulator: the scan does not detect torn writes.
     pub(super) fn blind_to_tears(self, blind: bool) -> Scanner<'a> {
         Scanner { finds_tears: !blind, ..self }
     }
 
-    /// Calls `visit` for every record from `at` on, over the ends of segments, until something else is found.
-    /// Bodies are compared with their CRC from `verify_from` on, and parts that were never written are looked for.
+    /// Calls `visit` for every record from `at` on, across segments, until it finds invalid bytes or the files end.
+    /// From `verify_from` on, it verifies body CRCs and checks for torn writes.
     pub(crate) fn walk(
         &mut self,
         mut at: u64,
@@ -123,7 +123,8 @@ impl<'a> Scanner<'a> {
         Ok(self.parse_at(segment, at, BodyCrc::Trust)?.is_err_and(|error| error.is_unwritten()))
     }
 
-    /// Where what begins at `at` ends, a whole record or a filler; `None` if it is damaged.
+    /// Verifies the record or end-of-segment marker at `at`, and returns the position after it. `None` if it is
+    /// corrupt.
     pub(crate) fn behind(&mut self, at: u64) -> io::Result<Option<u64>> {
         let Some(segment) = self.segments.find(at) else { return Ok(Some(at)) };
         Ok(match self.parse_at(segment, at, BodyCrc::Verify)? {
@@ -134,13 +135,13 @@ impl<'a> Scanner<'a> {
         })
     }
 
-    /// The next whole record in the segment behind the damaged one at `at`, or where the segment ends. A record says where
-    /// it belongs, so nothing else is taken for one.
+    /// Finds the next valid record after the corrupt one at `at`, or else the segment's end. A record contains its log
+    /// position, so other bytes are not mistaken for one.
     pub(crate) fn next_record(&mut self, at: u64) -> io::Result<u64> {
         self.next_record_before(at, u64::MAX)
     }
 
-    /// The same, for a record that begins before `limit`.
+    /// Like [`Scanner::next_record`], but finds only a record that begins before `limit`.
     pub(super) fn next_record_before(&mut self, at: u64, limit: u64) -> io::Result<u64> {
         let Some(segment) = self.segments.find(at) else { return Ok(at) };
         let says = PHYSICAL_OFFSET_AT..PHYSICAL_OFFSET_AT + size_of::<u64>();
@@ -158,7 +159,7 @@ impl<'a> Scanner<'a> {
     fn parse_at(&mut self, segment: &Segment, at: u64, crc: BodyCrc) -> io::Result<Result<Parsed<'_>, RecordError>> {
         self.fill(segment, at, 1 << 12)?;
         let size = self.bytes_at(at).first_chunk().map_or(0, |size| u32::from_be_bytes(*size));
-        // A size that reaches beyond the segment is the parser's to refuse.
+        // If the size reaches beyond the segment, read no more: the parser rejects the record.
         if u64::from(size) <= segment.end() - at {
             self.fill(segment, at, size as usize)?;
         }
@@ -170,7 +171,7 @@ impl<'a> Scanner<'a> {
         start.and_then(|start| self.buffer.get(start..)).unwrap_or_default()
     }
 
-    /// Has at least `len` bytes from `at` on in the buffer, or all up to the segment's end.
+    /// Ensures that the buffer holds at least `len` bytes from `at` on, or all up to the segment's end.
     fn fill(&mut self, segment: &Segment, at: u64, len: usize) -> io::Result<()> {
         let left = (segment.end() - at) as usize;
         if self.bytes_at(at).len() >= len.min(left) {
@@ -185,13 +186,14 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// Whether a part of the record's topic or properties, which no checksum covers, was never written: a sector, which a power cut
-/// leaves out, or the end, which a write that broke off does. `at` is where the record begins in its file.
+/// Detects a torn write in a record's topic or properties, which no checksum covers: a sector that a power cut lost, or
+/// an end that was never written. `at` is where the record begins in its file.
 ///
 /// Files are zeros before they are written, and topics and properties hold no zero byte. A tear anywhere else shows: in
 /// the body by its checksum, in a length or the head because the lengths do not add up any more.
 fn is_torn(record: &RecordView<'_>, at: u64) -> bool {
-    // Without properties a record ends with its topic and a length of 0, which a tear leaves as it is.
+    // Check the topic too. A record without properties ends with a length of 0, which looks the same after a torn
+    // write.
     if [record.topic_bytes(), record.properties_bytes()].iter().any(|field| field.last() == Some(&0)) {
         return true;
     }

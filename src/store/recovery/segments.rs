@@ -12,8 +12,8 @@ use crate::store::options::StoreOptions;
 use crate::store::paths;
 use crate::store::segment::Segment;
 
-/// Where the segments begin, without empty files at the end. Reads only. Anything that does not belong into the directory
-/// is an error, as it is for RocketMQ: guessing could lose messages. The last segment may be too short.
+/// Returns the segments' start positions, ignoring empty files at the end. Writes nothing. An unexpected file is an
+/// error, as in RocketMQ, because guessing could lose messages. The last segment may be too short.
 pub(super) fn survey(disk: &dyn Disk, options: &StoreOptions) -> Result<Vec<u64>, OpenError> {
     let directory = &options.commit_log_dir;
     let size = options.segment_size;
@@ -49,8 +49,8 @@ pub(super) fn check_len(disk: &dyn Disk, options: &StoreOptions, base: u64) -> R
     }
 }
 
-/// Opens all segments. A last file without content goes, a short one is brought to the right length: a crash came
-/// between making and sizing it.
+/// Opens all segments. An empty last file is removed and a short one is extended, since a crash can come between
+/// creating and sizing it.
 pub(super) async fn load(env: &Env, options: &StoreOptions, repairs: &mut Vec<Repair>) -> Result<Segments, OpenError> {
     let directory = &options.commit_log_dir;
     let bases = survey(&*env.disk, options)?;
@@ -72,8 +72,8 @@ pub(super) async fn load(env: &Env, options: &StoreOptions, repairs: &mut Vec<Re
     Ok(segments)
 }
 
-/// Removes the segments behind the log's end, newest first and each for good before the next, so that a crash in between
-/// leaves no gap.
+/// Removes the segments after the log's end. It goes newest first and fsyncs each removal, so that a crash leaves no
+/// gap.
 pub(super) async fn remove_behind(
     env: &Env,
     options: &StoreOptions,

@@ -51,7 +51,7 @@ pub(crate) struct Unserved {
     path: PathBuf,
     what: String,
     way_out: &'static str,
-    /// When it was last written.
+    /// When the unsupported data was last written.
     written: Millis,
 }
 
@@ -105,10 +105,11 @@ impl Search<'_> {
             let written = self.data_written(&path, 1)?;
             self.add(path, written, WHAT, DLEDGER);
         }
-        // storePathCommitLog may name DLedger's data. An entry has a header of 48 bytes that begins with 1.
+        // storePathCommitLog may point at DLedger's data. A DLedger entry has a 48-byte header that begins with the
+        // number 1.
         if let Some(first) = self.list(log)?.iter().find(|entry| paths::file_base(&entry.name).is_some()) {
             let path = log.join(&first.name);
-            // Recovery reports a segment that cannot be read.
+            // Ignore a read error here: recovery reports it later.
             let head = self.head(&path).unwrap_or([0; 64]);
             if head[..4] == [0, 0, 0, 1] && head[52..55] == [0xDA, 0xA3, 0x20] {
                 self.add(log.to_owned(), Some(Millis(i64::MAX)), WHAT, DLEDGER);
@@ -119,7 +120,7 @@ impl Search<'_> {
 
     fn rocksdb(&mut self) -> Result<(), OpenError> {
         let config = paths::config_dir(self.root);
-        // Users and ACLs count only with the settings that enable them, which are refused.
+        // Databases of users and ACLs matter only with the settings that enable them, and metaq rejects those settings.
         for name in self.folders(&config)?.iter().filter(|name| !matches!(name.as_str(), "users" | "acls")) {
             let what = "topics, groups or offsets in RocksDB (configManagerVersion=v2, storeType=defaultRocksDB)";
             self.database(config.join(name), what, TABLES)?;
@@ -129,7 +130,8 @@ impl Search<'_> {
             self.database(path, what, QUEUES)?;
         }
         self.database(self.root.join("kvStore"), "the state of POP consumers (popConsumerKVServiceEnable)", POP)?;
-        // This database may hold an index only, which metaq builds from the log.
+        // `rocksdbstore` is refused only with timed or half messages. Otherwise it holds just an index, which metaq
+        // builds from the log.
         let path = self.root.join("rocksdbstore");
         let queues = paths::consume_queue_dir(self.root);
         if self.disk.exists(&path) {
@@ -157,7 +159,7 @@ impl Search<'_> {
                 self.add(path, written, &format!("{what} of topic {topic} ({attribute})"), TOPIC);
             }
         }
-        // To metaq such a name is an ordinary topic's.
+        // Once metaq has used the store, a topic with the LMQ prefix may be an ordinary one.
         if !used_by_metaq {
             let queues = paths::consume_queue_dir(self.root);
             for topic in self.folders(&queues)?.iter().filter(|topic| topic.starts_with(LMQ_PREFIX)) {
@@ -186,7 +188,7 @@ impl Search<'_> {
         let mappings_written = written(&mappings);
         self.add(tiered, tiered_written, "the metadata of tiered storage (messageStorePlugIn)", TIERED);
         if mappings_written.is_some() {
-            // A file that cannot be read names no topic.
+            // An unreadable mapping file counts as having no static topic.
             let opened = ConfigFile::open(Arc::clone(self.disk), mappings.clone(), MAPPING_LEN_MAX, from_file);
             let loaded: Mappings = opened.ok().and_then(|(_, loaded)| loaded.into_value()).unwrap_or_default();
             if let Some(topic) = loaded.topic_queue_mapping_info_map.keys().next() {
@@ -195,7 +197,8 @@ impl Search<'_> {
         }
     }
 
-    /// Adds the RocksDB at `path` if it has a table or a write in its write-ahead log.
+    /// Reports the RocksDB at `path` as unsupported data, unless it is empty: without an SST file or a write in its
+    /// write-ahead log.
     fn database(&mut self, path: PathBuf, what: &str, way_out: &'static str) -> Result<(), OpenError> {
         if !self.disk.exists(&path.join("CURRENT")) {
             return Ok(());
@@ -212,7 +215,8 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// When the newest numbered file `depth` folders below `path` was written, of those that do not begin with zeros.
+    /// The latest modification time of the data files `depth` folders below `path`. Only files with 20-digit names that
+    /// do not begin with zeros count.
     fn data_written(&self, path: &Path, depth: u32) -> Result<Option<Millis>, OpenError> {
         let mut written = None;
         for entry in self.list(path)? {

@@ -13,27 +13,27 @@ const MANUAL_PASSES: u32 = 20;
 /// A commit-log segment as seen by [`DiskGuard::on_pass`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Segment {
-    /// Log position of its first byte.
+    /// The log position of the segment's first byte.
     pub base: PhysicalOffset,
-    /// Bytes it occupies.
+    /// The segment's size in bytes.
     pub len: u64,
-    /// Last change of the file: what its age is counted from.
+    /// The file's modification time, from which the segment's age is measured.
     pub modified: Millis,
 }
 
-/// What the caller saw on the disk.
+/// The input to one pass of retention: the time, the disk usage and the segments.
 #[derive(Clone, Copy, Debug)]
 pub struct Observation<'a> {
     /// Wall-clock time.
     pub now: Millis,
     /// Local hour, 0 to 23; [`super::local_hour`] makes it.
     pub local_hour: u8,
-    /// Partition of the commit log; `None` if the disk would not say.
+    /// The space on the commit log's partition, or `None` if it is unknown.
     pub log: Option<Space>,
-    /// Partition of the consume queues; `None` if the disk would not say.
+    /// The space on the consume queues' partition, or `None` if it is unknown.
     pub queues: Option<Space>,
-    /// Whether a disk refused the space for a segment since the last pass, however full it says it is: a quota may be
-    /// used up.
+    /// Whether allocating a segment has failed for lack of space since the last pass. That can happen at any reported
+    /// usage, for example under a quota.
     pub no_space: bool,
     /// Segments, oldest first, up to the one that is being written; files prepared behind it are not in the list.
     pub segments: &'a [Segment],
@@ -53,23 +53,23 @@ pub enum DiskRefusal {
         directory: PathBuf,
         /// Usage in percent, rounded up.
         used_percent: u8,
-        /// The limit that was passed.
+        /// The limit that was exceeded (`diskSpaceWarningLevelRatio`).
         limit_percent: u8,
         /// Usage at which writes are taken again.
         resume_percent: u8,
     },
 }
 
-/// Why segments go.
+/// Why segments are deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DeleteReason {
-    /// They expired and it is the hour for it.
+    /// The segments have expired, and this is one of the hours in `deleteWhen`.
     Hour,
-    /// They expired and an operator asked.
+    /// The segments have expired, and an operator has requested their deletion.
     Manual,
-    /// They expired and the disk is fuller than `diskMaxUsedSpaceRatio`, or has no space for a segment.
+    /// The segments have expired, and the disk is fuller than `diskMaxUsedSpaceRatio` or has no space for a segment.
     Space,
-    /// The disk is so full that segments go before they expire.
+    /// The disk is so full that segments are deleted before they expire.
     Forced,
 }
 
@@ -89,16 +89,16 @@ pub enum RetentionEffect {
     /// 3. Queue files whose last entry lies below `min` go, except the last file of a queue.
     /// 4. Index files that end below `min` go, except the newest.
     DeleteSegments {
-        /// How many, counted from the oldest.
+        /// The number of segments to delete, counted from the oldest.
         count: usize,
         /// Base of the first segment that stays.
         min: PhysicalOffset,
-        /// Why, for the log line.
         reason: DeleteReason,
     },
 }
 
-/// Watches the disk. INV-RET-1: only a prefix of the segments is ever deleted, and never the last one.
+/// Decides from the disk usage which segments to delete, and whether to accept writes. INV-RET-1: only a prefix of the
+/// segments is ever deleted, and never the last one.
 #[derive(Debug)]
 pub struct DiskGuard {
     policy: RetentionPolicy,
@@ -106,7 +106,7 @@ pub struct DiskGuard {
     queue_directory: PathBuf,
     refusal: Option<DiskRefusal>,
     manual_passes: u32,
-    /// Of the member that can take over as the master.
+    /// The fitness of the replica that can take over as the master, if there is one.
     successor: Option<Fitness>,
 }
 
@@ -118,12 +118,12 @@ pub fn used_percent(space: Space) -> Option<u8> {
 }
 
 impl DiskGuard {
-    /// A guard that takes writes until its first pass says otherwise.
+    /// Creates a guard that allows writes until a pass finds the disk too full.
     pub fn new(policy: RetentionPolicy, log_directory: PathBuf, queue_directory: PathBuf) -> DiskGuard {
         DiskGuard { policy, log_directory, queue_directory, refusal: None, manual_passes: 0, successor: None }
     }
 
-    /// Goes by other settings from the next pass on.
+    /// Replaces the retention policy, from the next pass on.
     pub fn set_policy(&mut self, policy: RetentionPolicy) {
         self.policy = policy;
     }
@@ -136,7 +136,8 @@ impl DiskGuard {
         self.successor = fitness;
     }
 
-    /// Whether a switch-over is the better way out of a full disk than deleting early or stopping writes.
+    /// Whether a replica with more free space can take over as the master. That is better than deleting unexpired
+    /// segments or stopping writes.
     fn awaits_successor(&self, seen: &Observation<'_>) -> bool {
         self.successor.is_some_and(|successor| successor.relieves(self.policy.fitness([seen.log, seen.queues], 0)))
     }
@@ -151,12 +152,12 @@ impl DiskGuard {
         self.refusal.as_ref()
     }
 
-    /// An operator asked to delete expired segments now; holds for the next 20 passes.
+    /// Makes the next 20 passes delete expired segments at any hour, at an operator's request.
     pub fn request_deletion(&mut self) {
         self.manual_passes = MANUAL_PASSES;
     }
 
-    /// One pass: first whether writes are taken, then what to delete.
+    /// Runs one pass of retention: decides whether to accept writes, and then which segments to delete.
     pub fn on_pass(&mut self, seen: &Observation<'_>, out: &mut Vec<RetentionEffect>) {
         self.decide_writes(seen, out);
         let manual = self.manual_passes > 0;
@@ -183,8 +184,8 @@ impl DiskGuard {
         }
     }
 
-    /// Whether writes are taken. To be asked again once segments are deleted: one that is made ahead may lift a small disk over
-    /// the limit for as long as a deletion takes.
+    /// Decides whether to stop or resume writes. Call it again after deleting segments, since a preallocated segment
+    /// can push a small disk over the limit until then.
     pub fn decide_writes(&mut self, seen: &Observation<'_>, out: &mut Vec<RetentionEffect>) {
         let limit_percent = self.policy.warning_percent;
         let resume_percent = self.policy.resume_percent();
@@ -211,14 +212,14 @@ impl DiskGuard {
                 out.push(RetentionEffect::ResumeWrites);
             }
         } else if self.refusal.is_some() {
-            // Between the two limits writes stay as they are; the remark tells today's usage.
+            // Between the two limits, writes stay stopped. Only the usage in the error message is updated.
             self.refusal = Some(too_full(directory));
         }
     }
 
-    /// How many segments of the front go. Expired ones up to the batch limit; when forced, younger ones too, but no
-    /// more than brings the fullest partition down to where forced cleaning ends: what is deleted young is lost to
-    /// groups that have not read it.
+    /// Returns how many of the oldest segments to delete: the expired ones, up to the batch limit. Forced cleaning adds
+    /// unexpired ones, but only enough to bring the fullest partition down to its limit, since consumers may not have
+    /// read them.
     pub(crate) fn deletable(&self, seen: &Observation<'_>, reason: DeleteReason) -> usize {
         let mut wanted = match reason {
             DeleteReason::Forced => self.bytes_over(seen),
@@ -241,7 +242,8 @@ impl DiskGuard {
         count
     }
 
-    /// The first `count` segments are about to be deleted.
+    /// Asserts the invariants for deleting the first `count` segments: unexpired ones are deleted only on a full disk,
+    /// and if no fitter replica can take over.
     pub(crate) fn check_deletion(&self, seen: &Observation<'_>, count: usize) {
         let is_young = |segment: &Segment| segment.modified.plus(self.policy.reserved_ms) > seen.now;
         let is_full = |space: Space| self.policy.counted_percent(space) > Some(self.policy.resume_percent());
@@ -392,7 +394,7 @@ mod tests {
         assert_eq!(guard.refusal(), None);
     }
 
-    /// DSK-3: the answer names the limit that was hit and the directory.
+    /// DSK-3: the error names the limit that was hit and the directory.
     #[test]
     fn dsk_3_the_refusal_names_limit_and_directory() {
         let mut guard = guard(RetentionSettings { disk_max_used_space_ratio: 99, ..RetentionSettings::default() });

@@ -40,20 +40,16 @@ impl Default for RetentionSettings {
     }
 }
 
-/// A setting that does not do what it says; shown at start.
+/// A warning about a retention setting that does not act as written. It is logged at start-up.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RetentionWarning {
     /// A number outside of its limits was moved to the nearest one.
     #[error("{key} is {given}, which is outside of {min} to {max}: {used} is used")]
     OutOfLimits {
-        /// The setting's name.
         key: &'static str,
-        /// The value given.
         given: u32,
-        /// The lowest value allowed.
         min: u32,
-        /// The highest value allowed.
         max: u32,
         /// The value in force.
         used: u32,
@@ -61,29 +57,28 @@ pub enum RetentionWarning {
     /// A part of `deleteWhen` is no hour and is left out.
     #[error("deleteWhen has `{part}`, which is not an hour from 00 to 23: it is ignored")]
     NotAnHour {
-        /// The part.
         part: String,
     },
     /// `deleteWhen` names no hour at all.
     #[error("deleteWhen names no hour: 04 is used")]
     NoHour,
-    /// A limit meant to act earlier lies at or above one meant to act later.
+    /// A disk usage threshold that should trigger first is not below one that should trigger later.
     #[error("{earlier} ({earlier_percent}) is not below {later} ({later_percent}): {consequence}")]
     WrongOrder {
         /// The setting meant to act first.
         earlier: &'static str,
-        /// Its value in force.
+        /// The effective value of the setting `earlier`.
         earlier_percent: u32,
         /// The setting meant to act afterwards.
         later: &'static str,
-        /// Its value in force.
+        /// The effective value of the setting `later`.
         later_percent: u32,
-        /// What that leads to.
+        /// The effect of the wrong order, as words for the warning.
         consequence: &'static str,
     },
 }
 
-/// Settings in force.
+/// The effective retention settings, after their limits were applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RetentionPolicy {
     /// Bit h is set if expired segments are deleted in local hour h.
@@ -132,7 +127,7 @@ impl RetentionPolicy {
         hour < 24 && self.delete_hours & (1 << hour) != 0
     }
 
-    /// At or below this usage refused writes are taken again.
+    /// The disk usage at or below which stopped writes resume.
     pub fn resume_percent(&self) -> u8 {
         self.clean_forcibly_percent.min(self.warning_percent)
     }
@@ -148,10 +143,10 @@ impl RetentionPolicy {
         })
     }
 
-    /// What the fuller of these partitions makes of a member.
+    /// Rates how fit a replica is to be the master, by the fuller of these partitions.
     ///
-    /// Equal disks differ by a segment, whenever one member has made or deleted one before the other. So a member is only fit
-    /// if it stays below the limit with two more segments, and with 2% more.
+    /// Equal disks differ by a segment whenever one replica has created or deleted one before the other. So a replica
+    /// is only fit if it stays below the limit with two more segments, and with 2% more.
     pub(crate) fn fitness(&self, partitions: [Option<Space>; 2], segment_size: u64) -> Fitness {
         let fitness = |space: Space| {
             let used = self.counted_percent(space)?;

@@ -15,7 +15,7 @@ pub(super) struct SegmentFile {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     pinned: Mutex<Option<Arc<dyn File>>>,
-    /// The file that was pinned first, which the writer reaches without a lock.
+    /// A weak reference to the first pinned handle, which lets the log writer get the file without a lock.
     written: OnceLock<Weak<dyn File>>,
     cache: Arc<FileCache>,
     key: FileKey,
@@ -29,7 +29,7 @@ impl SegmentFile {
         Ok(file)
     }
 
-    /// Pins a file that was just created.
+    /// Wraps a newly created file, and keeps it open.
     pub(super) fn created(env: &Env, path: PathBuf, file: Arc<dyn File>) -> SegmentFile {
         let created = SegmentFile::new(env, path);
         created.keep(file);

@@ -20,15 +20,15 @@ pub(super) const KIND: Kind = Kind { magic: *b"metaqTBK", version: 1 };
 pub(crate) struct Backup {
     pub time: Millis,
     pub segment_size: u64,
-    /// The log begins at a segment's start, and ends at a record's end.
+    /// The log position at which the backup begins, which is a segment's start. `end` is a record's end.
     pub start: u64,
     pub end: u64,
-    /// Together they cover the log, and may reach beyond it.
+    /// The uploaded ranges of the log. Together with `tails` they cover `start..end`, and may reach beyond it.
     pub ranges: Vec<LogRange>,
     pub tails: Vec<Object>,
-    /// As in `epochFileCheckpoint`.
+    /// The content of `epochFileCheckpoint`.
     pub epochs: String,
-    /// As in `deletedTopics`.
+    /// For each deleted topic, the log's end at its deletion, as in the file `deletedTopics`.
     pub deletions: BTreeMap<Arc<str>, u64>,
     /// The lengths of the queues that have no record in this log.
     pub expired: ExpiredQueues,
@@ -53,7 +53,8 @@ impl Backup {
         is_sound.then_some(backup).ok_or(Flaw::Corrupt("its positions are impossible"))
     }
 
-    /// Adds what the store knows besides its log. To be called after `end` is set.
+    /// Adds the next offsets of expired queues and the tombstones of deleted topics to the backup. Call it after `end`
+    /// is set.
     pub(crate) async fn add_queues(&mut self, store: &Store) {
         self.expired = store.queues_below(self.start);
         self.deletions.extend(store.deletions().await.into_iter().map(|(topic, at)| (topic, at.0)));

@@ -34,7 +34,7 @@ impl From<SnapshotError> for Flaw {
     }
 }
 
-/// Appends the block of `content`.
+/// Compresses and checksums `content`, and appends the block to `out`.
 pub(super) fn seal(content: &[u8], out: &mut Vec<u8>) {
     let start = out.len();
     let data = lz4_flex::block::compress(content);
@@ -44,7 +44,7 @@ pub(super) fn seal(content: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(&crc32fast::hash(&out[start..]).to_be_bytes());
 }
 
-/// The content of the block that `bytes` begin with. They are advanced behind it.
+/// Verifies and decompresses the block at the start of `bytes`, and advances `bytes` past it.
 pub(super) fn unseal(bytes: &mut &[u8]) -> Result<Vec<u8>, Flaw> {
     const SHORT: Flaw = Flaw::Corrupt("a block is cut off");
     let [a, b, c, d, e, f, g, h] = *bytes.first_chunk::<HEAD_LEN>().ok_or(SHORT)?;
@@ -77,13 +77,13 @@ pub(super) fn unseal_value<T: DeserializeOwned>(kind: Kind, mut bytes: &[u8]) ->
     Ok(snapshot::decode(kind, &unseal(&mut bytes)?)?)
 }
 
-/// Appends what stands before the bytes of a piece.
+/// Appends the header for a piece of raw log bytes: its position and length.
 pub(super) fn begin_piece(position: u64, len: usize, out: &mut Vec<u8>) {
     out.extend_from_slice(&position.to_be_bytes());
     out.extend_from_slice(&(len as u32).to_be_bytes());
 }
 
-/// The position and the bytes of the piece that `content` begins with. It is advanced behind it.
+/// Decodes the position and the raw log bytes of the first piece in `content`, and advances `content` past it.
 #[cfg(feature = "operations")]
 pub(super) fn take_piece<'a>(content: &mut &'a [u8]) -> Option<(u64, &'a [u8])> {
     let (position, rest) = content.split_first_chunk()?;

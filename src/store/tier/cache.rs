@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use super::{Block, Head, PositionPage, QueueIndex};
 
-/// What an entry takes besides its value.
+/// The memory overhead of a cache entry, besides its value.
 const ENTRY_BYTES: usize = 256;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Key {
-    /// By the queue's serial, and the offset behind the block.
+    /// A block of messages, by its queue's serial number and the offset after its last message.
     Block(u32, u64),
-    /// By the range's run, and the place in its index.
+    /// A part of an uploaded range's index, by the range's `run` number and the part's position in the index.
     Index(u64, u64),
 }
 
@@ -26,7 +26,7 @@ pub(crate) enum Value {
 
 #[derive(Default)]
 pub(crate) struct Cache {
-    /// Each with its size and its last use.
+    /// The cached values, each with its size and the sequence number of its last use.
     entries: BTreeMap<Key, (Value, usize, u64)>,
     by_use: BTreeMap<u64, Key>,
     uses: u64,
@@ -66,12 +66,13 @@ impl Cache {
     pub(crate) fn block(&mut self, serial: u32, offset: u64) -> Option<Arc<Block>> {
         let (&key, _) = self.entries.range(Key::Block(serial, offset + 1)..=Key::Block(serial, u64::MAX)).next()?;
         match self.get(key)? {
-            Value::Block(block) if block.answers(offset) => Some(block),
+            Value::Block(block) if block.serves(offset) => Some(block),
             _ => None,
         }
     }
 
-    /// A block that a reader holds stays, so that the read for which it was loaded finds it.
+    /// Inserts a value, and evicts the least recently used ones. A block that a reader holds is not evicted, so that
+    /// the read for which it was loaded finds it.
     pub(crate) fn insert(&mut self, key: Key, value: Value) {
         self.remove(key);
         let size = value.size() + ENTRY_BYTES;

@@ -11,12 +11,13 @@ use bytes::Bytes;
 use crate::env::{offload, Bucket, BucketCall, BucketError, Disk, Env, Listed, OpenMode};
 use crate::store::config_file::needs_no_sync;
 
-/// Ends the name of a file that is being written.
+/// The suffix of a temporary file that is being written.
 const UNFINISHED: &str = "unfinished";
-/// Folders below the root: cluster, broker, id and kind.
+/// The deepest nesting of folders below the root: cluster, broker name, catalog id and kind of object.
 const DEPTH_MAX: usize = 4;
 
-/// It never creates its root: if that is missing, its disk may not be mounted.
+/// A bucket in a local folder. The root is never created here, since a missing root may mean that its disk is not
+/// mounted.
 pub(crate) struct Folder {
     env: Env,
     root: PathBuf,
@@ -50,7 +51,7 @@ impl Bucket for Folder {
     fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BucketCall<'a, ()> {
         let (disk, path) = self.place(name);
         let folders = name.matches('/').count() + 1;
-        // An attempt that has timed out may still be writing.
+        // Use a random temporary name, since an attempt that has timed out may still be writing.
         let unfinished = path.with_extension(format!("{:x}.{UNFINISHED}", self.env.rng.next_u64()));
         self.run(async move {
             disk.create_dir_all(path.parent().unwrap_or(&path))?;
@@ -84,7 +85,7 @@ impl Bucket for Folder {
         self.run(async move {
             match disk.remove_file(&path) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-                // A backup that a power cut brought back would lack its objects.
+                // Fsync the removal. A deleted backup that a power cut brought back would lack its objects.
                 removed => removed.and(disk.sync_dir(path.parent().unwrap_or(&path)).await),
             }
         })

@@ -18,32 +18,35 @@ use crate::store::{ConsumeQueue, Store, StoreError};
 
 #[derive(Default)]
 pub(crate) struct Follower {
-    /// The offset of the next record.
+    /// The queue offset of the next record to read from the catalog's topic.
     next: u64,
-    /// The truncations of the log that it knows of.
+    /// The number of log truncations that this follower has seen.
     cuts: u64,
-    /// The parts of the change that is being read, how many they are, and where the first lies.
+    /// The bytes read so far of a catalog change that spans several records. `parts_at` is the position of its first
+    /// record.
     parts: Vec<u8>,
     part_count: u32,
     parts_at: u64,
-    standing: Standing,
-    /// By the last record that could be read.
+    state: CatalogState,
+    /// The catalog's id, from the last record that could be read.
     id: Option<u64>,
-    /// `is_read_only` and `paused_until` by the last change that could be read and has them.
+    /// The catalog's `is_read_only` and `paused_until`, from the last readable change that has them.
     restored: (bool, Millis),
-    /// The last row of the catalog's records with nothing between them.
-    own_row: Range<u64>,
-    /// What retention may delete, and what it may once the log is safe up to each position.
+    /// The log range of the newest catalog records that have no other record between them.
+    own_records: Range<u64>,
+    /// The position up to which retention may delete the log. `holds` has later values, each with the position that
+    /// must first be confirmed and fsynced.
     hold: u64,
     holds: VecDeque<(u64, u64)>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-enum Standing {
-    /// No record yet, or the last one has given the bucket up.
+enum CatalogState {
+    /// The log has no catalog record, or the last one has given up the bucket.
     #[default]
     Empty,
-    /// Changes whose State is not in this log. A later State follows, unless the log is incomplete.
+    /// The log has changes to the catalog, but no full snapshot ([`Change::State`]) before them. A snapshot follows,
+    /// unless the log is incomplete.
     BeforeState,
     Current {
         state_at: u64,
@@ -52,12 +55,12 @@ enum Standing {
 }
 
 impl Follower {
-    /// Reads the new records. It waits for the device.
+    /// Reads the catalog's new records from the log, and applies them. It blocks on disk reads.
     pub(crate) fn follow(&mut self, store: &Store, is_master: bool) -> Result<(), StoreError> {
         let Some(queue) = store.queue(system::TIER_TOPIC, 0) else { return Ok(()) };
         let cuts = store.tier.cuts.load(Ordering::Acquire);
         if cuts != self.cuts || !(queue.min().0..=queue.stored_end().0).contains(&self.next) {
-            // A slave's log was truncated, or has begun anew.
+            // A slave's log was truncated or discarded, so read the catalog from the start.
             *self = Follower { next: queue.min().0, cuts, ..Follower::default() };
             store.tier.change(|view| *view = Default::default());
         }
@@ -66,20 +69,21 @@ impl Follower {
         while self.next < end.0 {
             let read = read(store, &queue, self.next, &mut bytes)?;
             if let Err(flaw) = read.and_then(|at| self.on_record(store, at, &bytes)) {
-                self.standing = Standing::Broken(format!("record {} of the catalog cannot be used: {flaw}", self.next));
+                self.state = CatalogState::Broken(format!("record {} of the catalog cannot be used: {flaw}", self.next));
                 self.part_count = 0;
                 self.hold = 0;
                 self.holds.clear();
             }
             self.next += 1;
         }
-        if is_master && self.standing == Standing::BeforeState {
-            self.standing = Standing::Broken("the commit log lacks a snapshot of the catalog".to_owned());
+        if is_master && self.state == CatalogState::BeforeState {
+            self.state = CatalogState::Broken("the commit log lacks a snapshot of the catalog".to_owned());
         }
         Ok(())
     }
 
-    /// Tells readers and retention. A master that `creates` a catalog keeps its whole log for it.
+    /// Publishes the catalog's state to readers, and the deletable position to retention. If there is no catalog yet
+    /// and the master `creates` one, retention must keep the whole log.
     pub(crate) fn publish(&mut self, store: &Store, is_master: bool, creates: bool) {
         let safe = store.confirmed().min(store.flushed()).0;
         let is_early = store.env.canary(Canary::CatalogReleasesEarly);
@@ -92,31 +96,31 @@ impl Follower {
             self.holds.pop_front();
         }
         let is_read = self.next == store.stored_end(system::TIER_TOPIC, 0) as u64;
-        let has_none = self.standing == Standing::Empty && is_read;
+        let has_none = self.state == CatalogState::Empty && is_read;
         let hold = match has_none && self.holds.is_empty() {
             true if creates => 0,
             true => u64::MAX,
             false => self.hold,
         };
         store.tier.hold.store(hold, Ordering::Release);
-        // A slave may not have copied that far.
+        // Only a master can be sure that there is no catalog. A slave may not have replicated it yet.
         store.tier.change(|view| view.has_none = has_none && is_master);
     }
 
-    /// Whether a change waits for the log to be safe.
+    /// Whether a change to the catalog is not yet confirmed and fsynced, so that retention cannot act on it.
     pub(crate) fn is_waiting(&self) -> bool {
         !self.holds.is_empty()
     }
 
     /// Whether the log has no catalog, as far as it was read.
     pub(crate) fn is_empty(&self) -> bool {
-        self.standing == Standing::Empty
+        self.state == CatalogState::Empty
     }
 
-    /// Why the catalog is not known. Only a later State or a repair of the log ends that.
+    /// Why the catalog is unusable, if it is. Only a later snapshot of the catalog or a repair of the log ends that.
     pub(crate) fn flaw(&self) -> Option<&str> {
-        match &self.standing {
-            Standing::Broken(why) => Some(why),
+        match &self.state {
+            CatalogState::Broken(why) => Some(why),
             _ => None,
         }
     }
@@ -130,7 +134,7 @@ impl Follower {
         self.restored
     }
 
-    /// The id in the last record that can be read. It changes no catalog.
+    /// Reads the catalog's id from its last readable record, without applying any change.
     pub(crate) fn last_id(store: &Store) -> Result<Option<u64>, StoreError> {
         let (Some(queue), mut bytes) = (store.queue(system::TIER_TOPIC, 0), Vec::new()) else { return Ok(None) };
         for offset in (queue.min().0..queue.stored_end().0).rev() {
@@ -143,18 +147,18 @@ impl Follower {
         Ok(None)
     }
 
-    /// Where the newest State begins.
+    /// The log position of the catalog's newest full snapshot.
     pub(crate) fn state_at(&self) -> Option<u64> {
-        match self.standing {
-            Standing::Current { state_at } => Some(state_at),
+        match self.state {
+            CatalogState::Current { state_at } => Some(state_at),
             _ => None,
         }
     }
 
-    /// Behind this, a log that ends at `end` has only records of the catalog.
+    /// The end of a log that ends at `end`, not counting the catalog records at its tail.
     pub(crate) fn payload_end(&self, end: u64) -> u64 {
-        if self.own_row.end == end {
-            self.own_row.start
+        if self.own_records.end == end {
+            self.own_records.start
         } else {
             end
         }
@@ -166,16 +170,16 @@ impl Follower {
         let end = at + bytes.len() as u64;
         self.id = Some(part.id);
         if !self.follows_own(store, at) {
-            self.own_row.start = at;
+            self.own_records.start = at;
         }
-        self.own_row.end = end;
+        self.own_records.end = end;
         if part.number == 0 {
-            // What was begun before was never finished.
+            // A new change begins, so drop the parts of any unfinished one.
             self.parts = Vec::new();
             self.part_count = 0;
             self.parts_at = at;
         } else if part.number != self.part_count {
-            // Its first parts have expired.
+            // The first parts of this change have expired, so skip it.
             return Ok(());
         }
         self.parts.extend_from_slice(part.bytes);
@@ -187,9 +191,9 @@ impl Follower {
         Ok(())
     }
 
-    /// Whether at most a segment's filler lies between the last record of the catalog and `at`.
+    /// Whether `at` directly follows the catalog's last record, with at most an end-of-segment marker between them.
     fn follows_own(&self, store: &Store, at: u64) -> bool {
-        let last = self.own_row.end;
+        let last = self.own_records.end;
         let is_filler = || store.stored_record_at(PhysicalOffset(last), &mut Vec::new()).is_err();
         last == at || last.next_multiple_of(store.segment_size()) == at && is_filler()
     }
@@ -200,19 +204,19 @@ impl Follower {
             Change::Restored { is_read_only, paused_until } => self.restored = (*is_read_only, *paused_until),
             _ => {}
         }
-        self.standing = match (&change, std::mem::take(&mut self.standing)) {
-            (Change::State(_), _) => Standing::Current { state_at: self.parts_at },
-            (Change::Forget, _) => Standing::Empty,
-            (_, Standing::Empty) => Standing::BeforeState,
-            (_, standing) => standing,
+        self.state = match (&change, std::mem::take(&mut self.state)) {
+            (Change::State(_), _) => CatalogState::Current { state_at: self.parts_at },
+            (Change::Forget, _) => CatalogState::Empty,
+            (_, CatalogState::Empty) => CatalogState::BeforeState,
+            (_, state) => state,
         };
-        match self.standing {
-            Standing::Current { state_at } => store.tier.change(|view| {
+        match self.state {
+            CatalogState::Current { state_at } => store.tier.change(|view| {
                 let catalog = view.catalog.get_or_insert_with(Catalog::default);
                 catalog.apply(change, end);
                 self.holds.push_back((end, catalog.to.min(state_at)));
             }),
-            Standing::Empty => {
+            CatalogState::Empty => {
                 store.tier.change(|view| view.catalog = None);
                 self.holds.push_back((end, 0));
             }

@@ -13,10 +13,11 @@ use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
 use crate::store::snapshot::{self, Kind};
 
-/// Stands between the sections of an input. Unlike a length, it stays right when the fuzzer inserts bytes.
+/// Separates the sections of a fuzz input. Unlike a length prefix, it stays valid when the fuzzer inserts bytes.
 const SEPARATOR: &[u8] = b"\n--\n";
 
-/// A letter for the kind of object, and its content.
+/// Fuzzes one object format. The first byte selects the format, and the rest is the content. Returns whether it
+/// decoded.
 pub fn tier(bytes: &[u8]) -> bool {
     let Some((kind, content)) = bytes.split_first() else { return false };
     let checked = match kind {
@@ -40,7 +41,7 @@ pub(crate) fn sections(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// The change with this content.
+/// Decodes fuzzed `content` as a change to the catalog, and checks that it survives a round trip.
 pub(crate) fn change(content: &[u8]) -> Option<Change> {
     if let Ok(part) = Part::decode(content) {
         assert!(content.ends_with(part.bytes));
@@ -51,7 +52,7 @@ pub(crate) fn change(content: &[u8]) -> Option<Change> {
     Some(change)
 }
 
-/// The length of a block's content, and its LZ4 data.
+/// Fuzzes block decompression. The input is the length of the content, followed by LZ4 data.
 fn compressed(bytes: &[u8]) -> Option<()> {
     let data_len = bytes.len().checked_sub(size_of::<u32>())? as u32;
     let block = with_checksum([&data_len.to_be_bytes(), bytes].concat());
@@ -60,7 +61,7 @@ fn compressed(bytes: &[u8]) -> Option<()> {
     Some(())
 }
 
-/// A block of a queue, under the entry that an index would have for it.
+/// Fuzzes the decoding of a block of one queue's records, with a matching index entry.
 fn records(content: &[u8]) -> Option<()> {
     let records: Vec<_> = record::iterate(content, BodyCrc::Trust).flatten().collect();
     let first = records.first()?;
@@ -86,7 +87,7 @@ fn records(content: &[u8]) -> Option<()> {
     Some(())
 }
 
-/// A block of a tail, or of the pack with the rest.
+/// Fuzzes the decoding of a block that holds raw pieces of the log, and checks the round trip.
 fn pieces(content: &[u8]) -> Option<()> {
     let mut rest = content;
     let mut again = Vec::new();
@@ -99,7 +100,7 @@ fn pieces(content: &[u8]) -> Option<()> {
     Some(())
 }
 
-/// Three sections: a head, a page by queue and a page by position.
+/// Fuzzes the index of an uploaded range. The input has three sections: a head, a page by queue and a page by position.
 fn index(content: &[u8]) -> Option<()> {
     let mut sections = sections(content);
     let head_block = block_of(&snapshot_of(HEAD, sections.next()?));

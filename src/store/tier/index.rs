@@ -13,10 +13,10 @@ use crate::store::snapshot::{Kind, SnapshotError};
 pub(super) const HEAD: Kind = Kind { magic: *b"metaqTIH", version: 1 };
 pub(super) const QUEUES: Kind = Kind { magic: *b"metaqTIQ", version: 1 };
 pub(super) const POSITIONS: Kind = Kind { magic: *b"metaqTIP", version: 1 };
-/// About the content of a page.
+/// The approximate uncompressed size of an index page.
 const PAGE_BYTES: usize = 64 << 10;
 
-/// Bytes of an object.
+/// A range of bytes within an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Place {
     pub at: u32,
@@ -25,30 +25,31 @@ pub(crate) struct Place {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Head {
-    /// Without the lengths of the index itself.
+    /// The uploaded range of the log, with `head_len` and `index_len` left unset.
     pub range: LogRange,
-    /// Each page's first key, and its place behind the head.
+    /// For each page of the index by queue: its first queue, and its byte range relative to the head's end.
     pub queue_pages: Vec<(QueueName, Place)>,
     pub position_pages: Vec<(u64, Place)>,
 }
 
-/// Every queue of the catalog has one, also if it has no block in this range.
+/// One queue's blocks within an uploaded range of the log. Every queue of the catalog has such an entry, even without a
+/// block in this range.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct QueueIndex {
     pub queue: QueueName,
-    /// Its next offset at the range's end.
+    /// The queue's next offset at the end of the range.
     pub next: u64,
     pub blocks: Vec<BlockEntry>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct BlockEntry {
-    /// The offset of its first record, and the one behind its last.
+    /// The queue offset of the block's first record. `end` is the offset after its last.
     pub first: u64,
     pub end: u64,
-    /// Of its first record.
+    /// The log position of the block's first record.
     pub position: u64,
-    /// The store time of its last record.
+    /// The store time of the block's last record.
     pub newest: Millis,
     pub content_len: u32,
     pub pack: u16,
@@ -57,9 +58,9 @@ pub(crate) struct BlockEntry {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PositionPage {
-    /// A queue, and the first offset of one of its blocks.
+    /// The blocks that this page refers to, each identified by its queue and its first offset.
     blocks: Vec<(QueueName, u64)>,
-    /// For each record: its distance from the one before, and its place in `blocks`.
+    /// For each record: its distance in bytes from the previous one, and the index of its block in `blocks`.
     records: Vec<(u32, u16)>,
 }
 
@@ -71,7 +72,7 @@ impl Place {
 }
 
 impl Head {
-    /// `from` and `run` are those in the object's name.
+    /// Decodes the head of an index, and checks it against `from` and `run` from the object's name.
     pub(crate) fn decode(bytes: &[u8], from: u64, run: u64) -> Result<Head, Flaw> {
         let head: Head = unseal_value(HEAD, bytes)?;
         if head.range.from >= head.range.to {
@@ -81,7 +82,8 @@ impl Head {
         is_own.then_some(head).ok_or(Flaw::Corrupt("it is the index of another range"))
     }
 
-    /// The head of a whole index, with the lengths of the index, and all its queues.
+    /// Decodes a whole index object. Returns its log range, with the index's lengths filled in, and the entries of all
+    /// its queues.
     pub(crate) fn decode_all(bytes: &[u8], from: u64, run: u64) -> Result<(LogRange, Vec<QueueIndex>), Flaw> {
         let Head { range, queue_pages, .. } = Head::decode(bytes, from, run)?;
         let mut pages = bytes;
@@ -89,7 +91,7 @@ impl Head {
         let mut queues = Vec::new();
         let mut read_to = 0;
         for (_, Place { at, len }) in queue_pages {
-            // Otherwise a short index could name one page a million times.
+            // Reject overlapping pages, or a short index could list one page a million times.
             if u64::from(at) < read_to {
                 return Err(Flaw::Corrupt("its pages overlap"));
             }
@@ -111,7 +113,7 @@ impl QueueIndex {
         unseal_value(QUEUES, bytes)
     }
 
-    /// About its bytes, encoded or in memory.
+    /// The approximate size in bytes, encoded or in memory.
     pub(crate) fn size(&self) -> usize {
         size_of::<QueueIndex>() + self.queue.0.len() + self.blocks.len() * size_of::<BlockEntry>()
     }
@@ -133,7 +135,8 @@ impl PositionPage {
     }
 }
 
-/// The index's bytes, and the length of its head. `records` are sorted positions, each with its place in `blocks`.
+/// Encodes the index of an uploaded range, and returns it with the length of its head. `records` are sorted log
+/// positions, each with the index of its block in `blocks`.
 pub(super) fn encode(
     range: &LogRange,
     queues: &[QueueIndex],

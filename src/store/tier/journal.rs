@@ -15,7 +15,7 @@ use crate::store::{AppendBatch, Store, SystemTopic};
 
 const VERSION: u8 = 1;
 pub(super) const CHANGE: Kind = Kind { magic: *b"metaqTCC", version: 1 };
-/// Less with segments that are not four times as large.
+/// The most bytes of a catalog change in one record. It is capped at a quarter of the segment size.
 const PART_BYTES_MAX: u64 = 64 << 10;
 const PARTS_IN_BATCH: usize = 16;
 /// RocketMQ's positions are signed. Below this, the end of a position's segment can be computed.
@@ -56,8 +56,8 @@ pub(super) fn decode(parts: &[u8]) -> Result<Change, Flaw> {
     (highest_position <= POSITION_MAX).then_some(change).ok_or(Flaw::Corrupt("its positions are impossible"))
 }
 
-/// The records of a change, which a disk takes even when it refuses sends. They are to be appended in order, and no other
-/// change between them.
+/// Encodes a change to the catalog as batches of records, which are accepted even when a full disk blocks sends. Append
+/// them in order, with no other change between them.
 pub(crate) fn batches(
     store: &Store,
     host: SocketAddr,

@@ -39,7 +39,7 @@ pub(crate) use read::Block;
 
 use crate::proto::tier::Catalog;
 
-/// What `tieredStoreUrl` means to the store.
+/// The meaning of `tieredStoreUrl` for the store: `forget`, which gives up the bucket, or a bucket to use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
     Forget,
@@ -52,7 +52,8 @@ pub(crate) struct Tiering {
     view: RwLock<View>,
     /// INV-TIER-1: no segment that reaches above this is deleted, however full the disk is.
     hold: AtomicU64,
-    /// How often the log was truncated. A start reads the catalog before it is known which records are unconfirmed.
+    /// How often the log was truncated, which makes the follower read the catalog again. A start reads the catalog
+    /// before it knows which records are unconfirmed.
     cuts: AtomicU64,
     cache: Mutex<Cache>,
 }
@@ -60,7 +61,7 @@ pub(crate) struct Tiering {
 #[derive(Default)]
 struct View {
     catalog: Option<Catalog>,
-    /// Without a catalog: it is certain that there is none, and it is not just unread, corrupt or still to be copied.
+    /// Whether it is certain that no catalog exists, as opposed to one that is unread, corrupt or not yet replicated.
     has_none: bool,
 }
 
@@ -77,12 +78,13 @@ impl Default for Tiering {
 }
 
 impl Tiering {
-    /// The log has lost its tail, so the catalog is read anew.
+    /// Notes that the log was truncated, so that the catalog is read again.
     pub(crate) fn on_log_cut(&self) {
         self.cuts.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// Before retention begins.
+    /// Sets the mode and the cache size, and blocks all deletion until the catalog is read. Call it before retention
+    /// begins.
     pub(crate) fn start(&self, mode: Mode, cache_bytes: usize) {
         let _ = self.mode.set(mode);
         self.hold.store(0, Ordering::Release);
@@ -102,7 +104,7 @@ impl Tiering {
         self.hold.load(Ordering::Acquire)
     }
 
-    /// Looks at the catalog under its lock; `None` if there is none.
+    /// Calls `inspect` with the catalog, under its lock. `None` if there is no catalog.
     pub(crate) fn catalog<T>(&self, inspect: impl FnOnce(&Catalog) -> T) -> Option<T> {
         self.view.read().unwrap_or_else(PoisonError::into_inner).catalog.as_ref().map(inspect)
     }

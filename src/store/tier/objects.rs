@@ -16,12 +16,12 @@ use crate::proto::tier::{Name, Object};
 use crate::store::snapshot::SnapshotError;
 use crate::store::StoreError;
 
-/// An attempt may take so long, and as long as its bytes take at [`BYTES_PER_MS`].
+/// The base timeout of one request to the bucket. The transfer time at [`BYTES_PER_MS`] is added to it.
 const LIMIT_MS: u64 = 10_000;
 const BYTES_PER_MS: u64 = 100;
-/// More than any object that metaq writes.
+/// An upper bound on the size of any object that metaq writes.
 const OBJECT_BYTES_MAX: u64 = 1 << 30;
-/// More than a full catalog has, with its orphans.
+/// The most objects in a listing: more than a full catalog has, including orphaned ones.
 const LISTED_MAX: usize = 20_000_000;
 
 #[derive(Clone, Debug, thiserror::Error)]
@@ -43,7 +43,7 @@ impl From<SnapshotError> for TierError {
 }
 
 impl TierError {
-    /// Whether the bucket works, and has lost the object or a part of it.
+    /// Whether the bucket responded, but the object is missing or corrupt.
     pub(crate) fn is_damage(&self) -> bool {
         matches!(
             self,
@@ -51,7 +51,8 @@ impl TierError {
         )
     }
 
-    /// Says which messages a damaged object has, so that an operator can move a group past them.
+    /// If an object is missing or corrupt, adds the `messages` that it holds to the error, so that an operator can move
+    /// a consumer group past them.
     pub(crate) fn holding(mut self, messages: &str) -> TierError {
         if let (true, TierError::Bucket { object, .. } | TierError::Flawed { object, .. }) =
             (self.is_damage(), &mut self)
@@ -70,16 +71,16 @@ impl TierError {
     }
 }
 
-/// Cheap to clone.
+/// A client for one broker name's objects in a bucket, with timeouts and retries. It is cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Objects {
     env: Env,
     bucket: Arc<dyn Bucket>,
-    /// `CLUSTER/BROKER/`, and after [`Objects::of`] also `ID/`.
+    /// The prefix of all object names: `CLUSTER/BROKER/`, followed by `ID/` after [`Objects::of`].
     prefix: Arc<str>,
     traffic: Arc<[AtomicU64; 3]>,
-    /// After its usual attempts, a call goes on for so long while the bucket is unavailable.
-    patience: Duration,
+    /// How long a request is still retried after its usual attempts, while the bucket is unavailable.
+    retry_timeout: Duration,
 }
 
 const REQUESTS: usize = 0;
@@ -89,16 +90,16 @@ const WRITTEN: usize = 2;
 impl Objects {
     pub(crate) fn new(env: &Env, bucket: Arc<dyn Bucket>, cluster: &str, broker: &str) -> Objects {
         let prefix = format!("{}/{}/", escaped(cluster), escaped(broker)).into();
-        Objects { env: env.clone(), bucket, prefix, traffic: Arc::default(), patience: Duration::ZERO }
+        Objects { env: env.clone(), bucket, prefix, traffic: Arc::default(), retry_timeout: Duration::ZERO }
     }
 
-    /// Those of the catalog with this id. Names are relative to it.
+    /// Returns a client for the objects of the catalog `id`. Object names are relative to its folder.
     pub(crate) fn of(&self, id: u64) -> Objects {
         Objects { prefix: format!("{}{id:016x}/", self.prefix).into(), ..self.clone() }
     }
 
-    pub(crate) fn with_patience(self, patience: Duration) -> Objects {
-        Objects { patience, ..self }
+    pub(crate) fn with_patience(self, retry_timeout: Duration) -> Objects {
+        Objects { retry_timeout, ..self }
     }
 
     pub(crate) fn prefix(&self) -> &str {
@@ -118,7 +119,7 @@ impl Objects {
         Ok(Object { name, len })
     }
 
-    /// What `decode` makes of a part of an object, on a thread that may block.
+    /// Downloads the byte range `part` of an object, and runs `decode` on it on a thread that may block.
     pub(crate) async fn read<T: Send + 'static>(
         &self,
         name: Name,
@@ -176,7 +177,7 @@ impl Objects {
         Ok(offload(&*self.env.disk, sorted).await)
     }
 
-    /// Some of the objects, with their whole names. It skips the empty pages that a server may send first.
+    /// The first non-empty page of the listing, with full object names. A server may send empty pages first.
     pub(crate) async fn first_page(&self) -> Result<Vec<Listed>, TierError> {
         const EMPTY_PAGES_MAX: usize = 1_000;
         let prefix: &str = &self.prefix;
@@ -225,7 +226,7 @@ impl Objects {
                 result => return result,
             }
         }
-        let mut retry = Retry::every(&self.env.clock, Duration::from_secs(2)).within(self.patience);
+        let mut retry = Retry::every(&self.env.clock, Duration::from_secs(2)).within(self.retry_timeout);
         loop {
             match attempt().await {
                 Err(error) if error.may_pass() && !error.is_damage() && !retry.is_over() => {
@@ -238,7 +239,7 @@ impl Objects {
     }
 }
 
-/// A name as one part of a path.
+/// Escapes a name for use as one component of an object's path.
 fn escaped(name: &str) -> String {
     let one = |(at, byte): (usize, u8)| match byte {
         b'.' if at > 0 => ".".to_owned(),

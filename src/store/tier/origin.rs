@@ -17,19 +17,19 @@ const BYTES_MAX: usize = 64 << 10;
 pub(crate) struct Origin {
     pub address: String,
     pub has_access_control: bool,
-    /// The restore went on without some objects, so queues may be shorter than the bucket has them.
+    /// Whether the restore skipped missing or corrupt objects, so that queues may be shorter than in the bucket.
     pub lacks_objects: bool,
 }
 
 impl Origin {
-    /// In `config/`.
+    /// The name of the file in `config/` that holds the [`Origin`].
     pub(crate) const FILE: &str = "restoredFrom.json";
 
     pub(crate) fn encode(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("its fields are plain")
     }
 
-    /// The default for a store that was not restored.
+    /// Reads which broker's backup a store was restored from. Returns the default for a store that was not restored.
     pub(crate) fn of_store(disk: &dyn Disk, root: &Path) -> Origin {
         let bytes = disk.read_to_end(&paths::config_dir(root).join(Origin::FILE), BYTES_MAX);
         serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default()

@@ -23,14 +23,15 @@ use crate::store::damage::is_whole;
 use crate::store::segment::Segment;
 use crate::store::{Store, StoreError};
 
-/// A block ends before the record that would take it above this. A pull downloads one block at worst, however many others
-/// have evicted it. All sizes are smaller with small segments.
+/// The most bytes of records in a block, unless a single record is larger. It bounds what a pull downloads on a cache
+/// miss. With small segments the limit is lower.
 const BLOCK_BYTES: u64 = 64 << 10;
-/// With that of 0.3.0, whose packs a repair has to make again.
+/// All block sizes that uploads have used: the current one and that of release 0.3.0. A repair must reproduce old
+/// objects exactly.
 pub(crate) const BLOCK_SIZES: [u64; 2] = [BLOCK_BYTES, 1 << 20];
-/// The content of a block that only a restore reads.
+/// The size of a block of raw log bytes, which only a restore reads.
 const PIECES_BYTES: u64 = 1 << 20;
-/// A pack ends after the block that takes it to this.
+/// The target size of a pack (an uploaded object). A pack ends with the block that reaches this size.
 const PACK_BYTES: u64 = 8 << 20;
 
 pub(crate) struct Packer {
@@ -38,11 +39,11 @@ pub(crate) struct Packer {
     segment: Arc<Segment>,
     range: LogRange,
     pub block_bytes: u64,
-    /// What is left to pack, in order of retention class and name.
+    /// The queues that are still to be packed, in order of retention class and name.
     queues: VecDeque<Planned>,
     blocks: Vec<(QueueName, BlockEntry)>,
     records: Vec<Packed>,
-    /// Once the queues are packed: the parts of the range that they do not cover.
+    /// The parts of the log range that belong to no packed queue. They are computed after all queues are packed.
     rest: Option<VecDeque<Range<u64>>>,
     content: Vec<u8>,
 }
@@ -54,14 +55,15 @@ struct Planned {
 }
 
 struct Packed {
-    /// From the range's start.
+    /// The record's position, relative to the start of the packed range.
     at: u32,
     size: u32,
     block: u32,
 }
 
 impl Packer {
-    /// For the records that begin in `cut`, which lies in one segment. Topics of one class share packs.
+    /// Plans the upload of the records that begin in `cut`, a range within one segment. Topics of the same retention
+    /// class share objects.
     pub(crate) fn plan(
         store: &Arc<Store>,
         cut: Range<u64>,
@@ -95,7 +97,7 @@ impl Packer {
         })
     }
 
-    /// `None` once all packs are made.
+    /// Builds the next object to upload, and returns its name and bytes. `None` once the whole range is packed.
     pub(crate) fn next_pack(&mut self) -> Result<Option<(Name, Bytes)>, TierError> {
         let mapping = self.cached_mapping();
         let limit = self.size(PACK_BYTES, 4);
@@ -119,7 +121,7 @@ impl Packer {
         Ok(Some((self.range.pack_name(number), pack.into())))
     }
 
-    /// The index, and the change that enters the range into the catalog.
+    /// Returns the encoded index of the packed range, and the change that adds the range to the catalog.
     pub(crate) fn finish(self, cut_at: Millis) -> Result<(Bytes, Added), TierError> {
         let now = self.store.env.checked_clock.as_ref().map_or(cut_at, |clock| clock.latest_time());
         let stored = self.blocks.iter().map(|(_, entry)| entry.newest).max().unwrap_or_default();
@@ -132,7 +134,8 @@ impl Packer {
         Ok((bytes, Added::of(range, cut_at, &queues)))
     }
 
-    /// The index, its range and its queues. `lengths` are those of the ranges before.
+    /// Returns the encoded index, the packed range, and each queue's index entry. `lengths` are the queues' next
+    /// offsets at the end of the previous range.
     pub(crate) fn finish_with(
         mut self,
         lengths: Vec<(QueueName, u64)>,
@@ -158,7 +161,8 @@ impl Packer {
         most.min(self.store.segment_size() / parts_of_segment) as usize
     }
 
-    /// The segment's mapping, unless reading the range there would go to the device, where a bad sector kills the process.
+    /// The segment's mapping, if the whole range is in the page cache. Otherwise a mapped read could hit a bad sector,
+    /// which kills the process.
     fn cached_mapping(&self) -> Option<Arc<dyn Mapping>> {
         let at = self.range.from - self.segment.base();
         let len = self.range.to - self.range.from;
@@ -169,7 +173,7 @@ impl Packer {
         mapping.cloned()
     }
 
-    /// Appends the next block of the first queue, if that has a record left.
+    /// Appends the next block of the first remaining queue to `pack`, if that queue has a record left.
     fn add_block(&mut self, mapping: Option<&dyn Mapping>, number: u16, pack: &mut Vec<u8>) -> Result<(), StoreError> {
         let Some(mut planned) = self.queues.pop_front() else { return Ok(()) };
         let queue = Arc::clone(&planned.queue);
@@ -240,7 +244,7 @@ impl Packer {
         }
     }
 
-    /// Appends a block of what no queue has; `false` if nothing is left.
+    /// Appends a block of the raw log bytes that belong to no packed queue. Returns `false` if none are left.
     fn add_rest(&mut self, pack: &mut Vec<u8>) -> Result<bool, StoreError> {
         let limit = self.size(PIECES_BYTES, 16);
         let rest = self.rest.get_or_insert_with(|| {
@@ -270,7 +274,7 @@ impl Packer {
 }
 
 impl Added {
-    /// The change for a range with this index.
+    /// Builds the catalog change that adds an uploaded `range` with this `index`.
     pub(crate) fn of(range: LogRange, cut_at: Millis, index: &[QueueIndex]) -> Added {
         let held = |it: &QueueIndex| {
             let first = it.blocks.first()?;
@@ -280,20 +284,21 @@ impl Added {
     }
 }
 
-/// One tail from the start of `wanted` on: no more than a pack holds, and within one segment.
-pub(crate) fn tail(store: &Store, wanted: Range<u64>, run: u64) -> Result<(Name, Bytes), TierError> {
-    let segment = segment_at(store, wanted.start)?;
-    let to = wanted.end.min(segment.end()).min(wanted.start + PACK_BYTES);
+/// Builds a backup's tail object: raw log bytes from the start of the given range, up to [`PACK_BYTES`] and within one
+/// segment.
+pub(crate) fn tail(store: &Store, range: Range<u64>, run: u64) -> Result<(Name, Bytes), TierError> {
+    let segment = segment_at(store, range.start)?;
+    let to = range.end.min(segment.end()).min(range.start + PACK_BYTES);
     let mut bytes = Vec::new();
     let mut content = Vec::new();
-    for at in (wanted.start..to).step_by(PIECES_BYTES as usize) {
+    for at in (range.start..to).step_by(PIECES_BYTES as usize) {
         let len = (to - at).min(PIECES_BYTES) as usize;
         content.clear();
         begin_piece(at, len, &mut content);
         read_log(&segment, at, len, &mut content)?;
         seal(&content, &mut bytes);
     }
-    Ok((Name::Tail { from: wanted.start, to, run }, bytes.into()))
+    Ok((Name::Tail { from: range.start, to, run }, bytes.into()))
 }
 
 fn segment_at(store: &Store, at: u64) -> Result<Arc<Segment>, StoreError> {
@@ -304,7 +309,8 @@ fn read_log(segment: &Segment, at: u64, len: usize, out: &mut Vec<u8>) -> Result
     segment.append_from_file(Wait::ForDevice, at, len, out).map_err(StoreError::io("read the commit log"))
 }
 
-/// At least one entry. Passing over one that cannot be read would lose its message once the segment is deleted.
+/// Reads at least one queue entry, or fails. Skipping an unreadable entry would lose its message once the segment is
+/// deleted.
 fn read_entries(
     store: &Store,
     queue: &ConsumeQueue,
@@ -331,7 +337,7 @@ fn entries_in(store: &Store, queue: &ConsumeQueue, cut: &Range<u64>) -> Result<O
     }
     let mut block = EntryBlock::default();
     let mut entry = |offset: u64| match read_entries(store, queue, offset..offset + 1, &mut block) {
-        // Retention has just deleted it.
+        // Retention has just deleted this entry.
         Err(_) if offset < queue.min().0 => Ok(QueueEntry::FILLER),
         read => read.map(|()| block.iter().next().unwrap_or(QueueEntry::FILLER)),
     };

@@ -15,18 +15,19 @@ use crate::store::{
     ConsumeQueue, EntryForFilter, MessageFilter, ReadLimits, ReadOutcome, ReadStatus, Store, StoreError,
 };
 
-/// Records of one queue, in order.
+/// A decoded block from the bucket: records of one queue, in order.
 pub(crate) struct Block {
-    /// A read from this offset on begins here. It is below the first record's if messages were lost before they were packed.
+    /// The lowest offset that this block serves. It is below the first record's offset if messages were lost before the
+    /// upload.
     from: AtomicU64,
     bytes: Vec<u8>,
-    /// Each with its start in `bytes`.
+    /// Each record's queue entry, with the record's start in `bytes`.
     entries: Vec<(EntryForFilter, u32)>,
     was_read: AtomicBool,
 }
 
 impl Block {
-    /// Checks that `bytes` are the block that the index has named.
+    /// Decompresses a block, and checks that it matches the queue and the index `entry`.
     pub(crate) fn decode(mut bytes: &[u8], (topic, id): &QueueName, entry: &BlockEntry) -> Result<Block, Flaw> {
         const OTHER: Flaw = Flaw::Corrupt("a block is not the one that the index names");
         let bytes = unseal(&mut bytes)?;
@@ -51,12 +52,13 @@ impl Block {
         Ok(Block { bytes, entries, ..Block::hole(entry.first) })
     }
 
-    /// Stands for offsets from `from` on that have no message.
+    /// An empty block, which says that the bucket has no message from offset `from` on.
     pub(crate) fn hole(from: u64) -> Block {
         Block { from: from.into(), bytes: Vec::new(), entries: Vec::new(), was_read: false.into() }
     }
 
-    /// The index has no message from `offset` up to this block.
+    /// Lets the block serve reads from `offset` on, because the index has no message between there and its first
+    /// record.
     pub(crate) fn extend_to(&self, offset: u64) {
         self.from.fetch_min(offset, Ordering::Relaxed);
     }
@@ -65,7 +67,7 @@ impl Block {
         self.entries.iter().find(|(entry, _)| entry.physical == at).map(|it| self.record(it))
     }
 
-    /// The offset and the store time of its first message that was stored at or after `time`.
+    /// The offset and the store time of the block's first message that was stored at or after `time`.
     pub(crate) fn first_from(&self, time: Millis) -> Option<(u64, Millis)> {
         let mut records = record::iterate(&self.bytes, BodyCrc::Trust).flatten();
         records.find(|it| it.store_timestamp() >= time).map(|it| (it.queue_offset().0, it.store_timestamp()))
@@ -76,7 +78,7 @@ impl Block {
         record::iterate(self.record(found), BodyCrc::Trust).flatten().next().map(|it| it.store_timestamp())
     }
 
-    pub(super) fn answers(&self, offset: u64) -> bool {
+    pub(super) fn serves(&self, offset: u64) -> bool {
         self.from.load(Ordering::Relaxed) <= offset
     }
 
@@ -85,7 +87,7 @@ impl Block {
         ends.map_or(0..0, |((first, _), (last, _))| first.offset.0..last.offset.0.saturating_add(1))
     }
 
-    /// In memory.
+    /// The block's size in memory, in bytes.
     pub(crate) fn size(&self) -> usize {
         self.bytes.len() + self.entries.capacity() * size_of::<(EntryForFilter, u32)>()
     }
@@ -96,8 +98,8 @@ impl Block {
 }
 
 impl Store {
-    /// The first message that a consumer can get, from the log or from the bucket. While the catalog is not known, it is 0:
-    /// nothing may count as expired then.
+    /// The first offset that a consumer can read, from the log or from the bucket. It is 0 while the catalog is
+    /// unknown, so that nothing counts as expired.
     #[inline]
     pub(crate) fn oldest(&self, queue: &ConsumeQueue) -> QueueOffset {
         let min = queue.min();
@@ -107,9 +109,11 @@ impl Store {
         self.in_bucket(queue).map_or(QueueOffset(0), |kept| kept.map_or(min, |kept| min.min(QueueOffset(kept.lowest))))
     }
 
-    /// What the bucket has of a queue whose local minimum is above 0.
+    /// The catalog's entry for a queue, with the offsets that the bucket holds. The queue's local minimum must be above
+    /// 0.
     ///
-    /// The entry cannot be that of a deleted topic of the same name: the Add that let the minimum rise has replaced it.
+    /// The entry cannot belong to a deleted topic of the same name, because the upload that let the minimum rise has
+    /// replaced it.
     pub(crate) fn in_bucket(&self, queue: &ConsumeQueue) -> Result<Option<Kept>, StoreError> {
         if queue.is_deleted() || system::is_internal_topic(queue.topic()) {
             return Ok(None);
@@ -118,8 +122,8 @@ impl Store {
         self.whole_catalog(|catalog| catalog.queues.get(&name).copied().filter(|kept| !kept.is_empty()))
     }
 
-    /// When a message in the bucket was stored, if that needs no request: exactly for one in the cache, and to its range's
-    /// end for a queue's first.
+    /// The store time of a message in the bucket, if that is known without a request. It is exact for a cached message.
+    /// For a queue's first message, it is the newest time in its uploaded range.
     pub(crate) fn time_in_bucket(&self, queue: &ConsumeQueue, offset: u64) -> Option<Millis> {
         let block = self.tier.cache().block(queue.serial(), offset);
         block.and_then(|block| block.stored_from(offset)).or_else(|| {
@@ -128,7 +132,8 @@ impl Store {
         })
     }
 
-    /// Looks at the catalog, unless it may lack messages that have left the local log.
+    /// Calls `inspect` with the catalog. Fails if the catalog is unknown or out of date, so that it may lack messages
+    /// that have left the local log.
     pub(crate) fn whole_catalog<T>(
         &self,
         inspect: impl FnOnce(&crate::proto::tier::Catalog) -> Option<T>,
@@ -142,7 +147,8 @@ impl Store {
         }
     }
 
-    /// [`Store::read_as`] below the queue's minimum. The flag says that this was the first read of a block.
+    /// [`Store::read_as`] for an offset below the queue's local minimum, from the cache of the bucket. The returned
+    /// flag is set on a block's first read.
     pub(in crate::store) fn read_below_min(
         &self,
         queue: &ConsumeQueue,
@@ -164,7 +170,7 @@ impl Store {
             true => self.tier.cache().block(queue.serial(), from.0).ok_or_else(not_loaded)?,
             false => Arc::new(Block::hole(from.0)),
         };
-        // As it stays if the block is empty.
+        // This is the result if the block has no records: skip to the local minimum.
         outcome.status = ReadStatus::MessageWasRemoving;
         outcome.next = local_min;
         let start = out.len();

@@ -20,27 +20,28 @@ use crate::store::epoch::{EpochFile, Epochs};
 use crate::store::segment_size;
 use crate::store::{paths, recovery, Opened, Progress, StoreOptions};
 
-/// Objects that are read side by side.
+/// How many objects are downloaded concurrently.
 const READS: usize = 4;
 const MARKER_BYTES_MAX: usize = 8 << 10;
-/// What an empty folder may have, and keeps. A new ext4 file system has the first.
+/// The entries that a restore tolerates and keeps in an otherwise empty folder. A new ext4 file system has
+/// `lost+found`.
 pub(crate) const NO_DATA: [&str; 2] = ["lost+found", paths::RESTORING_GROUPS];
 
 pub(crate) struct Restore<'a> {
     pub env: &'a Env,
     pub options: &'a StoreOptions,
-    /// Those of the catalog `id`.
+    /// The client for the objects of the catalog `id`.
     pub objects: &'a Objects,
     pub id: u64,
     pub name: String,
     pub backup: &'a Backup,
-    /// Go on without packs that are missing or corrupt.
+    /// Whether to skip uploaded objects of messages that are missing or corrupt, instead of failing.
     pub skips_damage: bool,
 }
 
 impl Restore<'_> {
-    /// `restored` is the first record behind the backup's. `progress` hears how many bytes of the log are written. Returns what
-    /// was skipped.
+    /// Restores the backup, and appends `restored` as the first catalog change after it. `progress` is called with the
+    /// bytes of log written so far. Returns a description of each skipped object.
     pub(crate) async fn run(
         &self,
         restored: &Change,
@@ -49,7 +50,8 @@ impl Restore<'_> {
         let disk = &self.env.disk;
         let root = &self.options.root;
         let folders = [root.clone(), self.options.commit_log_dir.clone(), paths::config_dir(root)];
-        // It says whose files the folders hold.
+        // The marker file names the log directory and the backup, so that an interrupted restore can recognize its
+        // files.
         let skips = if self.skips_damage { "may lack objects\n" } else { "" };
         let marker = format!("{}\n{}\n{skips}", self.options.commit_log_dir.display(), self.name);
         let done = match disk.read_to_end(&paths::restoring(root), MARKER_BYTES_MAX).map(String::from_utf8) {
@@ -82,8 +84,8 @@ impl Restore<'_> {
             .map_or(Ok(()), |used| Err(TierError::Other(format!("{} is not empty", used.display()))))
     }
 
-    /// Removes what an interrupted restore has written, and returns where the log goes on. With `is_same` backup, its whole
-    /// segments stay: each was fsynced before the next was created.
+    /// Removes the files of an interrupted restore, and returns the log position at which to resume. If the backup
+    /// `is_same`, its complete segments stay, since each was fsynced before the next was created.
     fn clear_unfinished(&self, is_same: bool) -> Result<u64, TierError> {
         let disk = &self.env.disk;
         let StoreOptions { root, commit_log_dir: log, .. } = self.options;
@@ -162,7 +164,8 @@ impl Restore<'_> {
         (done == *end).then_some(()).ok_or_else(|| TierError::Other(format!("the backup lacks the log from {done} on")))
     }
 
-    /// The log's bytes, from objects that hold each of them once. The flag says that an object has pieces, not records.
+    /// Rebuilds the log's bytes in `stretch` from objects that together hold each byte once. An object's flag says that
+    /// it has raw pieces of the log instead of records.
     async fn assemble(
         &self,
         stretch: Range<u64>,
@@ -179,7 +182,7 @@ impl Restore<'_> {
         let mut reads = stream::iter(objects).map(read).buffered(READS).boxed();
         while let Some((object, has_pieces, read)) = reads.next().await {
             let bytes = match read {
-                // A tail may end within a record.
+                // A backup's tail object cannot be skipped, because it may end within a record.
                 Err(error) if error.is_damage() && matches!(object.name, Name::Tail { .. }) => {
                     return Err(TierError::Other(format!(
                         "{error}; take a backup whose log ends at or before {}",
@@ -240,7 +243,7 @@ impl Restore<'_> {
         Some(())
     }
 
-    /// What a pack held, in words.
+    /// Describes which messages a skipped object held, for the operator.
     async fn content_of(&self, pack: Object, is_rest: bool) -> String {
         let range = self.backup.ranges.iter().find(|range| range.objects().any(|it| it == pack));
         let (Some(range), Name::Pack { from, run, number }, false) = (range, pack.name, is_rest) else {
@@ -270,7 +273,8 @@ impl Restore<'_> {
         }
         self.write(&paths::config_dir(root).join(Origin::FILE), &origin.encode()).await?;
         segment_size::record(&self.env.disk, root, backup.segment_size).await.map_err(failed(root))?;
-        // The log goes on otherwise than it did, as after a promotion. Brokers that have more of the old one then park that.
+        // Begin an epoch as after a promotion, since the log diverges here. Brokers with more of the old log then
+        // quarantine that part.
         let mut epochs = Epochs::decode(backup.epochs.as_bytes()).map_err(other)?;
         epochs.begin(PhysicalOffset(backup.end), 1, self.env.rng.next_u64());
         self.write(&EpochFile::path(root), epochs.encode().as_bytes()).await?;

@@ -10,7 +10,7 @@ use crate::store::snapshot::Kind;
 const KIND: Kind = Kind { magic: *b"metaqTCH", version: 1 };
 
 impl Objects {
-    /// Oldest first.
+    /// Lists the objects that hold retention policies, oldest first.
     pub(crate) async fn list_policies(&self) -> Result<Vec<Object>, TierError> {
         let listed = self.list("charter/").await?.into_iter();
         Ok(listed.filter_map(|it| Some(Object { name: Name::parse(&it.name)?, len: it.len })).collect())

@@ -8,12 +8,13 @@ use crate::proto::message::record::{BLANK_SIZE, OVERHEAD_V1};
 use crate::proto::message::{encode_record, patch_offsets, sys_flag, NewRecord};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-/// As short as any.
+/// The topic of placeholder records. It has one character, so that a placeholder fits wherever a real record did.
 const TOPIC: &str = "-";
 const BYTES_MIN: usize = OVERHEAD_V1 + TOPIC.len();
 const BYTES_MAX: usize = 1 << 20;
 
-/// Writes records that stand in no queue into `gap`, which lies at position `at`. `None` if no records can have been there.
+/// Fills `gap`, at log position `at`, with placeholder records that get no queue entry, or with an end-of-segment
+/// marker. `None` if the gap is too small for that.
 pub(super) fn fill(mut gap: &mut [u8], mut at: u64, ends_segment: bool) -> Option<()> {
     if ends_segment {
         let filler = blank(gap.len() as u32);

@@ -10,11 +10,11 @@ use crate::env::{Disk, File, OpenMode};
 use crate::store::error::at_path;
 use crate::store::paths;
 
-/// Bytes of a file: 95,000 units.
+/// The size of a timer log file: 95,000 entries.
 pub const FILE_SIZE: u64 = 95_000 * UNIT_SIZE as u64;
-/// Bytes read at once: neighbours in the log often wait for the same second.
+/// The bytes read at once for a lookup. Adjacent entries often wait for the same second.
 const BLOCK: u64 = 93 * UNIT_SIZE as u64;
-/// The same for a walk over all units.
+/// The bytes read at once in a scan of the whole timer log.
 const WALK_BLOCK: u64 = 9_500 * UNIT_SIZE as u64;
 /// Files kept open. They count against the store's reserve of descriptors.
 const OPEN_MAX: usize = 8;
@@ -24,24 +24,20 @@ pub struct TimerLog {
     disk: Arc<dyn Disk>,
     directory: PathBuf,
     begin: u64,
-    /// Units below are in files, those above in `tail`.
+    /// The position up to which entries are in the files. Later ones are in `tail`.
     written: u64,
     tail: Vec<u8>,
     open: BTreeMap<u64, Arc<dyn File>>,
-    /// Bytes read last and where they begin.
+    /// The read buffer: the position and the bytes of the last block that was read.
     block: (u64, Vec<u8>),
     /// Files with bytes that are not synced.
     unsynced: BTreeSet<u64>,
-    /// Names of files have come or gone since the directory was synced.
+    /// Whether files were created or removed since the directory was fsynced.
     names_unsynced: bool,
 }
 
 impl TimerLog {
-    /// Opens the timer log of the store at `root`. What lies behind the first unit that cannot be read is cut off: no
-    /// crash brings it back.
-    ///
-    /// # Errors
-    /// The disk's.
+    /// Opens the timer log of the store at `root`, and durably truncates it at the first invalid entry.
     pub async fn open(disk: Arc<dyn Disk>, root: &Path) -> io::Result<TimerLog> {
         let directory = paths::timer_log_dir(root);
         disk.create_dir_all(&directory).map_err(at_path(&directory))?;
@@ -68,7 +64,7 @@ impl TimerLog {
         Ok(log)
     }
 
-    /// Where units end, as the files' lengths have it.
+    /// Scans the files, and returns the position after the last valid entry.
     fn end_of_files(&mut self) -> io::Result<u64> {
         let mut base = self.begin;
         loop {
@@ -93,10 +89,7 @@ impl TimerLog {
         }
     }
 
-    /// Cuts off all units from `from` on, for good.
-    ///
-    /// # Errors
-    /// The disk's.
+    /// Durably truncates the timer log at `from`.
     pub async fn cut(&mut self, from: UnitPosition) -> io::Result<()> {
         let keep = from.0.clamp(self.begin, self.written);
         self.written = keep;
@@ -124,10 +117,7 @@ impl TimerLog {
         Ok(())
     }
 
-    /// Makes all that was written survive a power cut.
-    ///
-    /// # Errors
-    /// The disk's.
+    /// Fsyncs the written entries and the directory.
     pub async fn sync(&mut self) -> io::Result<()> {
         while let Some(base) = self.unsynced.first().copied() {
             self.file(base)?.sync().await.map_err(at_path(&self.path(base)))?;
@@ -140,7 +130,7 @@ impl TimerLog {
         Ok(())
     }
 
-    /// Whether a power cut could take something.
+    /// Whether all appended entries are written and fsynced.
     pub fn is_synced(&self) -> bool {
         self.unsynced.is_empty() && self.tail.is_empty()
     }
@@ -162,7 +152,7 @@ impl TimerLog {
         Ok(file)
     }
 
-    /// The unit at a written position; `None` if it is damaged.
+    /// Reads the entry at `at` from the files, through a buffer of `block_size` bytes. `None` if it is corrupt.
     fn read_in_blocks(&mut self, at: u64, block_size: u64) -> io::Result<Option<Unit>> {
         let inside = |block: &(u64, Vec<u8>)| {
             let start = usize::try_from(at.checked_sub(block.0)?).ok()?;
@@ -218,9 +208,9 @@ impl UnitLog for TimerLog {
     fn walk(&mut self, visit: &mut dyn FnMut(UnitPosition, &Unit) -> io::Result<bool>) -> io::Result<()> {
         let mut at = self.begin;
         while at < self.written {
-            let damaged =
+            let corrupt =
                 || io::Error::new(io::ErrorKind::InvalidData, format!("the timer log entry at {at} is corrupt"));
-            let unit = self.read_in_blocks(at, WALK_BLOCK)?.ok_or_else(damaged)?;
+            let unit = self.read_in_blocks(at, WALK_BLOCK)?.ok_or_else(corrupt)?;
             if !visit(UnitPosition(at), &unit)? {
                 break;
             }
@@ -247,7 +237,7 @@ impl UnitLog for TimerLog {
             file.write_at(self.written - base, &self.tail[..len]).map_err(at_path(&self.path(base)))?;
             self.written += len as u64;
             self.tail.drain(..len);
-            // What was read before ended where the file did.
+            // Discard the read buffer, which may end at the file's previous end.
             self.block.1.clear();
         }
         Ok(())

@@ -14,41 +14,33 @@ pub use files::{TimerLog, FILE_SIZE};
 pub use scan::LogScan;
 pub use unit::{Mark, Pending, PendingKind, TimerCheckpoint, Unit, UnitPosition, UNIT_SIZE};
 
-/// A row of units that only grows at its end and is only cut at its beginning, whole files at a time.
+/// An append-only sequence of timer entries (*units*). Old entries are deleted from its start, a whole file at a time.
 pub trait UnitLog {
-    /// The first unit that is there.
+    /// The position of the oldest remaining entry.
     fn begin(&self) -> UnitPosition;
 
-    /// Behind the last one.
+    /// The position after the last entry.
     fn end(&self) -> UnitPosition;
 
-    /// Bytes of a file. A position's file begins at the last multiple of it.
+    /// The size of a file in bytes. Each file begins at a multiple of it.
     fn file_size(&self) -> u64;
 
-    /// The unit at a position; `None` if there is none.
-    ///
-    /// # Errors
-    /// The disk's.
+    /// Reads the entry at `at`, or returns `None` if there is no valid one.
     fn read(&mut self, at: UnitPosition) -> io::Result<Option<Unit>>;
 
-    /// Calls `visit` for all units from the first on, until it says `false`.
+    /// Calls `visit` for each entry from the first on, until it returns `false`.
     ///
     /// # Errors
-    /// The disk's, or those of `visit`.
+    /// I/O errors, and those of `visit`.
     fn walk(&mut self, visit: &mut dyn FnMut(UnitPosition, &Unit) -> io::Result<bool>) -> io::Result<()>;
 
-    /// Adds a unit. It is there at once, and stays if the next [`UnitLog::write`] succeeds.
+    /// Appends an entry in memory, and returns its position. It is readable at once, and reaches the file with the next
+    /// [`UnitLog::write`].
     fn append(&mut self, unit: &Unit) -> UnitPosition;
 
-    /// Writes what was added. After an error it is tried again with the next call.
-    ///
-    /// # Errors
-    /// The disk's.
+    /// Writes the appended entries to the files. After an error, the next call retries.
     fn write(&mut self) -> io::Result<()>;
 
-    /// Deletes the first file; nothing if it is the only one.
-    ///
-    /// # Errors
-    /// The disk's.
+    /// Deletes the first file, unless it is the only one.
     fn delete_first_file(&mut self) -> io::Result<()>;
 }

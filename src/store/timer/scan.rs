@@ -17,24 +17,24 @@ pub struct LogScan {
 }
 
 impl LogScan {
-    /// From the first record at or above `from` to where the log ends now, confirmed or not: what a master has it will
-    /// confirm. `from` has to be a record's beginning, unless that part of the log has expired.
+    /// Starts a scan from `from` to the log's current end. It includes unconfirmed records, since a master will confirm
+    /// them. `from` must be a record's start, unless that part of the log has expired.
     pub fn new(store: &Store, from: PhysicalOffset) -> LogScan {
         LogScan { at: from.0.max(store.min().0), to: store.end().0, buffer: Vec::new() }
     }
 
-    /// The same up to `to`, which is a record's end.
+    /// Like [`LogScan::new`], but the scan ends at `to`, which is a record's end.
     pub(crate) fn between(store: &Store, from: PhysicalOffset, to: PhysicalOffset) -> LogScan {
         LogScan { to: to.0, ..LogScan::new(store, from) }
     }
 
-    /// All records below this were shown.
+    /// The log position up to which records have been visited.
     pub(crate) fn position(&self) -> PhysicalOffset {
         PhysicalOffset(self.at)
     }
 
-    /// Shows the next records to `visit`; `false` once all were shown. Damaged parts are left out: what is not a record
-    /// up to the end of its segment.
+    /// Calls `visit` for the next chunk of records. Returns `false` once the scan is complete. After a corrupt record,
+    /// the rest of its segment is skipped.
     ///
     /// # Errors
     /// If the log cannot be read; the next call tries again.
@@ -57,7 +57,7 @@ impl LogScan {
         let size = self.buffer.first_chunk().map_or(0, |size| u32::from_be_bytes(*size));
         let chunk = store.env.threshold(Threshold::ScanBytes, CHUNK) as u64;
         if !read(self.at, chunk.max(u64::from(size)), &mut self.buffer)? {
-            // Expired meanwhile.
+            // Retention has deleted the segment meanwhile.
             self.at = end;
             return Ok(true);
         }

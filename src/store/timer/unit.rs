@@ -2,77 +2,82 @@
 
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-/// A place in the timer log: the byte at which a unit begins.
+/// The byte position of an entry (*unit*) in the timer log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct UnitPosition(pub u64);
 
+/// The size of a timer log entry:
+///
 /// | link 8 | second 8 | kind 4 | position 8 | size 4 | number 8 | CRC-32 of those before 4 |   big-endian
 pub const UNIT_SIZE: usize = 44;
 const CRC_AT: usize = 40;
 const _: () = assert!(UNIT_SIZE == 3 * size_of::<u64>() + 3 * size_of::<u32>() + size_of::<u64>());
 
-/// No unit before this one.
+/// The `link` value of an entry that has no previous entry for the same second.
 const NO_LINK: u64 = u64::MAX;
 
-/// One unit. The state of the timer is what remains when all units are applied in order.
+/// An entry of the timer log. Applying all entries in order yields the timer's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
-    /// A record of the timer topic waits.
+    /// A record of the timer topic waits for its due time.
     Pending(Pending),
-    /// The records that wait for `second`, up to the unit at `through`, are done with.
+    /// The records that were due at `second` have been processed, up to the entry at `through`.
     Done {
-        /// The second.
+        /// The due time, in seconds since 1970.
         second: i64,
-        /// The last unit that is done with.
+        /// The position of the last processed entry.
         through: UnitPosition,
-        /// As of then.
+        /// The timer's progress when this entry was written.
         mark: TimerCheckpoint,
     },
-    /// All units below `below` are done with.
+    /// All entries before `below` have been processed.
     Trimmed {
-        /// The first unit that may not be.
+        /// The position of the first entry that may still be pending.
         below: UnitPosition,
-        /// As of then.
+        /// The timer's progress when this entry was written.
         mark: TimerCheckpoint,
     },
-    /// Nothing but a mark.
+    /// An entry that only records the timer's progress.
     Mark(TimerCheckpoint),
 }
 
-/// A record that waits.
+/// A record of the timer topic that waits for its due time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Pending {
-    /// What is to be done with it.
+    /// The action to take when the record is due.
     pub kind: PendingKind,
-    /// When, in seconds since 1970.
+    /// The due time, in seconds since 1970.
     pub second: i64,
-    /// The unit before it that waits for the same second.
+    /// The position of the previous entry with the same due second.
     pub previous: Option<UnitPosition>,
-    /// Where its record lies in the commit log.
+    /// The record's position in the commit log.
     pub record: PhysicalOffset,
-    /// Bytes of the record.
+    /// The record's size in bytes.
     pub size: u32,
-    /// The record's number in the timer topic's queue.
+    /// The record's offset in the timer topic's queue.
     pub number: QueueOffset,
 }
 
-/// What is to be done with a record that has waited.
+/// The action to take when a timer record is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PendingKind {
-    /// Deliver it.
+    /// Deliver the message to its real topic.
     Deliver,
-    /// Put it into the timer topic again: its time is far, and it must be younger than what retention deletes.
+    /// Append the message to the timer topic again. Its delivery time is far off, and retention must not delete it
+    /// before then.
     Roll,
-    /// Take back the message that it names, which waits for the same second.
+    /// Cancel the timed message that this record names, which is due in the same second.
     Recall,
 }
 
-/// How far the timer was when a unit was written.
+/// The timer's progress, as stored in an entry of the timer log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TimerCheckpoint {
-    /// The commit log holds no copy below this of a record that the units so far do not say is done with.
+    /// The commit log position from which a start scans for delivered copies. Every delivery below it is already
+    /// recorded in the timer log.
     pub scan_from: PhysicalOffset,
-    /// Records of the timer topic's queue below this have units, or were left out.
+    /// The next offset to read from the timer topic's queue. Earlier records have entries in the timer log, or were
+    /// skipped.
     pub next: QueueOffset,
 }
 
@@ -80,7 +85,8 @@ pub struct TimerCheckpoint {
 pub type Mark = TimerCheckpoint;
 
 impl Unit {
-    /// Whether it tells of more than a commit log that ends at `end`, with `next` records in the timer topic.
+    /// Whether this entry refers to data beyond a commit log that ends at `end`, and whose timer topic has the next
+    /// offset `next`.
     pub fn is_ahead_of(&self, end: PhysicalOffset, next: QueueOffset) -> bool {
         match self {
             Unit::Pending(pending) => pending.number >= next || pending.record >= end,
@@ -90,7 +96,6 @@ impl Unit {
         }
     }
 
-    /// Its bytes.
     pub fn encode(&self) -> [u8; UNIT_SIZE] {
         let marked = |link: UnitPosition, second, kind, mark: &TimerCheckpoint| {
             (link.0, second, kind, mark.scan_from, 0, mark.next)
@@ -121,7 +126,7 @@ impl Unit {
         bytes
     }
 
-    /// The unit of these bytes; `None` if they are none.
+    /// Decodes an entry. `None` if its checksum is wrong or its kind is unknown.
     pub fn decode(bytes: &[u8; UNIT_SIZE]) -> Option<Unit> {
         let (covered, crc) = bytes.split_last_chunk::<4>()?;
         if crc32fast::hash(covered).to_be_bytes() != *crc {
@@ -179,9 +184,9 @@ mod tests {
             let bytes = unit.encode();
             assert_eq!(Unit::decode(&bytes), Some(unit));
             for at in 0..UNIT_SIZE {
-                let mut damaged = bytes;
-                damaged[at] ^= 0x10;
-                assert_eq!(Unit::decode(&damaged), None, "byte {at}");
+                let mut corrupt = bytes;
+                corrupt[at] ^= 0x10;
+                assert_eq!(Unit::decode(&corrupt), None, "byte {at}");
             }
         }
         assert_eq!(Unit::decode(&[0; UNIT_SIZE]), None, "what was never written is no unit");

@@ -15,9 +15,9 @@ use crate::store::batch::{AppendBatch, AppendItem, AppendResult, Stored};
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::derive;
 use crate::store::error::{Refusal, StoreError};
-use crate::store::index::{Fed, KeyHashes};
+use crate::store::index::{HashedRecord, KeyHashes};
 
-/// A queue writes its entries to its files when it has this many in memory, if the clock did not make it before.
+/// A queue with this many unwritten entries writes them to its files at once, without waiting for the periodic write.
 const UNWRITTEN_MAX: usize = 4096;
 /// Written entries a queue keeps in memory for consumers that are close behind.
 pub(super) const KEPT_ENTRIES: usize = 256;
@@ -32,11 +32,10 @@ pub enum Progress {
     NeedsSegment,
 }
 
-/// Items that lie side by side in the batch and go to the log with one write: those from number `first` on that have
-/// a result.
+/// Adjacent items of a batch that go to the log in one write: those from index `first` on that already have a result.
 struct Run {
     first: usize,
-    /// Their bytes in the batch.
+    /// The range of these items within the batch's bytes.
     bytes: Range<usize>,
 }
 
@@ -65,7 +64,8 @@ impl LogWriter {
         progress.unwrap_or_else(|refusal| refuse_rest(batch, results, &refusal))
     }
 
-    /// The rest of a batch for which [`LogWriter::append`] lacked a segment.
+    /// Waits for the next segment and appends the rest of a batch, after [`LogWriter::append`] returned
+    /// [`Progress::NeedsSegment`].
     pub async fn finish_append(&mut self, batch: &mut AppendBatch, results: &mut Vec<AppendResult>) {
         loop {
             if let Err(refusal) = self.make_room().await {
@@ -82,7 +82,7 @@ impl LogWriter {
         }
     }
 
-    /// An error is the one that all items without a result get.
+    /// Appends the items that have no result yet. If this returns an error, the caller gives it to all remaining items.
     fn append_items(
         &mut self,
         bytes: &mut [u8],
@@ -133,9 +133,9 @@ impl LogWriter {
         Ok(Progress::Done)
     }
 
-    /// Until there is a next segment, the last sixteenth of this one is for copies of what waits in older ones, and for the
-    /// bucket's catalog. If it filled up and the disk had no room for another, those could never be deleted, and so there would
-    /// never be room.
+    /// Whether `batch` would use the last sixteenth of the active segment while no next segment exists. That space is
+    /// reserved for copies of waiting messages and for the bucket's catalog. Without them, a full disk could never
+    /// delete its old segments.
     fn reaches_reserve(&self, batch: &AppendBatch) -> bool {
         let Some(active) = self.active.as_ref().filter(|_| self.upkeep.next().is_none()) else { return false };
         let reserve = active.end() - self.store.segment_size() / 16;
@@ -143,13 +143,13 @@ impl LogWriter {
             && (self.store.kept_from() < active.base() || self.store.tier.has_bucket())
     }
 
-    /// Whether `size` more bytes, and the filler behind them, fit the active segment.
+    /// Whether `size` more bytes, and an end-of-segment marker after them, fit the active segment.
     fn fits(&self, size: u64) -> bool {
         let active = self.active.as_ref().filter(|segment| segment.is_allocated());
         active.is_some_and(|segment| self.position + size + BLANK_SIZE as u64 <= segment.end())
     }
 
-    /// The bytes a unit takes, or why it can never be stored.
+    /// Validates a single message or a client batch, and returns its total size.
     fn check(&self, group: &[AppendItem], bytes: &[u8]) -> Result<u64, StoreError> {
         let record_size_max = self.store.record_size_max();
         let mut size = 0;
@@ -178,8 +178,8 @@ impl LogWriter {
         Ok(size)
     }
 
-    /// Writes a run and gives its items to their queues. On an error the store is poisoned and the run's results are
-    /// errors.
+    /// Writes adjacent items to the log at once, and adds their queue entries. On an error, these items fail, and the
+    /// store rejects writes until it is reopened.
     fn write_run(
         &mut self,
         run: &Run,
@@ -206,18 +206,18 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Tells the index of written records whose keys are known.
+    /// Passes the key hashes of written records to the index, for the items that have them.
     fn feed_index(&self, items: &[AppendItem], results: &[AppendResult]) {
         let Some(index) = &self.store.index else { return };
         index.feed.put(items.iter().zip(results).filter_map(|(item, result)| {
             let (Ok(stored), Some(hashes)) = (result, &item.keys) else { return None };
             let at = stored.physical.0;
             let end = stored.end.0;
-            Some(Fed { at, end, stored: stored.store_time, hashes: KeyHashes::from_slice(hashes) })
+            Some(HashedRecord { at, end, stored: stored.store_time, hashes: KeyHashes::from_slice(hashes) })
         }));
     }
 
-    /// Adds the entries of written records to their queues, those of neighbours with one queue at once.
+    /// Adds the entries of written records to their queues. Adjacent entries of one queue are added together.
     fn enqueue(&mut self, items: &[AppendItem], results: &[AppendResult], bytes: &[u8]) {
         let mut results = results.iter();
         for items in items.chunk_by(|one, next| Arc::ptr_eq(&one.queue, &next.queue)) {
@@ -230,7 +230,7 @@ impl LogWriter {
         }
     }
 
-    /// Adds entries with their numbers to a queue, to become visible when the record of the last is confirmed.
+    /// Adds entries with their offsets to a queue. They become visible once the last one's record is confirmed.
     pub(super) fn add_entries(
         &mut self,
         queue: &Arc<ConsumeQueue>,
@@ -240,7 +240,7 @@ impl LogWriter {
         let mut entries = entries.into_iter().inspect(|(number, entry)| last = Some((entry.end().0, number + 1)));
         self.upkeep.before_push(queue);
         let (before, unwritten) = queue.push(&mut entries);
-        // A deleted queue takes none.
+        // A deleted queue takes no entries. Drain the iterator anyway, since it sets `last`.
         entries.for_each(drop);
         let Some((end, max)) = last else { return };
         if before == 0 && unwritten > 0 {
@@ -256,8 +256,8 @@ impl LogWriter {
         }
     }
 
-    /// Goes to the next segment: writes the filler and makes the prepared segment the active one. `false` if there is
-    /// none, or no space for the filler.
+    /// Writes the end-of-segment marker, and makes the preallocated segment the active one. Returns `false` if none is
+    /// ready, or there is no disk space for the marker.
     pub(super) fn roll(&mut self) -> Result<bool, StoreError> {
         if self.active.as_ref().is_some_and(|active| !active.is_allocated()) {
             return Ok(false);
@@ -277,7 +277,8 @@ impl LogWriter {
         Ok(true)
     }
 
-    /// Refuses writes until the store is opened again: what reached the disk is uncertain. `error` names its path.
+    /// Rejects all writes until the store is reopened, because it is uncertain what reached the disk. `error` must
+    /// already include its path.
     pub(super) fn poison(&self, action: &'static str, error: io::Error) -> StoreError {
         self.store.state.refuse(Refusal::Poisoned, || {
             format!("cannot {action}: {error}; the store refuses writes until it is reopened")
@@ -285,7 +286,6 @@ impl LogWriter {
     }
 }
 
-/// Errors for the items that have no result yet.
 pub(super) fn is_disk_full(refusal: &StoreError) -> bool {
     matches!(refusal, StoreError::Refused { refusal: Refusal::DiskFull, .. })
 }
@@ -295,7 +295,7 @@ fn refuse_rest(batch: &AppendBatch, results: &mut Vec<AppendResult>, refusal: &S
     Progress::Done
 }
 
-/// The unit that begins with item `at`.
+/// The single message or client batch that begins at index `at`: the adjacent items with its group id.
 fn group_at(items: &[AppendItem], at: usize) -> &[AppendItem] {
     let rest = &items[at..];
     let len = rest.iter().take_while(|item| item.group == rest[0].group).count();

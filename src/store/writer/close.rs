@@ -10,10 +10,10 @@ use crate::store::paths;
 use crate::store::queue_table::QueueTable;
 
 impl LogWriter {
-    /// Writes and syncs everything, so that the next start has nothing to read, removes the marker of an unclean exit
-    /// and gives the lock back. Readers may go on; appends are refused.
+    /// Writes and fsyncs everything, so that the next start need not read the log. Then removes the `abort` marker and
+    /// unlocks the store. Reads still work, and appends are rejected.
     ///
-    /// Bring running syncs and jobs back first. On an error the marker stays, and the next start recovers.
+    /// Finish all running fsyncs and background jobs first. On an error the marker stays, and the next start recovers.
     pub async fn close(mut self) -> Result<(), StoreError> {
         self.store.set_closing(true);
         let closed = self.write_everything().await;
@@ -47,7 +47,7 @@ impl LogWriter {
         files.sync(files.take_unsynced()).await.map_err(StoreError::io("fsync the consume queues"))
     }
 
-    /// Brings the index to disk. Returns what the queue table has to say about it.
+    /// Writes and fsyncs the key index. Returns `index_next` and `indexed` for the [`QueueTable`].
     async fn close_index(&self) -> Result<(u64, u64), StoreError> {
         let Some(index) = &self.store.index else { return Ok((0, 0)) };
         let indexed = self.store.dispatched().0;

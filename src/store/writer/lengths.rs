@@ -11,9 +11,9 @@ use crate::store::consume_queue::{ConsumeQueue, QueueExtent};
 use crate::store::queue_table::QueueTable;
 
 pub(super) struct Lengths {
-    /// Without its queues.
+    /// The log position of the snapshot, as a queue table without any queues.
     pub position: QueueTable,
-    /// What the queues were that have grown since, by their serial numbers.
+    /// The extent at the snapshot's position of each queue that has grown since, by serial number.
     before: Mutex<BTreeMap<u32, QueueExtent>>,
 }
 
@@ -22,14 +22,14 @@ impl Lengths {
         Arc::new(Lengths { position, before: Mutex::default() })
     }
 
-    /// The writer is about to add entries to this queue.
+    /// Saves the queue's current extent, unless that is already done. The writer calls this before adding entries.
     pub(super) fn note(&self, queue: &ConsumeQueue) {
         self.before().entry(queue.serial()).or_insert_with(|| queue.extent());
     }
 
     pub(super) fn table(&self, queues: &[Arc<ConsumeQueue>]) -> QueueTable {
         let extent = |queue: &ConsumeQueue| {
-            // In this order: if the first has a newer entry, the note is there.
+            // Read the live extent first. If it has a newer entry, the writer has already saved the older extent.
             let now = queue.extent();
             self.before().get(&queue.serial()).copied().unwrap_or(now)
         };

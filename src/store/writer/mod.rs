@@ -47,23 +47,25 @@ pub struct LogWriter {
     pages: Pages,
     /// Where the last record before `position` begins.
     last_record: u64,
-    /// When that was stored. Store timestamps never fall, whatever the clock does.
+    /// The store time of the last record. Store times never decrease, even if the clock goes back.
     last_store_time: Millis,
     /// Queue lengths that become visible once the log is confirmed up to `end`, in log order.
     unconfirmed: VecDeque<Unconfirmed>,
-    /// Those before this index are of earlier batches: a running sync may cover them and not what comes now.
+    /// The index in `unconfirmed` at which the current batch begins. Earlier items must not be extended, since a
+    /// running fsync may cover them but not the new records.
     joinable: usize,
-    /// What unconfirmed records have done to lite topics, with the ends of those records, in log order.
+    /// The changes that unconfirmed records have made to lite topics, each with its record's end, in log order.
     lite_changes: VecDeque<(u64, Change)>,
     /// Whether a sync is running.
     syncing: bool,
-    /// Nothing above is confirmed, however durable it is here: slaves do not have it yet, or the master has not said so.
+    /// The limit that replication sets on the confirmed position. Records above it are not yet on the slaves, or not
+    /// yet confirmed by the master.
     confirm_limit: Option<u64>,
-    /// The log follows a master's.
+    /// Whether the broker is a slave, so that only replicated records are appended.
     following: bool,
-    /// What was sent lately, where topics want to know.
+    /// The recent sends to topics that have a deduplication window.
     deduplication: Deduplication,
-    /// Queues whose newest entries are in memory only, the oldest first; a queue may stand here twice.
+    /// The queues whose newest entries are only in memory, oldest first. A queue may be listed twice.
     dirty: VecDeque<Arc<ConsumeQueue>>,
     upkeep: Upkeep,
 }
@@ -105,24 +107,24 @@ impl LogWriter {
         }
     }
 
-    /// Sends that are in this table are answered with what they got first.
+    /// Replaces the deduplication table. A duplicate of a send in it gets the original's result.
     pub fn set_deduplication(&mut self, table: Deduplication) {
         self.deduplication = table;
     }
 
-    /// Messages that wait for a topic go with it, although their own queues stay: who sends one again has it stored.
+    /// Forgets the deduplication keys of deleted topics, so that a retry is stored again. Delayed, timed and half
+    /// messages need this, because their system queues outlive the topic.
     pub async fn forget_sends_to_deleted_topics(&mut self) {
         if !self.deduplication.is_empty() {
             self.deduplication.forget_deleted(&self.store.deletions().await);
         }
     }
 
-    /// Where the next record goes, or the filler before it.
+    /// The log's end: where the next record or end-of-segment marker is written.
     pub fn end(&self) -> PhysicalOffset {
         PhysicalOffset(self.position)
     }
 
-    /// The store it writes to.
     pub fn store(&self) -> &Arc<Store> {
         &self.store
     }
@@ -132,7 +134,7 @@ impl LogWriter {
         QueueTable { queues: QueueTable::of(&self.store.queues.all()).queues, ..self.table_position() }
     }
 
-    /// The same without the queues.
+    /// A [`QueueTable`] for the log's current end, without any queue lengths.
     fn table_position(&self) -> QueueTable {
         QueueTable {
             log_end: self.position,
@@ -142,7 +144,8 @@ impl LogWriter {
         }
     }
 
-    /// Tells readers about everything appended.
+    /// Publishes the log's new end to readers. Under ASYNC_FLUSH it also confirms the new records, as far as
+    /// replication allows.
     fn publish(&mut self) {
         self.store.log.publish_end(self.position);
         if self.store.options.flush == FlushMode::Async || self.store.env.canary(Canary::ShowUnsynced) {
@@ -159,16 +162,16 @@ impl LogWriter {
         });
     }
 
-    /// Confirms up to `limit` as [`LogWriter::set_confirm_limit`] does, unless more was allowed before.
+    /// Like [`LogWriter::set_confirm_limit`], but never lowers the limit.
     pub fn raise_confirm_limit(&mut self, limit: PhysicalOffset) {
         let limit = self.confirm_limit.map_or(limit, |before| limit.max(PhysicalOffset(before)));
         self.set_confirm_limit(Some(limit));
     }
 
-    /// Confirms what is as durable here as the flush mode wants, as far as the limit lets it.
+    /// Advances the confirmed position to `durable`, or only as far as the limit from replication allows.
     fn confirm_up_to(&mut self, durable: u64) {
         let position = match self.confirm_limit {
-            // Nobody knows whether a limit is the end of a record.
+            // The limit may fall within a record, so round it down to a known record's end.
             Some(limit) if limit < durable && !self.store.env.canary(Canary::ShowUnreplicated) => {
                 let below = self.unconfirmed.iter().take_while(|next| next.end <= limit).last();
                 below.map_or(0, |last| last.end)
@@ -180,7 +183,7 @@ impl LogWriter {
         }
     }
 
-    /// Makes everything below `position` visible and wakes parked readers.
+    /// Makes everything below `position` visible to consumers, and wakes their long polls.
     fn confirm(&mut self, position: u64) {
         self.store.log.publish_confirmed(position);
         invariant!(
@@ -192,7 +195,7 @@ impl LogWriter {
             next.queue.publish(next.max);
         }
         while self.lite_changes.front().is_some_and(|(end, _)| *end <= position) {
-            self.lite_changes.pop_front().inspect(|(_, change)| self.store.lite.tell(change));
+            self.lite_changes.pop_front().inspect(|(_, change)| self.store.lite.notify(change));
         }
     }
 }

@@ -26,35 +26,38 @@ use crate::store::options::FlushMode;
 use crate::store::segment::Segment;
 use crate::store::LogWriter;
 
-/// Up to so many bytes are a small write.
+/// The largest write that counts as small, and may go through the mapping.
 const SMALL: usize = 32 << 10;
-/// Bytes of pages that are made and mapped at once for small writes, whose senders wait meanwhile.
+/// The bytes of page cache that are prepared and mapped at once for small writes. The senders wait meanwhile.
 const PIECE_OF_SMALL: u64 = 128 << 10;
-/// Bytes that are made ahead after a lone send. That takes about as long as a client on the same machine needs for its next one.
+/// The bytes of page cache that are prepared in advance after a lone send. That takes about as long as a local client
+/// needs for its next send.
 const PIECE_AHEAD: u64 = 16 << 10;
-/// Bytes of pages that are made at once for large writes. Larger pieces measured no faster.
+/// The bytes of page cache that are prepared at once for large writes. Larger pieces measured no faster.
 const PIECE_OF_LARGE: u64 = 256 << 10;
-/// The same under SYNC_FLUSH, where each piece makes one sync slower.
+/// The bytes of page cache that are prepared at once under SYNC_FLUSH, where each piece slows down one fsync.
 const PIECE_OF_SYNCED: u64 = 1 << 20;
-/// Bytes that are handed to the device at once.
+/// The bytes for which writeback is started at once.
 const WRITTEN_BACK: u64 = 512 << 10;
-/// So far behind the writer: consumers are mostly past it, and no write both makes pages and hands some over.
+/// How far writeback trails the writer. Consumers are mostly past that point, and no single write both prepares pages
+/// and starts writeback.
 const LAG: u64 = PIECE_OF_SMALL * 3 / 2;
 
 /// Positions in the log up to which pages are ready for the writer.
 #[derive(Default)]
 pub(super) struct Pages {
-    /// They are in memory.
+    /// The log position up to which pages are in the page cache.
     made: u64,
-    /// They are mapped for writing as well.
+    /// The log position up to which pages are also mapped for writing.
     mapped: u64,
-    /// What the log's file system is; asked at the first write.
+    /// Whether the log's file system is copy-on-write. It is determined at the first write.
     copy_on_write: Option<bool>,
     writes_in_place: bool,
 }
 
 impl Pages {
-    /// Writes at position `at`, where the log ends. While a sync runs the device gets nothing else: it may be too slow for more.
+    /// Writes `bytes` at position `at`, the log's end. While an fsync runs, no writeback is started, since the disk may
+    /// be too slow for both.
     fn write(&mut self, segment: &Segment, at: u64, bytes: &[u8], flush: FlushMode, syncing: bool) -> io::Result<()> {
         let base = segment.base();
         let end = at + bytes.len() as u64;
@@ -71,7 +74,8 @@ impl Pages {
             FlushMode::Async if bytes.len() > SMALL => PIECE_OF_LARGE,
             FlushMode::Async => PIECE_OF_SMALL,
         };
-        // What is missing of the pieces that this write touches: where it begins in the file, and its length.
+        // Returns the file offset and length of the pages that this write still needs, rounded up to a whole piece, and
+        // advances `ready`.
         let missing = |ready: &mut u64| {
             (end > *ready).then(|| {
                 let from = at.max(*ready);
@@ -107,7 +111,8 @@ impl LogWriter {
         is_near && self.active.as_ref().is_some_and(|segment| (segment.base() + 1..segment.end()).contains(&made))
     }
 
-    /// Makes the next few, if it [wants them](LogWriter::wants_pages). After a failure the write that needs them tries again.
+    /// Prepares the next few pages of the log, if they are [nearly used up](LogWriter::wants_pages). After a failure,
+    /// the write that needs them tries again.
     pub(crate) fn make_pages_ahead(&mut self) {
         let Some(segment) = self.active.as_ref().filter(|it| self.wants_pages() && it.is_allocated()) else { return };
         let from = self.pages.made - segment.base();
@@ -120,7 +125,8 @@ impl LogWriter {
         }
     }
 
-    /// Writes where the log ends, into the active segment, which has the room. On an error the store is poisoned.
+    /// Writes `bytes` at the log's end, in the active segment, which must have room. After an error the store rejects
+    /// writes until it is reopened.
     pub(super) fn put(&mut self, action: &'static str, bytes: &[u8]) -> Result<(), StoreError> {
         let segment = self.active.as_ref().expect("a segment with the room");
         let written = self.pages.write(segment, self.position, bytes, self.store.options.flush, self.syncing);

@@ -16,71 +16,72 @@ use crate::proto::message::{lite, parse, properties};
 use crate::proto::PhysicalOffset;
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::error::StoreError;
-use crate::store::index::Fed;
+use crate::store::index::HashedRecord;
 use crate::store::{derive, paths};
 
-/// The highest number of an entry whose place in its queue's files can be named.
+/// The highest queue offset whose byte position in the queue's files fits an `i64`.
 const NUMBER_MAX: u64 = i64::MAX as u64 / 20;
 
 /// Why a master's bytes are not appended.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReplicateError {
-    /// They are no record, or one for another place: the master's log is damaged there, or the bytes were on the way.
+    /// The bytes are not a valid record for this position. They are corrupt in the master's log, or were corrupted in
+    /// transit.
     #[error("the master's data at {} is not a valid record for that offset: {what}", .at.0)]
     Damaged {
-        /// Where it lies in the log.
         at: PhysicalOffset,
-        /// What is wrong with it.
+        /// Why the record is invalid.
         what: String,
     },
-    /// A file of the master's log ends where none ends here.
+    /// The master's segments have a different size than this broker's.
     #[error(
         "a segment of the master ends at {}, but segments here have {segment_size} bytes: mappedFileSizeCommitLog \
          must be the same",
         .at.0
     )]
     FileSize {
-        /// Where a file ends there.
+        /// The position at which the segments disagree: one broker's segment ends there.
         at: PhysicalOffset,
-        /// How large files are here.
+        /// This broker's segment size.
         segment_size: u64,
     },
-    /// They do not follow what is here.
+    /// The replicated bytes do not begin at this log's end.
     #[error("the master's data starts at {}, but this log ends at {}", .at.0, .end.0)]
     Elsewhere {
-        /// Where they belong.
+        /// The position of the bytes in the master's log.
         at: PhysicalOffset,
-        /// Where the log ends.
+        /// The end of this broker's log.
         end: PhysicalOffset,
     },
-    /// The master keeps messages in a bucket that this broker does not know. Once promoted, it would let groups skip them.
+    /// The master uses object storage, but this broker has no `tieredStoreUrl`. Once promoted, it would let consumer
+    /// groups skip the messages in the bucket.
     #[error(
         "the master's log has a catalog of object storage: give this broker the master's tieredStoreUrl; if the master \
          has given its bucket up, that is `forget`"
     )]
     NeedsBucket,
-    /// The store takes nothing.
+    /// The store rejects writes, or a write has failed.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
 impl LogWriter {
-    /// Whether the log follows a master's from now on. If it does, nothing is appended but what the master has.
+    /// Switches the writer into or out of slave mode, in which it appends only records replicated from the master.
     pub fn set_following(&mut self, following: bool) {
         self.following = following;
     }
 
-    /// Whether the log follows a master's.
+    /// Whether the writer is in slave mode, and appends only replicated records.
     pub fn is_following(&self) -> bool {
         self.following
     }
 
-    /// Appends the whole records at the start of `bytes`, which the master has at `at`, where this log ends, and says how
-    /// many bytes that were. The rest is to come again with what follows it.
+    /// Appends the complete records at the start of `bytes`, and returns their length. `at` is their position at the
+    /// master, and must be this log's end. The caller passes the remaining bytes again, with those that follow.
     ///
     /// # Errors
-    /// Whatever stands before the one record that is wrong has been appended.
+    /// On an invalid record, all records before it have already been appended.
     pub async fn append_replicated(&mut self, at: PhysicalOffset, bytes: &[u8]) -> Result<usize, ReplicateError> {
         if !self.following || at.0 != self.position {
             return Err(ReplicateError::Elsewhere { at, end: self.end() });
@@ -89,7 +90,7 @@ impl LogWriter {
         while done < bytes.len() {
             let len = match self.store.state.refusal() {
                 None => bytes.len() - done,
-                Some(refusal) => self.len_despite(refusal, &bytes[done..])?,
+                Some(refusal) => self.len_accepted_despite(refusal, &bytes[done..])?,
             };
             self.make_segment().await?;
             let appended = self.append_in_segment(&bytes[done..][..len]).await;
@@ -103,9 +104,10 @@ impl LogWriter {
         Ok(done)
     }
 
-    /// How much of `bytes` a store takes that refuses writes. A master whose disk is full deletes only once its slaves have the
-    /// copies and the catalog's records that let it, and their disks are often as full.
-    fn len_despite(&self, refusal: StoreError, bytes: &[u8]) -> Result<usize, StoreError> {
+    /// Returns how much of `bytes` a slave appends although it rejects writes. On a full disk it still takes the
+    /// records that let retention delete segments. The master deletes only once those are replicated, and its slaves'
+    /// disks are often just as full.
+    fn len_accepted_despite(&self, refusal: StoreError, bytes: &[u8]) -> Result<usize, StoreError> {
         if !super::append::is_disk_full(&refusal) {
             return Err(refusal);
         }
@@ -114,7 +116,8 @@ impl LogWriter {
                 || properties::find(&record.properties(), properties::REAL_TOPIC).is_some()
         };
         match parse(bytes, BodyCrc::Trust) {
-            // The catalog's next record may lie behind any others.
+            // Accept everything while retention waits for the bucket, since the catalog's next record may come after
+            // any others.
             _ if self.store.waits_for_bucket() => Ok(bytes.len()),
             Ok(Parsed::Record(record)) if makes_room(&record) => {
                 crate::sometimes!("a full slave copied a record that makes room");
@@ -126,11 +129,8 @@ impl LogWriter {
         }
     }
 
-    /// Appends bytes that the master has where this log ends and that are no record, so that the log goes on behind them.
-    /// They are in no queue, and nobody is given them.
-    ///
-    /// # Errors
-    /// If the disk refuses.
+    /// Appends corrupt bytes from the master's log unchanged, so that replication can continue after them. They get no
+    /// queue entry, and no consumer sees them.
     pub async fn take_damaged(&mut self, at: PhysicalOffset, bytes: &[u8]) -> Result<(), StoreError> {
         self.make_segment().await?;
         let segment = self.active.as_ref().filter(|segment| at.0 + bytes.len() as u64 <= segment.end());
@@ -144,7 +144,7 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Has an active segment with the log's end in it.
+    /// Ensures that the log's end is within an active segment with allocated space.
     async fn make_segment(&mut self) -> Result<(), StoreError> {
         while self.active.as_ref().is_none_or(|active| self.position == active.end()) {
             self.make_room().await?;
@@ -213,12 +213,14 @@ impl LogWriter {
         wrong.map_or(Ok(len), |wrong| if len > 0 { Ok(len) } else { Err(wrong) })
     }
 
-    /// Writes `bytes` and gives the records in them to their queues and to the index.
+    /// Writes replicated `bytes` to the log, adds their `records` to the consume queues, and passes their keys to the
+    /// index.
     async fn append_run(&mut self, bytes: &[u8], records: &[RecordView<'_>]) -> Result<(), StoreError> {
         if bytes.is_empty() {
             return Ok(());
         }
-        // This slave's table may lack the parent, so after a crash only the folder would tell of these records.
+        // Create the lite index's folder first. This slave's topic table may lack the parent topic, so after a crash
+        // only the folder would show that lite records exist.
         if !self.store.lite.is_used() && records.iter().any(|record| lite::is_marked(record.bytes())) {
             self.store
                 .make_lite_folder()
@@ -226,7 +228,7 @@ impl LogWriter {
                 .map_err(StoreError::io_at("create the folder for lite topics", &self.store.options.root))?;
         }
         self.put("write to the commit log", bytes)?;
-        // Each record's entry by itself: a master that lost something may take any of them back.
+        // Track each record separately, because the master may confirm or truncate the log after any of them.
         self.joinable = usize::MAX;
         let mut keys = Vec::with_capacity(records.len());
         let mut queue = None;
@@ -241,13 +243,13 @@ impl LogWriter {
                 queue = None;
             }
             let (code, hashes) = derive::tags_code_and_keys(record, &topic, &self.store.options.delay_levels);
-            keys.push(Fed { at: physical, end: physical + u64::from(record.total_size()), stored, hashes });
+            keys.push(HashedRecord { at: physical, end: physical + u64::from(record.total_size()), stored, hashes });
             let (true, Ok(id)) = (derive::has_entry(record.sys_flag()), u32::try_from(record.queue_id())) else {
                 continue;
             };
             let number = record.queue_offset().0;
             let at = PhysicalOffset(physical);
-            // Mostly a record is the next one of the last one's queue.
+            // Fast path: usually a record continues the previous record's queue.
             let goes_on = |last: &Arc<ConsumeQueue>| last.id() == id && last.next() == number && !last.is_deleted();
             if !queue.as_ref().is_some_and(goes_on) {
                 queue = self.queue_for(&topic, id, number, at).await?;
@@ -270,11 +272,11 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Lets queues of which this log has nothing go on with their master's numbers. Else they would begin lower after a
-    /// promotion, and consumers would pass over their first messages.
+    /// Sets the next offsets of empty queues to the master's, for queues whose messages have all expired there.
+    /// Otherwise they would begin lower after a promotion, and consumers would skip their first messages.
     ///
     /// # Errors
-    /// If the store takes no more queues.
+    /// If the store is at its limit of queues.
     pub fn number_on(&mut self, expired: &ExpiredQueues) -> Result<(), StoreError> {
         for (topic, queues) in expired.next.iter().filter(|(topic, _)| paths::is_directory_name(topic)) {
             for (id, next) in queues.iter().filter(|(_, next)| **next <= NUMBER_MAX) {
@@ -288,7 +290,8 @@ impl LogWriter {
         Ok(())
     }
 
-    /// The queue of the record at `at`, ready for the entry `number`; `None` if the record goes into none.
+    /// Returns the queue for the replicated record at `at`, ready for an entry at offset `number`. `None` if the record
+    /// gets no entry.
     async fn queue_for(
         &mut self,
         topic: &str,
@@ -296,13 +299,15 @@ impl LogWriter {
         number: u64,
         at: PhysicalOffset,
     ) -> Result<Option<Arc<ConsumeQueue>>, StoreError> {
-        // As in recovery no queue can be that long, and no directory have that name; or the topic was deleted since.
+        // As in recovery, skip an impossible offset, a topic that is no valid directory name, and a deleted topic's
+        // record.
         if number > NUMBER_MAX || !paths::is_directory_name(topic) || at < self.store.deleted_at(topic).await {
             return Ok(None);
         }
         let mut queue = self.store.queues.get_or_create(topic, id)?;
         if number < queue.next() && queue.is_bare() {
-            // Its number is that of an older topic of this name, or of a master that is further on.
+            // The empty queue's offset came from an older topic of this name, or from a master that is further ahead.
+            // Reset it.
             self.upkeep.before_push(&queue);
             queue.begin_at(0);
         } else if number < queue.next() {
@@ -316,24 +321,24 @@ impl LogWriter {
                 );
                 return Ok(None);
             }
-            // The topic was deleted on the master and made again. Where that was nobody has told yet; what comes before this
-            // queue's last message is old, and another queue's messages behind it may be new.
+            // Offset 0 again means that the master has recreated the topic, at a position that is not known yet. Delete
+            // only up to this queue's last message, since later messages in other queues may be new.
             let old = PhysicalOffset(queue.extent().last_end);
             self.store.deleted_topics.lock().await.begun_anew.insert(topic.into());
             self.store.delete_topic_below(topic, old).await?;
             self.forget_deleted();
-            // Meanwhile the master may have told of a later deletion.
+            // During the await, the master may have reported a later deletion.
             if at < self.store.deleted_at(topic).await {
                 return Ok(None);
             }
             queue = self.store.queues.get_or_create(topic, id)?;
         }
-        Ok(self.bring_to(&queue, number, at).then_some(queue))
+        Ok(self.advance_queue_to(&queue, number, at).then_some(queue))
     }
 
-    /// Has `number` come next in a queue whose records before it are not in this log; `false` if it cannot be right: it is
-    /// the one field that no checksum covers, and every message takes its bytes of the log.
-    fn bring_to(&mut self, queue: &Arc<ConsumeQueue>, number: u64, at: PhysicalOffset) -> bool {
+    /// Advances the queue to offset `number`, across records that this log lacks. Returns `false` if the log is too
+    /// short for that many messages: the offset is then corrupt, which no checksum detects.
+    fn advance_queue_to(&mut self, queue: &Arc<ConsumeQueue>, number: u64, at: PhysicalOffset) -> bool {
         let extent = queue.extent();
         let next = queue.next();
         if number - next > at.0.saturating_sub(extent.last_end) / OVERHEAD_V1 as u64 {
@@ -363,7 +368,7 @@ impl LogWriter {
         }
     }
 
-    /// Entries of deleted queues wait for nothing.
+    /// Drops the unconfirmed entries of deleted queues.
     fn forget_deleted(&mut self) {
         self.unconfirmed.retain(|next| !next.queue.is_deleted());
     }

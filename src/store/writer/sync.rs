@@ -12,18 +12,19 @@ use crate::store::error::{at_path, StoreError};
 use crate::store::options::FlushMode;
 use crate::store::segment::Segment;
 
-/// A sync has ended; goes to [`LogWriter::finish_sync`].
+/// The result of an fsync of the log. Pass it to [`LogWriter::finish_sync`].
 #[derive(Debug)]
 pub struct SyncDone {
     up_to: u64,
-    /// Store time of the last record it covers.
+    /// The store time of the last record that the fsync covers.
     store_time: Millis,
     result: io::Result<()>,
 }
 
 impl LogWriter {
-    /// Begins a sync of everything appended so far; `None` if all is flushed or a sync is running. Run the future away
-    /// from the writer, so that the next batches gather meanwhile, and bring its value back.
+    /// Returns a future that fsyncs everything appended so far, or `None` if all is flushed or an fsync is running. Run
+    /// it concurrently with the writer, so that the next batches gather meanwhile, and pass its result to
+    /// [`LogWriter::finish_sync`].
     ///
     /// The names and lengths of segments were synced when they were made, so only their bytes are left to do.
     pub fn start_sync(&mut self) -> Option<BoxFuture<'static, SyncDone>> {
@@ -44,15 +45,15 @@ impl LogWriter {
         }))
     }
 
-    /// Takes note of a sync: under SYNC_FLUSH what it covers becomes visible to consumers. Returns the position up to
-    /// which everything is on disk. After a failed one the store is poisoned: a later sync that succeeds would prove
-    /// nothing about these bytes.
+    /// Applies the result of an fsync, and returns the flushed position. Under SYNC_FLUSH, the covered records become
+    /// visible to consumers. After a failed fsync the store rejects writes until it is reopened, because a later
+    /// success would prove nothing about these bytes.
     pub fn finish_sync(&mut self, done: SyncDone) -> Result<PhysicalOffset, StoreError> {
         self.syncing = false;
         match done.result {
             Err(error) if !self.store.env.canary(Canary::IgnoreSyncError) => {
                 crate::sometimes!("the store took no more writes");
-                // The kernel may have dropped what it could not write.
+                // The kernel may have dropped the pages that it could not write, so every read must verify checksums.
                 self.store.trusted_from.store(u64::MAX, Ordering::Relaxed);
                 return Err(self.poison("fsync the commit log", error));
             }
@@ -74,10 +75,11 @@ impl LogWriter {
         Ok(PhysicalOffset(done.up_to))
     }
 
-    /// Whether so much is unsynced that a sync should not wait for its time: the device would idle now and be overrun then.
+    /// Whether so much is unsynced that an fsync should start before its interval is over. Otherwise the disk would
+    /// idle now, and be overloaded later.
     pub fn wants_sync(&self) -> bool {
         const UNSYNCED_BYTES: u64 = 64 << 20;
-        /// Each of them holds a file descriptor.
+        /// The limit on unsynced segments, each of which holds a file descriptor.
         const UNSYNCED_SEGMENTS: u64 = 16;
         let unsynced_max = UNSYNCED_BYTES.min(self.store.segment_size().saturating_mul(UNSYNCED_SEGMENTS));
         self.position.saturating_sub(self.store.log.flushed()) >= unsynced_max

@@ -22,20 +22,20 @@ use crate::store::recovery::{self, Scanner};
 const ZEROS_LEN: u64 = 64 << 10;
 
 impl LogWriter {
-    /// For the start, before anybody reads: nothing is confirmed above what was before. What lies above shows once
-    /// [`LogWriter::set_confirm_limit`] lets it.
+    /// At start-up, before any reader: lowers the confirmed position to the checkpoint's. Later records become visible
+    /// once [`LogWriter::set_confirm_limit`] allows it.
     ///
     /// # Errors
     /// If queue files cannot be read.
     pub fn hold_back(&mut self) -> Result<(), StoreError> {
         let limit = self.upkeep.confirmed_before();
-        // The index holds only what was confirmed.
+        // Only confirmed records are indexed, so the index's position is confirmed too.
         let indexed = self.store.index.as_ref().map_or(0, |_| self.store.dispatched().0);
         self.unconfirm(PhysicalOffset(limit.0.max(indexed).max(self.store.log.min())))
     }
 
-    /// For the start, before anybody reads: nothing is confirmed above `limit`, the end of a record. If the log is then cut
-    /// below what the index holds, the store has to be opened anew.
+    /// At start-up, before any reader: lowers the confirmed position to `limit`, the end of a record. If the log is
+    /// then truncated below the indexed position, the store must be reopened.
     ///
     /// # Errors
     /// If queue files cannot be read.
@@ -63,11 +63,12 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Has the log begin anew at `base`, where its master's oldest file does: there is nothing here, or it lies before that
-    /// file and has expired on the master. Queues keep their numbers. Bring running syncs and jobs back first.
+    /// Discards a slave's whole log, and restarts it at `base`, the start of the master's oldest segment. This log must
+    /// be empty or end at or before `base`. Queues keep their offsets. Finish all running fsyncs and background jobs
+    /// first.
     ///
     /// # Errors
-    /// If the disk refuses; what is left then is the newer part of what was there.
+    /// I/O errors. The newer part of the old log then remains.
     pub async fn begin_anew(&mut self, base: PhysicalOffset) -> Result<(), StoreError> {
         assert!(!self.syncing, "a running sync covers what is to go");
         assert!(base.0 >= self.position, "only what has expired on the master is given up");
@@ -88,9 +89,9 @@ impl LogWriter {
         }
         let disk = Arc::clone(&self.store.env.disk);
         let directory = self.store.options.commit_log_dir.clone();
-        // Oldest first, as they expire: a crash in between leaves no gap.
+        // Remove the oldest segment first, so that a crash leaves no gap.
         while let Some(oldest) = self.store.log.segments().first().cloned() {
-            // Readers finish in the open file. One that cannot be opened is removed all the same.
+            // Keep the file open, so that running reads can finish. If it cannot be opened, it is removed anyway.
             let _ = oldest.pin();
             match disk.remove_file(oldest.path()) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -112,16 +113,18 @@ impl LogWriter {
         self.fit_lite_to_log().await
     }
 
-    /// Cuts the log at `end`, the end of a record. Bring running syncs and jobs back first.
+    /// Truncates the log at `end`, the end of a record, and quarantines the removed bytes. Finish all running fsyncs
+    /// and background jobs first.
     ///
     /// # Errors
-    /// [`StoreError::Confirmed`] if something confirmed lies above. If the disk refuses: the next start recovers whatever is
-    /// left, so the log ends at or behind `end` then.
+    /// [`StoreError::Confirmed`] if a confirmed record lies above `end`. After an I/O error, the next start recovers
+    /// what is left, and the log then ends at or after `end`.
     pub async fn truncate(&mut self, end: PhysicalOffset) -> Result<(), StoreError> {
         self.cut(end, true).await
     }
 
-    /// [`LogWriter::truncate`]. Without `park`, the caller knows that nothing above `end` was ever acknowledged.
+    /// Like [`LogWriter::truncate`], but quarantines the removed bytes only with `park`. Omit that only if nothing
+    /// above `end` was ever acknowledged.
     pub(crate) async fn cut(&mut self, end: PhysicalOffset, park: bool) -> Result<(), StoreError> {
         let end = end.0;
         assert!(!self.syncing, "a running sync covers what is to go");
@@ -131,9 +134,9 @@ impl LogWriter {
         if self.store.env.canary(Canary::ConfirmedTruncated) {
             self.unconfirm(PhysicalOffset(end))?;
         }
-        // What the master said is confirmed counts, whether it has been synced here or not.
-        let told = self.confirm_limit.map_or(self.position, |limit| limit.min(self.position));
-        let confirmed = self.store.log.confirmed().max(told);
+        // Records that the master has confirmed must stay, even if they are not yet fsynced here.
+        let limit_from_master = self.confirm_limit.map_or(self.position, |limit| limit.min(self.position));
+        let confirmed = self.store.log.confirmed().max(limit_from_master);
         if end < confirmed {
             return Err(StoreError::Confirmed { confirmed: PhysicalOffset(confirmed) });
         }
@@ -179,13 +182,15 @@ impl LogWriter {
         self.fit_lite_to_log().await.and(deletions)
     }
 
-    /// A table that is only partly made would give offsets out twice, so a failure poisons the store.
+    /// Reloads the index of lite topics after a truncation. A failure stops all writes, because a partly built index
+    /// would assign offsets twice.
     async fn fit_lite_to_log(&mut self) -> Result<(), StoreError> {
         let fitted = self.store.fit_lite_to_log().await.map_err(at_path(&paths::lite_dir(self.store.root())));
         fitted.map_err(|error| self.poison("rebuild the index of lite topics", error))
     }
 
-    /// What says how long queues are, and up to where the log is synced, says so no more: it would be believed.
+    /// Removes the saved table of queue lengths, and lowers the checkpoint to `end`. Recovery would otherwise trust
+    /// them after the truncation.
     async fn forget_lengths(&mut self, end: u64) -> Result<(), StoreError> {
         let (last, stored) = self.last_before(end).map_err(StoreError::io("read the commit log"))?;
         let store = Arc::clone(&self.store);
@@ -224,7 +229,8 @@ impl LogWriter {
         for queue in cut.into_values().filter(|queue| !queue.is_deleted()) {
             let next = self.first_above(&queue, end)?;
             queue.cut(&self.store.files, next).map_err(StoreError::io("truncate a consume queue"))?;
-            // What several entries waited for together may have been cut in the middle.
+            // One item of `unconfirmed` can cover several entries. If the truncation split one, add an item for the
+            // surviving entries.
             let mut waiting = self.unconfirmed.iter().filter(|other| Arc::ptr_eq(&other.queue, &queue));
             let known = waiting.next_back().map_or(queue.max().0, |last| last.max);
             if known < next {
@@ -234,7 +240,8 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Number of the first unconfirmed entry of `queue` whose record ends above `limit`; what comes next if there is none.
+    /// The offset of the first entry of `queue` whose record ends above `limit`, or the queue's next offset if there is
+    /// none.
     fn first_above(&self, queue: &ConsumeQueue, limit: u64) -> Result<u64, StoreError> {
         let failed = StoreError::io("read a consume queue");
         let min = queue.min().0;
@@ -272,12 +279,13 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Newest first, and each for good before the next: a crash in between leaves no gap.
+    /// Truncates the log's files at `end`. Segments are removed newest first, each with an fsync, so that a crash
+    /// leaves no gap.
     async fn cut_log(&mut self, end: u64) -> io::Result<()> {
         let disk = Arc::clone(&self.store.env.disk);
         let directory = self.store.options.commit_log_dir.clone();
         self.remove_segment_ahead().await.map_err(io::Error::other)?;
-        // Readers stay below the confirmed position, so nobody is in what goes.
+        // Readers stay below the confirmed position, so none is reading the truncated part.
         self.store.log.lower_end(end);
         let was = std::mem::replace(&mut self.position, end);
         self.pages = Pages::default();
@@ -303,7 +311,7 @@ impl LogWriter {
         Ok(())
     }
 
-    /// A segment made ahead of time holds nothing.
+    /// Removes the preallocated next segment, if there is one. It holds no records.
     pub(super) async fn remove_segment_ahead(&mut self) -> Result<(), StoreError> {
         let Some(unused) = self.upkeep.take_unused().await else { return Ok(()) };
         let disk = &self.store.env.disk;

@@ -21,84 +21,88 @@ use crate::store::error::{is_out_of_space, Refusal, StoreError};
 use crate::store::segment::Segment;
 use crate::store::Store;
 
-/// Queues whose entries go to their files in one call of [`LogWriter::maintain`] at most.
+/// The most queues whose entries are written to their files in one call of [`LogWriter::maintain`].
 const QUEUES_PER_PASS: usize = 512;
 /// With more dirty queues than this, none keeps written entries in memory.
 const KEEPING_QUEUES_MAX: usize = 4096;
-/// A queue that got nothing for this long gives its memory back.
+/// A queue that has had no new entry for this long frees its cached entries.
 const COOLING_MS: u64 = 10_000;
-/// The next segment is made when so much of this one is used, or half of it. Its syncs stand behind those of the log, for a
-/// second and more at full speed, and a writer without a segment holds up every send.
+/// The next segment is created once this many bytes of the active one are used, or half of it. That is early, because
+/// its fsyncs can wait over a second behind the log's, and a writer without a segment stalls every send.
 const NEXT_SEGMENT_AFTER_BYTES: u64 = 32 << 20;
 /// How often the checkpoint is written.
 const CHECKPOINT_MS: u64 = 1_000;
-/// How often queue files are synced and the table of queue lengths is written: what recovery has to read again.
+/// How often queue files are fsynced and the table of queue lengths is saved. This bounds how much of the log recovery
+/// must read.
 const QUEUE_SYNC_MS: u64 = 10_000;
-/// How often an idle writer tries again to make a segment that it could not.
+/// How often an idle writer retries after it failed to create a segment.
 const IDLE_RETRY_MS: u64 = 2_000;
 
 type Prepared = Result<Arc<Segment>, Arc<io::Error>>;
 
-/// A segment being made. Its job's value may come back long after the writer waited for it itself, when the next one is
-/// being made already.
+/// A running creation of the next segment. `number` identifies it, because its job's result may arrive after the writer
+/// has awaited it directly and started the next one.
 #[derive(Clone)]
 struct Preparation {
     number: u64,
     segment: Shared<BoxFuture<'static, Prepared>>,
 }
 
-/// State of the work beside appending.
+/// The state of the log writer's background work.
 pub(super) struct Upkeep {
     next: Option<Arc<Segment>>,
-    /// The segment being made. Shared: the writer may have to wait for it itself.
+    /// The creation of the next segment, while it runs. The future is shared, because the writer may have to await it
+    /// too.
     preparing: Option<Preparation>,
-    /// Segments asked for so far; tells one preparation from the next.
+    /// The number of segment creations started so far, which gives each one its id.
     preparations: u64,
-    /// Queues by the time their entries were written, with their length then.
+    /// The queues whose cached entries may be freed later, each with the time of its last write and its length then.
+    /// The oldest is first.
     cooling: VecDeque<(Millis, Arc<ConsumeQueue>, u64)>,
     checkpoint: CheckpointState,
-    /// Those of a queue sync that is under way.
+    /// The snapshot of queue lengths, while an fsync of the consume queues is in progress.
     lengths: Weak<Lengths>,
     preparing_ahead: Trouble,
-    /// When the last preparation ended.
+    /// When the last attempt to create a segment ended.
     prepared_at: Millis,
     allocating: Trouble,
     saving: Trouble,
     saving_queues: Trouble,
 }
 
-/// What the files of the store's state hold and will hold.
+/// The state of saving the checkpoint and the table of queue lengths.
 struct CheckpointState {
-    /// The values as they are true now.
+    /// The checkpoint's current values, which may not be saved yet.
     current: Checkpoint,
     saved: Checkpoint,
     saved_at: Millis,
     files: Option<StateFiles>,
-    /// A queue sync that has begun: everything below `log_end` gets into queue files, then they are synced.
-    gathering: Option<Gathering>,
+    /// A pending fsync of the consume queues. It waits until all entries up to its log position are written to their
+    /// files.
+    queue_sync: Option<QueueSync>,
     queues_synced_at: Millis,
 }
 
-/// The files themselves travel with the job that writes them.
+/// The checkpoint's file and the queue table's. The job that saves them owns them meanwhile.
 pub(crate) struct StateFiles {
     pub(crate) checkpoint: CheckpointFile,
     pub(crate) queue_table: ConfigFile,
 }
 
-struct Gathering {
-    /// The lengths of all queues when it began: what has to be in their files.
+struct QueueSync {
+    /// The lengths of all queues when the fsync was requested. Their files must hold these entries before it starts.
     lengths: Arc<Lengths>,
     store_time: Millis,
-    /// Dirty queues that stood before the others when it began and are still to be written.
+    /// How many of the queues that were dirty when the fsync was requested are still to be written.
     left: usize,
 }
 
-/// A job of [`LogWriter::maintain`] has ended; goes to [`LogWriter::finish_job`].
+/// The result of a job from [`LogWriter::maintain`]. Pass it to [`LogWriter::finish_job`].
 pub struct JobDone(Done);
 
 enum Done {
     Segment(u64, Prepared),
-    Checkpoint { files: StateFiles, saved: Checkpoint, queues: Option<Gathering>, result: io::Result<()> },
+    Checkpoint { files: StateFiles, saved: Checkpoint, queues: Option<QueueSync>, result: io::Result<()> },
 }
 
 impl Upkeep {
@@ -114,7 +118,7 @@ impl Upkeep {
                 saved: checkpoint,
                 saved_at: now,
                 files: Some(files),
-                gathering: None,
+                queue_sync: None,
                 queues_synced_at: now,
             },
             lengths: Weak::new(),
@@ -126,12 +130,12 @@ impl Upkeep {
         }
     }
 
-    /// What was confirmed when the checkpoint was last saved.
+    /// The confirmed position in the last saved checkpoint.
     pub(super) fn confirmed_before(&self) -> PhysicalOffset {
         self.checkpoint.saved.confirmed()
     }
 
-    /// To be called before entries are added to a queue.
+    /// Saves the queue's length for a running snapshot of queue lengths. Call it before adding entries to the queue.
     #[inline]
     pub(super) fn before_push(&self, queue: &ConsumeQueue) {
         if let Some(lengths) = self.lengths.upgrade() {
@@ -149,7 +153,7 @@ impl Upkeep {
         self.next.take()
     }
 
-    /// The segment made ahead, or being made, if any.
+    /// Takes the preallocated next segment, if any. Waits for it if it is still being created.
     pub(super) async fn take_unused(&mut self) -> Option<Arc<Segment>> {
         match (self.next.take(), self.preparing.take()) {
             (None, Some(preparing)) => preparing.segment.await.ok(),
@@ -157,7 +161,8 @@ impl Upkeep {
         }
     }
 
-    /// The state's files and what the checkpoint has to say, for the last save.
+    /// Takes the files of the checkpoint and the queue table, with the checkpoint's current values, for the final save
+    /// at shutdown.
     pub(super) fn take_state(&mut self) -> Result<(StateFiles, Checkpoint), StoreError> {
         let files = self.checkpoint.files.take().ok_or_else(|| {
             StoreError::io("save the checkpoint")(io::Error::other("an earlier save has not completed"))
@@ -165,8 +170,8 @@ impl Upkeep {
         Ok((files, self.checkpoint.current))
     }
 
-    /// The log is cut at `end`, behind a record stored at `store_time`: no queue's length is known on disk, and nothing that was
-    /// stored later is. The state's files must be here.
+    /// Lowers and saves the checkpoint for a truncation at `end`, after a record stored at `store_time`. Cancels any
+    /// pending fsync of the queues, and adopts the emptied `queue_table` file. Fails while a save is running.
     pub(super) async fn begin_again(
         &mut self,
         queue_table: ConfigFile,
@@ -178,7 +183,7 @@ impl Upkeep {
         checkpoint.physic_msg_timestamp = checkpoint.physic_msg_timestamp.min(store_time);
         checkpoint.logics_msg_timestamp = checkpoint.logics_msg_timestamp.min(store_time);
         checkpoint.confirm_phy_offset = checkpoint.confirm_phy_offset.min(end as i64);
-        state.gathering = None;
+        state.queue_sync = None;
         let Some(files) = &mut state.files else { return Err(io::Error::other("an earlier save has not completed")) };
         files.queue_table = queue_table;
         files.checkpoint.save(checkpoint).await?;
@@ -194,9 +199,9 @@ impl Upkeep {
 }
 
 impl LogWriter {
-    /// Does the small things that are due and returns the jobs that may wait for the device, mostly none: run each
-    /// beside the writer and bring its value to [`LogWriter::finish_job`]. To be called every 100 ms to 1 s until
-    /// [`LogWriter::is_settled`], and when [`LogWriter::wants_upkeep`] says so. `now` is monotonic.
+    /// Does the quick work that is due, and returns any jobs that may block on the disk. Run each concurrently with the
+    /// writer, and pass its result to [`LogWriter::finish_job`]. Call this every 100 ms to 1 s until
+    /// [`LogWriter::is_settled`], and whenever [`LogWriter::wants_upkeep`]. `now` is monotonic.
     pub fn maintain(&mut self, now: Millis) -> Vec<BoxFuture<'static, JobDone>> {
         self.write_queues(now);
         self.cool_queues(now);
@@ -206,15 +211,15 @@ impl LogWriter {
         jobs
     }
 
-    /// Whether the segment ahead is due, so that [`LogWriter::maintain`] should not wait for its time.
-    /// Cheap: to be asked after every batch.
+    /// Whether the next segment is due, so that [`LogWriter::maintain`] should be called at once. It is cheap enough to
+    /// call after every batch.
     pub fn wants_upkeep(&self) -> bool {
         self.wants_segment() && !self.upkeep.preparing_ahead.lasts()
     }
 
-    /// Whether log, queues and checkpoint are on disk as they are in memory, so that neither a sync nor
-    /// [`LogWriter::maintain`] has anything left to do. A segment that could not be made is tried again, so that the failure
-    /// ends without a send.
+    /// Whether the log, the queues and the checkpoint are all on disk, so that neither an fsync nor
+    /// [`LogWriter::maintain`] has work left. It is `false` while creating a segment fails, so that the retries
+    /// continue without a send.
     pub fn is_settled(&self) -> bool {
         self.is_saved() && !(self.upkeep.preparing_ahead.lasts() && self.upkeep.next.is_none())
     }
@@ -226,11 +231,11 @@ impl LogWriter {
             && self.dirty.is_empty()
             && self.upkeep.cooling.is_empty()
             && !store.queues_changed.load(Ordering::Acquire)
-            && state.gathering.is_none()
+            && state.queue_sync.is_none()
             && state.saved == self.checkpoint()
     }
 
-    /// What the checkpoint has to say now.
+    /// The checkpoint with its current values.
     fn checkpoint(&self) -> Checkpoint {
         Checkpoint {
             confirm_phy_offset: self.store.log.confirmed().min(self.store.log.flushed()) as i64,
@@ -239,13 +244,13 @@ impl LogWriter {
         }
     }
 
-    /// Takes note of an ended job.
+    /// Applies the result of a job from [`LogWriter::maintain`].
     pub fn finish_job(&mut self, done: JobDone) {
         match done.0 {
             Done::Segment(number, prepared) => self.take_prepared(number, prepared),
             Done::Checkpoint { files, saved, queues, result } => {
-                // The log is what counts: without the checkpoint a recovery only reads more of it.
-                // Two files: the one may find space where the other does not.
+                // A failed save loses no data: recovery only reads more of the log. Track the two files separately,
+                // since one may find disk space when the other does not.
                 match queues {
                     Some(_) => self.upkeep.saving_queues.note("save the queue lengths", &result),
                     None => self.upkeep.saving.note("save the checkpoint", &result),
@@ -259,7 +264,8 @@ impl LogWriter {
                             self.store.queue_table_end.fetch_max(queues.lengths.position.log_end, Ordering::AcqRel);
                         }
                     }
-                    // Entries may be gone from memory and disk alike, and retention would never go on.
+                    // After a failed fsync, queue entries may be lost from both memory and disk, and retention could
+                    // never advance. Stop all writes.
                     Err(error) if self.store.files.has_failed_sync() => {
                         drop(self.poison("fsync the consume queues", error))
                     }
@@ -269,7 +275,7 @@ impl LogWriter {
         }
     }
 
-    /// Waits until the active segment has space, for [`LogWriter::finish_append`].
+    /// Waits until the active segment's space is allocated, or else until the next segment is ready.
     pub(super) async fn make_room(&mut self) -> Result<(), StoreError> {
         if let Some(active) = self.active.clone().filter(|active| !active.is_allocated()) {
             let allocated = active.allocate().await;
@@ -289,7 +295,8 @@ impl LogWriter {
         Ok(())
     }
 
-    /// There is no segment yet or enough of it is used, and the next one does not exist.
+    /// Whether to start creating the next segment: none is ready or in progress, and the active one is missing or used
+    /// far enough.
     fn wants_segment(&self) -> bool {
         let enough = NEXT_SEGMENT_AFTER_BYTES.min(self.store.segment_size() / 2);
         let used = self.active.as_ref().is_none_or(|active| self.position - active.base() >= enough);
@@ -305,7 +312,7 @@ impl LogWriter {
         })
     }
 
-    /// Begins to make the next segment, or joins who is at it.
+    /// Starts to create the next segment, or returns the creation that is already running.
     fn prepare(&mut self) -> Preparation {
         if let Some(preparing) = &self.upkeep.preparing {
             return preparing.clone();
@@ -321,7 +328,7 @@ impl LogWriter {
     }
 
     fn take_prepared(&mut self, number: u64, prepared: Prepared) {
-        // The writer may have waited for it itself, before the job's own value came back.
+        // Ignore a stale result: the writer may have awaited this segment directly before its job returned.
         if self.upkeep.preparing.take_if(|preparing| preparing.number == number).is_none() {
             return;
         }
@@ -352,8 +359,8 @@ impl LogWriter {
                 self.refuse_queue_files(&error);
                 return;
             }
-            if let Some(gathering) = &mut self.upkeep.checkpoint.gathering {
-                gathering.left = gathering.left.saturating_sub(1);
+            if let Some(queue_sync) = &mut self.upkeep.checkpoint.queue_sync {
+                queue_sync.left = queue_sync.left.saturating_sub(1);
             }
             let length = queue.next();
             self.upkeep.cooling.push_back((now, queue, length));
@@ -361,7 +368,7 @@ impl LogWriter {
         self.store.state.allow(Refusal::QueueFiles);
     }
 
-    /// Writes the entries of one queue whose memory is full.
+    /// Writes the entries of one queue that has reached its limit of unwritten entries.
     pub(super) fn write_queue(&mut self, queue: &Arc<ConsumeQueue>) {
         if let Err(error) = self.store.write_entries(queue, KEPT_ENTRIES) {
             self.refuse_queue_files(&error);
@@ -385,12 +392,12 @@ impl LogWriter {
 
     /// Writes the checkpoint, and with it, every now and then, syncs queue files and writes the table of their lengths.
     fn save_state(&mut self, now: Millis) -> Option<BoxFuture<'static, JobDone>> {
-        self.gather(now);
+        self.request_queue_sync(now);
         let flushed = self.store.log.flushed();
         self.upkeep.checkpoint.current = self.checkpoint();
         let state = &mut self.upkeep.checkpoint;
         let gathered = state
-            .gathering
+            .queue_sync
             .as_ref()
             .is_some_and(|queues| queues.left == 0 && queues.lengths.position.log_end <= flushed);
         let due = now.since(state.saved_at) >= CHECKPOINT_MS && state.current != state.saved;
@@ -399,7 +406,7 @@ impl LogWriter {
         }
         let mut files = state.files.take()?;
         state.saved_at = now;
-        let queues = if gathered { state.gathering.take() } else { None };
+        let queues = if gathered { state.queue_sync.take() } else { None };
         if let Some(queues) = &queues {
             state.current.logics_msg_timestamp = queues.store_time.max(state.current.logics_msg_timestamp);
         }
@@ -428,14 +435,16 @@ impl LogWriter {
         }))
     }
 
-    /// Begins a queue sync when one is due and there is something new.
-    fn gather(&mut self, now: Millis) {
+    /// Requests an fsync of the consume queues, with a snapshot of their lengths, if one is due and something has
+    /// changed.
+    fn request_queue_sync(&mut self, now: Millis) {
         let state = &mut self.upkeep.checkpoint;
-        if state.gathering.is_some() || state.files.is_none() {
+        if state.queue_sync.is_some() || state.files.is_none() {
             return;
         }
         let new = self.position > self.store.queue_table_end.load(Ordering::Acquire);
-        // With a bucket the disk may hold only seconds of the log, and a segment goes only once its entries are synced.
+        // Fsync more often when retention waits for it. With object storage the disk may hold only seconds of log, and
+        // a segment is deleted only after its entries are fsynced.
         let store = &self.store;
         let is_awaited = store.tier.has_bucket() && store.unwanted().0 > store.queues_synced.load(Ordering::Acquire);
         let due =
@@ -445,12 +454,13 @@ impl LogWriter {
             let lengths = Lengths::at(self.table_position());
             self.upkeep.lengths = Arc::downgrade(&lengths);
             let state = &mut self.upkeep.checkpoint;
-            state.gathering = Some(Gathering { lengths, store_time: self.last_store_time, left: self.dirty.len() });
+            state.queue_sync = Some(QueueSync { lengths, store_time: self.last_store_time, left: self.dirty.len() });
         }
     }
 }
 
-/// What failed, in the same words for producers, the log and `cluster health`.
+/// Describes the creation of the next segment, so that its errors read the same for producers, in the log and in
+/// `cluster health`.
 fn making_segment(store: &Store) -> String {
     let directory = store.options.commit_log_dir.display();
     format!("create the next segment in {directory} (mappedFileSizeCommitLog={})", store.segment_size())

@@ -12,13 +12,13 @@ const SEGMENT: u64 = 1024;
 enum Part {
     /// The first segment.
     Segment,
-    /// The first segment, without any byte.
+    /// The first segment, as an empty file.
     EmptySegment,
     /// The marker of an unclean exit.
     Crashed,
     /// A file that only metaq writes.
     Ours,
-    /// A checkpoint by which a record was synced.
+    /// A checkpoint that says that a record was fsynced.
     Synced,
     /// A queue table with this log end.
     Table(u64),

@@ -1,4 +1,4 @@
-//! Writes fillers for the numbers of a consume queue that have no record in the log.
+//! Writes placeholder entries (*fillers*) for the offsets of a consume queue that have no record in the log.
 
 use std::io;
 
@@ -8,9 +8,9 @@ use crate::store::error::is_out_of_space;
 use crate::store::recovery::report::Repair;
 
 impl QueueReplay {
-    /// The log has no records for the numbers from the queue's end up to `number`, whose record lies at `before`. Entries
-    /// that are on disk stay, for their records may only be unreadable; the others become fillers. `is_possible` has
-    /// bounded the gap by the room in the log.
+    /// Bridges the gap from the queue's end to offset `number`, whose record is at position `before`. Entries on disk
+    /// stay, since their records may only be unreadable. The other offsets get filler entries. `is_possible` has
+    /// already bounded the gap.
     pub(super) fn fill_gap(&mut self, files: &QueueFiles, log_min: u64, number: u64, before: u64) -> io::Result<()> {
         self.write_piece(files)?;
         let mut at = self.extent.next;
@@ -19,7 +19,8 @@ impl QueueReplay {
         let is_near = base <= files.base(at * UNIT) + files.file_size() || self.bases.contains(&base);
         let has_expired = self.extent.last_end <= log_min;
         if has_expired && !is_near {
-            // No message is left that files of fillers would keep in the queue.
+            // All earlier messages have expired, so restart the queue at `number` instead of writing whole files of
+            // fillers.
             self.start_at(files, number)?;
             self.extent.min = number;
             missing = Some((at, number));
@@ -44,8 +45,8 @@ impl QueueReplay {
         Ok(self.on_disk(files, number)?.is_some_and(|entry| !entry.is_filler() && entry.end().0 <= before))
     }
 
-    /// Writes a filler for `from`, and in a new file for all its numbers below `limit`. On a full disk all fillers below
-    /// `limit` wait in memory. Returns the number behind the last filler.
+    /// Writes a filler entry at offset `from`, or, in a new file, at all its offsets from there up to `limit`. On a
+    /// full disk, all fillers below `limit` are kept in memory. Returns the offset after the last filler.
     fn write_fillers(&mut self, files: &QueueFiles, from: u64, limit: u64) -> io::Result<u64> {
         if self.piece.is_empty() {
             let base = files.base(from * UNIT);
@@ -64,8 +65,8 @@ impl QueueReplay {
         Ok(limit)
     }
 
-    /// Makes the files lead up to `number`: what is missing before it in its file becomes filler, and files that do not
-    /// connect to it go.
+    /// Restarts the queue's files at offset `number`: pads the file that holds it with filler entries, and removes all
+    /// other files.
     pub(super) fn start_at(&mut self, files: &QueueFiles, number: u64) -> io::Result<()> {
         let base = files.base(number * UNIT);
         for &gone in self.bases.iter().filter(|other| **other != base) {

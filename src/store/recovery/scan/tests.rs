@@ -1,4 +1,4 @@
-//! What counts as a whole record. All ways to look at the log have to agree on it.
+//! Tests which bytes count as a valid record. All of the scanner's methods must agree on that.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::paths;
 
 const SEGMENT: u64 = 16_384;
-/// A byte of the body of each record.
+/// An offset within each test record that falls into its body.
 const IN_BODY: usize = 100;
 
 /// A record for the position `at`. Its properties are longer than a page.
@@ -99,7 +99,7 @@ fn the_search_behind_damage_takes_only_a_whole_record_in_its_place() {
     assert_eq!(scanner.next_record(0).unwrap(), 2 * len);
 }
 
-/// Damage ends the log, so a read that fails must not look like it.
+/// Corruption can truncate the log, so an I/O error must not be mistaken for it.
 #[test]
 fn a_failed_read_is_an_error_and_no_damage() {
     let segments = log(&[&record(0)]);
