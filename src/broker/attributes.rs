@@ -56,7 +56,7 @@ pub enum AttributeError {
     Unserved {
         key: String,
         value: String,
-        /// What the broker does instead.
+        /// Why the value is unsupported, and what the broker does instead.
         why: &'static str,
     },
 }

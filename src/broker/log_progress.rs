@@ -40,12 +40,12 @@ pub struct HeldProgress {
 
 impl HeldProgress {
     /// Adds the master's latest progress report.
-    pub fn hold(&mut self, told: LogProgress) {
+    pub fn hold(&mut self, progress: LogProgress) {
         let place = if self.oldest.is_none() { &mut self.oldest } else { &mut self.newest };
         let before = place.take().unwrap_or_default();
-        let delays = told.delays.or(before.delays);
-        let transactions = told.transactions.or(before.transactions);
-        *place = Some(LogProgress { end: told.end, delays, transactions });
+        let delays = progress.delays.or(before.delays);
+        let transactions = progress.transactions.or(before.transactions);
+        *place = Some(LogProgress { end: progress.end, delays, transactions });
     }
 
     /// Takes the next progress report that the log up to position `safe` covers.
@@ -68,12 +68,12 @@ mod tests {
     #[test]
     fn a_slave_that_stays_behind_gets_on_and_misses_no_table() {
         let mut held = HeldProgress::default();
-        let told = |end, has_delays: bool| LogProgress {
+        let report = |end, has_delays: bool| LogProgress {
             end: PhysicalOffset(end),
             delays: has_delays.then(Default::default),
             transactions: None,
         };
-        [told(10, false), told(20, true), told(30, false)].into_iter().for_each(|told| held.hold(told));
+        [report(10, false), report(20, true), report(30, false)].into_iter().for_each(|report| held.hold(report));
         let mut release = |safe| held.release(PhysicalOffset(safe)).map(|it| (it.end.0, it.delays.is_some()));
         assert_eq!([9, 10, 29, 30, 99].map(&mut release), [None, Some((10, false)), None, Some((30, true)), None]);
     }

@@ -22,7 +22,7 @@ use std::sync::Arc;
 /// The id of a master within its broker name; slaves have larger ids.
 pub const MASTER_ID: u64 = 0;
 
-/// A broker's role. Cheap to clone; all clones tell the same.
+/// A broker's role. Clones are cheap and share one state.
 #[derive(Clone, Debug)]
 pub struct Role(Arc<Published>);
 
@@ -35,12 +35,12 @@ struct Published {
 }
 
 impl Role {
-    /// A master takes messages from the start.
+    /// The role of a master, which accepts writes from the start.
     pub fn master() -> Role {
         Role::new(MASTER_ID, true)
     }
 
-    /// A slave; no master of its name is known yet.
+    /// The role of a slave that knows of no master yet.
     pub fn slave(broker_id: u64) -> Role {
         Role::new(broker_id, false)
     }
@@ -54,46 +54,46 @@ impl Role {
         }))
     }
 
-    /// Whether it takes messages, and does by itself what stores some: only a master does.
+    /// Whether this broker accepts messages and runs the background jobs that store some. Only a master does.
     #[inline]
     pub fn takes_writes(&self) -> bool {
         self.0.takes_writes.load(Ordering::Acquire)
     }
 
-    /// Whether it copies a master. One that is being promoted is a slave to the last step.
+    /// Whether this broker refuses writes. A broker that is being promoted is a slave until it accepts them.
     #[inline]
     pub fn is_slave(&self) -> bool {
         !self.takes_writes()
     }
 
-    /// 0 for a master, else the slave's own.
+    /// The broker id: 0 for a master, above 0 for a slave.
     pub fn broker_id(&self) -> u64 {
         self.0.broker_id.load(Ordering::Acquire)
     }
 
-    /// Whether a NameServer names a master of this broker's name: then clients are sent there.
+    /// Whether a NameServer lists a master for this broker name. If so, a slave sends clients there.
     #[inline]
     pub fn master_is_registered(&self) -> bool {
         self.0.master_registered.load(Ordering::Acquire)
     }
 
-    /// What the NameServers say; `true` if they said something else before.
+    /// Records whether the NameServers list a master. Returns `true` if the value changed.
     pub fn set_master_registered(&self, registered: bool) -> bool {
         self.0.master_registered.swap(registered, Ordering::AcqRel) != registered
     }
 
-    /// Whether the role is being changed: nobody begins to follow a master meanwhile.
+    /// Whether a role change is in progress. Replication from a master must not be started meanwhile.
     pub fn is_changing(&self) -> bool {
         self.0.changing.load(Ordering::Acquire)
     }
 
-    /// Another broker has become the master of this one's name meanwhile: what this one still took would be on it alone.
-    /// `true` if it took messages until now.
+    /// Stops accepting writes, because another broker has become the master of this broker name: further messages would
+    /// exist only here. Returns `true` if this broker accepted writes until now.
     pub fn fence(&self) -> bool {
         self.0.takes_writes.swap(false, Ordering::AcqRel)
     }
 
-    /// Whether it was started as a master and takes no messages, see [`Role::fence`].
+    /// Whether this broker has the master's id but refuses writes; see [`Role::fence`].
     pub fn is_fenced(&self) -> bool {
         self.is_slave() && self.broker_id() == MASTER_ID
     }
@@ -103,7 +103,7 @@ impl Role {
         self.0.broker_id.store(id, Ordering::Release);
     }
 
-    /// It is the master from now on.
+    /// Makes this broker the master.
     fn take_writes(&self) {
         self.0.broker_id.store(MASTER_ID, Ordering::Release);
         self.0.master_registered.store(false, Ordering::Release);
@@ -111,76 +111,80 @@ impl Role {
     }
 }
 
-/// What is to be done on the way from a slave to the master.
+/// A step in the promotion of a slave to master.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Take no byte of the old master's log any more.
+    /// Stop replicating the old master's log.
     StopFollowing,
-    /// Have the other slaves leave the old master too, which hangs perhaps and goes on: with one of them it would go on
-    /// acknowledging (ROL-3). None of them may have a newer log, and none be missing that could.
+    /// Make the other slaves disconnect from the old master too. It may only be hanging, and with one slave left it
+    /// could go on acknowledging sends (ROL-3). The step fails if another slave has a newer log, or one that might have
+    /// is unreachable.
     AskOthers,
-    /// Take nothing of its tables any more, and the log for this broker's own, which confirms all of it. Not earlier: a slave
-    /// whose promotion the others refuse has to be able to follow one of them.
+    /// Stop copying the old master's tables. This broker now owns the log, so every record in it counts as confirmed.
+    /// This cannot come earlier: a slave whose promotion the others refuse must still be able to follow one of them.
     StopCopying,
-    /// Offsets above the end of their queue come down to it: the messages between are lost with the old master, and others
-    /// will get their numbers.
+    /// Lower consumer offsets that are above the end of their queue. The messages in between were lost with the old
+    /// master, and new ones will reuse their offsets.
     LowerOffsets,
-    /// Begin an epoch where the log ends, so that every other broker of the name finds where its log parts from this one.
+    /// Begin a new epoch at the log's end, so that the other brokers of the replica group can find where their logs
+    /// diverge from this one.
     BeginEpoch,
-    /// Read what producers have not decided. Only now is what the old master's end cut in two the last thing in the log.
+    /// Load the open transactions before any append, while a commit that lost its op record is still the log's last
+    /// record.
     LoadTransactions,
-    /// Save that it is the master, so that it still is after a restart.
+    /// Persist the master role, so that it survives a restart.
     SaveRole,
-    /// Tell the old master, should it be there, that it is none any more. One that hangs or cannot be reached is told later.
+    /// Notify the old master that it has been replaced. If it hangs or is unreachable, it is notified later.
     Supersede,
-    /// Take messages, and deliver delayed ones. [`Promotion::done`] has published the role when this is next.
+    /// Accept sends, and deliver delayed messages. [`Promotion::done`] has already published the role when it returns
+    /// this step.
     TakeWrites,
-    /// Tell the NameServers.
+    /// Register with the NameServers as the master.
     Register,
 }
 
 /// Why a broker is not promoted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PromoteError {
-    /// There is nothing to do.
+    /// The broker is already the master.
     #[error("this broker is the master")]
     IsMaster,
-    /// One change at a time.
+    /// Another role change is in progress.
     #[error("this broker is being promoted already")]
     UnderWay,
-    /// Two masters would take messages of which each loses some.
+    /// A master is still registered. Two masters would both accept messages, and some would be lost.
     #[error("the NameServers name a master: stop it first")]
     MasterIsThere,
 }
 
-/// A promotion under way. However it ends, another one may begin then.
+/// A promotion in progress. Dropping it allows another one to begin.
 #[derive(Debug)]
 pub struct Promotion {
     role: Role,
     step: Step,
 }
 
-/// How a promotion goes on.
+/// The state of a promotion after a step.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Progress {
-    /// With this step.
+    /// The promotion continues with this step.
     Next(Step),
-    /// It is over: the broker is the master.
+    /// The promotion is complete: the broker is the master.
     Finished,
-    /// It is over, and the broker is a slave as before: have it follow its master again.
+    /// The promotion has failed, and the broker is still a slave. The caller must resume replication from its master.
     GivenUp {
         /// The step that failed.
         step: Step,
-        /// Why.
         why: String,
     },
 }
 
 impl Promotion {
-    /// Begins, with [`Step::StopFollowing`]. `despite_master`: although NameServers name a master.
+    /// Begins a promotion at [`Step::StopFollowing`]. With `despite_master`, it proceeds even if the NameServers list a
+    /// master.
     ///
     /// # Errors
-    /// Why not.
+    /// If the broker is already the master or being promoted, or another master is registered.
     pub fn begin(role: &Role, despite_master: bool) -> Result<Promotion, PromoteError> {
         if role.takes_writes() {
             return Err(PromoteError::IsMaster);
@@ -199,8 +203,8 @@ impl Promotion {
         self.step
     }
 
-    /// The step has been carried out, or not. After [`Step::SaveRole`] there is no way back: what fails then is tried again
-    /// by whoever does it anyway.
+    /// Reports the current step's result, and moves on. A failure abandons the promotion only while the broker refuses
+    /// writes. Later failures are ignored: the periodic jobs repeat that work anyway.
     pub fn done(&mut self, result: Result<(), String>) -> Progress {
         let next = match self.step {
             Step::StopFollowing => Step::AskOthers,

@@ -11,49 +11,48 @@ use super::send::{EntryCode, SendRules};
 use super::topics::TopicView;
 use super::BrokerError;
 
-/// In a copy whose properties did not fit a record: how many of them it lacks.
+/// The property that says how many properties a retry's or dead letter's copy has lost because they did not fit a
+/// record.
 const DROPPED_PROPERTIES: &str = "DROPPED_PROPERTIES";
 
-/// A request to take a message back.
+/// A consumer's request to retry a failed message (CONSUMER_SEND_MSG_BACK).
 #[derive(Clone, Copy, Debug)]
 pub struct SendBackRequest<'a> {
-    /// Where the record lies.
+    /// The failed message's position in the commit log.
     pub offset: i64,
-    /// The consumer group.
     pub group: &'a str,
-    /// Below 0: dead letters; 0: a level longer than the last one; above: that level.
+    /// The retry's delay level. 0 means one level more than the last retry; below 0 means the dead-letter queue.
     pub delay_level: i32,
-    /// How often the message may be consumed, unless the group says it.
+    /// The client's limit on retries, which overrides the group's.
     pub max_reconsume_times: Option<i32>,
     /// The client's version number.
     pub client_version: i32,
 }
 
-/// What to store for it: a copy of the record with another topic, queue and property text. The answer waits for the
-/// disk as that of a send does. (RocketMQ's does not, so a power cut could lose a message which its consumer believes
-/// to be in good hands.)
+/// How to store a message that was sent back: a copy of its record with another topic, queue and property text. The
+/// response waits for the disk like that of a send. (RocketMQ's does not, so a power cut could lose a message that its
+/// consumer has already handed back.)
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SendBackPlan {
-    /// The topic.
     pub topic: String,
-    /// The queue.
     pub queue_id: i32,
     /// The whole property text.
     pub properties: String,
     /// The copy's reconsume times.
     pub reconsume_times: i32,
-    /// For the consume queue.
+    /// The tag hash or delivery time for the consume queue entry.
     pub entry_code: EntryCode,
 }
 
-/// Where the copy will go; the topics to make before.
+/// The shape of the group's retry topic, which the caller creates if it is missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetryQueues {
-    /// Queues of the retry topic.
+    /// The number of queues of the retry topic.
     pub count: i32,
 }
 
-/// The checks that come before the record is read. `None`: the group keeps no retries; answer SUCCESS, store nothing.
+/// The checks that come before the record is read. `None` means that the group has no retries: respond with SUCCESS,
+/// and store nothing.
 pub fn precheck(
     rules: &SendRules,
     request: &SendBackRequest<'_>,
@@ -71,9 +70,10 @@ pub fn precheck(
     Ok((group.retry_queues() > 0).then_some(RetryQueues { count: group.retry_queues() }))
 }
 
-/// What to store. `retry_topic` is the group's, made if it was not there; `message_id` is the offset id of the record.
+/// Decides how to store a message that was sent back. `retry_topic` is the group's retry topic, and `message_id` is the
+/// record's offset id.
 ///
-/// A message that was tried as often as it may goes to the dead letters at once, not after one more delay (DLY-9).
+/// A message that has used up its retries goes to the dead-letter queue at once, not after one more delay (DLY-9).
 pub fn plan(
     rules: &SendRules,
     request: &SendBackRequest<'_>,
@@ -89,8 +89,8 @@ pub fn plan(
     }
     let text = record.properties();
     let origin = record.topic();
-    let asked = request.max_reconsume_times.filter(|_| request.client_version >= version::V3_4_9);
-    let max = asked.unwrap_or(group.retry_max_times());
+    let requested = request.max_reconsume_times.filter(|_| request.client_version >= version::V3_4_9);
+    let max = requested.unwrap_or(group.retry_max_times());
     let tried = record.reconsume_times();
     let reconsume_times = tried.saturating_add(1);
     if tried >= max || request.delay_level < 0 {
@@ -100,10 +100,10 @@ pub fn plan(
     let mut edits = edits_of_copy(&origin, message_id);
     let level = match request.delay_level {
         0 => tried.saturating_add(3),
-        asked => asked,
+        requested => requested,
     };
     let level = rules.levels.clamp(level.max(1));
-    // The group may have asked for more queues after its topic was made.
+    // The group's `retryQueueNums` may have been raised after its retry topic was created.
     let queues = group.retry_queues().min(retry_topic.read_queues()).min(retry_topic.write_queues());
     let retry_queue = (random % queues.max(1) as u64).to_string();
     let level_text = level.to_string();
@@ -111,7 +111,8 @@ pub fn plan(
     edits.push(Edit::Set(properties::REAL_TOPIC, retry_name));
     edits.push(Edit::Set(properties::REAL_QUEUE_ID, &retry_queue));
     let properties = properties::edited(&text, &edits);
-    // No later attempt would fit either, and a retry must not lack a property.
+    // Dead-letter a message whose properties have become too long: a retry must not lose any, and no later attempt
+    // would fit either.
     if properties.len() > PROPERTIES_MAX {
         return Ok(dead_letter(request.group, record, (&origin, message_id), reconsume_times));
     }
@@ -140,9 +141,10 @@ pub(crate) fn dead_letter(
     SendBackPlan { topic, queue_id: 0, properties, reconsume_times, entry_code }
 }
 
-/// A property text that fits a record. If it is too long, the longest properties go, and those that name the message last.
+/// Shortens a property text to fit a record, if necessary. The longest properties are dropped first, and those that
+/// identify the message last.
 pub(crate) fn fitted(text: String) -> String {
-    /// For the count, and for what a redrive adds.
+    /// Room for the count of dropped properties, and for the properties that a redrive adds.
     const SPARE_BYTES: usize = 512;
     const NAMING: [&str; 5] = [
         properties::UNIQ_KEY,
@@ -173,7 +175,7 @@ fn edits_of_copy<'a>(origin: &'a str, message_id: &'a str) -> Vec<Edit<'a>> {
     vec![
         Edit::SetIfAbsent(properties::RETRY_TOPIC, origin),
         Edit::SetIfAbsent(properties::ORIGIN_MESSAGE_ID, message_id),
-        // A delay level replaces them, and the dead letters know no delay.
+        // Remove the timer properties: a retry has a delay level instead, and a dead letter has no delay.
         Edit::Remove(properties::TIMER_DELIVER_MS),
         Edit::Remove(properties::TIMER_DELAY_SEC),
         Edit::Remove(properties::TIMER_DELAY_MS),
@@ -191,7 +193,7 @@ mod tests {
     use crate::proto::message::{parse, BodyCrc, Parsed};
 
     const RECORDS: &[u8] = include_bytes!("../../tests/vectors/store/captured/records.bin");
-    /// A plain message, and one that was handed back once and delivered again.
+    /// The offsets in `RECORDS` of a plain message, and of one that was sent back once and delivered again.
     const PLAIN: usize = 0;
     const RETRIED: usize = 4904;
 
@@ -278,8 +280,8 @@ mod tests {
         }
     }
 
-    /// RTY-1: a refused hand-back is an error for the client, which tries again; only a group that wants no retries
-    /// has its message dropped.
+    /// RTY-1: a refused send-back is an error, so that the client tries again. Only a group without retries has its
+    /// message dropped.
     #[test]
     fn rty_1_refusals_are_errors() {
         let check = |rules: &SendRules, group: Option<&GroupView>| precheck(rules, &request(0, None), group);

@@ -2,8 +2,8 @@
 //!
 //! The master numbers each change that must survive a failover with a *stamp*. A slave's long poll, a [`Question`],
 //! names the stamp up to which it has saved the tables, and the response is [`News`]. Topics and groups come as deltas
-//! while the master still has those, and they fit a page. Offsets and delay progress change with every message, so they
-//! get no stamp, and the slave decides how often to fetch them.
+//! if the master still has those and they fit a page. Offsets and delay progress change with every message, so they get
+//! no stamp, and the slave decides how often to fetch them.
 
 use std::sync::Arc;
 
@@ -15,26 +15,26 @@ use crate::proto::body::group_history::GroupEntry;
 use crate::proto::body::{DataVersion, TopicConfig};
 use crate::proto::pages::{json_len, PAGE_BYTES};
 
-/// How long a master holds a question, in ms.
+/// How long a master holds a slave's long poll for table changes, in ms.
 pub(crate) const HOLD_MS: u64 = 3_000;
 
-/// How far a master's tables are. Each number changes with its table.
+/// The change counters of a master's tables, one per table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct TableMarks {
-    /// The run of the master that counts them.
+    /// The id of the master's current start. Counters of different starts are not comparable.
     pub run: i64,
     pub topics: u64,
     pub groups: u64,
     pub modes: u64,
     pub locks: u64,
     pub users: i64,
-    /// Resets and deletions: changes of offsets that cannot wait.
+    /// The number of offset resets and deletions, which must be replicated at once.
     pub resets: u64,
     pub offsets: u64,
     pub delays: u64,
 }
 
-/// The body of WAIT_TABLE_CHANGE.
+/// A slave's long poll for changes of its master's tables: the body of WAIT_TABLE_CHANGE.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Question {
@@ -42,24 +42,24 @@ pub(crate) struct Question {
     pub start: u64,
     /// Only the master of this epoch responds.
     pub epoch: i32,
-    /// The slave has saved the tables up to here; 0 if it has nothing of this epoch.
+    /// The number of the last table change that the slave has saved; 0 if it has nothing of this epoch.
     pub stamp: u64,
     pub seen: Option<TableMarks>,
-    /// Changes without a stamp are not told before this time has passed.
+    /// How long the master delays a response that would report only new offsets or delay progress.
     pub rest_ms: u64,
-    /// The digest of the clients' subscriptions that the slave has. Older releases copy none.
+    /// The digest of the slave's copy of the clients' subscriptions. Older releases copy none.
     pub subscriptions: Option<u32>,
 }
 
 impl Question {
-    /// Whether a master that has held the question for `waited_ms` responds now.
+    /// Whether a master responds now to this long poll, which has waited for `waited_ms`.
     pub(crate) fn is_due(&self, stamp: u64, marks: &TableMarks, waited_ms: u64) -> bool {
         let has_moved = self.seen.as_ref() != Some(marks);
         stamp != self.stamp || has_moved && waited_ms >= self.rest_ms || waited_ms >= HOLD_MS
     }
 }
 
-/// The entries of a table that changed since the slave's marks, as they are now.
+/// The current values of a table's entries that changed since a slave's last copy.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
 pub(crate) struct Delta<V> {
     pub version: DataVersion,
@@ -68,8 +68,8 @@ pub(crate) struct Delta<V> {
 }
 
 impl<V: Serialize> Delta<V> {
-    /// `changes` are names with their entries, or with `None` if those are gone. Changes that take more than a page give
-    /// no delta, so that the [`News`] fit one frame.
+    /// Builds a delta from the changed names, each with its entry or `None` if deleted. Returns `None` if that exceeds
+    /// a page, so that the response fits one frame.
     pub(super) fn of(version: DataVersion, changes: impl Iterator<Item = (Arc<str>, Option<V>)>) -> Option<Delta<V>> {
         let mut delta = Delta { version, put: Vec::new(), removed: Vec::new() };
         let mut left = PAGE_BYTES;
@@ -84,7 +84,8 @@ impl<V: Serialize> Delta<V> {
     }
 }
 
-/// The response to a [`Question`]. Whatever is read from this master afterwards holds all changes up to `stamp`.
+/// The response to a slave's WAIT_TABLE_CHANGE. Anything fetched from this master afterwards includes all changes up to
+/// number `stamp`.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct News {
@@ -92,25 +93,27 @@ pub(crate) struct News {
     pub marks: TableMarks,
     /// Where the master's log begins.
     pub log_min: u64,
-    /// `None` if the slave has to fetch the whole table.
+    /// The changed topics; `None` if the slave has to fetch the whole table.
     pub topics: Option<Delta<TopicConfig>>,
     pub groups: Option<Delta<GroupEntry>>,
-    /// Whether the master's `brokerPermission` allows writes. Older releases do not say.
+    /// Whether the master's `brokerPermission` allows writes. Older releases do not send it.
     pub writable: Option<bool>,
-    /// The master's `unfinishedRetirement`. Older releases do not say.
+    /// The master's `unfinishedRetirement` setting. Older releases do not send it.
     pub retirement: Option<String>,
-    /// The promised settings that requests have changed. Older releases do not say.
+    /// The settings that apply to the whole replica group, as far as requests have changed them. Older releases do not
+    /// send them.
     pub group_settings: Option<Values>,
-    /// All promised settings that are in effect at the master. Older releases name none.
+    /// The master's values of all settings that affect its guarantees to clients. Older releases send none.
     #[serde(default)]
     pub promises: Values,
-    /// The size of the master's segments. Older releases do not say.
+    /// The size of the master's segments. Older releases do not send it.
     pub segment_size: Option<u64>,
-    /// The clients' subscriptions, if the slave has others.
+    /// The clients' subscriptions, if the slave's copy differs.
     pub subscriptions: Option<Vec<CopiedSubscription>>,
 }
 
-/// The response to CHECK_MASTER, which closes a fetch of whole tables.
+/// The response to CHECK_MASTER, with which a slave verifies after fetching whole tables that their source is still the
+/// master.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct StillMaster {

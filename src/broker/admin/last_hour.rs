@@ -10,12 +10,12 @@ use crate::proto::body::reports::{MinuteSample, MINUTE_MS};
 
 const MINUTES: usize = 60;
 /// The most group or topic names sampled per metric. A further name gets no samples until another one is dropped.
-const ROWS_MAX: usize = 20_000;
+const NAMES_MAX: usize = 20_000;
 
 /// Values by the name of a group or a topic.
 pub(crate) type Values = BTreeMap<Arc<str>, u64>;
 
-/// What a master measures once a minute. A name that is missing counts as 0.
+/// The values that a master measures once a minute. A missing group or topic has the value 0.
 #[derive(Debug, Default)]
 pub(crate) struct Reading {
     /// The lag of each consumer group.
@@ -112,7 +112,7 @@ impl Rings {
             values.get(name).is_some_and(|value| *value > 0) || ring.iter().any(|value| *value > 0)
         });
         for (name, value) in values {
-            if value > 0 && (self.0.len() < ROWS_MAX || self.0.contains_key(&name)) {
+            if value > 0 && (self.0.len() < NAMES_MAX || self.0.contains_key(&name)) {
                 let ring = self.0.entry(name).or_insert_with(|| Box::new([0; MINUTES]));
                 ring[slot] = u32::try_from(value).unwrap_or(u32::MAX);
             }
@@ -194,7 +194,7 @@ mod tests {
     #[test]
     fn the_samples_take_at_most_20_mb() {
         let many = |prefix: &str| -> Values {
-            (0..=ROWS_MAX).map(|number| (Arc::<str>::from(format!("{prefix}{number}")), 1)).collect()
+            (0..=NAMES_MAX).map(|number| (Arc::<str>::from(format!("{prefix}{number}")), 1)).collect()
         };
         let mut hour = LastHour::default();
         for (number, prefix) in [(1, "a"), (2, "b")] {
@@ -202,7 +202,7 @@ mod tests {
             hour.on_reading(minute(number), reading);
         }
         let rows = hour.lags.0.len() + hour.messages_in.0.len() + hour.messages_out.0.len();
-        assert_eq!(rows, 3 * ROWS_MAX);
+        assert_eq!(rows, 3 * NAMES_MAX);
 
         // The allocator adds 16 bytes to a ring, and a B-tree's nodes are over a third full. The names are shared.
         let row_bytes = size_of::<[u32; MINUTES]>() + 16 + 3 * size_of::<(Arc<str>, Box<[u32; MINUTES]>)>();

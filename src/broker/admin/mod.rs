@@ -1,4 +1,4 @@
-//! What a broker counts and reports about itself. `ops::admin` reads the tables and the store for tools.
+//! A broker's statistics and health reports. `ops::admin` reads the tables and the store for tools.
 
 pub(crate) mod balancer_checks;
 pub(crate) mod digests;

@@ -186,9 +186,9 @@ impl ConsumerGroups {
             None => data.group_name.as_str().into(),
         };
         let known = self.groups.get(&name).and_then(|group| group.members.get(&connection.id));
-        let came = known.is_none();
+        let is_new = known.is_none();
         let is_secondary = self.secondary.contains(&connection.id);
-        if came && self.count >= self.limit {
+        if is_new && self.count >= self.limit {
             crate::sometimes!("a consumer was refused at clientsMax");
             out.push(Effect::Report(Report::TableFull { setting: "clientsMax", limit: self.limit }));
             return false;
@@ -232,7 +232,7 @@ impl ConsumerGroups {
         if !registration.without_subscriptions {
             member.fingerprint = fingerprint;
         }
-        if came {
+        if is_new {
             self.count += 1;
             let is_twin =
                 |other: &&Member| other.connection.id != connection.id && &*other.client == client && other.pulls(now);
@@ -243,9 +243,9 @@ impl ConsumerGroups {
             }
             self.connections.entry(connection.id).or_default().insert(name.clone());
         }
-        if came || resubscribed {
-            let topics_changed = !(came && group.absorb(connection.id)) && group.recompute(&name, out);
-            group.tell_if(came || topics_changed, &name, out);
+        if is_new || resubscribed {
+            let topics_changed = !(is_new && group.absorb(connection.id)) && group.recompute(&name, out);
+            group.notify_if(is_new || topics_changed, &name, out);
         }
         needs_full
     }
@@ -301,7 +301,7 @@ impl ConsumerGroups {
             } else {
                 entry.recompute(&name, out);
             }
-            entry.tell_if(true, &name, out);
+            entry.notify_if(true, &name, out);
             left.iter().for_each(|member| entry.note_departure(member));
         }
         self.count -= left.len();
@@ -447,18 +447,18 @@ impl Member {
     /// Replaces the subscriptions with those of a full heartbeat. The latest heartbeat on a connection wins whatever
     /// its versions are, because they come from the client's clock. Returns true if anything changed.
     fn subscribe(&mut self, data: &ConsumerData) -> bool {
-        let mut wanted: BTreeMap<&str, &SubscriptionData> = BTreeMap::new();
+        let mut requested: BTreeMap<&str, &SubscriptionData> = BTreeMap::new();
         for subscription in data.subscription_data_set.iter().take(SUBSCRIPTIONS_MAX) {
-            let named = wanted.entry(&subscription.topic).or_insert(subscription);
+            let named = requested.entry(&subscription.topic).or_insert(subscription);
             if subscription.sub_version > named.sub_version {
                 *named = subscription;
             }
         }
         let before = self.subscriptions.len();
-        self.subscriptions.retain(|topic, _| wanted.contains_key(topic.as_str()));
-        self.ways.retain(|topic, _| wanted.contains_key(topic.as_str()));
+        self.subscriptions.retain(|topic, _| requested.contains_key(topic.as_str()));
+        self.ways.retain(|topic, _| requested.contains_key(topic.as_str()));
         let mut changed = self.subscriptions.len() != before;
-        for (topic, subscription) in wanted {
+        for (topic, subscription) in requested {
             if self.subscriptions.get(topic).is_none_or(|known| !known.is_same_as(subscription)) {
                 self.subscriptions.insert(topic.to_owned(), Arc::new(Subscribed::new(subscription.clone())));
                 changed = true;
@@ -521,7 +521,7 @@ impl Group {
         topics_changed
     }
 
-    fn tell_if(&self, changed: bool, name: &Arc<str>, out: &mut Vec<Effect>) {
+    fn notify_if(&self, changed: bool, name: &Arc<str>, out: &mut Vec<Effect>) {
         if changed && self.notify && self.message_model != MessageModel::Broadcasting {
             let connections = self.members.keys().copied().collect();
             out.push(Effect::NotifyIdsChanged { group: name.clone(), connections });

@@ -88,7 +88,7 @@ impl Broker {
     }
 }
 
-fn told(out: &[Effect]) -> Vec<Vec<u64>> {
+fn notified(out: &[Effect]) -> Vec<Vec<u64>> {
     let connections = |effect: &Effect| match effect {
         Effect::NotifyIdsChanged { connections, .. } => Some(connections.iter().map(|id| id.0).collect()),
         _ => None,
@@ -100,18 +100,18 @@ fn told(out: &[Effect]) -> Vec<Vec<u64>> {
 fn members_are_told_when_one_comes_or_goes_or_topics_change() {
     let mut broker = broker();
     let (_, out) = broker.beat(1, &consumer("a", &[("t", "*", 1)]), 0);
-    assert_eq!(told(&out), [[1]], "itself included");
+    assert_eq!(notified(&out), [[1]], "itself included");
     assert!(out.contains(&Effect::PersistGroups) && out.contains(&Effect::PersistTopics));
     assert!(broker.topics.get("%RETRY%g").is_some(), "with the first heartbeat");
     let (_, out) = broker.beat(2, &consumer("b", &[("t", "*", 1)]), 0);
-    assert_eq!(told(&out), [[1, 2]]);
+    assert_eq!(notified(&out), [[1, 2]]);
     let (_, out) = broker.beat(2, &consumer("b", &[("t", "*", 2)]), 0);
     assert!(out.is_empty(), "the same topics, a newer version");
     let (_, out) = broker.beat(1, &consumer("a", &[("t", "*", 3), ("u", "*", 3)]), 0);
-    assert_eq!(told(&out), [[1, 2]]);
+    assert_eq!(notified(&out), [[1, 2]]);
     let mut out = Vec::new();
     assert_eq!(broker.clients.unregister(ConnectionId(1), "", "g", &mut out).as_deref(), Some("a"));
-    assert_eq!(told(&out), [[2]]);
+    assert_eq!(notified(&out), [[2]]);
     out.clear();
     broker.clients.on_connection_closed(ConnectionId(2), &mut out);
     assert!(out.is_empty() && broker.clients.consumers.is_empty(), "nobody is left to be told");
@@ -122,11 +122,11 @@ fn broadcasting_groups_and_silent_groups_are_not_told() {
     let mut broker = broker();
     let mut data = consumer("a", &[("t", "*", 1)]);
     data.consumer_data_set[0].message_model = MessageModel::Broadcasting;
-    assert_eq!(told(&broker.beat(1, &data, 0).1), Vec::<Vec<u64>>::new());
+    assert_eq!(notified(&broker.beat(1, &data, 0).1), Vec::<Vec<u64>>::new());
     let mut config = broker.groups.get("g").unwrap().config().clone();
     config.notify_consumer_ids_changed_enable = false;
     broker.groups.update(vec![config], WALL, &mut Vec::new()).unwrap();
-    assert_eq!(told(&broker.beat(2, &consumer("b", &[("t", "*", 1)]), 0).1), Vec::<Vec<u64>>::new());
+    assert_eq!(notified(&broker.beat(2, &consumer("b", &[("t", "*", 1)]), 0).1), Vec::<Vec<u64>>::new());
 }
 
 #[test]
@@ -247,7 +247,7 @@ fn silent_members_expire_and_the_others_are_told() {
     broker.clients.on_scan(Millis(120_000), &mut out);
     assert!(out.is_empty());
     broker.clients.on_scan(Millis(120_001), &mut out);
-    assert_eq!(told(&out), [[2]]);
+    assert_eq!(notified(&out), [[2]]);
     assert!(!out.contains(&Effect::Close(ConnectionId(1))), "its producer is alive");
     out.clear();
     broker.clients.on_scan(Millis(170_001), &mut out);
@@ -323,7 +323,7 @@ proptest::proptest! {
             let members: Vec<u64> = broker.clients.consumers.info("g").map_or(Vec::new(), |info| {
                 info.members.iter().map(|member| member.connection.id.0).collect()
             });
-            proptest::prop_assert!(told(&out).iter().all(|connections| *connections == members));
+            proptest::prop_assert!(notified(&out).iter().all(|connections| *connections == members));
             proptest::prop_assert_eq!(broker.clients.consumers.len(), members.len());
             let producers: usize = broker.clients.producers.iter().map(|(_, members)| members.count()).sum();
             proptest::prop_assert_eq!(broker.clients.producers.len(), producers);

@@ -78,10 +78,10 @@ mod tests {
         let levels = DelayLevels::parse("1s 2s").unwrap();
         let mut slave =
             DelayScheduler::new(&levels, 200, saved_progress(Wrapper::default()), |_| None, &mut Vec::new());
-        let told = |offset| Wrapper { data_version: None, offset_table: BTreeMap::from([(1, offset), (9, 3)]) };
-        assert!(slave.follow(told(7)) && slave.take_dirty());
-        assert!(!slave.follow(told(5)) && !slave.take_dirty());
-        assert_eq!(slave.snapshot(Millis(1)).offset_table, told(7).offset_table);
+        let master_table = |offset| Wrapper { data_version: None, offset_table: BTreeMap::from([(1, offset), (9, 3)]) };
+        assert!(slave.follow(master_table(7)) && slave.take_dirty());
+        assert!(!slave.follow(master_table(5)) && !slave.take_dirty());
+        assert_eq!(slave.snapshot(Millis(1)).offset_table, master_table(7).offset_table);
     }
 
     /// DLY-11: a broker resumes from the saved offsets, and keeps those of levels that it does not have.

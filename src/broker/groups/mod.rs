@@ -197,8 +197,8 @@ impl GroupTable {
         if let Some(found) = self.groups.get(group) {
             return Some(found.clone());
         }
-        let wanted = self.rules.auto_create || system::is_system_group(group);
-        if !wanted || names::validate_group(group).is_err() || self.groups.len() >= self.rules.groups_max {
+        let may_create = self.rules.auto_create || system::is_system_group(group);
+        if !may_create || names::validate_group(group).is_err() || self.groups.len() >= self.rules.groups_max {
             return None;
         }
         let created = self.put(SubscriptionGroupConfig::new(group), BTreeMap::new());
@@ -211,11 +211,11 @@ impl GroupTable {
     /// ambiguous in a key of `consumerOffset.json` is refused here, as in RocketMQ's later versions.)
     pub fn update(
         &mut self,
-        asked: Vec<SubscriptionGroupConfig>,
+        requested: Vec<SubscriptionGroupConfig>,
         wall: Millis,
         out: &mut Vec<Effect>,
     ) -> Result<(), BrokerError> {
-        self.update_within(size::SETTINGS_BYTES_MAX, asked, wall, out)
+        self.update_within(size::SETTINGS_BYTES_MAX, requested, wall, out)
     }
 
     /// Like [`GroupTable::update`] for settings copied from another master, but without the size limit: an earlier
@@ -232,12 +232,12 @@ impl GroupTable {
     fn update_within(
         &mut self,
         bytes_max: usize,
-        asked: Vec<SubscriptionGroupConfig>,
+        requested: Vec<SubscriptionGroupConfig>,
         wall: Millis,
         out: &mut Vec<Effect>,
     ) -> Result<(), BrokerError> {
         let mut new = Vec::new();
-        for config in asked {
+        for config in requested {
             let current = self.groups.get(config.group_name.as_str());
             if current.is_none() {
                 names::validate_group(&config.group_name)?;
@@ -301,21 +301,21 @@ impl GroupTable {
             return Err(BrokerError::GroupConfigMissing { group: group.to_owned() });
         };
         let now = !found.is_read_forbidden(topic);
-        let Some(wanted) = readable.filter(|wanted| *wanted != now) else { return Ok(now) };
-        if !wanted && found.forbidden.len() >= size::TOPICS_MAX {
+        let Some(requested) = readable.filter(|requested| *requested != now) else { return Ok(now) };
+        if !requested && found.forbidden.len() >= size::TOPICS_MAX {
             let what = format!("group {group} is at its limit of {} topics that it may not read", size::TOPICS_MAX);
             return Err(BrokerError::GroupConfig { what });
         }
         let mut forbidden = found.forbidden.clone();
         let bits = forbidden.get(topic).copied().unwrap_or(0);
-        let bits = if wanted { bits & !permission::READ } else { bits | permission::READ };
+        let bits = if requested { bits & !permission::READ } else { bits | permission::READ };
         match bits {
             0 => forbidden.remove(topic),
             _ => forbidden.insert(topic.to_owned(), bits),
         };
         self.put(found.config.clone(), forbidden);
         self.changed(wall, out);
-        Ok(wanted)
+        Ok(requested)
     }
 
     /// The number of changes to the table so far.
@@ -511,9 +511,9 @@ mod tests {
     fn updates_are_all_or_none_and_equal_ones_cause_nothing() {
         let mut groups = table(true);
         let mut out = Vec::new();
-        let asked = SubscriptionGroupConfig { retry_max_times: 3, ..SubscriptionGroupConfig::new("g") };
-        assert_eq!(groups.update(vec![asked.clone()], WALL, &mut out), Ok(()));
-        assert_eq!(groups.update(vec![asked.clone()], WALL, &mut out), Ok(()));
+        let requested = SubscriptionGroupConfig { retry_max_times: 3, ..SubscriptionGroupConfig::new("g") };
+        assert_eq!(groups.update(vec![requested.clone()], WALL, &mut out), Ok(()));
+        assert_eq!(groups.update(vec![requested.clone()], WALL, &mut out), Ok(()));
         assert_eq!(out, [Effect::PersistGroups]);
         let illegal = SubscriptionGroupConfig::new("a@b");
         let list = vec![SubscriptionGroupConfig::new("innocent"), illegal];

@@ -124,10 +124,10 @@ impl Member {
     }
 
     /// The lite topics to add and to remove so that the member subscribes to exactly the given ones, which are sorted.
-    fn difference<'a>(&self, wanted: &[&'a Arc<str>]) -> (Vec<&'a Arc<str>>, Names) {
-        let added = Vec::from_iter(wanted.iter().copied().filter(|name| !self.ready.wants(name)));
-        let surplus = self.ready.set_len() + added.len() - wanted.len();
-        let removed = self.ready.set().filter(|name| wanted.binary_search(name).is_err()).take(surplus);
+    fn difference<'a>(&self, target: &[&'a Arc<str>]) -> (Vec<&'a Arc<str>>, Names) {
+        let added = Vec::from_iter(target.iter().copied().filter(|name| !self.ready.wants(name)));
+        let surplus = self.ready.set_len() + added.len() - target.len();
+        let removed = self.ready.set().filter(|name| target.binary_search(name).is_err()).take(surplus);
         (added, removed.cloned().collect())
     }
 }
@@ -138,7 +138,7 @@ impl Group {
     }
 
     /// The members other than `of` that subscribe to the lite topic `name`.
-    fn rivals<'a>(&'a self, of: &'a Reader, name: &str) -> impl Iterator<Item = Holder> + 'a {
+    fn other_subscribers<'a>(&'a self, of: &'a Reader, name: &str) -> impl Iterator<Item = Holder> + 'a {
         self.by_name.of(name).filter(|member| Some(*member) != of.member)
     }
 
@@ -146,7 +146,7 @@ impl Group {
     fn displace(&mut self, by: &Reader, names: &Names, changed: &mut Changed) -> usize {
         let mut lost = BTreeMap::<_, Names>::new();
         for name in names {
-            self.rivals(by, name).for_each(|rival| _ = lost.entry(rival).or_default().insert(Arc::clone(name)));
+            self.other_subscribers(by, name).for_each(|rival| _ = lost.entry(rival).or_default().insert(Arc::clone(name)));
         }
         let mut fewer = 0;
         for (rival, names) in lost {
@@ -190,12 +190,12 @@ impl Subscriptions {
             Action::Replace => {
                 let held = if terms.is_exclusive { self.held_by_others(reader, names) } else { Names::new() };
                 changed.notices.extend(held.iter().map(|name| (Arc::clone(name), contact.clone())));
-                let wanted = Vec::from_iter(names.iter().filter(|name| !held.contains(*name)));
-                digest = Some(digest_of(&wanted));
+                let target = Vec::from_iter(names.iter().filter(|name| !held.contains(*name)));
+                digest = Some(digest_of(&target));
                 match known {
                     Some(member) if member.digest == digest => (Vec::new(), Names::new()),
-                    Some(member) => member.difference(&wanted),
-                    None => (wanted, Names::new()),
+                    Some(member) => member.difference(&target),
+                    None => (target, Names::new()),
                 }
             }
         };
@@ -228,7 +228,7 @@ impl Subscriptions {
 
     fn held_by_others(&self, reader: &Reader, names: &Names) -> Names {
         let Some(group) = self.group(&reader.parent, &reader.group) else { return Names::new() };
-        names.iter().filter(|name| group.rivals(reader, name).next().is_some()).cloned().collect()
+        names.iter().filter(|name| group.other_subscribers(reader, name).next().is_some()).cloned().collect()
     }
 
     /// Records a receive request. Returns `false` for a member that has not subscribed. A wildcard group needs no

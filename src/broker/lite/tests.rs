@@ -32,16 +32,16 @@ fn change(
 #[test]
 fn in_an_exclusive_group_only_an_addition_takes_a_name_from_another_member() {
     let mut all = Subscriptions::default();
-    let told =
+    let notified =
         |changed: Changed| Vec::from_iter(changed.notices.iter().map(|(name, to)| format!("{name} {}", to.client_id)));
     change(&mut all, "a", Action::Add, 0..2, EXCLUSIVE).unwrap();
-    assert_eq!(told(change(&mut all, "b", Action::Add, 1..3, EXCLUSIVE).unwrap()), ["n1 a"]);
-    assert_eq!(told(change(&mut all, "a", Action::Replace, 0..2, EXCLUSIVE).unwrap()), ["n1 a"]);
+    assert_eq!(notified(change(&mut all, "b", Action::Add, 1..3, EXCLUSIVE).unwrap()), ["n1 a"]);
+    assert_eq!(notified(change(&mut all, "a", Action::Replace, 0..2, EXCLUSIVE).unwrap()), ["n1 a"]);
     assert_eq!(BTreeSet::from_iter(all.take(&reader("a"), 9, NOW)), names(0..1));
     assert_eq!(BTreeSet::from_iter(all.take(&reader("b"), 9, NOW)), names(1..3));
 
     change(&mut all, "b", Action::Remove, 1..2, EXCLUSIVE).unwrap();
-    assert!(told(change(&mut all, "a", Action::Replace, 0..2, EXCLUSIVE).unwrap()).is_empty());
+    assert!(notified(change(&mut all, "a", Action::Replace, 0..2, EXCLUSIVE).unwrap()).is_empty());
     assert!(all.wants(&reader("a"), "n1"));
 }
 

@@ -89,10 +89,10 @@ impl QueueLocks {
         let from = after.as_ref().map_or(Unbounded, |(group, _)| Included(Arc::clone(group)));
         let all = self.groups.range::<Arc<str>, _>((from, Unbounded));
         let all = all.flat_map(|(group, locks)| locks.iter().map(move |(queue, lock)| ((group, queue), lock)));
-        let is_behind = |key| after.as_ref().is_none_or(|(group, queue)| key > (group, queue));
+        let is_after_key = |key| after.as_ref().is_none_or(|(group, queue)| key > (group, queue));
         let mut page = SavedLocks { incomplete: self.holders_are_unknown(now), ..SavedLocks::default() };
         let mut left = bytes;
-        for ((group, queue), lock) in all.filter(|(key, lock)| is_behind(*key) && lock.is_live(now)) {
+        for ((group, queue), lock) in all.filter(|(key, lock)| is_after_key(*key) && lock.is_live(now)) {
             let topics = page.groups.entry(group.to_string()).or_default().entry(lock.client.to_string()).or_default();
             topics.entry(queue.topic.to_string()).or_default().push(queue.queue_id);
             // A name may be any text, which JSON makes up to six times as long.

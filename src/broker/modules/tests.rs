@@ -52,8 +52,8 @@ fn a_module_stays_within_fuel_stack_and_memory() {
 
 #[test]
 fn nothing_stays_of_a_call_that_failed() {
-    let spoils = "(if (local.get 2) (then (global.set 0 (i32.const 1)) (unreachable))) (global.get 0)";
-    let mut sandbox = Sandbox::new(&wasm("(global (mut i32) (i32.const 0))", spoils)).unwrap();
+    let corrupts = "(if (local.get 2) (then (global.set 0 (i32.const 1)) (unreachable))) (global.get 0)";
+    let mut sandbox = Sandbox::new(&wasm("(global (mut i32) (i32.const 0))", corrupts)).unwrap();
     assert!(wants(&mut sandbox, b"x").is_err());
     assert_eq!(wants(&mut sandbox, b""), Ok(false));
 }

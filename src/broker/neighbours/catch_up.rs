@@ -33,8 +33,8 @@ impl CatchUp {
     /// Takes the controllers' list of missed changes, and returns the steps that are not done yet. Forgets finished
     /// steps that have left the list.
     pub(crate) fn on_round(&mut self, pending_changes: Vec<PendingChange>) -> Steps {
-        let asked = BTreeSet::from_iter(pending_changes.iter().map(Served::next_step_of));
-        self.done.retain(|step| asked.contains(step));
+        let listed = BTreeSet::from_iter(pending_changes.iter().map(Served::next_step_of));
+        self.done.retain(|step| listed.contains(step));
         let coming = pending_changes.iter().filter_map(|pending| match &pending.row {
             Row::Topic(topic) if pending.creates && (pending.deletion.is_some() || !self.is_done(pending)) => {
                 Some(topic.clone())
@@ -110,20 +110,20 @@ pub(crate) fn topic_update(
 /// The `+key` and `-key` entries that turn the attributes of `own` into those of `theirs`. An existing topic keeps its
 /// creator and its own record of a pause.
 fn attribute_changes(own: Option<&TopicConfig>, theirs: &TopicConfig) -> BTreeMap<String, String> {
-    let mut wanted = theirs.attributes.clone();
+    let mut target = theirs.attributes.clone();
     if let Some(own) = own {
         // Keep the local list of queues for ordering keys if the other broker has none: it stores none while it
         // believes that it is the topic's only broker.
         if let Some((key, list)) = own.attributes.get_key_value(key_queues::ATTRIBUTE) {
-            wanted.entry(key.clone()).or_insert_with(|| list.clone());
+            target.entry(key.clone()).or_insert_with(|| list.clone());
         }
         for key in [attributes::CREATOR, key_pause::ATTRIBUTE] {
-            wanted.remove(key);
-            wanted.extend(own.attributes.get(key).map(|value| (key.to_owned(), value.clone())));
+            target.remove(key);
+            target.extend(own.attributes.get(key).map(|value| (key.to_owned(), value.clone())));
         }
     }
-    let mut changes = attributes::changes(own.map(|own| &own.attributes), &wanted);
-    changes.extend(wanted.get(key_queues::ATTRIBUTE).map(|list| (format!("+{}", key_queues::ATTRIBUTE), list.clone())));
+    let mut changes = attributes::changes(own.map(|own| &own.attributes), &target);
+    changes.extend(target.get(key_queues::ATTRIBUTE).map(|list| (format!("+{}", key_queues::ATTRIBUTE), list.clone())));
     changes
 }
 

@@ -38,9 +38,9 @@ pub enum Teller {
 #[derive(Debug, Default)]
 pub(super) struct Following {
     /// Whether the master's offsets are currently arriving.
-    hears: bool,
+    is_connected: bool,
     /// Whether the master's offsets have arrived at least once since this slave started.
-    heard: bool,
+    has_synced: bool,
 }
 
 impl OffsetTable {
@@ -48,8 +48,8 @@ impl OffsetTable {
     /// for the log ([`log_progress`](crate::broker::log_progress)). `now` is monotonic time.
     pub fn follow(&mut self, master: Wrapper, teller: Teller, now: Millis, out: &mut Vec<Effect>) {
         let until = now.plus(KEEP_MS);
-        let was_away = !std::mem::replace(&mut self.following.hears, true);
-        self.following.heard = true;
+        let was_away = !std::mem::replace(&mut self.following.is_connected, true);
+        self.following.has_synced = true;
         if teller != Teller::Same || was_away {
             for (group, topics) in &mut self.groups {
                 for (topic, queues) in topics {
@@ -62,7 +62,7 @@ impl OffsetTable {
                     // The progress of transactions is valid for one log only, so it is never kept against the master's.
                     let keeps = keeps && **group != *TRANS_CONSUMER_GROUP;
                     for position in queues.values_mut() {
-                        if !position.take_doubt() && keeps {
+                        if !position.take_beyond_log() && keeps {
                             position.keep_over_restart(now, until);
                         }
                         position.keep_at_most(until);
@@ -81,7 +81,7 @@ impl OffsetTable {
     /// [change](Self::changes) number `changes`.
     pub(crate) fn rewinds_after(&self, changes: u64) -> Option<Wrapper> {
         let is_new = self.last_rewind > changes && !self.canaries.has(Canary::RewindUndone);
-        is_new.then(|| self.collect(self.behind(None), REWINDS_BYTES_MAX, Position::is_rewound).0)
+        is_new.then(|| self.collect(self.entries_after(None), REWINDS_BYTES_MAX, Position::is_rewound).0)
     }
 
     /// At a slave: applies the master's [reset or lowered offsets](Self::rewinds_after), replacing higher copies that
@@ -105,14 +105,14 @@ impl OffsetTable {
 
     /// With failover: replaces this slave's offsets with the master's, except for the progress of transactions.
     pub(crate) fn mirror(&mut self, master: &Wrapper, now: Millis, out: &mut Vec<Effect>) {
-        self.following = Following { hears: true, heard: true };
+        self.following = Following { is_connected: true, has_synced: true };
         let before = self.count;
         self.groups.retain(|group, topics| {
             topics.retain(|topic, queues| {
-                let told = master.offset_table.get(&Wrapper::key(topic, group));
+                let at_master = master.offset_table.get(&Wrapper::key(topic, group));
                 queues.retain(|queue_id, position| {
                     position.keep_nothing();
-                    **group == *TRANS_CONSUMER_GROUP || told.is_some_and(|told| told.contains_key(queue_id))
+                    **group == *TRANS_CONSUMER_GROUP || at_master.is_some_and(|at_master| at_master.contains_key(queue_id))
                 });
                 !queues.is_empty()
             });
@@ -180,13 +180,13 @@ impl OffsetTable {
     /// Records that the master is unreachable. Offsets committed here from now on are kept until it returns, and so are
     /// those kept already, which it may not have fetched yet. An offset above its queue's end (`end_of`) is not kept.
     pub fn master_is_away(&mut self, now: Millis, end_of: impl Fn(&str, i32) -> i64) {
-        let was_here = std::mem::replace(&mut self.following.hears, false);
+        let was_here = std::mem::replace(&mut self.following.is_connected, false);
         for (topic, queues) in self.groups.values_mut().flatten() {
             for (queue_id, position) in queues {
                 if was_here {
-                    position.keep_on(now);
+                    position.keep_indefinitely(now);
                 }
-                position.doubt_beyond(end_of(topic, *queue_id));
+                position.unprotect_beyond(end_of(topic, *queue_id));
             }
         }
     }
@@ -205,12 +205,12 @@ impl OffsetTable {
     /// Whether a missing offset really means that the group is new. A slave cannot know that until it has offsets from
     /// its master or from its file.
     pub fn knows_who_is_new(&self) -> bool {
-        self.role.takes_writes() || self.following.heard || self.count > 0
+        self.role.takes_writes() || self.following.has_synced || self.count > 0
     }
 
     /// Until when a slave keeps an offset committed now, even if the master's is lower; `None` on a master.
     pub(super) fn keeps_until(&self, now: Millis) -> Option<Millis> {
-        match (self.role.takes_writes(), self.following.hears) {
+        match (self.role.takes_writes(), self.following.is_connected) {
             (true, _) => None,
             (false, true) => Some(now.plus(KEEP_MS)),
             (false, false) => Some(Millis(i64::MAX)),
@@ -222,7 +222,7 @@ impl OffsetTable {
     pub fn kept(&self, after: Option<&str>, bytes: usize, now: Millis) -> (Wrapper, Option<String>) {
         let with_copies = self.canaries.has(Canary::RewindUndone);
         let is_wanted = |position: &Position| position.is_kept(now) && (with_copies || !position.is_kept_copy(now));
-        let (mut page, next) = self.collect(self.behind(after), bytes, is_wanted);
+        let (mut page, next) = self.collect(self.entries_after(after), bytes, is_wanted);
         page.reset_table.clear();
         (page, next)
     }
@@ -255,9 +255,9 @@ impl OffsetTable {
         let before = self.count;
         self.groups.retain(|group, topics| {
             topics.retain(|topic, queues| {
-                let told =
+                let at_master =
                     **group == *TRANS_CONSUMER_GROUP || master.offset_table.contains_key(&Wrapper::key(topic, group));
-                told || queues.values().any(|position| position.committed().is_none() || position.is_kept(now))
+                at_master || queues.values().any(|position| position.committed().is_none() || position.is_kept(now))
             });
             !topics.is_empty()
         });

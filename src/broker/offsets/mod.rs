@@ -199,8 +199,8 @@ impl OffsetTable {
     /// next request was skipped (OFF-8). A retry queue always begins at its first message, because all of its messages
     /// await a retry (RTY-7).
     pub fn query(&self, group: &str, queue: (&str, i32), zero_if_none: bool, facts: QueueFacts) -> Option<i64> {
-        let told = if self.canaries.has(Canary::PullsForCommits) { Position::pulled } else { Position::committed };
-        if let Some(offset) = self.get(group, queue).and_then(told) {
+        let offset_of = if self.canaries.has(Canary::PullsForCommits) { Position::pulled } else { Position::committed };
+        if let Some(offset) = self.get(group, queue).and_then(offset_of) {
             return Some(offset);
         }
         if !zero_if_none || !facts.topic_exists {
@@ -332,10 +332,10 @@ impl OffsetTable {
     /// and their older commits are ignored. Returns how many queues were copied.
     pub fn clone_group(&mut self, source: &str, destination: &str, topics: &[&str], out: &mut Vec<Effect>) -> usize {
         let Some(from) = self.groups.get(source) else { return 0 };
-        let wanted = |topic: &str| topics.is_empty() || topics.contains(&topic);
+        let is_selected = |topic: &str| topics.is_empty() || topics.contains(&topic);
         let copied: Vec<(Arc<str>, i32, i64)> = from
             .iter()
-            .filter(|(topic, _)| wanted(topic))
+            .filter(|(topic, _)| is_selected(topic))
             .flat_map(|(topic, queues)| queues.iter().map(move |(id, position)| (topic, *id, position)))
             .filter_map(|(topic, id, position)| Some((topic.clone(), id, position.committed()?)))
             .collect();

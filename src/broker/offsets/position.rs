@@ -3,12 +3,12 @@
 //! ```text
 //!             reset              pull: answered with the target      pull at the target
 //! Free ───────────────▶ Waiting ───────────────────────▶ Answered ───────────────────▶ Settling ──▶ Free
-//!   commits count         commits do not count             only the target counts       the last
-//!                                                                                      puller's count
+//!   commits apply         commits are ignored              only the target applies      only the last
+//!                                                                                      puller's apply
 //! ```
 //!
-//! RocketMQ forgets a reset as soon as one pull was answered with it. A client that had not heard the answer yet, or
-//! crashed on it, then brought the old offset back with its next commit (OFF-3, OFF-7).
+//! RocketMQ forgets a reset as soon as it has responded to one pull with it. A client that had not yet processed that
+//! response, or crashed on it, then restored the old offset with its next commit (OFF-3, OFF-7).
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -17,14 +17,15 @@ use super::first::Choice;
 use super::{Activity, HandOver};
 use crate::env::{debug_invariant, Millis};
 
-/// How long after its first answer a reset defends itself, and as long again after the group took it up. Old Java
-/// clients wait 10 s before they act on the answer, and commit the old offset twice meanwhile.
+/// How long a reset is protected against older commits after the first pull response that reports it, and again after
+/// the group has moved. Old Java clients wait 10 s before they act on that response, and commit the old offset twice
+/// meanwhile.
 pub const RESET_GUARD_MS: u64 = 60_000;
 
-/// The most members remembered while a reset settles.
-const TOLD_MAX: usize = 256;
+/// The most members that are remembered as already notified of a reset.
+const NOTIFIED_MAX: usize = 256;
 
-/// Who commits or pulls.
+/// The sender of a commit or a pull.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Who<'a> {
     /// A registered member of the group, by client id.
@@ -46,21 +47,23 @@ impl Who<'_> {
     }
 }
 
-/// What became of a commit. All but [`Commit::Locked`] and [`Commit::NoRoom`] are answered with SUCCESS.
+/// The result of an offset commit. All but [`Commit::Locked`] and [`Commit::NoRoom`] get the response code SUCCESS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Commit {
-    /// It counts.
+    /// The commit was applied.
     Stored,
-    /// A reset is under way; the remark says so.
+    /// The commit was ignored because a reset is in progress; the response's remark says so.
     Resetting,
-    /// It came from a member that does not have the queue any more and would move the one that has it (OTH-7).
+    /// The commit was ignored: it came from a former owner of the queue, and would have moved the current owner
+    /// (OTH-7).
     Late {
-        /// The offset that stays.
+        /// The committed offset, which is unchanged.
         kept: i64,
     },
-    /// The queue is locked, and nobody knows who this is: perhaps a former holder on a new connection.
+    /// The commit was refused: the queue is locked, and the sender is unidentified. It may be a former holder on a new
+    /// connection.
     Locked,
-    /// The table is full.
+    /// The offset table is full.
     NoRoom,
 }
 
@@ -69,23 +72,24 @@ pub(super) struct Position {
     committed: Option<i64>,
     pulled: Option<i64>,
     last_puller: Option<Arc<str>>,
-    /// A reset that is not over; boxed, because it is rare.
+    /// The reset in progress; boxed, because it is rare.
     reset: Option<Box<Reset>>,
-    /// On a slave: until then a lower offset of the master's does not count.
+    /// On a slave: until this time, a lower offset from the master is ignored.
     kept_until: Option<Millis>,
     /// On a slave: the kept offset was copied from an earlier process of the master, not committed here.
     is_copy: bool,
-    /// Since this process began, a commit has lowered it or a reset has set it.
+    /// Whether a commit has lowered the offset, or a reset has set it, since this process started.
     is_rewound: bool,
-    /// On a slave: it stood above the end of the queue while the master was away.
+    /// On a slave: the offset was above the end of the queue while the master was unreachable.
     beyond_log: bool,
-    /// Since a member has pulled or committed.
+    /// The queue's current consumer and its rate; `None` until a member has pulled or committed.
     activity: Option<Box<Activity>>,
     /// This process has given the group its first offset, and nobody has committed since.
     is_untouched: bool,
-    /// Until a commit has passed it, or a member seeks to an earlier offset.
+    /// The messages already acknowledged by POP, after a switch to pulling. Cleared when a commit passes them, or a
+    /// member seeks to an earlier offset.
     hand_over: Option<Box<HandOver>>,
-    /// Until a member's first pull or commit.
+    /// Set while a member is choosing its own start offset, until its first pull or commit.
     pub choice: Option<Box<Choice>>,
 }
 
@@ -93,7 +97,8 @@ pub(super) struct Position {
 struct Reset {
     target: i64,
     phase: Phase,
-    /// The owner of a queue that is moved forward. It may pull just at the target and still hold messages from before.
+    /// In a forward reset, the queue's previous owner, which must be notified in any case: it may pull exactly at the
+    /// target and still hold earlier messages.
     overtaken: Option<Arc<str>>,
 }
 
@@ -105,9 +110,9 @@ enum Phase {
     },
     Settling {
         since: Millis,
-        /// Members that were told of the reset, or began where it leads. They decide for themselves from then on, so
-        /// that members of a broadcasting group, who all pull the same queue, are moved once and not for ever.
-        told: Vec<Arc<str>>,
+        /// The members that were notified of the reset, or started at its target. Their pulls are not redirected again,
+        /// so members of a broadcasting group, which all pull the same queue, are moved once and not for ever.
+        notified: Vec<Arc<str>>,
     },
 }
 
@@ -116,7 +121,7 @@ impl Position {
         Position { committed: Some(committed), ..Position::default() }
     }
 
-    /// A member that has pulled without a commit may have chosen an earlier offset.
+    /// Sets the first committed offset: `offset`, or an earlier one at which a member has already pulled.
     pub(super) fn begin_at(&mut self, offset: i64) {
         self.committed = Some(self.pulled.map_or(offset, |pulled| pulled.min(offset).max(0)));
         self.is_untouched = true;
@@ -126,7 +131,7 @@ impl Position {
         self.is_untouched
     }
 
-    /// A reset counts for more than earlier acks.
+    /// Switches the queue from POP to pulling by `member`. A reset in progress overrides the earlier acknowledgements.
     pub(super) fn hand_over(&mut self, member: &Arc<str>, hand_over: HandOver, now: Millis) {
         if self.reset.is_none() {
             self.committed = Some(hand_over.owed_from(hand_over.received.start).start);
@@ -152,7 +157,8 @@ impl Position {
         self.pulled
     }
 
-    /// `holder` is the client that holds the queue's lock, if one does: of all others no commit counts.
+    /// Applies a commit unless it is stale. `holder` is the client that holds the queue's lock, if any: only it may
+    /// commit.
     pub(super) fn commit(&mut self, offset: i64, by: Who<'_>, holder: Option<&str>, now: Millis) -> Commit {
         self.end_guard(now);
         if holder.is_some() && by == Who::Other {
@@ -169,7 +175,7 @@ impl Position {
         }
         let not_last = self.last_puller.as_ref().is_some_and(|last| !by.is(last));
         if by == Who::Other && not_last && self.reset.is_some() {
-            // It may be a former owner on a new connection.
+            // The unidentified sender may be a former owner on a new connection.
             return Commit::Resetting;
         }
         if matches!(by, Who::Member(_)) {
@@ -192,8 +198,8 @@ impl Position {
         Commit::Stored
     }
 
-    /// A pull that wants to begin at `from`. `Some`: answer PULL_OFFSET_MOVED with that offset, and commit nothing that
-    /// came with the pull.
+    /// Records a pull from offset `from`. `Some(offset)` means: respond with PULL_OFFSET_MOVED and that offset, and
+    /// ignore the pull's commit.
     pub(super) fn pull(&mut self, from: i64, by: Who<'_>, now: Millis) -> Option<i64> {
         self.end_guard(now);
         if let Some(reset) = &mut self.reset {
@@ -207,7 +213,7 @@ impl Position {
             self.hand_over.take_if(|it| from < it.received.start);
             self.active(member, now).on_pull(member, now);
         }
-        // Who has not said who it is may be a former owner on a new connection.
+        // An unidentified puller may be a former owner on a new connection.
         let is_doubtful = by == Who::Other && self.reset.is_some();
         if !is_doubtful && !self.last_puller.as_ref().is_some_and(|last| by.is(last)) {
             self.last_puller = by.client();
@@ -241,18 +247,18 @@ impl Position {
         self.reset.is_some()
     }
 
-    /// Where the group was reset to, until it has taken that up.
+    /// The target offset of a reset, until the group has moved there.
     pub(super) fn pending_reset(&self) -> Option<i64> {
         let reset = self.reset.as_deref()?;
         (!matches!(reset.phase, Phase::Settling { .. })).then_some(reset.target)
     }
 
-    /// What files and slaves hold of it.
+    /// The part that is saved and replicated: the committed offset and the target of a pending reset.
     pub(super) fn saved(&self) -> (Option<i64>, Option<i64>) {
         (self.committed, self.pending_reset())
     }
 
-    /// Takes over a reset at a slave's master, or that it is over; whether that is new.
+    /// At a slave, copies the master's pending reset, or its end (`None`). Returns whether anything changed.
     pub(super) fn follow_reset(&mut self, target: Option<i64>) -> bool {
         let pending = self.pending_reset();
         match target {
@@ -263,7 +269,8 @@ impl Position {
         true
     }
 
-    /// Takes over what a slave's master says. A lower offset does not count while this one is kept.
+    /// At a slave, copies the master's offset, unless it is lower and the local one is still protected. Returns whether
+    /// the offset changed.
     pub(super) fn follow(&mut self, offset: i64, now: Millis) -> bool {
         if self.is_kept(now) && self.committed().is_some_and(|own| own > offset) {
             return false;
@@ -272,7 +279,7 @@ impl Position {
         self.committed.replace(offset) != Some(offset)
     }
 
-    /// The queue ends before the committed offset.
+    /// Lowers the committed offset, and any reset's target, to the queue's `end`.
     pub(super) fn lower(&mut self, end: i64) {
         self.committed = Some(end);
         self.kept_until = None;
@@ -281,7 +288,7 @@ impl Position {
         }
     }
 
-    /// Keeps a commit that counts, on a slave, against lower offsets of the master's.
+    /// On a slave, protects an applied commit against lower offsets from the master until `until`.
     pub(super) fn keep(&mut self, commit: Commit, until: Option<Millis>) {
         if commit == Commit::Stored && until.is_some() {
             self.kept_until = until;
@@ -295,48 +302,48 @@ impl Position {
         self.kept_until = Some(until);
     }
 
-    /// Whether it is kept although no group has committed it here.
+    /// Whether the protected offset was copied from the master before its restart, rather than committed at this slave.
     pub(super) fn is_kept_copy(&self, now: Millis) -> bool {
         self.is_copy && self.is_kept(now)
     }
 
-    /// Whatever the master says counts from now on.
+    /// Ends the protection against lower offsets from the master.
     pub(super) fn keep_nothing(&mut self) {
         self.kept_until = None;
     }
 
-    /// Nothing is kept any longer than this.
+    /// Ends the protection against lower offsets from the master at `until` at the latest.
     pub(super) fn keep_at_most(&mut self, until: Millis) {
         self.kept_until = self.kept_until.map(|kept| kept.min(until));
     }
 
-    /// An offset above the queue's `end` is not kept: it counts messages that the next master may not have, whose places
-    /// others will take.
-    pub(super) fn doubt_beyond(&mut self, end: i64) {
+    /// Stops protecting an offset that is above the queue's `end`: it covers messages that the next master may not
+    /// have, and whose offsets will be reused.
+    pub(super) fn unprotect_beyond(&mut self, end: i64) {
         if self.committed.is_some_and(|own| own > end) {
             self.kept_until = None;
             self.beyond_log = true;
         }
     }
 
-    /// Whether [`doubt_beyond`](Self::doubt_beyond) has doubted it since this was last asked.
-    pub(super) fn take_doubt(&mut self) -> bool {
+    /// Returns and clears the flag that [`unprotect_beyond`](Self::doubt_beyond) found the offset above the queue's end.
+    pub(super) fn take_beyond_log(&mut self) -> bool {
         std::mem::take(&mut self.beyond_log)
     }
 
-    /// What is kept now is kept without an end.
-    pub(super) fn keep_on(&mut self, now: Millis) {
+    /// Extends a current protection against lower offsets from the master indefinitely.
+    pub(super) fn keep_indefinitely(&mut self, now: Millis) {
         if self.is_kept(now) {
             self.kept_until = Some(Millis(i64::MAX));
         }
     }
 
-    /// Whether a lower offset of the master's does not count now.
+    /// Whether this slave's offset is currently protected against a lower one from the master.
     pub(super) fn is_kept(&self, now: Millis) -> bool {
         self.kept_until.is_some_and(|until| now < until)
     }
 
-    /// The commit of `offset` is about to count.
+    /// Asserts the invariants just before a commit of `offset` is applied.
     fn check_commit(&self, offset: i64, by: Who<'_>, holder: Option<&str>) {
         let may_lower = || by == Who::Other || self.last_puller.as_ref().is_none_or(|last| by.is(last));
         debug_invariant!(
@@ -367,9 +374,9 @@ impl Position {
 impl Reset {
     fn pull(&mut self, from: i64, by: Who<'_>, committed: Option<i64>, now: Millis) -> Option<i64> {
         let target = self.target;
-        let must_hear = self.overtaken.take_if(|owner| by.is(owner)).is_some();
+        let must_notify = self.overtaken.take_if(|owner| by.is(owner)).is_some();
         match &mut self.phase {
-            Phase::Waiting | Phase::Answered { .. } if from == target && !must_hear => {
+            Phase::Waiting | Phase::Answered { .. } if from == target && !must_notify => {
                 self.settle(by, now);
                 None
             }
@@ -378,13 +385,13 @@ impl Reset {
                 Some(target)
             }
             Phase::Answered { .. } => Some(target),
-            // A new owner begins at an offset it was told since the reset; whoever does not is a former owner, and must
-            // not become the one whose commits count.
-            Phase::Settling { told, .. } => {
-                let client = by.client().filter(|client| !told.contains(client))?;
+            // A new owner starts at an offset that it fetched after the reset. A member that pulls elsewhere is a
+            // former owner: redirect it, so that it does not become the last puller, whose commits are accepted.
+            Phase::Settling { notified, .. } => {
+                let client = by.client().filter(|client| !notified.contains(client))?;
                 let committed = committed.unwrap_or(target);
-                if told.len() < TOLD_MAX {
-                    told.push(client);
+                if notified.len() < NOTIFIED_MAX {
+                    notified.push(client);
                 }
                 (!(target..=committed).contains(&from)).then_some(committed)
             }
@@ -392,7 +399,7 @@ impl Reset {
     }
 
     fn settle(&mut self, by: Who<'_>, now: Millis) {
-        self.phase = Phase::Settling { since: now, told: by.client().into_iter().collect() };
+        self.phase = Phase::Settling { since: now, notified: by.client().into_iter().collect() };
     }
 }
 
@@ -421,7 +428,8 @@ mod tests {
         assert_eq!(position.committed(), Some(50));
     }
 
-    /// OTH-7: after a restart of the broker nobody is known as the last puller. In doubt messages repeat.
+    /// OTH-7: after a broker restart the last puller is unknown. A lower commit is then accepted: duplicates are safer
+    /// than losses.
     #[test]
     fn oth_7_without_a_known_owner_a_member_may_go_back() {
         let (a, _) = clients();
@@ -440,7 +448,7 @@ mod tests {
         assert_eq!(position.commit(80, Who::Other, None, NOW), Commit::Stored);
     }
 
-    /// OFF-3: the consumer that fetched the instruction crashed; the old offset came back and lower commits were
+    /// OFF-3: the consumer whose pull learned of the reset crashed; the old offset came back, and lower commits were
     /// refused.
     #[test]
     fn off_3_a_reset_survives_the_consumer_that_fetched_it() {
@@ -509,8 +517,8 @@ mod tests {
         assert_eq!(position.commit(501, Who::Member(&a), None, NOW.plus(60_001)), Commit::Stored);
     }
 
-    /// OFF-3 and OFF-7 in all orders of five steps of a former and a new owner: the old offset never comes back, unless
-    /// its owner insists after it was told.
+    /// OFF-3 and OFF-7, for all sequences of five steps by a former and a new owner: the old offset never comes back,
+    /// unless the former owner keeps pulling there after it was notified of the reset.
     #[test]
     fn off_7_all_short_histories() {
         let (a, b) = clients();
@@ -519,12 +527,12 @@ mod tests {
             position.pull(500, Who::Member(&a), NOW);
             position.reset(100);
             let mut steps = history;
-            let mut told = 0;
+            let mut notified = 0;
             let mut insists = false;
             for _ in 0..5 {
                 match steps % 4 {
                     0 => match position.pull(510, Who::Member(&a), NOW) {
-                        Some(_) => told += 1,
+                        Some(_) => notified += 1,
                         None => insists = true,
                     },
                     1 => drop(position.commit(510, Who::Member(&a), None, NOW)),
@@ -533,7 +541,7 @@ mod tests {
                 }
                 steps /= 4;
                 assert!(insists || matches!(position.committed(), Some(100 | 120)), "history {history}");
-                assert!(!insists || told > 0, "history {history}");
+                assert!(!insists || notified > 0, "history {history}");
             }
         }
     }

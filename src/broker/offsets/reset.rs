@@ -2,22 +2,23 @@
 
 use crate::broker::BrokerError;
 
-/// What the tool asked for.
+/// The requested target of an offset reset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResetRequest {
-    /// To the next message to come (`timestamp` −1).
+    /// Reset to the end of the queue (`timestamp` −1).
     Latest,
-    /// To the first message at or after a time; the store's answer to that search.
+    /// Reset to the first message at or after a time.
     AtTime {
-        /// What the search found.
+        /// The offset that the store's search by time found.
         found: i64,
     },
-    /// To an offset.
+    /// Reset to this offset.
     Offset(i64),
 }
 
 impl ResetRequest {
-    /// Whether the result would be another one if the messages in `max..stored_end` were confirmed.
+    /// Whether the reset's target would differ if the messages in `max..stored_end`, which are stored but not yet
+    /// visible to consumers, were confirmed.
     pub(crate) fn awaits_confirmation(self, max: i64, stored_end: i64) -> bool {
         let reaches_the_end = match self {
             ResetRequest::Latest => true,
@@ -28,8 +29,8 @@ impl ResetRequest {
     }
 }
 
-/// The offset a queue that holds `min..max` is reset to. RocketMQ allows an asked offset of max + 1, for which there is
-/// no use; it is taken as max, so that the lag of a group reset to "now" is 0 (OFF-6).
+/// The target offset of a reset in a queue that holds `min..max`. RocketMQ accepts a requested offset of max + 1; it is
+/// treated as max, so that a group that is reset to "now" has a lag of 0 (OFF-6).
 pub fn reset_target(request: ResetRequest, min: i64, max: i64) -> Result<i64, BrokerError> {
     match request {
         ResetRequest::Latest => Ok(max),

@@ -9,31 +9,30 @@ use crate::proto::body::ConsumerOffsetSerializeWrapper as Wrapper;
 
 use super::{OffsetTable, Position};
 
-/// About how long a queue and its offset are in JSON.
+/// The approximate JSON size of a queue id and its offset.
 const QUEUE_BYTES: usize = 16;
 
 /// Pairs of group and topic after which [`OffsetTable::add_groups`] stops.
 const ENTRIES_IN_A_STEP: usize = 128;
 
-/// Group, topic, and where the group stands in its queues.
+/// A group, a topic, and the group's positions in the topic's queues.
 pub(super) type Entry<'a> = (&'a Arc<str>, &'a Arc<str>, &'a BTreeMap<i32, Position>);
 
-/// An offset that stood above the end of its queue.
+/// A committed offset that was above the end of its queue, and was lowered to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lowered {
     /// `topic@group`.
     pub key: String,
-    /// The queue.
     pub queue_id: i32,
-    /// The offset before.
+    /// The offset before it was lowered.
     pub was: i64,
-    /// The queue's end, which it is now.
+    /// The new offset: the queue's end.
     pub is: i64,
 }
 
-/// Brings offsets that stand above their queue's end down to it; `end_of` tells the end. After a power cut under
-/// ASYNC_FLUSH a queue may lack what a group has consumed, and the group would skip the messages that get those numbers
-/// next (DSK-5).
+/// Lowers each offset above its queue's end (`end_of`) to that end. After a power cut under ASYNC_FLUSH, a queue may
+/// have lost messages that a group has consumed, and the group would skip the new messages that reuse those offsets
+/// (DSK-5).
 pub fn lower_to_ends(file: &mut Wrapper, end_of: impl Fn(&str, i32) -> i64) -> Vec<Lowered> {
     let mut lowered = Vec::new();
     for (key, queues) in &mut file.offset_table {
@@ -54,7 +53,7 @@ pub fn lower_to_ends(file: &mut Wrapper, end_of: impl Fn(&str, i32) -> i64) -> V
 }
 
 impl OffsetTable {
-    /// The table of the file. Keys without a group are left out.
+    /// Builds the table from `consumerOffset.json`. Keys without a group are ignored.
     pub fn load(wrapper: Wrapper, version_step: u64, limit: usize) -> OffsetTable {
         let mut table = OffsetTable::new(version_step, limit);
         table.version = wrapper.data_version.unwrap_or_default();
@@ -77,26 +76,27 @@ impl OffsetTable {
         table
     }
 
-    /// Committed offsets and version of one moment. Positions without a committed offset are not part of it.
+    /// All committed offsets, with the data version. Positions without a committed offset are left out.
     pub fn snapshot(&mut self, wall: Millis) -> Wrapper {
         self.step_version(wall);
-        let (mut table, _) = self.collect(self.behind(None), usize::MAX, |_| true);
+        let (mut table, _) = self.collect(self.entries_after(None), usize::MAX, |_| true);
         table.data_version = Some(self.version);
         table.derive_group_topic_map();
         table
     }
 
-    /// A part of that, of about `bytes`, behind the key `after`, with the key it ends with unless it is the last one; see
-    /// [`pages`](crate::proto::pages). It says nothing of the topics of groups.
+    /// A page of the snapshot, of about `bytes`, after the key `after`. Also returns the key to continue after, unless
+    /// it is the last page; see [`pages`](crate::proto::pages). A page has no `group_topic_map`.
     pub fn page(&mut self, after: Option<&str>, bytes: usize, wall: Millis) -> (Wrapper, Option<String>) {
         self.step_version(wall);
-        let (mut page, next) = self.collect(self.behind(after), bytes, |_| true);
+        let (mut page, next) = self.collect(self.entries_after(after), bytes, |_| true);
         page.data_version = Some(self.version);
         (page, next)
     }
 
-    /// Adds the next few groups behind `after` to a [snapshot](OffsetTable::snapshot) that is taken in steps, so that pulls get
-    /// the table in between. A group is never split. Returns the last one, or `None` when there was none.
+    /// Adds the next few groups after `after` to a [snapshot](OffsetTable::snapshot) that is taken in steps, so that
+    /// pulls can use the table in between. A group is never split. Returns the last group added, or `None` if none was
+    /// left.
     pub(crate) fn add_groups(
         &mut self,
         table: &mut Wrapper,
@@ -128,31 +128,31 @@ impl OffsetTable {
         self.updates %= self.version_step;
     }
 
-    /// The queues of a group's topic each, of all that stand behind the key `after`.
-    pub(super) fn behind<'a>(&'a self, after: Option<&str>) -> impl Iterator<Item = Entry<'a>> + use<'a> {
+    /// The entries, one per group and topic, that come after the key `after`.
+    pub(super) fn entries_after<'a>(&'a self, after: Option<&str>) -> impl Iterator<Item = Entry<'a>> + use<'a> {
         let after = after.and_then(Wrapper::split_key).map(|(topic, group)| (Arc::from(topic), Arc::from(group)));
         let (topic, group): (Option<Arc<str>>, Option<Arc<str>>) = after.unzip();
         let from = group.clone().map_or(Unbounded, Included);
         self.groups.range::<Arc<str>, _>((from, Unbounded)).flat_map(move |(name, topics)| {
-            // Within the group that the key is of, what comes behind its topic.
+            // Within the group of the key `after`, start after the key's topic.
             let from = topic.clone().filter(|_| Some(name) == group.as_ref()).map_or(Unbounded, Excluded);
             topics.range::<Arc<str>, _>((from, Unbounded)).map(move |(topic, queues)| (name, topic, queues))
         })
     }
 
-    /// Committed offsets and resets of the positions that are `wanted`, up to about `bytes`, and the key that these end with if
-    /// there are more.
+    /// Collects the committed offsets and pending resets of the selected positions, up to about `bytes`. Also returns
+    /// the last key if more entries follow.
     pub(super) fn collect<'a>(
         &self,
         entries: impl Iterator<Item = Entry<'a>>,
         bytes: usize,
-        wanted: impl Fn(&Position) -> bool,
+        is_selected: impl Fn(&Position) -> bool,
     ) -> (Wrapper, Option<String>) {
         let mut table = Wrapper::default();
         let mut left = bytes;
         let mut last = None;
         for (group, topic, queues) in entries {
-            let queues = queues.iter().filter(|(_, position)| wanted(position));
+            let queues = queues.iter().filter(|(_, position)| is_selected(position));
             let committed = queues.clone().filter_map(|(id, position)| Some((*id, position.committed()?)));
             let committed: BTreeMap<i32, i64> = committed.collect();
             let resets = queues.filter_map(|(id, position)| Some((*id, position.pending_reset()?)));

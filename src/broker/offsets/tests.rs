@@ -65,7 +65,7 @@ fn inv_off_3_an_earlier_start_moves_no_group_forward() {
 #[test]
 fn inv_off_3_a_member_that_chooses_its_offset_goes_on_where_the_last_one_has_read() {
     let [a, b] = ["a", "b"].map(Arc::<str>::from);
-    // `a` has pulled at 4 without a commit. Then `member` is told of no offset.
+    // `a` has pulled at 4 without a commit. Then `member`'s offset query returns "not found".
     let asked_by = |member: &str| {
         let mut table = table();
         pull(&mut table, 4, None, &a);
@@ -128,7 +128,7 @@ fn off_7_the_pull_that_fetches_a_reset_does_not_undo_it() {
     assert_eq!(again.committed_offset("g", "t", 0), Some(45), "after a restart");
 }
 
-/// OTH-7: the report names everyone and the numbers.
+/// OTH-7: the report names the client, the group, the queue and both offsets.
 #[test]
 fn oth_7_a_late_commit_is_reported() {
     let mut table = table();
@@ -160,7 +160,7 @@ fn off_4_nothing_of_a_deleted_topic_stays() {
     assert!(table.is_empty());
 }
 
-/// OFF-8: a message that came between the question for the offset and the start was skipped.
+/// OFF-8: a message that arrived between a consumer's offset query and its first pull was skipped.
 #[test]
 fn off_8_an_empty_queue_begins_at_0() {
     let table = table();
@@ -246,7 +246,7 @@ fn the_files_of_apache_brokers_are_read_and_kept() {
         let mut table = OffsetTable::load(loaded.clone(), 500, 100);
         let mut kept = table.snapshot(WALL);
         assert_eq!((&kept.offset_table, kept.data_version), (&loaded.offset_table, loaded.data_version));
-        // The order of the topics in it carries nothing.
+        // The order of the topics in `group_topic_map` does not matter.
         let mut listed = loaded.group_topic_map.unwrap();
         listed.values_mut().for_each(|topics| topics.sort());
         assert_eq!(kept.group_topic_map.take(), Some(listed));
@@ -286,7 +286,7 @@ fn off_7_a_reset_survives_a_restart_and_goes_to_slaves() {
     assert_eq!(commit, Commit::Stored);
 }
 
-/// A former owner that comes back on a new connection has not said who it is yet.
+/// A former owner that reconnects is unidentified until its next heartbeat.
 #[test]
 fn off_7_a_nameless_commit_does_not_undo_a_reset_that_was_taken_up() {
     let mut table = table();

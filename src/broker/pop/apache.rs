@@ -1,7 +1,8 @@
 //! Recovers the unacknowledged POP messages from a store that an Apache broker has written.
 //!
-//! Apache moves a group's offset when it hands messages out. It writes a check point for each batch and a record for each
-//! ack, as timed messages for its revive topic. A check point without its acks names messages that are open.
+//! Apache advances a group's offset when it delivers messages. It writes a checkpoint for each batch and a record for
+//! each ack, as timed messages for its revive topic. So a checkpoint without matching acks identifies unacknowledged
+//! messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -33,7 +34,7 @@ struct Body {
     invisible_ms: i64,
     #[serde(rename = "n")]
     count: u8,
-    /// Distances from `start`. Without them the offsets are consecutive.
+    /// The messages' offsets relative to `start`. If absent, the offsets are consecutive.
     #[serde(rename = "d")]
     distances: Option<Vec<i64>>,
     /// Bit i: message i was acknowledged before the check point was written.
@@ -48,16 +49,16 @@ struct Body {
 /// Group, queue, offset and `popTime`.
 type Delivery = (Arc<str>, QueueKey, i64, i64);
 
-/// Takes check points and acks in any order.
+/// Collects Apache's POP checkpoints and acks, in any order, to find the unacknowledged messages.
 #[derive(Default)]
 pub(crate) struct InFlight {
-    /// With the wall-clock time at which each becomes visible.
+    /// The deliveries in checkpoints, each with the wall-clock time at which its message becomes visible again.
     given: BTreeMap<Delivery, Millis>,
     acked: BTreeSet<Delivery>,
 }
 
 impl InFlight {
-    /// Anything but a check point or an ack is ignored.
+    /// Adds a record of the revive topic. Anything but a checkpoint or an ack is ignored.
     pub(crate) fn on_record(&mut self, tag: &str, body: &[u8]) {
         let Ok(body) = from_slice::<Body>(body) else { return };
         let group = Arc::<str>::from(body.group);
@@ -80,7 +81,7 @@ impl InFlight {
         }
     }
 
-    /// The open offsets of each group and queue, with the wall-clock times at which they become visible.
+    /// The unacknowledged offsets of each group and queue, with the wall-clock times at which they become visible.
     pub(crate) fn into_open(self) -> BTreeMap<(Arc<str>, QueueKey), BTreeMap<u64, Millis>> {
         let mut open = BTreeMap::<_, BTreeMap<_, _>>::new();
         for ((group, queue, offset, _), visible) in

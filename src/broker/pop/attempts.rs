@@ -1,4 +1,5 @@
-//! The attempt ids of leases, so that the next master can repeat a response that was lost with its predecessor.
+//! Persists the attempt ids of POP requests. A client repeats its attempt id when it retries a request, so the next
+//! master can repeat a response that was lost with its predecessor.
 //!
 //! They are a property of a journal record, not operations in its body: releases that do not know them read the record as before.
 
@@ -11,10 +12,10 @@ use super::{Number, Token};
 use crate::proto::message::properties;
 
 const PROPERTY: &str = "ATTEMPTS";
-/// Of one record, before base64. Further attempts are left out.
+/// The size limit of one journal record's attempts, before base64. Further attempts are left out.
 const BYTES_MAX: usize = 16 << 10;
 
-/// What one receive got from one ledger.
+/// The messages that one POP request, identified by its attempt id, got from one queue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Attempt {
     pub number: Number,
@@ -39,7 +40,8 @@ pub(crate) fn encode(attempts: &[Attempt], bytes_max: usize) -> String {
     text
 }
 
-/// The attempts in a record's properties, up to the first that cannot be read. Without one, its leases only run out.
+/// The attempts in a record's properties, up to the first unreadable one. The response of a lost attempt cannot be
+/// repeated, so its messages wait for their invisible time.
 pub(crate) fn decode(text: &str) -> Vec<Attempt> {
     let bytes =
         properties::find(text, PROPERTY).and_then(|value| STANDARD_NO_PAD.decode(value).ok()).unwrap_or_default();
@@ -63,7 +65,7 @@ mod tests {
         assert_eq!(encode(&[], usize::MAX), "");
     }
 
-    /// A stored folder cannot show this, because its leases run out.
+    /// A stored data folder cannot test this format, because the leases in it have expired.
     #[test]
     fn the_released_property_is_read() {
         let value = include_str!("../../../tests/released/8/attempts.txt").trim_end();

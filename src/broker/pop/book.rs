@@ -1,4 +1,5 @@
-//! [`Book`]: all POP ledgers of a broker, and their changes that are not in the journal yet. `now` is monotonic time.
+//! [`Book`]: all POP ledgers of a broker (one group's delivery state in one queue each), and their changes that are not
+//! in the journal yet. `now` is monotonic time.
 
 mod holders;
 mod leases;
@@ -16,7 +17,7 @@ pub use snapshot::PopSnapshot;
 
 use super::attempts::Attempt;
 use super::checkpoints::{state_bytes, Checkpoints};
-use super::ledger::{Moment, Open, Scope, Stand};
+use super::ledger::{Moment, Open, Scope, Phase};
 use super::{Ledger, Number, Op, Place, Token, Turn};
 use crate::broker::offsets::Pace;
 use crate::broker::QueueKey;
@@ -26,13 +27,14 @@ use crate::proto::PhysicalOffset;
 #[derive(Debug, Default)]
 struct Group {
     queues: BTreeMap<QueueKey, Number>,
-    /// The ledgers of incarnations, by their ids.
+    /// The group's ledgers for lite topics, by the id of the lite topic's incarnation.
     incarnations: BTreeMap<u64, Number>,
     compact_tables: BTreeSet<Number>,
-    /// The table of each incarnation that has a compact offset. While an incarnation also has a ledger, that counts.
+    /// For each idle lite topic whose ledger was reduced to one offset: the table that holds the offset. If the lite
+    /// topic also has a ledger, that takes precedence.
     compacted: BTreeMap<u64, Number>,
     open: usize,
-    /// Of the messages that it finishes in all incarnations.
+    /// The rate at which the group finishes messages, over all its lite topics.
     lite_pace: Option<Pace>,
 }
 
@@ -40,26 +42,28 @@ struct Group {
 pub(crate) struct Book {
     ledgers: BTreeMap<Number, Ledger>,
     groups: BTreeMap<Arc<str>, Group>,
-    /// Open messages of all ledgers, and those of them whose dead letters are being stored.
+    /// The number of unacknowledged messages in all ledgers. `dead_letterings` counts those that are being
+    /// dead-lettered.
     open: usize,
     dead_letterings: usize,
-    /// Compact offsets in all tables.
+    /// The number of idle lite topics, over all groups, whose ledger was reduced to one offset.
     compacted: usize,
     pub(super) next_number: Number,
     epoch: i32,
-    /// The latest `pop_time` so far, and the earliest from now on: a ledger's handles must not fit its successor.
+    /// The latest `pop_time` issued so far. Removing a ledger raises `earliest_pop_time` above it, so that old receipt
+    /// handles cannot match in the ledger's successor.
     latest_pop_time: i64,
     earliest_pop_time: i64,
     holders: BTreeMap<Holder, Holdings>,
     pending: Vec<Op>,
-    /// The attempt ids of the leases since the last turn.
+    /// The attempt ids of the POP requests served since the last write to the journal.
     attempts: Vec<Attempt>,
     pub(super) checkpoints: Checkpoints,
-    /// Ledgers whose oldest open offset may have moved.
+    /// The ledgers whose oldest unacknowledged offset may have changed.
     moved: BTreeSet<Number>,
-    /// Groups whose waiting receives have to look again.
+    /// The groups whose long-polling POP requests must be woken.
     woken: Vec<Arc<str>>,
-    /// The same for lite topics.
+    /// The lite topics whose long-polling POP requests must be woken.
     woken_incarnations: Vec<WokenIncarnation>,
     canaries: Canaries,
 }
@@ -69,23 +73,24 @@ impl Book {
         Book { epoch, canaries, ..Book::default() }
     }
 
-    /// The epoch in the tokens that it gives out.
+    /// The master's epoch, which goes into all receipt handles.
     pub(crate) fn epoch(&self) -> i32 {
         self.epoch
     }
 
-    /// With small segments, States are written again sooner: after a quarter of a segment.
+    /// Sets the log's segment size. With small segments, ledger snapshots are rewritten sooner: after a quarter of a
+    /// segment.
     pub(crate) fn fit_to_segments(&mut self, segment_bytes: u64) {
         self.checkpoints.segment_bytes =
             Some(segment_bytes).filter(|_| !self.canaries.has(Canary::PopStatesNotRewritten));
     }
 
-    /// How many ledgers it has.
+    /// The number of ledgers.
     pub(crate) fn len(&self) -> usize {
         self.ledgers.len()
     }
 
-    /// The open messages of all groups.
+    /// The number of delivered but unacknowledged messages of all groups.
     pub(crate) fn open(&self) -> usize {
         self.open
     }
@@ -94,18 +99,18 @@ impl Book {
         self.numbered(*self.groups.get(group)?.queues.get(queue)?)
     }
 
-    /// Whether the group has a ledger in any of the first `queues` of the topic.
+    /// Whether the group has POP state in any of the topic's first `queues` queues.
     pub(crate) fn consumes(&self, group: &str, topic: &str, queues: i32) -> bool {
         let is_meant = |queue: &QueueKey| *queue.topic == *topic && queue.queue_id < queues;
         self.groups.get(group).is_some_and(|group| group.queues.keys().any(is_meant))
     }
 
-    /// Those in which a group has ledgers, each once for each queue.
+    /// The topics that a group consumes by POP, each repeated once per queue.
     pub(crate) fn topics_of(&self, group: &str) -> impl Iterator<Item = &Arc<str>> {
         self.groups.get(group).into_iter().flat_map(|group| group.queues.keys()).map(|queue| &queue.topic)
     }
 
-    /// The groups that have a ledger in the topic.
+    /// The groups that consume the topic by POP.
     pub(crate) fn groups_of(&self, topic: &str) -> Vec<Arc<str>> {
         self.groups.keys().filter(|group| self.consumes(group, topic, i32::MAX)).cloned().collect()
     }
@@ -114,18 +119,20 @@ impl Book {
         self.ledgers.get(&number)
     }
 
-    /// Those of lite topics too.
+    /// All ledgers, including those of lite topics.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Ledger> {
         self.ledgers.values()
     }
 
-    /// How many more messages a group may have open, if the broker may have `open_max` and one group a tenth of that.
+    /// How many more unacknowledged messages a group may have, if the broker's limit is `open_max` and one group's is a
+    /// tenth of that.
     pub(crate) fn room(&self, group: &str, open_max: usize) -> usize {
         let of_group = self.groups.get(group).map_or(0, |group| group.open);
         open_max.saturating_sub(self.open).min(open_max.div_ceil(10).saturating_sub(of_group))
     }
 
-    /// Makes a ledger with nothing open that goes on at `next`, in place of the one that the group may have.
+    /// Creates an empty ledger (the group's POP state in the queue) that delivers from offset `next`. It replaces any
+    /// existing one.
     pub(crate) fn start(&mut self, group: &Arc<str>, queue: &QueueKey, next: u64) -> Number {
         let number = self.next_number;
         self.insert(Ledger::new(number, Arc::clone(group), queue.clone(), next, false));
@@ -134,7 +141,7 @@ impl Book {
         number
     }
 
-    /// Enters messages that another broker had given out, with the times at which they become visible.
+    /// Adds unacknowledged messages that another broker had delivered, with the times at which they become visible.
     pub(crate) fn adopt(&mut self, number: Number, messages: impl IntoIterator<Item = (u64, Millis)>) {
         self.checkpoints.unsaved.insert(number);
         self.with(number, |ledger| {
@@ -142,21 +149,22 @@ impl Book {
             for (offset, deadline) in messages.into_iter().filter(|(offset, _)| *offset < next) {
                 ledger.put(
                     offset,
-                    Open { attempts: 1, token: Token::default(), deadline, stand: Stand::Leased, is_returned: false },
+                    Open { attempts: 1, token: Token::default(), deadline, phase: Phase::Leased, is_returned: false },
                 );
             }
         });
     }
 
-    /// Ends the ledgers that `goes` picks; `true` if there was one.
-    pub(crate) fn drop_where(&mut self, goes: impl Fn(&Ledger) -> bool) -> bool {
-        let numbers: Vec<Number> = self.iter().filter(|ledger| goes(ledger)).map(|ledger| ledger.number).collect();
+    /// Drops the ledgers that match the predicate. Returns `true` if there were any.
+    pub(crate) fn drop_where(&mut self, should_remove: impl Fn(&Ledger) -> bool) -> bool {
+        let numbers: Vec<Number> = self.iter().filter(|ledger| should_remove(ledger)).map(|ledger| ledger.number).collect();
         numbers.iter().for_each(|number| self.drop_ledger(*number));
         !numbers.is_empty()
     }
 
     pub(crate) fn drop_ledger(&mut self, number: Number) {
-        // The journal may still describe a ledger that this one has replaced. An empty State takes its place first.
+        // The journal may still describe an older ledger that this one replaced. Overwrite that with an empty snapshot
+        // first.
         if let Some(ledger) =
             self.numbered(number).filter(|it| it.is_of_queue() && self.checkpoints.place(number).is_none())
         {
@@ -167,7 +175,8 @@ impl Book {
         self.pending.push(Op::Drop { number });
     }
 
-    /// Retention has deleted a queue's messages below `below`. Returns how many open ones that took.
+    /// Forgets the messages below offset `below`, which retention has deleted. Returns how many of them were
+    /// unacknowledged.
     pub(crate) fn expire(&mut self, number: Number, below: u64, now: Millis) -> usize {
         let before = self.open;
         if self.numbered(number).is_some_and(|ledger| ledger.oldest() < below) {
@@ -230,7 +239,7 @@ impl Book {
         }
     }
 
-    /// Changes a ledger, and keeps the counts right.
+    /// Applies `change` to a ledger, and updates the counts of unacknowledged messages.
     pub(super) fn with(&mut self, number: Number, change: impl FnOnce(&mut Ledger)) {
         let Some(ledger) = self.ledgers.get_mut(&number) else { return };
         let before = ledger.open();
@@ -242,7 +251,7 @@ impl Book {
         self.moved.insert(number);
     }
 
-    /// Makes a change, and queues it for the journal.
+    /// Applies an operation to its ledger, and queues it for the journal.
     fn record(&mut self, op: Op, moment: Moment) {
         self.with(op.number(), |ledger| ledger.apply(&op, moment));
         if let (Op::Ack { number, .. } | Op::DeadLetter { number, .. }, Moment::Live { now, .. }) = (&op, moment) {
@@ -268,7 +277,7 @@ impl Book {
         std::mem::take(&mut self.woken)
     }
 
-    /// The oldest open offsets of the ledgers that have changed since the last call.
+    /// The oldest unacknowledged offset of each queue's ledger that has changed since the last call.
     pub(crate) fn take_moved(&mut self) -> Vec<(Number, u64)> {
         let moved = std::mem::take(&mut self.moved).into_iter();
         let offset = if self.canaries.has(Canary::PopOffsetPassesOpen) { Ledger::next } else { Ledger::oldest };
@@ -282,13 +291,14 @@ impl Book {
         offsets
     }
 
-    /// Whether the journal lacks a change.
+    /// Whether there are changes that have not been written to the journal yet.
     pub(crate) fn is_ahead(&self) -> bool {
         !self.pending.is_empty() || !self.checkpoints.unsaved.is_empty()
     }
 
-    /// The records to store at offset `end` of the journal. [`Book::on_stored`] or [`Book::on_refused`] follows before the next
-    /// call. Retention wants to delete the log below `unwanted`.
+    /// Takes the pending changes, to be stored at offset `end` of the journal. Call [`Book::on_stored`] or
+    /// [`Book::on_refused`] before the next call. Ledger snapshots below the log position `unwanted` are rewritten, so
+    /// that retention can delete them.
     pub(crate) fn take_turn(&mut self, end: u64, unwanted: PhysicalOffset, now: Millis) -> Turn {
         let bytes_of = |number| state_bytes(1, self.ledgers.get(&number).map_or(0, Ledger::listed));
         let states =
@@ -300,7 +310,8 @@ impl Book {
         Turn { ops, attempts, replay_from: (self.checkpoints.replay_from.unwrap_or(end), after), states }
     }
 
-    /// The turn's records are in the log: the first at this offset and position, and `bytes` in all.
+    /// Records that the journal write `turn` is in the log: its first record at this offset and position, with `bytes`
+    /// in all.
     pub(crate) fn on_stored(&mut self, turn: &Turn, (offset, position): (u64, PhysicalOffset), bytes: u64) {
         let place = Place { offset, position, bytes: self.checkpoints.bytes };
         for number in turn.states.iter().filter(|number| self.ledgers.contains_key(number)) {
@@ -314,7 +325,8 @@ impl Book {
         self.checkpoints.bytes += bytes;
     }
 
-    /// The log has not taken all of the turn's records. The next turn makes up for them with States.
+    /// Handles a journal write that failed, fully or in part. The next write stores snapshots of the affected ledgers
+    /// instead.
     pub(crate) fn on_refused(&mut self, turn: Turn) {
         let mut ends = Vec::new();
         for op in turn.ops {
@@ -327,7 +339,7 @@ impl Book {
         self.pending.splice(..0, ends);
     }
 
-    /// Where the oldest State lies that a replay needs.
+    /// The log position of the oldest ledger snapshot that a replay of the journal needs.
     pub(crate) fn needed_from(&self) -> Option<PhysicalOffset> {
         self.checkpoints.oldest_but(&BTreeSet::new()).map(|place| place.position)
     }

@@ -1,6 +1,6 @@
 //! Tracks where the POP journal has each ledger's snapshot, its *State*, and decides when to write a new one.
 //!
-//! A replay starts at the oldest State. Writing that one again keeps a replay as short as the open messages allow
+//! A replay starts at the oldest State. Rewriting that one keeps a replay as short as the unacknowledged messages allow
 //! (INV-POP-10), and lets retention delete its segment.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,29 +9,30 @@ use super::attempts::Attempt;
 use super::{Number, Op};
 use crate::proto::PhysicalOffset;
 
-/// A State is written again once the journal behind it has this size or a quarter of a segment, and twice that of all States.
+/// A ledger's snapshot is rewritten once the journal after it exceeds both this size (or a quarter of a segment, if
+/// less) and twice the size of all snapshots.
 const REPLAYED_BYTES_MIN: u64 = 4 << 20;
-/// The bytes of States that one turn writes again, unless it is a single one.
+/// One journal write stops adding rewritten ledger snapshots once they reach this size.
 const REWRITTEN_BYTES_MAX: u64 = 256 << 10;
 
-/// Where a record lies.
+/// The location of a POP journal record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
-    /// In the journal's queue.
+    /// The record's offset in the journal's queue.
     pub offset: u64,
     pub position: PhysicalOffset,
-    /// The bytes of the journal before it, counted from the start of the replay.
+    /// The bytes of the journal before the record, counted from the start of the replay.
     pub bytes: u64,
 }
 
-/// What the journal is to store next.
+/// The contents of one write to the POP journal.
 #[derive(Debug, Default)]
 pub(crate) struct Turn {
     pub ops: Vec<Op>,
     pub attempts: Vec<Attempt>,
-    /// Where a replay starts without these operations, and with them.
+    /// The journal offsets at which a replay starts before and after this write.
     pub replay_from: (u64, u64),
-    /// The ledgers whose States are among them.
+    /// The ledgers whose snapshots are in `ops`.
     pub(super) states: BTreeSet<Number>,
 }
 
@@ -39,9 +40,10 @@ pub(crate) struct Turn {
 pub(super) struct Checkpoints {
     places: BTreeMap<Number, Place>,
     by_age: BTreeSet<(Place, Number)>,
-    /// Ledgers that the journal does not describe. Their State goes into the next turn, in place of their operations.
+    /// The ledgers that the journal does not describe. The next write stores their snapshots instead of their
+    /// operations.
     pub unsaved: BTreeSet<Number>,
-    /// What the last stored record says.
+    /// The journal offset at which a replay starts, according to the last stored record.
     pub replay_from: Option<u64>,
     /// The bytes of the journal, see [`Place::bytes`].
     pub bytes: u64,
@@ -49,7 +51,7 @@ pub(super) struct Checkpoints {
     pub segment_bytes: Option<u64>,
 }
 
-/// About the bytes of the States of so many ledgers with so many open messages.
+/// The approximate size of the snapshots of `ledgers` ledgers with `open` unacknowledged messages in all.
 pub(super) fn state_bytes(ledgers: usize, open: usize) -> u64 {
     (ledgers * 64 + open * 20) as u64
 }
@@ -73,12 +75,13 @@ impl Checkpoints {
         }
     }
 
-    /// The oldest State of a ledger that is not among `rewritten`.
+    /// The location of the oldest snapshot of a ledger that is not among `rewritten`.
     pub(super) fn oldest_but(&self, rewritten: &BTreeSet<Number>) -> Option<Place> {
         self.by_age.iter().find(|(_, number)| !rewritten.contains(number)).map(|(place, _)| *place)
     }
 
-    /// The States to write now. Retention wants to delete the log below `unwanted`.
+    /// The ledgers whose snapshots must be written now: unsaved ones, old ones, and those below the log position
+    /// `unwanted`, which retention wants to delete.
     pub(super) fn take_due(
         &mut self,
         unwanted: PhysicalOffset,

@@ -8,15 +8,17 @@ use serde::{Deserialize, Serialize};
 use super::{Incarnation, Number, Token};
 
 const VERSION: u8 = 1;
-/// Of a record with an operation for lite topics, which earlier releases must not pass over.
+/// The format version of a record with operations for lite topics. Earlier releases must refuse such a record, not skip
+/// it.
 const LITE_VERSION: u8 = 2;
-/// Bounds what a damaged length can make the decoder allocate.
+/// Bounds what a corrupt length can make the decoder allocate.
 const DECODED_BYTES_MAX: usize = 16 << 20;
 
-/// A change of one ledger.
+/// A journaled change of one ledger: a consumer group's POP state in one queue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Op {
-    /// Replaces the ledger of this group and queue, once [`Op::Open`] has listed `open` messages.
+    /// A snapshot of a ledger. It replaces the one of this group and queue once [`Op::Open`] has listed its `open`
+    /// unacknowledged messages.
     State {
         number: Number,
         group: Arc<str>,
@@ -30,7 +32,8 @@ pub(crate) enum Op {
         number: Number,
         messages: Vec<Listed>,
     },
-    /// `next` moves from `from` to `to`. Offsets in between that no run names were filtered out.
+    /// Delivers the messages in `runs`, and moves the ledger's next offset from `from` to `to`. Offsets in between that
+    /// are in no run were filtered out.
     Lease {
         number: Number,
         from: u64,
@@ -54,7 +57,7 @@ pub(crate) enum Op {
         number: Number,
         below: u64,
     },
-    /// An ack that counts only if the next record in the commit log is a dead letter of so many bytes.
+    /// An ack that is valid only if the next record in the commit log is a dead letter of size `bytes`.
     DeadLetter {
         number: Number,
         offset: u64,
@@ -63,7 +66,7 @@ pub(crate) enum Op {
     Drop {
         number: Number,
     },
-    /// [`Op::State`] for an incarnation of a lite topic.
+    /// A snapshot of a lite topic's ledger, like [`Op::State`] for a queue.
     IncarnationState {
         number: Number,
         group: Arc<str>,
@@ -72,14 +75,14 @@ pub(crate) enum Op {
         next: u64,
         open: u64,
     },
-    /// The State of a table of compact offsets: incarnations with their next offsets.
+    /// A snapshot of a table of idle lite topics: each one's incarnation id and next offset.
     CompactOffsets {
         number: Number,
         group: Arc<str>,
         parent: Arc<str>,
         offsets: Vec<(u64, u64)>,
     },
-    /// Everything of an incarnation below `next` is done.
+    /// Records that all messages of a lite topic below `next` are finished.
     SetCompactOffset {
         number: Number,
         incarnation: u64,
@@ -91,13 +94,13 @@ pub(crate) enum Op {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Hidden {
     For(u64),
-    /// As long as its consumer lives.
+    /// Invisible for as long as the consumer stays active.
     WhileHeld,
-    /// It is acknowledged, behind an open FIFO message.
+    /// Acknowledged, but an earlier FIFO message is not.
     Acked,
 }
 
-/// An open message in a State.
+/// An unacknowledged message in a ledger's snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Listed {
     pub offset: u64,
@@ -158,7 +161,7 @@ impl Op {
     }
 }
 
-/// Why a body is no journal record.
+/// Why a body cannot be decoded as a POP journal record.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum JournalError {
     #[error("its format version is {0}: a newer metaq wrote it")]
@@ -167,8 +170,8 @@ pub(crate) enum JournalError {
     Malformed,
 }
 
-/// The bodies that hold `ops`, each of little more than `bytes_max`. The last one starts a replay at `after`. The others
-/// start it at `before`, because a crash may keep them and lose the States behind them.
+/// Encodes `ops` into record bodies of at most slightly more than `bytes_max`. The last one starts a replay at `after`.
+/// The others start it at `before`, because a crash may keep them and lose the ledger snapshots that follow.
 pub(crate) fn records(ops: &[Op], (before, after): (u64, u64), bytes_max: usize) -> Vec<Vec<u8>> {
     let version = ops.iter().map(Op::version).max().unwrap_or(VERSION);
     let mut bodies = Vec::new();
@@ -183,7 +186,7 @@ pub(crate) fn records(ops: &[Op], (before, after): (u64, u64), bytes_max: usize)
     bodies
 }
 
-/// The body that goes right before a dead letter.
+/// The body of the journal record that is stored directly before a dead letter.
 pub(crate) fn dead_letter_op_record(op: &Op, replay_from: u64) -> Vec<u8> {
     let mut bytes = body(VERSION, replay_from, &[]);
     put(&mut bytes, op);
@@ -201,7 +204,7 @@ pub(super) fn put(out: &mut Vec<u8>, value: &impl Serialize) {
     bincode::serde::encode_into_std_write(value, out, bincode::config::standard()).expect("a Vec takes all bytes");
 }
 
-/// The journal offset of the oldest State that was needed when this record was written, and its operations.
+/// Decodes a journal record into the offset at which a replay had to start when it was written, and its operations.
 pub(crate) fn decode(body: &[u8]) -> Result<(u64, Vec<Op>), JournalError> {
     let mut rest = match body.split_first() {
         Some((&(VERSION | LITE_VERSION), rest)) => rest,

@@ -12,38 +12,39 @@ use crate::broker::offsets::Pace;
 use crate::broker::QueueKey;
 use crate::env::{debug_invariant, Millis};
 
-/// How long a renewed lease lasts without a sign of its holder's life, and after the broker's start.
+/// How long an auto-renewed lease lasts after its client's last activity, or after the broker's start.
 pub(crate) const HELD_AFTER_LOSS_MS: u64 = 60_000;
-/// Finished batches whose attempt ids a ledger may keep, besides one for each open message.
+/// How many finished batches' attempt ids a ledger may keep, besides two for each unacknowledged message.
 const SPARE_BATCHES: usize = 8;
-/// Open messages in one [`Op::Open`].
+/// The most unacknowledged messages in one [`Op::Open`].
 const LISTED_MAX: usize = 32;
 const FINISHERS_MAX: usize = 256;
 
-/// Names a ledger in the journal. A reset makes a ledger with a new number.
+/// Identifies a ledger in the journal. An offset reset creates a ledger with a new number.
 pub(crate) type Number = u64;
 
-/// One incarnation of a lite topic.
+/// One life of a lite topic, from its first message until it ends. The same name can begin again at offset 0.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Incarnation {
-    /// The log position of its first message.
+    /// The log position of the lite topic's first message.
     pub id: u64,
     pub name: Arc<str>,
 }
 
-/// What a ledger keeps track of. For lite topics, its `queue` is queue 0 of their parent.
+/// The kind of thing that a ledger tracks. For lite topics, the ledger's `queue` is queue 0 of their parent topic.
 #[derive(Debug)]
 pub(super) enum Scope {
     Queue,
     Incarnation(Incarnation),
-    /// The next offsets of incarnations that have nothing open. The journal keeps it like a ledger, but it has no messages.
+    /// The next offsets of lite topics without unacknowledged messages, by incarnation id. The journal stores this
+    /// table like a ledger.
     CompactOffsets(BTreeMap<u64, u64>),
 }
 
-/// Tells one delivery of a message from all others.
+/// Distinguishes one delivery of a message from all others. It is part of the receipt handle.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Token {
-    /// Wall-clock time of the delivery, raised where an earlier delivery had the same.
+    /// Wall-clock time of the delivery, raised if necessary to be later than the message's previous delivery.
     pub pop_time: i64,
     /// The master's epoch: after a promotion or a power cut, an offset can name another message.
     pub epoch: i32,
@@ -53,7 +54,7 @@ pub(crate) struct Token {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Hide {
     For(u64),
-    /// As long as this client lives, once it is known to have them.
+    /// Invisible for as long as this client stays active, once it has confirmed that it has the messages.
     WhileAlive(Holder),
 }
 
@@ -64,7 +65,8 @@ pub(super) enum Moment {
         now: Millis,
         holder: Option<Holder>,
     },
-    /// `age_ms` is the record's age by the wall clock. After a promotion that is another machine's clock.
+    /// The operation is replayed from the journal. `age_ms` is its record's age by the wall clock; after a promotion,
+    /// another machine's clock stamped the record.
     Replayed {
         now: Millis,
         age_ms: u64,
@@ -73,16 +75,17 @@ pub(super) enum Moment {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Stand {
-    /// Invisible until its deadline, and due from then on.
+pub(super) enum Phase {
+    /// Invisible until the deadline, and due for redelivery from then on.
     Leased,
-    /// The same, but it can become `Held`. Its response may not have arrived, or a replay has lost its holder.
+    /// Like `Leased`, but the client's confirmation makes it `Held`. The response may not have arrived yet, or the
+    /// client is unknown after a replay.
     Renewable(Option<Holder>),
-    /// Its holder has it.
+    /// The client has confirmed that it has the message, which stays invisible while the client is active.
     Held(Holder),
-    /// Acknowledged behind an open FIFO message.
+    /// Acknowledged, but an earlier FIFO message is not.
     Acked,
-    /// Its dead letter is being stored.
+    /// The message is being stored in the dead-letter queue.
     DeadLettering,
 }
 
@@ -91,21 +94,22 @@ pub(super) struct Open {
     pub attempts: u32,
     pub token: Token,
     pub deadline: Millis,
-    pub stand: Stand,
-    /// Its holder has handed it back. Only reports use this, and a new State of the ledger forgets it.
+    pub phase: Phase,
+    /// Whether the client has returned the message for a retry. Only reports use this, and the ledger's snapshot does
+    /// not store it.
     pub is_returned: bool,
 }
 
 impl Open {
     pub(super) fn is_leased(&self) -> bool {
-        matches!(self.stand, Stand::Leased | Stand::Renewable(_) | Stand::Held(_))
+        matches!(self.phase, Phase::Leased | Phase::Renewable(_) | Phase::Held(_))
     }
 
     pub(super) fn holder(&self) -> Option<Holder> {
-        match self.stand {
-            Stand::Renewable(holder) => holder,
-            Stand::Held(holder) => Some(holder),
-            Stand::Leased | Stand::Acked | Stand::DeadLettering => None,
+        match self.phase {
+            Phase::Renewable(holder) => holder,
+            Phase::Held(holder) => Some(holder),
+            Phase::Leased | Phase::Acked | Phase::DeadLettering => None,
         }
     }
 
@@ -118,45 +122,46 @@ impl Open {
     }
 }
 
-/// The last delivery of an open message, for reports.
+/// The last delivery of an unacknowledged message, for reports.
 #[derive(Clone, Copy)]
 pub(crate) struct Delivery {
-    /// By the wall clock.
+    /// The wall-clock time of the delivery.
     pub at: Millis,
     pub holder: Option<Holder>,
     pub is_retried: bool,
-    /// 1 for the first.
+    /// The delivery count, starting at 1.
     pub attempt: u32,
-    /// When it comes again, in monotonic time, if it has been handed back or its lease is over.
+    /// The monotonic time of the next delivery, if the client has returned the message or its lease is over.
     pub returns_at: Option<Millis>,
     pub is_dead_lettering: bool,
 }
 
-/// The last message that a holder has acknowledged.
+/// The times of the last message that a client has acknowledged.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Finished {
-    /// Monotonic.
+    /// The monotonic time of the acknowledgement.
     pub at: Millis,
-    /// By the wall clock.
+    /// The wall-clock time of the delivery.
     pub delivered: Millis,
 }
 
-/// What a ledger could give to a receive.
+/// The messages that a ledger could deliver to a POP request now.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Offer {
     /// Messages to deliver again, in the order of their offsets.
     pub due: Vec<u64>,
     /// `due` is one message that must not share a response with others.
     pub is_alone: bool,
-    /// Due messages that have had their last delivery.
+    /// Messages whose invisible time is over after their last allowed delivery, and which must be dead-lettered.
     pub exhausted: Vec<u64>,
-    /// `false` while a FIFO batch is open.
+    /// Whether new messages may be delivered; `false` while a FIFO batch is unacknowledged.
     pub takes_new: bool,
-    /// When more becomes due.
+    /// The next time at which more messages become due for redelivery.
     pub changes_at: Option<Millis>,
 }
 
-/// All other offsets below `next` are done (INV-POP-1).
+/// One consumer group's POP state in one queue. All offsets below `next` that are not in `open` are finished
+/// (INV-POP-1).
 #[derive(Debug)]
 pub(crate) struct Ledger {
     pub number: Number,
@@ -168,26 +173,27 @@ pub(crate) struct Ledger {
     open: BTreeMap<u64, Open>,
     /// Deadlines and offsets of the leased messages.
     deadlines: BTreeSet<(Millis, u64)>,
-    /// The batches that were received with an attempt id, by its hash.
+    /// The batches that were delivered to requests with an attempt id, by the hash of that id.
     batches: BTreeMap<u64, Batch>,
-    /// Open messages of a response that its consumer could not read. Any of them may be the cause, so each goes alone.
+    /// The unacknowledged messages of a response that its consumer could not read. Any of them may be the cause, so
+    /// each is redelivered alone.
     suspects: BTreeSet<u64>,
-    /// Since its first change in this process.
+    /// The rate of finished messages; `None` before the ledger's first change in this process.
     pace: Option<Pace>,
-    /// [`Ledger::oldest`] after the last change.
+    /// The oldest unfinished offset ([`Ledger::oldest`]) as of the last change.
     noted_oldest: u64,
-    /// When that last moved in this process.
+    /// When the oldest unfinished offset last changed in this process.
     oldest_moved_at: Option<Millis>,
-    /// For reports; at most [`FINISHERS_MAX`].
+    /// Each client's last acknowledgement, for reports; at most [`FINISHERS_MAX`].
     finishers: BTreeMap<Holder, Finished>,
 }
 
-/// What one receive got from one queue.
+/// The messages that one POP request got from one queue.
 #[derive(Debug)]
 pub(crate) struct Batch {
     pub token: Token,
     pub offsets: Vec<u64>,
-    /// How many more receives have got it.
+    /// How often the batch was sent again to a request with the same attempt id.
     pub repeats: u32,
 }
 
@@ -233,32 +239,32 @@ impl Ledger {
         }
     }
 
-    /// The open messages or the offsets that its State lists.
+    /// The number of entries in this ledger's snapshot: unacknowledged messages, or the offsets of idle lite topics.
     pub(super) fn listed(&self) -> usize {
         self.compact_offsets().map_or(self.open(), BTreeMap::len)
     }
 
-    /// The first offset that was never given out.
+    /// The first offset that was never delivered.
     pub(crate) fn next(&self) -> u64 {
         self.next
     }
 
-    /// How many messages are given out and not done.
+    /// The number of messages that are delivered but not finished.
     pub(crate) fn open(&self) -> usize {
         self.open.len()
     }
 
-    /// Their offsets, in ascending order.
+    /// The offsets of the delivered but unfinished messages, in ascending order.
     pub(crate) fn open_offsets(&self) -> impl Iterator<Item = u64> + '_ {
         self.open.keys().copied()
     }
 
-    /// Everything below this is done.
+    /// The oldest unfinished offset: all messages below it are finished.
     pub(crate) fn oldest(&self) -> u64 {
         self.open.first_key_value().map_or(self.next, |(offset, _)| *offset)
     }
 
-    /// The open messages that have failed, or have outlasted their lease.
+    /// The number of unacknowledged messages that have failed, or whose lease has expired.
     pub(crate) fn retrying(&self, now: Millis) -> usize {
         self.open.values().filter(|open| open.has_failed(now)).count()
     }
@@ -267,16 +273,16 @@ impl Ledger {
         self.delivery(self.oldest(), now)
     }
 
-    /// `None` if the message is done, or was never given out.
+    /// The last delivery of the message at `offset`; `None` if it is finished, or was never delivered.
     pub(crate) fn delivery(&self, offset: u64, now: Millis) -> Option<Delivery> {
-        let open = self.get(offset).filter(|open| open.stand != Stand::Acked)?;
+        let open = self.get(offset).filter(|open| open.phase != Phase::Acked)?;
         Some(Delivery {
             at: Millis(open.token.pop_time),
             holder: open.holder(),
             is_retried: open.has_failed(now),
             attempt: open.attempts,
             returns_at: (open.is_returned || open.is_due(now)).then_some(open.deadline),
-            is_dead_lettering: open.stand == Stand::DeadLettering,
+            is_dead_lettering: open.phase == Phase::DeadLettering,
         })
     }
 
@@ -293,8 +299,8 @@ impl Ledger {
         }
     }
 
-    /// For how long the group has not got past its oldest message. One that has waited behind others of its batch counts
-    /// from when they were done.
+    /// For how long the group has been stuck at its oldest unacknowledged message. For a message that waited behind
+    /// others of its batch, the time starts when those were finished.
     pub(crate) fn still_ms(&self, now: Millis, wall: Millis) -> Option<u64> {
         let Some(held) = self.oldest_delivery(now).filter(|it| !it.is_retried && !self.is_ordered) else {
             return self.pace.as_ref().map(|pace| pace.still_ms(now));
@@ -315,7 +321,7 @@ impl Ledger {
         self.open.get(&offset)
     }
 
-    /// A message gets `attempts_max` deliveries.
+    /// The messages that can be delivered now, if each gets at most `attempts_max` deliveries.
     pub(crate) fn offer(&self, is_ordered: bool, attempts_max: u32, now: Millis) -> Offer {
         if is_ordered {
             return self.offer_in_order(attempts_max, now);
@@ -331,7 +337,8 @@ impl Ledger {
         Offer { due, is_alone, exhausted, takes_new: true, changes_at }
     }
 
-    /// INV-POP-6: nothing while a message is out, and then everything again from the oldest open message on.
+    /// The FIFO offer (INV-POP-6): nothing while a message is leased, and then all unfinished messages again, from the
+    /// oldest on.
     fn offer_in_order(&self, attempts_max: u32, now: Millis) -> Offer {
         let Some((&oldest, first)) = self.open.first_key_value() else {
             return Offer { takes_new: true, ..Offer::default() };
@@ -343,19 +350,20 @@ impl Ledger {
             return Offer { exhausted: vec![oldest], ..Offer::default() };
         }
         let again = self.open.range(..oldest.saturating_add(SPAN_MAX)).take(BATCH_MAX);
-        let again = again.take_while(|(_, open)| open.stand != Stand::DeadLettering);
+        let again = again.take_while(|(_, open)| open.phase != Phase::DeadLettering);
         let mut due = again.map(|(offset, _)| *offset).collect();
         Offer { is_alone: self.isolate_suspect(&mut due), due, ..Offer::default() }
     }
 
-    /// The due messages behind `offset` that have a delivery counted, with their tokens.
+    /// The messages after `offset` that are due for redelivery and have a delivery count above 0, with their tokens.
     pub(super) fn counted_behind(&self, offset: u64, now: Millis) -> Vec<(Token, u64)> {
         let behind = self.open.range(offset.saturating_add(1)..);
         let counted = behind.filter(|(_, open)| open.is_due(now) && open.attempts > 0);
         counted.map(|(offset, open)| (open.token, *offset)).collect()
     }
 
-    /// Ends `due` before its first suspect, or behind it if it comes first. `true` in the second case.
+    /// Truncates `due` so that a possibly unreadable message is delivered alone. Returns `true` if only such a message
+    /// is left.
     fn isolate_suspect(&self, due: &mut Vec<u64>) -> bool {
         let first = due.iter().position(|offset| self.suspects.contains(offset));
         due.truncate(first.map_or(usize::MAX, |first| first.max(1)));
@@ -366,7 +374,7 @@ impl Ledger {
         first == Some(0)
     }
 
-    /// The messages that are still out of the batch with this attempt id.
+    /// The still leased messages of the batch that was delivered under this attempt id.
     pub(crate) fn batch_of(&self, attempt: u64, now: Millis) -> Option<Batch> {
         let batch = self.batches.get(&attempt)?;
         let is_out = |open: &Open| open.token == batch.token && open.is_leased() && open.deadline > now;
@@ -375,19 +383,20 @@ impl Ledger {
         (!offsets.is_empty()).then_some(Batch { offsets, ..*batch })
     }
 
-    /// A batch is remembered as long as a message of it is out.
+    /// Remembers a batch under its attempt id, at least until all its messages are finished or redelivered.
     pub(super) fn remember(&mut self, attempt: u64, token: Token, offsets: Vec<u64>) {
         self.batches.insert(attempt, Batch { token, offsets, repeats: 0 });
         self.forget_finished_batches();
     }
 
-    /// It does nothing if the delivery belongs to a batch, or the attempt has got another one since.
+    /// Adds a delivery to the batch of an attempt id, unless it already belongs to a batch, or that id has got a
+    /// different batch since.
     pub(super) fn add_to_batch(&mut self, attempt: u64, token: Token, offset: u64) {
         let has_it = |batch: &Batch| batch.token == token && batch.offsets.contains(&offset);
         if self.batches.get(&attempt).is_some_and(has_it) || self.batches.values().any(has_it) {
             return;
         }
-        // A FIFO queue has one batch out, and a part of it must not come alone (INV-POP-6).
+        // A FIFO queue has only one batch leased, and a repeated response must contain all of it (INV-POP-6).
         let whole = self.open.iter().take_while(|_| self.is_ordered).filter(|(_, open)| open.token == token);
         let batch = self.batches.entry(attempt).or_insert_with(|| Batch {
             token,
@@ -415,19 +424,19 @@ impl Ledger {
         self.batches.get(&attempt).is_some_and(|batch| batch.repeats > 0 && batch.token == token)
     }
 
-    /// Forgets the batch, and makes suspects of these messages of it.
+    /// Forgets a batch that its consumer could not read, and marks `offsets` to be redelivered one at a time.
     pub(super) fn note_unread(&mut self, attempt: u64, offsets: &[u64]) {
         self.batches.remove(&attempt);
         self.suspects.extend(offsets);
     }
 
-    /// The one way in which a journaled change reaches a ledger, when it is made and in a replay (INV-POP-7).
+    /// Applies a journaled operation. Live changes and replays both go through here, so that they agree (INV-POP-7).
     pub(super) fn apply(&mut self, op: &Op, moment: Moment) {
         match *op {
             Op::Open { ref messages, .. } => messages.iter().for_each(|listed| self.lease(listed, moment)),
             Op::Lease { to, is_ordered, token, hidden, ref runs, .. } => {
                 if std::mem::replace(&mut self.is_ordered, is_ordered) && !is_ordered {
-                    self.open.retain(|_, open| open.stand != Stand::Acked);
+                    self.open.retain(|_, open| open.phase != Phase::Acked);
                 }
                 self.next = self.next.max(to);
                 for run in runs {
@@ -443,9 +452,9 @@ impl Ledger {
                 self.ack(offset);
             }
             Op::Change { offset, hidden_ms, .. } => {
-                if let Some(&Open { attempts, token, stand, is_returned, .. }) = self.get(offset) {
+                if let Some(&Open { attempts, token, phase, is_returned, .. }) = self.get(offset) {
                     self.lease(&Listed { offset, attempts, token, hidden: Hidden::For(hidden_ms) }, moment);
-                    let is_returned = is_returned || matches!(stand, Stand::Renewable(_) | Stand::Held(_));
+                    let is_returned = is_returned || matches!(phase, Phase::Renewable(_) | Phase::Held(_));
                     self.open.entry(offset).and_modify(|open| open.is_returned = is_returned);
                 }
             }
@@ -480,11 +489,11 @@ impl Ledger {
     }
 
     fn lease(&mut self, &Listed { offset, attempts, token, hidden }: &Listed, moment: Moment) {
-        let (now, hidden_ms, stand) = match (moment, hidden) {
-            (Moment::Live { now, .. } | Moment::Replayed { now, .. }, Hidden::Acked) => (now, 0, Stand::Acked),
-            (Moment::Live { now, holder }, Hidden::WhileHeld) => (now, HELD_AFTER_LOSS_MS, Stand::Renewable(holder)),
-            (Moment::Replayed { now, .. }, Hidden::WhileHeld) => (now, HELD_AFTER_LOSS_MS, Stand::Renewable(None)),
-            (Moment::Live { now, .. }, Hidden::For(ms)) => (now, ms, Stand::Leased),
+        let (now, hidden_ms, phase) = match (moment, hidden) {
+            (Moment::Live { now, .. } | Moment::Replayed { now, .. }, Hidden::Acked) => (now, 0, Phase::Acked),
+            (Moment::Live { now, holder }, Hidden::WhileHeld) => (now, HELD_AFTER_LOSS_MS, Phase::Renewable(holder)),
+            (Moment::Replayed { now, .. }, Hidden::WhileHeld) => (now, HELD_AFTER_LOSS_MS, Phase::Renewable(None)),
+            (Moment::Live { now, .. }, Hidden::For(ms)) => (now, ms, Phase::Leased),
             (Moment::Replayed { now, age_ms, is_promoted }, Hidden::For(ms)) => {
                 // A clock that is ahead of the old master's must not give a FIFO queue to a second consumer.
                 let at_least = if is_promoted && self.is_ordered { ms.min(HELD_AFTER_LOSS_MS) } else { 0 };
@@ -492,7 +501,7 @@ impl Ledger {
                     at_least > ms.saturating_sub(age_ms),
                     "a new master kept a FIFO batch hidden for longer"
                 );
-                (now, ms.saturating_sub(age_ms).max(at_least), Stand::Leased)
+                (now, ms.saturating_sub(age_ms).max(at_least), Phase::Leased)
             }
         };
         self.put(
@@ -501,13 +510,13 @@ impl Ledger {
                 attempts,
                 token,
                 deadline: now.plus(hidden_ms.min(INVISIBLE_MS_MAX) as i64),
-                stand,
+                phase,
                 is_returned: false,
             },
         );
     }
 
-    /// In a FIFO ledger, acks count as a prefix.
+    /// Acknowledges a message. In a FIFO ledger it is removed only once all earlier ones are acknowledged too.
     fn ack(&mut self, offset: u64) {
         let Some(&open) = self.get(offset) else { return };
         crate::sometimes!(
@@ -515,7 +524,7 @@ impl Ledger {
             "a FIFO message was acknowledged before an earlier one"
         );
         match self.is_ordered {
-            true => self.put(offset, Open { stand: Stand::Acked, ..open }),
+            true => self.put(offset, Open { phase: Phase::Acked, ..open }),
             false => self.remove(offset),
         }
         self.suspects.remove(&offset);
@@ -524,7 +533,7 @@ impl Ledger {
     }
 
     fn drop_acked_prefix(&mut self) {
-        while let Some(first) = self.open.first_entry().filter(|first| first.get().stand == Stand::Acked) {
+        while let Some(first) = self.open.first_entry().filter(|first| first.get().phase == Phase::Acked) {
             first.remove();
         }
     }
@@ -544,10 +553,10 @@ impl Ledger {
         }
     }
 
-    fn remove_where(&mut self, goes: impl Fn(u64) -> bool) {
-        self.open.retain(|offset, _| !goes(*offset));
-        self.deadlines.retain(|(_, offset)| !goes(*offset));
-        self.suspects.retain(|offset| !goes(*offset));
+    fn remove_where(&mut self, should_remove: impl Fn(u64) -> bool) {
+        self.open.retain(|offset, _| !should_remove(*offset));
+        self.deadlines.retain(|(_, offset)| !should_remove(*offset));
+        self.suspects.retain(|offset| !should_remove(*offset));
         self.drop_acked_prefix();
     }
 
@@ -568,7 +577,7 @@ impl Ledger {
         held.map(|(offset, _)| *offset).collect()
     }
 
-    /// Appends the operations that make this ledger from nothing.
+    /// Appends a snapshot of this ledger: the operations that rebuild it from nothing.
     pub(super) fn state(&self, now: Millis, out: &mut Vec<Op>) {
         let Ledger { number, next, is_ordered, .. } = *self;
         let group = Arc::clone(&self.group);
@@ -585,9 +594,9 @@ impl Ledger {
             }
         });
         let mut listed = self.open.iter().map(|(&offset, open)| {
-            let hidden = match open.stand {
-                Stand::Acked => Hidden::Acked,
-                Stand::Renewable(_) | Stand::Held(_) if open.deadline > now => Hidden::WhileHeld,
+            let hidden = match open.phase {
+                Phase::Acked => Hidden::Acked,
+                Phase::Renewable(_) | Phase::Held(_) if open.deadline > now => Hidden::WhileHeld,
                 _ => Hidden::For(open.deadline.since(now)),
             };
             Listed { offset, attempts: open.attempts, token: open.token, hidden }

@@ -20,9 +20,9 @@ pub(crate) use journal::{dead_letter_op_record, decode, records, JournalError, O
 pub(crate) use ledger::{Batch, Hide, Incarnation, Ledger, Number, Offer, Token, HELD_AFTER_LOSS_MS};
 pub(crate) use replay::{Replay, Stored};
 
-/// The most messages of one receive.
+/// The most messages in one POP response.
 pub(crate) const BATCH_MAX: usize = 32;
 /// The longest invisible time.
 pub(crate) const INVISIBLE_MS_MAX: u64 = 12 * 3_600_000;
-/// The offsets of one queue in one response lie closer together than this, since a batch ack is a bit set.
+/// The offsets of one queue in one response span less than this, because a batch ack is a bit set.
 pub(crate) const SPAN_MAX: u64 = 4096;

@@ -3,28 +3,30 @@
 
 use super::attempts::Attempt;
 use super::journal::Run;
-use super::ledger::{Moment, Open, Scope, Stand};
+use super::ledger::{Moment, Open, Scope, Phase};
 use super::{Book, Ledger, Number, Op, Place, Token, BATCH_MAX};
 use crate::broker::QueueKey;
 use crate::env::{Canaries, Canary, Millis};
 use crate::proto::PhysicalOffset;
 
-/// The most offsets that a lost record opens. Behind a wider gap, the group goes on where the gap begins.
+/// The most offsets of a lost journal record that are marked for redelivery. With a wider gap, the group rewinds to the
+/// start of the gap.
 const GAP_MAX: u64 = 65_536;
 
-/// A record of the journal as it lies in the log.
+/// The location and metadata of a POP journal record in the log.
 pub(crate) struct Stored {
     pub offset: u64,
     pub position: PhysicalOffset,
     pub bytes: u64,
-    /// By the wall clock.
+    /// The record's age by the wall clock.
     pub age_ms: u64,
     pub replay_from: u64,
 }
 
 pub(crate) struct Replay {
     book: Book,
-    /// A State whose open messages are still to come, how many it has, and where it begins.
+    /// A ledger snapshot whose unacknowledged messages have not all been read: the ledger, their expected number, and
+    /// the snapshot's location.
     partial: Option<(Ledger, u64, Place)>,
     now: Millis,
     is_promoted: bool,
@@ -32,13 +34,14 @@ pub(crate) struct Replay {
 }
 
 impl Replay {
-    /// For the master of `epoch`. `is_promoted`: another broker wrote the journal.
+    /// Begins a replay for the master of `epoch`. `is_promoted` means that another broker wrote the journal.
     pub(crate) fn new(epoch: i32, is_promoted: bool, now: Millis, canaries: Canaries) -> Replay {
         let is_promoted = is_promoted && !canaries.has(Canary::PopFifoTrustsClock);
         Replay { book: Book::new(epoch, canaries.clone()), partial: None, now, is_promoted, canaries }
     }
 
-    /// Takes the next record. The caller leaves out an [`Op::DeadLetter`] whose dead letter is not there.
+    /// Applies the next journal record. The caller leaves out an [`Op::DeadLetter`] whose dead letter is missing from
+    /// the log.
     pub(crate) fn on_record(&mut self, record: &Stored, ops: Vec<Op>) {
         let moment = Moment::Replayed { now: self.now, age_ms: record.age_ms, is_promoted: self.is_promoted };
         let place = Place { offset: record.offset, position: record.position, bytes: self.book.checkpoints.bytes };
@@ -85,7 +88,7 @@ impl Replay {
         self.book.checkpoints.replay_from = Some(record.replay_from);
     }
 
-    /// Takes the attempt ids of the record that [`Replay::on_record`] has just taken.
+    /// Restores the attempt ids of the record that [`Replay::on_record`] has just applied.
     pub(crate) fn on_attempts(&mut self, attempts: Vec<Attempt>) {
         if self.canaries.has(Canary::PopAttemptsNotReplayed) {
             return;
@@ -96,7 +99,8 @@ impl Replay {
         }
     }
 
-    /// A Lease that begins above `next` follows a lost one, whose messages become open. `false` if they are too many.
+    /// A lease that begins above the ledger's next offset reveals a lost record: marks the offsets in between for
+    /// redelivery. Returns `false` if they are too many.
     fn close_gap(&mut self, number: Number, from: u64) -> bool {
         let gap = self.book.numbered(number).map_or(from, Ledger::next)..from;
         if gap.is_empty() || self.canaries.has(Canary::PopGapNotOpened) {
@@ -107,13 +111,13 @@ impl Replay {
             return false;
         }
         let open =
-            Open { attempts: 0, token: Token::default(), deadline: self.now, stand: Stand::Leased, is_returned: false };
+            Open { attempts: 0, token: Token::default(), deadline: self.now, phase: Phase::Leased, is_returned: false };
         self.book.with(number, |ledger| gap.for_each(|offset| ledger.put(offset, open)));
         true
     }
 
-    /// The book, as far as the store still bears it out. `facts` gives the end of a queue, and where the log ended when its
-    /// topic was last deleted.
+    /// Returns the replayed state, without deleted topics and offsets beyond a queue's end. `facts` gives the end of a
+    /// queue, and where the log ended when its topic was last deleted.
     pub(crate) fn finish(self, facts: impl Fn(&QueueKey) -> (u64, PhysicalOffset)) -> Book {
         let mut book = self.book;
         let ledgers: Vec<_> = book

@@ -34,7 +34,7 @@ impl World {
         self.book.get(GROUP, &self.queue).unwrap()
     }
 
-    /// What is due, and `new` more messages.
+    /// Receives the messages that are due for redelivery, and `new` more.
     fn receive(&mut self, terms: Terms, new: u64) -> Vec<Handle> {
         let ledger = self.ledger();
         let offer = self.ledger().offer(terms.is_ordered, terms.attempts_max, self.now);
@@ -54,7 +54,7 @@ impl World {
         self.book.ack(GROUP, handle, self.now)
     }
 
-    /// With `rewrite`, retention wants all of the journal so far.
+    /// Writes the pending changes to the journal. With `rewrite`, retention wants to delete all of the journal so far.
     fn store(&mut self, rewrite: bool) {
         let end = self.journal.len() as u64;
         let turn = self.book.take_turn(end, PhysicalOffset(if rewrite { end } else { 0 }), self.now);
@@ -63,7 +63,7 @@ impl World {
         self.journal.extend(bodies.into_iter().map(|body| (body, self.now)));
     }
 
-    /// The book of the first `count` records, without the one at `lost`.
+    /// Replays the first `count` journal records, without the one at index `lost`.
     fn replayed(&self, count: usize, lost: Option<usize>) -> Book {
         let mut replay = Replay::new(2, false, self.now, Canaries::default());
         let from = decode(&self.journal[count - 1].0).unwrap().0 as usize;
@@ -243,7 +243,7 @@ fn inv_pop_10_a_replay_does_not_grow_with_history() {
     }
 }
 
-/// Data folders hold these bytes.
+/// Existing data folders hold these bytes, so the format must not change.
 #[test]
 fn the_format_stays() {
     let mut world = World::new();

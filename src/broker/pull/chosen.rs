@@ -6,16 +6,17 @@ use crate::proto::filter::Filter;
 use crate::proto::message::record::{self, BodyCrc, Parsed};
 use crate::store::{EntryForFilter, MessageFilter};
 
-/// The messages a filter chooses in one read: by their entries where that is enough, else by their records.
+/// A subscription's filter for one read. It decides by consume queue entries where that is enough, otherwise by
+/// records.
 pub struct Chosen<'a> {
     filter: &'a Filter,
     module: Option<&'a Module>,
-    /// What the filter has used so far.
+    /// The work that the filter has done in this read, which is limited to [`FUEL`].
     fuel: u64,
 }
 
 impl<'a> Chosen<'a> {
-    /// Begins a read.
+    /// Creates the filter for one read.
     ///
     /// # Errors
     /// If the filter calls a module that is not among `modules`.
@@ -33,7 +34,7 @@ impl MessageFilter for Chosen<'_> {
         if let Filter::Tags(_) = self.filter {
             return true;
         }
-        // What is no record goes to whoever asked: nobody can tell here.
+        // Bytes that do not parse as a record cannot be filtered, so pass them on to the consumer.
         let Ok(Parsed::Record(record)) = record::parse(record, BodyCrc::Trust) else { return true };
         match (self.filter, self.module) {
             (Filter::Sql(sql), _) => {

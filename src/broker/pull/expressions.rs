@@ -6,12 +6,13 @@ use std::sync::Arc;
 use crate::broker::BrokerError;
 use crate::proto::filter::{ExpressionType, Filter};
 
-/// Expressions one connection keeps. A client of many topics mostly has fewer expressions than topics.
+/// The most compiled expressions that one connection caches. A client of many topics usually has fewer expressions than
+/// topics.
 const KEPT_MAX: usize = 16;
-/// Bytes of an expression that is kept, at most: a connection holds only so much.
+/// Longer expressions are not cached, which bounds a connection's memory.
 const KEPT_BYTES_MAX: usize = 4096;
 
-/// The expressions that came last over one connection, the newest first.
+/// One connection's cache of compiled filter expressions, the most recently used first.
 #[derive(Debug, Default)]
 pub struct Expressions {
     kept: VecDeque<Kept>,
@@ -25,10 +26,10 @@ struct Kept {
 }
 
 impl Expressions {
-    /// The filter of an expression.
+    /// Returns the compiled filter of an expression, from the cache if possible.
     ///
     /// # Errors
-    /// If it does not compile.
+    /// If the expression does not compile.
     pub fn filter(&mut self, kind: ExpressionType, text: &str) -> Result<Arc<Filter>, BrokerError> {
         let place = self.kept.iter().position(|kept| *kept.text == *text && kept.kind == kind);
         if let Some(kept) = place.and_then(|place| self.kept.remove(place)) {
@@ -44,7 +45,7 @@ impl Expressions {
         Ok(filter)
     }
 
-    /// Bytes of the expressions that are kept, as text.
+    /// The total length of the cached expressions' texts.
     pub(crate) fn text_bytes(&self) -> usize {
         self.kept.iter().map(|kept| kept.text.len()).sum()
     }

@@ -28,69 +28,64 @@ pub mod flag {
     pub const COMMIT_OFFSET: i32 = 0x1;
     /// The request may wait for messages.
     pub const SUSPEND: i32 = 0x2;
-    /// `subscription` is to be used.
+    /// The pull carries its own filter expression in `subscription`.
     pub const SUBSCRIPTION: i32 = 0x4;
-    /// Never set today.
+    /// The pull uses a class filter. Current clients never set this bit.
     pub const CLASS_FILTER: i32 = 0x8;
     /// From a lite pull consumer.
     pub const LITE_PULL: i32 = 0x10;
 }
 
-/// What the broker's settings say about pulling.
+/// The broker's settings for pulls.
 #[derive(Clone, Debug)]
 pub struct PullRules {
-    /// The broker's address in remarks.
+    /// The broker's address, for the remarks of error responses.
     pub address: String,
-    /// The broker as a whole may be read.
+    /// Whether the broker as a whole is readable.
     pub readable: bool,
-    /// LITE_PULL_MESSAGE is served.
+    /// Whether LITE_PULL_MESSAGE is served.
     pub lite_pull: bool,
-    /// SQL92 expressions are evaluated.
+    /// Whether SQL92 expressions are evaluated.
     pub property_filter: bool,
-    /// A slave serves pulls while there is a master; without one it always does.
+    /// Whether a slave serves pulls while there is a master; without one it always does.
     pub slave_read: bool,
-    /// A slave corrects offsets that it does not have, like a master.
+    /// Whether a slave corrects offsets outside its queue, like a master.
     pub offset_check_in_slave: bool,
-    /// Master or slave.
     pub role: Role,
 }
 
 /// A pull request.
 #[derive(Clone, Copy, Debug)]
 pub struct PullRequest<'a> {
-    /// LITE_PULL_MESSAGE.
+    /// Whether the request code is LITE_PULL_MESSAGE.
     pub lite: bool,
-    /// The group.
     pub group: &'a str,
-    /// The topic.
     pub topic: &'a str,
-    /// The queue.
     pub queue_id: i32,
-    /// The pull's sysFlag.
+    /// The pull's sysFlag: the bits in [`flag`].
     pub sys_flag: i32,
-    /// The expression, meant if [`flag::SUBSCRIPTION`] is set.
+    /// The filter expression, used only if [`flag::SUBSCRIPTION`] is set.
     pub subscription: Option<&'a str>,
     /// The version of the client's subscription.
     pub sub_version: i64,
     /// `TAG` or `SQL92`; absent or empty is `TAG`.
     pub expression_type: Option<&'a str>,
-    /// The connection.
     pub connection: ConnectionId,
     /// The client's address.
     pub peer: std::net::SocketAddr,
 }
 
 impl PullRequest<'_> {
-    /// Whether the request may wait.
+    /// Whether the request allows long polling.
     pub fn may_wait(&self) -> bool {
         self.sys_flag & flag::SUSPEND != 0
     }
 
-    /// The expression that comes with the request and is to be used, and its version.
+    /// The request's own filter expression, with its type and version, if [`flag::SUBSCRIPTION`] is set.
     pub fn own_expression(&self) -> Option<(ExpressionType, &str, i64)> {
         let kind = || ExpressionType::of_name(self.expression_type);
-        let comes = self.sys_flag & flag::SUBSCRIPTION != 0;
-        comes.then(|| (kind(), self.subscription.unwrap_or_default(), self.sub_version))
+        let is_included = self.sys_flag & flag::SUBSCRIPTION != 0;
+        is_included.then(|| (kind(), self.subscription.unwrap_or_default(), self.sub_version))
     }
 
     /// Whether the request's offset is to be committed.
@@ -99,8 +94,8 @@ impl PullRequest<'_> {
     }
 }
 
-/// The checks, in RocketMQ's order; what passes them reads through the filter returned. `group` and `topic` are as
-/// found, the group as found or created.
+/// Validates a pull, in RocketMQ's order of checks, and returns the filter to read with. `group` and `topic` are `None`
+/// if they do not exist, after any auto-creation of the group.
 pub fn check(
     rules: &PullRules,
     request: &PullRequest<'_>,
@@ -135,7 +130,8 @@ pub fn check(
         });
     }
     if let Some((kind, expression, _)) = request.own_expression() {
-        // Apache checks this only for pulls that go by their heartbeat, so other clients read on there.
+        // Apache checks the group's forbidden topics only for pulls without their own expression, so there such clients
+        // keep reading.
         check_topic_allowed(group, request.topic)?;
         check_language(rules, &kind)?;
         return expressions.filter(kind, expression);
@@ -143,10 +139,11 @@ pub fn check(
     registered_filter(rules, (group, request.connection), (request.topic, request.sub_version), registered)
 }
 
-/// The filter of a pull whose group has sent no heartbeat over its new connections yet. Clients send one every 30 s, and would
-/// stand still until then after an election or a restart.
+/// The filter of a pull whose group has sent no heartbeat over its new connections yet. Clients send one every 30 s,
+/// and would otherwise stall until then after an election or a restart.
 ///
-/// A client that compares tags itself gets all messages. For others, the subscription that was `kept` counts.
+/// A client that filters tags itself gets all messages. For the others, `kept` is used: the subscription remembered
+/// from earlier connections.
 pub(crate) fn filter_before_heartbeat(
     rules: &PullRules,
     (request, compares_tags): (&PullRequest<'_>, bool),
@@ -163,7 +160,7 @@ pub(crate) fn filter_before_heartbeat(
     expressions.filter(kept.kind.clone(), &kept.expression)
 }
 
-/// A pull that has waited reads only if its group still may.
+/// Checks again, after a long poll has waited, that the group may still read the topic.
 pub(crate) fn check_again(group: &GroupView, topic: &str) -> Result<(), BrokerError> {
     match group.consume_enabled() {
         true => check_topic_allowed(group, topic),
@@ -178,7 +175,7 @@ fn check_topic_allowed(group: &GroupView, topic: &str) -> Result<(), BrokerError
     }
 }
 
-/// Whether expressions of this type are evaluated here.
+/// Refuses SQL92 expressions if this broker does not evaluate them.
 fn check_language(rules: &PullRules, kind: &ExpressionType) -> Result<(), BrokerError> {
     match kind {
         ExpressionType::Sql92 if !rules.property_filter => Err(BrokerError::Sql92Disabled),
@@ -192,7 +189,7 @@ pub fn check_expression(rules: &PullRules, kind: &ExpressionType, expression: &s
     Filter::compile(kind, expression).map_err(BrokerError::Expression)
 }
 
-/// The filter of the last heartbeat over a connection.
+/// The filter of the subscription that heartbeats have registered for this connection or its group.
 pub fn registered_filter(
     rules: &PullRules,
     (group, connection): (&GroupView, ConnectionId),
@@ -212,8 +209,9 @@ pub fn registered_filter(
     check_topic_allowed(group, topic)?;
     let subscribed = subscribed.ok_or(BrokerError::SubscriptionMissing)?;
     check_language(rules, &subscribed.data.expression_type)?;
-    // The client subscribed to something new and its heartbeat is still on the way: the old filter would skip messages
-    // (SUB-3). A client compares tags itself, so it may have everything rather than stand still; properties it does not.
+    // The client has changed its subscription, and its heartbeat has not arrived yet: the old filter would skip
+    // messages (SUB-3). Clients filter tags themselves, so a tag subscription gets all messages instead of stalling.
+    // They do not evaluate other expressions.
     if subscribed.data.sub_version < sub_version {
         crate::sometimes!("a pull came before the heartbeat with its new filter");
         return match subscribed.data.expression_type {
@@ -223,7 +221,7 @@ pub fn registered_filter(
     }
     match &subscribed.filter {
         Ok(filter) => Ok(Arc::clone(filter)),
-        // It stayed as it came; the client knows which tags it meant.
+        // The tag expression could not be parsed. Deliver everything, since the client filters tags itself.
         Err(FilterError::Tags(_)) => Ok(Arc::new(Filter::ALL)),
         Err(error) => Err(BrokerError::Expression(error.clone())),
     }

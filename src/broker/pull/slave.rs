@@ -12,17 +12,17 @@ use super::PullRules;
 /// How long a slave holds a pull that is better served by its master, in ms.
 const HOLD_FOR_MASTER_MS: i64 = 500;
 
-/// The answer to a read, or whether it waits, by the broker's role; see [`verdict`].
+/// Decides the response to a read, or that the pull waits, taking the broker's role into account; see [`verdict`].
 ///
 /// # Errors
-/// On a slave without a master: it has no longer what is asked for.
+/// On a slave without a master, if the requested offset is below the slave's oldest message.
 pub fn verdict_by_role(rules: &PullRules, read: &Read, may_wait: bool, woken: bool) -> Result<Verdict, BrokerError> {
     let role = &rules.role;
     if role.takes_writes() {
         return Ok(verdict(read, may_wait, woken));
     }
-    // Whoever is not far behind is better served by the master. It is held here for a moment all the same: a client that
-    // has not heard of the master yet comes again at once.
+    // A consumer that is not far behind is better served by the master. Its pull is still held here briefly, because a
+    // client that does not know the master yet would retry at once.
     let to_master = role.master_is_registered() && !read.far_behind;
     let unknown_here = match read.status {
         ReadStatus::OffsetOverflowBadly | ReadStatus::OffsetTooSmall => true,
@@ -47,11 +47,12 @@ pub fn verdict_by_role(rules: &PullRules, read: &Read, may_wait: bool, woken: bo
     })
 }
 
-/// How long a pull may wait, in ms: one that is to go to the master waits a moment only.
-pub fn hold_ms(rules: &PullRules, asked: i64) -> i64 {
+/// How long a pull may long-poll, in ms. A slave whose master is up holds it only briefly, so that it moves to the
+/// master.
+pub fn hold_ms(rules: &PullRules, requested: i64) -> i64 {
     match rules.role.is_slave() && rules.role.master_is_registered() {
-        true => asked.min(HOLD_FOR_MASTER_MS),
-        false => asked,
+        true => requested.min(HOLD_FOR_MASTER_MS),
+        false => requested,
     }
 }
 

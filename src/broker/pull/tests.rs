@@ -203,7 +203,7 @@ fn a_consumer_is_told_at_its_start_whether_its_expression_works() {
     assert_eq!(check_expression(&on, &ExpressionType::Other("XPATH".into()), "a").unwrap_err().code(), 23);
 }
 
-/// SUB-3: a consumer added tags, and until the broker heard of it messages were skipped.
+/// SUB-3: a consumer added tags, and their messages were skipped until its next heartbeat.
 #[test]
 fn sub_3_a_newer_subscription_than_the_heartbeats_gets_everything() {
     let known = group(SubscriptionGroupConfig::default());
@@ -265,7 +265,7 @@ fn dsk_5_beyond_the_end_is_the_end_and_is_reported() {
     assert_eq!(report_moved(&reset, &answer, "g", || queue.clone()), None);
     let expired = Read { min: 100, max: 100, from: 150, ..read };
     assert!(matches!(verdict(&expired, false, false), Verdict::Answer(Answer { next: 100, .. })));
-    // Some are stored and not confirmed yet: the group has consumed them.
+    // Some messages are stored but not confirmed yet, and the group has already consumed them.
     let unconfirmed = Read { examined_to: 102, ..read };
     assert!(matches!(verdict(&unconfirmed, true, false), Verdict::Answer(Answer { code: 21, next: 102, .. })));
 }

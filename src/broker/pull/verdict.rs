@@ -7,26 +7,26 @@ use crate::proto::remoting::codes::response as code;
 
 use super::PullRules;
 
-/// How a read ended; see the store's `ReadOutcome`.
+/// The status of a store read; see the store's `ReadOutcome`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadStatus {
-    /// At least one message.
+    /// At least one message was found.
     Found,
-    /// Messages, but none that matches.
+    /// There were messages, but none matched the filter.
     NoMatchedMessage,
-    /// The records of entries are gone.
+    /// The queue entries point to records that have been deleted.
     MessageWasRemoving,
-    /// A queue file is missing.
+    /// A consume queue file is missing.
     OffsetFoundNull,
-    /// At the end, or between it and the end of what is stored.
+    /// The offset is at the queue's readable end, or among messages that are stored but not yet confirmed.
     OffsetOverflowOne,
-    /// Beyond the end of what is stored.
+    /// The offset is beyond the last stored message.
     OffsetOverflowBadly,
-    /// Before the beginning.
+    /// The offset is below the queue's oldest message.
     OffsetTooSmall,
-    /// The group was reset.
+    /// The group's offset was reset.
     OffsetReset,
-    /// Nothing was ever written.
+    /// The queue has never had a message.
     NoMessageInQueue,
 }
 
@@ -47,53 +47,55 @@ impl ReadStatus {
     }
 }
 
-/// What a read found.
+/// The result of a store read for a pull.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Read {
-    /// How it ended.
     pub status: ReadStatus,
-    /// The offset it began at.
+    /// The offset at which the read began.
     pub from: i64,
-    /// Behind the last entry it examined, the end of what is stored if it began beyond that, or where a reset goes.
+    /// The offset after the last examined entry. If the read began beyond the stored messages, their end; after a
+    /// reset, its target.
     pub examined_to: i64,
-    /// The first offset still there.
+    /// The queue's first offset that has not been deleted.
     pub min: i64,
     /// The next offset to be written.
     pub max: i64,
-    /// The data lies so far back that a slave should serve it.
+    /// Whether the messages are so old that a slave should serve them.
     pub far_behind: bool,
 }
 
-/// What to do about a read.
+/// Whether a pull gets its response now, or long-polls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Answer.
+    /// Respond now.
     Answer(Answer),
     /// Wait until the queue holds an entry at this offset, then read from there again.
     Wait {
-        /// The offset.
         from: i64,
     },
 }
 
-/// An answer to a pull, apart from the messages.
+/// The response to a pull, apart from the messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Answer {
     /// The response code.
     pub code: i32,
     /// The remark: the status's name.
     pub remark: &'static str,
-    /// Where to go on.
+    /// The offset for the client's next pull.
     pub next: i64,
-    /// The first offset still there.
+    /// The queue's first offset that has not been deleted.
     pub min: i64,
     /// The next offset to be written.
     pub max: i64,
 }
 
-/// The answer to a read, or whether it waits. `may_wait` is true if the request allows it, there is time left and there
-/// is room. A woken request whose messages all were of other tags goes on waiting behind them; RocketMQ's answers, and
-/// its client asks again at once. So does one of ours that has not reached the end: others get their turn between two reads.
+/// Decides the response to a read, or that the pull waits. `may_wait` is true if the request allows long polling, has
+/// time left, and there is room to park it.
+///
+/// A `woken` pull that reached the queue's end without a matching message keeps waiting from there. RocketMQ responds
+/// instead, and its client pulls again at once. We do that only if the read has not reached the end, so that other
+/// pulls get their turn.
 pub fn verdict(read: &Read, may_wait: bool, woken: bool) -> Verdict {
     let end = read.max.max(read.min);
     let (code, next) = match read.status {
@@ -108,8 +110,8 @@ pub fn verdict(read: &Read, may_wait: bool, woken: bool) -> Verdict {
         ReadStatus::OffsetOverflowOne if may_wait => return Verdict::Wait { from: read.from },
         ReadStatus::OffsetOverflowOne => (code::PULL_NOT_FOUND, read.from),
         ReadStatus::OffsetFoundNull => (code::PULL_NOT_FOUND, read.examined_to),
-        // Never to the beginning: an unclean restart may have lost the last few, and a group that had consumed them
-        // would get days of messages again (DSK-5).
+        // Move to the end, never to the beginning: an unclean restart may have lost the last few messages, and a group
+        // that had consumed them would get days of messages again (DSK-5).
         ReadStatus::OffsetOverflowBadly => (code::PULL_OFFSET_MOVED, read.examined_to.max(end)),
         ReadStatus::OffsetTooSmall => (code::PULL_OFFSET_MOVED, read.min),
         ReadStatus::OffsetReset => (code::PULL_OFFSET_MOVED, read.examined_to),
@@ -120,7 +122,8 @@ pub fn verdict(read: &Read, may_wait: bool, woken: bool) -> Verdict {
     Verdict::Answer(Answer { code, remark: read.status.name(), next, min: read.min, max: read.max })
 }
 
-/// The report of an answer that moves its group (DSK-5); a reset was asked for and needs none.
+/// The log report for a response that corrects a group's out-of-range offset (DSK-5). A reset is deliberate and needs
+/// none.
 pub fn report_moved(read: &Read, answer: &Answer, group: &str, queue: impl FnOnce() -> QueueKey) -> Option<Effect> {
     let corrected = answer.code == code::PULL_OFFSET_MOVED && read.status != ReadStatus::OffsetReset;
     corrected.then(|| {
@@ -128,8 +131,9 @@ pub fn report_moved(read: &Read, answer: &Answer, group: &str, queue: impl FnOnc
     })
 }
 
-/// The broker id a client should pull from next: the master's, unless slaves serve pulls; then a slave's while the
-/// group is far behind, else the group's own. A slave sends those that are not far behind back to a living master.
+/// The broker id that a client should pull from next. It is the master's unless slaves serve pulls. If they do, it is
+/// the group's `whichBrokerWhenConsumeSlowly` while the read is far behind, and otherwise the group's `brokerId`. A
+/// slave sends consumers that are not far behind back to a registered master.
 pub fn suggested_broker_id(rules: &PullRules, group: &GroupView, read: &Read) -> i64 {
     let to_master = rules.role.is_slave() && rules.role.master_is_registered() && !read.far_behind;
     match (rules.slave_read && !to_master, read.far_behind) {

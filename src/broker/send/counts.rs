@@ -1,4 +1,4 @@
-//! Counts the sends whose producers cannot know that something is wrong, so that health can name their groups.
+//! Counts problematic sends that their producers cannot notice, so that health reports can name the producer groups.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +7,15 @@ use crate::env::Millis;
 /// A producer group is reported for an hour after its last such send.
 const KEPT_MS: u64 = 3_600_000;
 const GROUPS_MAX: usize = 64;
-/// Groups that the warning names.
+/// The most producer groups that a warning lists by name.
 const NAMED_MAX: usize = 5;
 /// Longer names are no valid groups, and are counted without a name.
 const NAME_BYTES_MAX: usize = 255;
 
-/// Times are monotonic.
+/// Counts of problematic sends by producer group. Times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct SendCounts {
-    /// By producer group. The empty name stands for those that found no room.
+    /// The counts by producer group. The empty name collects the groups that did not fit into the table.
     groups: BTreeMap<String, Count>,
 }
 
@@ -26,7 +26,7 @@ struct Count {
 }
 
 impl SendCounts {
-    /// Returns whether it is the first of its producer group.
+    /// Counts one send. Returns whether it is its producer group's first in the last hour.
     pub(crate) fn add(&mut self, group: &str, now: Millis) -> bool {
         if let Some(count) = self.groups.get_mut(group).filter(|count| count.is_recent(now)) {
             *count = Count { sends: count.sends + 1, last: now };
@@ -39,7 +39,8 @@ impl SendCounts {
         count.sends == 1
     }
 
-    /// For sends that were acknowledged early. Some client libraries set `WAIT=false` by mistake.
+    /// The health warning about sends that were acknowledged before fsync or replication. Some client libraries set
+    /// `WAIT=false` by mistake.
     pub(crate) fn unconfirmed_warning(&self, now: Millis) -> Option<String> {
         self.summary(now).map(|sends| {
             format!(

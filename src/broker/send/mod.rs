@@ -27,51 +27,48 @@ pub use plan::{stamps, BatchItem, BatchPlan, Edits, EntryCode, SendPlan, Target}
 use plan::{Delay, Half, Lite, SHARED_MAX};
 use scan::{Found, RESERVED};
 
-/// What the broker's settings say about sending.
+/// The broker's settings for sends.
 #[derive(Clone, Debug)]
 pub struct SendRules {
     /// The cluster, stamped on each message.
     pub cluster: String,
     /// The region, stamped on each message.
     pub region: String,
-    /// Whether clients shall trace.
+    /// Whether clients should record message traces.
     pub trace_on: bool,
-    /// The stamps as property text, see [`stamps`].
+    /// The region, trace and cluster properties that are added to every message, as text; see [`stamps`].
     pub stamps: String,
-    /// The broker's address in remarks.
+    /// The broker's address, for the remarks of error responses.
     pub address: String,
-    /// Most bytes of a body.
+    /// The maximum size of a message body.
     pub body_bytes_max: u32,
-    /// The broker as a whole may be written.
+    /// Whether the broker as a whole is writable.
     pub writable: bool,
-    /// Only a master takes messages.
+    /// The broker's role. Only a master accepts messages.
     pub role: Role,
-    /// No sends before this time.
+    /// Sends are refused before this time.
     pub accept_from: Millis,
-    /// The delay levels.
     pub levels: DelayLevels,
-    /// Half messages are refused.
+    /// Whether half messages are refused.
     pub reject_transactions: bool,
-    /// Times of delivery.
+    /// The settings for timed messages.
     pub timer: TimerRules,
 }
 
 /// A send request.
 #[derive(Clone, Copy, Debug)]
 pub struct SendRequest<'a> {
-    /// The topic.
     pub topic: &'a str,
     /// The queue; a negative number lets the broker choose.
     pub queue_id: i32,
     /// The message's sysFlag as the client sent it.
     pub sys_flag: i32,
-    /// The message's properties, of a batch those of its header.
+    /// The message's properties; for a batch, those of its header.
     pub properties: &'a str,
-    /// How often the message was consumed in vain.
+    /// How often the message's consumption has failed.
     pub reconsume_times: i32,
-    /// How often it may be.
+    /// The client's limit on retries, which overrides the group's.
     pub max_reconsume_times: Option<i32>,
-    /// The body.
     pub body: &'a [u8],
     /// The client's version number.
     pub client_version: i32,
@@ -79,7 +76,7 @@ pub struct SendRequest<'a> {
     pub peer: SocketAddr,
 }
 
-/// What is needed to know of a group whose retry topic is sent to.
+/// The state of a consumer group that is needed to plan a send to its retry topic.
 #[derive(Clone, Copy, Debug)]
 pub struct RetryFacts<'a> {
     /// The group, found or created.
@@ -98,7 +95,8 @@ impl SendRules {
             return Err(BrokerError::NotAcceptingYet { until_ms: self.accept_from.0 });
         }
         names::validate_topic(request.topic)?;
-        // RocketMQ takes sends to its `rmq_sys_` topics, and one to the timer's stops its timer for good.
+        // Unlike RocketMQ, refuse sends to all `rmq_sys_` topics. There, one send to the timer topic stops the timer
+        // for good.
         let forbidden =
             system::is_forbidden_to_send(request.topic) || request.topic.starts_with(system::SYSTEM_TOPIC_PREFIX);
         if forbidden {
@@ -107,8 +105,8 @@ impl SendRules {
         Ok(())
     }
 
-    /// What to store for a single message. `retry` is wanted for `%RETRY%` topics; `random` chooses the queue if the
-    /// client leaves that to us; `wall` is asked if the message is to be delivered later.
+    /// Validates a single message, and decides how to store it. `retry` is required for `%RETRY%` topics. `random`
+    /// chooses the queue if the client has not. `wall` is called only for a timed message.
     pub fn plan<'a>(
         &self,
         request: &SendRequest<'a>,
@@ -120,7 +118,7 @@ impl SendRules {
         self.plan_for("", request, topic, retry, random, wall)
     }
 
-    /// The same for a producer of a known group.
+    /// Like [`SendRules::plan`], for a send by a known producer group.
     #[inline]
     pub(crate) fn plan_for<'a>(
         &self,
@@ -138,7 +136,8 @@ impl SendRules {
         if topic.is_lite() {
             lite_topic = Some(scan::lite_topic(request.properties, &found)?);
         } else if found.unserved.is_some() && !names::is_retry_topic(request.topic) {
-            // A consumer that retries a stored message sends it with the properties it has.
+            // Retry topics are exempt, because a consumer that retries a stored message sends it with its original
+            // properties.
             queue_id = scan::queue_by_priority(request.properties, topic.write_queues())?;
         }
         if topic.is_compaction() && found.keys.is_none() {
@@ -169,7 +168,7 @@ impl SendRules {
             plan.drop_timers = found.has_timer;
         } else if half {
             if found.has_timer {
-                // It would have to wait twice: for its producer and for its time.
+                // The message would have to wait twice: for its transaction and for its delivery time.
                 return Err(BrokerError::Unstorable { what: "a transactional message cannot have a delivery time" });
             }
             plan.target = Target::Half;
@@ -186,7 +185,7 @@ impl SendRules {
         Ok(plan)
     }
 
-    /// What to store for a batch. Its items are records of their own, see [`BatchPlan::item`].
+    /// Validates a batch, and decides how to store it. Each item becomes a separate record; see [`BatchPlan::item`].
     pub fn plan_batch<'a>(
         &self,
         request: &SendRequest<'a>,
@@ -208,7 +207,7 @@ impl SendRules {
         }
         self.check_body(request.body)?;
         self.check_properties(request.properties)?;
-        // What is the batch's own, and what the broker stamps.
+        // Items inherit the header's properties, except those of the batch as a whole and those that the broker sets.
         let own = [properties::UNIQ_KEY, properties::DELAY];
         let stamped = [properties::MSG_REGION, properties::TRACE_ON, properties::CLUSTER];
         let is_shared = |name: &str| !own.contains(&name) && !stamped.contains(&name) && !RESERVED.contains(&name);
@@ -220,7 +219,7 @@ impl SendRules {
         }
         let mut appended = self.stamps.clone();
         for (at, (name, value)) in shared.iter().enumerate() {
-            // Of a repeated name the first counts: an item that has it already is not given it again.
+            // If a property name is repeated, the first value wins.
             if !shared[..at].iter().any(|(earlier, _)| earlier == name) {
                 properties::append(&mut appended, name, value);
             }
@@ -236,12 +235,12 @@ impl SendRules {
         })
     }
 
-    /// The refusal of a message or property text that is too long.
+    /// The error for a message or property text that is too long.
     pub fn illegal(&self) -> BrokerError {
         BrokerError::MessageIllegal { body_bytes_max: self.body_bytes_max }
     }
 
-    /// Whether properties may be stored: recovery takes zeros in them for a part of a record that was never written.
+    /// Refuses properties with a zero byte, which recovery would mistake for an unwritten part of the record.
     pub fn check_properties(&self, properties: &str) -> Result<(), BrokerError> {
         match memchr::memchr(0, properties.as_bytes()).is_some() {
             true => Err(BrokerError::Unstorable { what: "its properties contain a zero byte" }),
@@ -249,7 +248,7 @@ impl SendRules {
         }
     }
 
-    /// Whether a body may be stored: RocketMQ fails on an empty one with a null pointer.
+    /// Refuses a body that is too large or empty. RocketMQ fails on an empty one with a null pointer.
     pub fn check_body(&self, body: &[u8]) -> Result<(), BrokerError> {
         match body.len() {
             0 => Err(BrokerError::Unstorable { what: "its body is empty" }),
@@ -280,8 +279,8 @@ impl SendRules {
         Ok(request.queue_id)
     }
 
-    /// The dead-letter topic, if that is where a message sent to a retry topic belongs: it was tried often enough, or
-    /// its group consumes in order, where only hopeless messages are sent on.
+    /// The dead-letter topic, if a message sent to a retry topic belongs there instead: it has used up its retries, or
+    /// its group consumes in order, and so sends back only messages that it has given up on.
     fn is_dead_letter(
         &self,
         request: &SendRequest<'_>,
@@ -291,17 +290,17 @@ impl SendRules {
         let Some(RetryFacts { group: Some(view), holds_any_lock }) = retry else {
             return Err(BrokerError::SendGroupNotExist { group: group.to_owned() });
         };
-        let asked = request.max_reconsume_times.filter(|_| request.client_version >= version::V3_4_9);
-        let max = asked.unwrap_or(view.retry_max_times());
-        let hopeless = request.reconsume_times > max || holds_any_lock;
-        Ok(hopeless.then(|| names::dlq_topic(group)))
+        let requested = request.max_reconsume_times.filter(|_| request.client_version >= version::V3_4_9);
+        let max = requested.unwrap_or(view.retry_max_times());
+        let is_exhausted = request.reconsume_times > max || holds_any_lock;
+        Ok(is_exhausted.then(|| names::dlq_topic(group)))
     }
 
-    /// Whether this is a half message, which waits for its producer's decision. Not meant: a committed message that a
-    /// consumer sends to its retry topic, which old clients do without taking the mark off (TXN-5).
+    /// Whether this is a half message, which waits for its producer's decision. A committed message that a consumer
+    /// sends to its retry topic is not one, although old clients leave `TRAN_MSG` set (TXN-5).
     ///
-    /// A half message without a group or without its mark could never be decided about: RocketMQ takes it, and nobody
-    /// ever sees it.
+    /// A half message without `PGROUP` or `TRAN_MSG` is refused, because its transaction could never be decided.
+    /// RocketMQ accepts it, and never delivers it.
     fn is_half(&self, request: &SendRequest<'_>, found: &Found<'_>) -> Result<bool, BrokerError> {
         let prepared = sys_flag::transaction_type(request.sys_flag) == sys_flag::TRANSACTION_PREPARED;
         if !(found.transaction || prepared) || names::is_retry_topic(request.topic) {
@@ -330,14 +329,15 @@ impl SendRules {
     }
 }
 
-/// Whether a consumer sends a committed message on. That keeps the marks of its transaction, but no producer would decide it again.
+/// Whether a consumer is forwarding a committed transactional message. It still has its transaction's properties, but
+/// no producer would commit it again.
 #[cold]
 fn is_forwarded(text: &str, producer_group: &str) -> bool {
     let is_of_other_group = properties::find(text, properties::PRODUCER_GROUP).is_some_and(|it| it != producer_group);
     !producer_group.is_empty() && is_of_other_group && properties::find(text, properties::REAL_TOPIC).is_some()
 }
 
-/// Refuses a half message that asks to stay open for longer than the log keeps it, which is `reserved_hours`.
+/// Refuses a half message whose back-check immunity time is longer than the log's retention, `reserved_hours`.
 pub(crate) fn check_immunity(properties: &str, reserved_hours: u64) -> Result<(), BrokerError> {
     match properties::find_number::<u64>(properties, properties::CHECK_IMMUNITY_TIME_IN_SECONDS) {
         Some(seconds) if seconds > reserved_hours.saturating_mul(3_600) => {

@@ -12,27 +12,26 @@ use crate::proto::message::{lite, system};
 use super::scan::{Found, RESERVED, TIMERS};
 use super::SendRules;
 
-/// What a consume-queue entry holds besides the position.
+/// The tag code field of a consume queue entry: a tag hash, or a delivery time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EntryCode {
     /// The hash of the tag.
     Tag(i64),
-    /// The time of delivery: store time and this many milliseconds.
+    /// The delay in ms. The entry holds the store time plus this delay.
     DeliverAfter(i64),
 }
 
-/// What to store for a send.
+/// How to store the message of a send.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SendPlan<'a> {
-    /// Where.
     pub target: Target<'a>,
-    /// The queue that the answer names.
+    /// The queue id in the response.
     pub reply_queue_id: i32,
     /// The sysFlag to store. The encoder sets its address bits.
     pub sys_flag: i32,
-    /// For the consume queue.
+    /// The tag hash or delivery time for the consume queue entry.
     pub entry_code: EntryCode,
-    /// Whether the answer waits for disk and replicas.
+    /// Whether the response waits for fsync and replication.
     pub wait_store: bool,
     /// The client's own UNIQ_KEY; if there is none the session makes one.
     pub unique_key: Option<&'a str>,
@@ -50,30 +49,27 @@ pub struct SendPlan<'a> {
 /// The topic and queue a record is stored in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target<'a> {
-    /// As the request says.
+    /// The topic and queue that the request names.
     Asked {
-        /// The topic.
         topic: &'a str,
-        /// The queue.
         queue_id: i32,
     },
-    /// The dead letters of a group: one queue, to be created if it is not there.
+    /// A group's dead-letter topic, which has one queue and is created if it is missing.
     DeadLetters {
-        /// The topic.
         topic: String,
     },
-    /// The delay topic, until it is due.
+    /// The delay topic, where the message waits until it is due.
     Delayed {
-        /// The level's queue.
+        /// The queue of the message's delay level.
         queue_id: i32,
     },
-    /// The half topic, until its transaction is committed.
+    /// The half topic, where the message waits until its transaction is committed.
     Half,
-    /// The timer topic, until its second begins.
+    /// The timer topic, where the message waits until its delivery time.
     Timed {
-        /// The second.
+        /// The second in which the message is due.
         due: DueSecond,
-        /// It takes another message back.
+        /// Whether this message recalls (cancels) another timed message.
         recalls: bool,
     },
 }
@@ -82,7 +78,8 @@ pub enum Target<'a> {
 pub(super) struct Half<'a> {
     pub(super) real_topic: &'a str,
     pub(super) real_queue_id: String,
-    /// A half message with a level would wait where no transaction finds it.
+    /// Whether to remove the `DELAY` property. With it, the half message would wait in the delay topic, where its
+    /// transaction cannot find it.
     pub(super) drop_level: bool,
 }
 
@@ -101,7 +98,8 @@ pub(super) struct Delay<'a> {
 }
 
 impl Target<'_> {
-    /// The most bytes of properties that a record may have here. Copies of timed and half messages get a few more.
+    /// The size limit of a record's properties at this target. It is lower for timed and half messages, whose later
+    /// copies get more properties.
     pub fn properties_max(&self) -> usize {
         const ADDED_TO_COPIES: usize = 192;
         PROPERTIES_MAX - if matches!(self, Target::Half | Target::Timed { .. }) { ADDED_TO_COPIES } else { 0 }
@@ -119,7 +117,7 @@ impl Target<'_> {
     }
 }
 
-/// Changes that need no allocation: those of nearly all messages.
+/// The number of property edits that fit without an allocation: enough for nearly all messages.
 const EDITS_INLINE: usize = 4;
 /// The most properties a batch's header may have for all its items. Clients send one to three.
 pub(super) const SHARED_MAX: usize = 16;
@@ -166,35 +164,32 @@ impl<'a> SendPlan<'a> {
         edits
     }
 
-    /// The name of its lite topic.
+    /// The name of the message's lite topic, if it has one.
     pub(crate) fn lite_topic(&self) -> Option<&'a str> {
         self.lite.as_ref().map(|lite| lite.name)
     }
 }
 
-/// What to store for a batch: all of it or nothing.
+/// How to store a batch, which is stored entirely or not at all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BatchPlan<'a> {
-    /// The topic.
     pub topic: &'a str,
     /// The queue of all items.
     pub queue_id: i32,
     /// The sysFlag to store with each item. The encoder sets its address bits.
     pub sys_flag: i32,
-    /// Whether the answer waits for disk and replicas.
+    /// Whether the response waits for fsync and replication.
     pub wait_store: bool,
-    /// The UNIQ_KEY of the batch as a whole, for the answer's transaction id.
+    /// The UNIQ_KEY of the batch as a whole, for the response's transaction id.
     pub unique_key: Option<&'a str>,
     pub(super) shared: Vec<(&'a str, &'a str)>,
-    /// What an item gets that holds none of it: stamps and shared properties, as text.
+    /// The broker's properties and the header's shared ones as one text, to append to each item that has none of them.
     pub(super) appended: String,
 }
 
 impl BatchPlan<'_> {
-    /// One item. It gets the header's properties that
-    /// it does not have itself. It keeps its own UNIQ_KEY, whatever the header says; `unique_key` makes one for an
-    /// item without.
-    /// A delay level in an item has no effect, as in RocketMQ.
+    /// Plans one item of the batch. It inherits the header's properties that it lacks, but never the header's UNIQ_KEY:
+    /// `unique_key` generates one if the item has none. A delay level in an item has no effect, as in RocketMQ.
     pub fn item<'e>(
         &'e self,
         rules: &'e SendRules,
@@ -204,7 +199,7 @@ impl BatchPlan<'_> {
         self.item_of(rules, &Found::scan_for(&self.shared, item_properties), unique_key)
     }
 
-    /// The same, unless the item has a property that is not served.
+    /// Like [`BatchPlan::item`], but refuses an item with a property that batches do not support.
     pub(crate) fn checked_item<'e>(
         &'e self,
         rules: &'e SendRules,
@@ -249,22 +244,22 @@ impl BatchPlan<'_> {
     }
 }
 
-/// What to store for an item of a batch.
+/// How to store one item of a batch.
 #[derive(Clone, Debug)]
 pub struct BatchItem<'e> {
-    /// What its queue entry holds.
+    /// The tag hash for the item's consume queue entry.
     pub entry_code: EntryCode,
-    /// The changes to its property text.
+    /// The changes to the item's property text.
     pub edits: Edits<'e>,
-    /// Its UNIQ_KEY.
+    /// The item's UNIQ_KEY.
     pub unique_key: &'e str,
-    /// Whether its client made that.
+    /// Whether the client set the UNIQ_KEY, rather than the broker.
     pub has_own_key: bool,
-    /// Its KEYS.
+    /// The item's KEYS property.
     pub keys: Option<&'e str>,
 }
 
-/// What the broker adds to every message's property text.
+/// The region, trace and cluster properties that the broker adds to every message, as text.
 pub fn stamps(region: &str, trace_on: bool, cluster: &str) -> String {
     let mut text = String::new();
     properties::append(&mut text, properties::MSG_REGION, region);
@@ -288,7 +283,8 @@ pub struct Edits<'a> {
 }
 
 impl<'a> Edits<'a> {
-    /// `stamped` says that the text holds a stamp already, which a client may copy from a message it received.
+    /// The edits that set the region, trace and cluster properties. `stamped` means that the message already has one of
+    /// them, as when a client forwards a received message.
     fn stamps(rules: &'a SendRules, stamped: bool) -> Edits<'a> {
         let mut edits = Edits { list: SmallVec::new() };
         if stamped {

@@ -4,15 +4,15 @@ use crate::broker::timer::TimerAsk;
 use crate::broker::BrokerError;
 use crate::proto::message::{hash, lite, properties};
 
-/// The properties that ask for a delay of their own.
+/// The properties that request a timed delivery.
 pub(super) const TIMERS: [&str; 4] =
     [properties::TIMER_DELIVER_MS, properties::TIMER_DELAY_SEC, properties::TIMER_DELAY_MS, START_DELIVER_TIME];
 
 /// ons-client's name for `TIMER_DELIVER_MS`.
 const START_DELIVER_TIME: &str = "__STARTDELIVERTIME";
 
-/// Never stored from a client, which may have them from a message that it passes on: this broker would take them for its own
-/// word about its own records.
+/// Properties that only the broker may set, and that are removed from sent messages. A client may have copied them from
+/// a received message, and this broker would mistake them for its own bookkeeping.
 pub(super) const RESERVED: [&str; 5] = [
     properties::POP_CHECK_POINT,
     properties::TIMER_QUEUE_OFFSET,
@@ -24,7 +24,8 @@ pub(super) const RESERVED: [&str; 5] = [
 const NO_LITE_PARENT: &str = "the property __LITE_TOPIC needs a topic of the type LITE";
 pub(super) const NO_LITE_BATCH: &str = "a batch cannot go to a lite topic (__LITE_TOPIC)";
 
-/// The queue that a message's priority chooses among so many `queues`. For a text that [`Found::unserved`] marks.
+/// The queue, out of `queues`, that a message's priority selects. Call it for a message that has a priority or lite
+/// topic property; the latter is refused.
 #[cold]
 pub(super) fn queue_by_priority(text: &str, queues: i32) -> Result<i32, BrokerError> {
     if properties::find(text, properties::LITE_TOPIC).is_some() {
@@ -36,7 +37,7 @@ pub(super) fn queue_by_priority(text: &str, queues: i32) -> Result<i32, BrokerEr
     }
 }
 
-/// The lite topic of a message for a parent.
+/// Validates a message sent to a topic of type LITE, and returns the name of its lite topic.
 pub(super) fn lite_topic<'a>(text: &'a str, found: &Found<'_>) -> Result<&'a str, BrokerError> {
     let refuse = |what| Err(BrokerError::Unstorable { what });
     let has = |name| properties::find(text, name).is_some();
@@ -51,7 +52,7 @@ pub(super) fn lite_topic<'a>(text: &'a str, found: &Found<'_>) -> Result<&'a str
     }
 }
 
-/// What one pass over a property text finds.
+/// The results of one pass over a message's property text.
 #[derive(Debug)]
 pub(super) struct Found<'a> {
     pub(super) unique_key: Option<&'a str>,
@@ -59,17 +60,17 @@ pub(super) struct Found<'a> {
     pub(super) level: i32,
     pub(super) wait_store: bool,
     pub(super) transaction: bool,
-    /// It names a producer group, which decides about a half message.
+    /// Whether the message names a producer group, which a half message needs for back-checks.
     pub(super) has_group: bool,
     pub(super) keys: Option<&'a str>,
     pub(super) has_timer: bool,
     pub(super) timer: TimerAsk<'a>,
     pub(super) has_reserved: bool,
-    /// Why it is refused in a batch, if it has a priority or a lite topic.
+    /// Set if the message has a priority or a lite topic: the error text for refusing it in a batch.
     pub(super) unserved: Option<&'static str>,
-    /// It holds a property that the broker stamps.
+    /// Whether the message already has a property that the broker adds: region, trace or cluster.
     pub(super) stamped: bool,
-    /// Which of the names that were asked for it holds: a bit each.
+    /// One bit for each of the batch header's shared properties that the message has itself.
     pub(super) shared: u32,
 }
 
@@ -79,7 +80,7 @@ impl<'a> Found<'a> {
         Found::scan_for(&[], text)
     }
 
-    /// Looks for the names in `shared` too, 32 at most.
+    /// Scans a property text, and also notes which of the names in `shared` (32 at most) it has.
     #[inline(always)]
     pub(super) fn scan_for(shared: &[(&str, &str)], text: &'a str) -> Found<'a> {
         let mut found = Found {

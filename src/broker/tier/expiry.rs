@@ -7,24 +7,25 @@ use std::sync::Arc;
 use crate::env::Millis;
 use crate::proto::tier::{Catalog, Dropped, Kept, LogRange, QueueName};
 
-/// Indexes that one step reads.
+/// The most uploaded log ranges whose indexes one step of expiry reads.
 const RANGES_MAX: usize = 8;
 
-/// For each queue in a range's index: its next offset, and the packs that have its blocks.
+/// The contents of an uploaded log range: for each queue, its next offset and the numbers of the pack objects that hold
+/// its messages.
 pub(crate) type RangeContent = BTreeMap<QueueName, (u64, BTreeSet<u16>)>;
 
-/// One step. The caller shows it the index of each of `ranges` in turn.
+/// One step of expiry in the bucket. The caller passes the index of each of `ranges` to [`Expiry::on_index`] in turn.
 #[derive(Debug)]
 pub(crate) struct Expiry {
     pub ranges: Vec<LogRange>,
-    /// The queues that have messages, and up to where those have expired.
+    /// The queues that have messages in the bucket, each with the log position up to which those have expired.
     queues: BTreeMap<QueueName, (Kept, u64)>,
     raised: BTreeSet<QueueName>,
     catalog_to: u64,
     dropped: Dropped,
 }
 
-/// The queues whose topics were deleted, by where the log ended at each deletion.
+/// The bucket's queues whose topics were deleted. `deletions` gives each topic with the log's end at its deletion.
 pub(crate) fn deleted_queues<'a>(
     catalog: &Catalog,
     deletions: impl Iterator<Item = (&'a Arc<str>, u64)>,
@@ -37,7 +38,8 @@ pub(crate) fn deleted_queues<'a>(
 }
 
 impl Expiry {
-    /// `None` if nothing is due. The log below `left_to` is needed neither here nor by a backup that is being made.
+    /// Plans the next step of expiry; `None` if nothing is due. The log below `left_to` is needed neither locally nor
+    /// by a backup in progress.
     pub(crate) fn plan(
         catalog: &Catalog,
         left_to: u64,
@@ -73,7 +75,8 @@ impl Expiry {
         (has_work && now >= catalog.paused_until).then_some(expiry)
     }
 
-    /// Without `content`, the index is missing or corrupt. Its messages expire all the same, and its packs go with the range.
+    /// Expires the messages of one uploaded log range, given its index. `content` is `None` if the index is missing or
+    /// corrupt: the messages still expire, and the range's data objects are deleted only with the whole range.
     pub(crate) fn on_index(&mut self, range: &LogRange, content: Option<&RangeContent>) {
         for (name, (kept, expired_to)) in &mut self.queues {
             if !kept.is_empty() && kept.since < range.to && range.to <= *expired_to {

@@ -21,22 +21,23 @@ use crate::proto::tier::{Catalog, KeptBackup, Name, Object, Trash};
 pub(crate) const HOUR_MS: i64 = 3_600_000;
 /// How long nothing expires after a restore, so that an operator can still correct a retention.
 pub(crate) const RESTORE_PAUSE_MS: i64 = 24 * HOUR_MS;
-/// Of the last hour's backups, so many stay. The default interval makes 60.
+/// The most backups of the last hour that are kept. The default interval produces 60.
 const RECENT_BACKUPS_MAX: usize = 64;
 const LASTING_MS: i64 = 600_000;
 const RANGE_BYTES_MAX: u64 = 64 << 20;
-/// More ranges are not packed, so the disk fills as in an outage.
+/// The most log ranges in the bucket. No further ones are uploaded, so the disk fills as in an outage.
 pub(crate) const RANGES_MAX: usize = 1_000_000;
-/// Objects that one turn deletes.
+/// The most objects that one job deletes.
 const DELETED_MAX: usize = 128;
 
 /// The local log at one moment.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LogFacts {
     pub min: u64,
-    /// Up to here it is confirmed and fsynced.
+    /// The position up to which the log is confirmed and fsynced.
     pub safe: u64,
-    /// Behind this it has only the catalog's own records, which cause neither a range nor a backup.
+    /// After this position the log has only records of the bucket's catalog, which trigger neither an upload nor a
+    /// backup.
     pub payload_end: u64,
     pub segment_size: u64,
 }
@@ -47,7 +48,7 @@ impl LogFacts {
     }
 }
 
-/// The range that is due. The packer moves its end to that of a record.
+/// The range of the log that is due for upload, if any. The uploader moves its end to a record boundary.
 pub(crate) fn range_to_cut(catalog: &Catalog, log: &LogFacts, now: Millis) -> Option<Range<u64>> {
     let from = catalog.to.max(log.min);
     let has_gap = catalog.to < log.min;
@@ -56,28 +57,32 @@ pub(crate) fn range_to_cut(catalog: &Catalog, log: &LogFacts, now: Millis) -> Op
     (log.safe > from && (has_gap || is_due && log.payload_end > from)).then_some(from..limit.min(log.safe))
 }
 
-/// Whether nothing but the State at `state_at` keeps its segment from retention, which wants the log below `unwanted`.
+/// Whether the catalog's snapshot at `state_at` must be rewritten, because it alone keeps retention from deleting its
+/// segment. Retention wants to delete the log below `unwanted`.
 ///
-/// The oldest segment is always wanted. A full slave tells by that segment whether it waits for the bucket. The State
-/// also has to lie in the log of the next backup, or the restored broker would not know its catalog.
+/// The oldest segment is always treated as deletable, because a slave with a full disk judges by that segment whether
+/// it is waiting for the bucket. The snapshot must also lie in the log of the next backup, or the restored broker would
+/// have no catalog.
 pub(crate) fn must_rewrite_state(catalog: &Catalog, log: &LogFacts, state_at: u64, unwanted: u64) -> bool {
     let start = backup_start(catalog, log);
     let is_before_backup = state_at < start && start <= log.safe;
     is_before_backup || log.segment_end(state_at) <= unwanted.max(log.segment_end(log.min)).min(catalog.to)
 }
 
-/// Where a backup's log begins. Another master may have dropped packs of ranges that this log still has.
+/// The log position at which a backup begins. Another master may have deleted objects for ranges that this log still
+/// has.
 pub(crate) fn backup_start(catalog: &Catalog, log: &LogFacts) -> u64 {
     log.min.max(catalog.whole_from.next_multiple_of(log.segment_size))
 }
 
-/// A backup's age counts from when the next one replaced it. The newest stays. So do all of the last hour, and of the last `hours`
-/// each that was the newest at a full hour or for ten minutes.
+/// The backups to delete. A backup's age is measured from when the next one replaced it. The newest is kept. So are all
+/// of the last hour, and within the last `hours` each that was the newest at a full hour or for ten minutes.
 pub(crate) fn outdated_backups(catalog: &Catalog, hours: u32, now: Millis) -> Vec<Name> {
     if now < catalog.paused_until {
         return Vec::new();
     }
-    // A clock that has gone back leaves backups of the future, so both kinds are also counted.
+    // A clock that was set back leaves backups dated in the future, so both kinds of kept backups are also limited in
+    // number.
     let mut recent = 0..RECENT_BACKUPS_MAX;
     let mut lasting = 0..(i64::from(hours) + 1) * (HOUR_MS / LASTING_MS + 1);
     let is_outdated = |pair: &&[KeptBackup]| {
@@ -95,7 +100,8 @@ pub(crate) fn outdated_backups(catalog: &Catalog, hours: u32, now: Millis) -> Ve
     outdated
 }
 
-/// INV-TIER-4: the objects whose Drop is `safe`, and in every backup that the bucket may still have.
+/// The objects that may be deleted now (INV-TIER-4): the catalog record that dropped them is below the log position
+/// `safe`, and in every backup that the bucket may still have.
 ///
 /// Dropped backups among them have to be deleted before the others.
 pub(crate) fn deletable(catalog: &Catalog, safe: u64, now: Millis) -> Vec<Name> {

@@ -9,22 +9,25 @@ use std::ops::Range;
 use crate::env::Millis;
 
 const AHEAD_BYTES_MAX: usize = 8 << 20;
-/// The part of the cache that all readers share. Blocks that were read stay there too, and are used more recently.
+/// Read-ahead may use one in this many parts of the cache. Blocks that were already read stay cached too, as more
+/// recently used.
 const CACHE_PARTS: usize = 3;
-/// A reader counts for so long after it has begun a block.
+/// A reader is considered active for this long after it began to read a block.
 const READER_MS: u64 = 30_000;
 const READERS_MAX: usize = 65_536;
 
-/// A reader is known by the serial of its queue, and the end of the block that it is in. Times are monotonic.
+/// The consumers that read from the bucket, each identified by its queue's serial number and the end offset of its
+/// current block. Times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct Readers {
-    /// The bytes that each has read in a row, and when it began its block.
+    /// For each reader: the bytes that it has read sequentially, and when it began its current block.
     all: BTreeMap<(u32, u64), (usize, Millis)>,
     swept_at: Millis,
 }
 
 impl Readers {
-    /// Somebody has begun the block with these offsets and bytes. Returns the bytes to have ready behind it.
+    /// Records that a consumer has begun to read the block with these offsets and size. Returns how many bytes to read
+    /// ahead.
     pub(crate) fn on_begun(
         &mut self,
         serial: u32,
@@ -38,17 +41,18 @@ impl Readers {
             self.swept_at = now;
         }
         let before = [block.start, block.end].map(|end| self.all.remove(&(serial, end)).map_or(0, |(bytes, _)| bytes));
-        let in_a_row = (before[0].max(before[1]) + bytes).min(AHEAD_BYTES_MAX);
+        let sequential_bytes = (before[0].max(before[1]) + bytes).min(AHEAD_BYTES_MAX);
         if self.all.len() < READERS_MAX {
-            self.all.insert((serial, block.end), (in_a_row, now));
+            self.all.insert((serial, block.end), (sequential_bytes, now));
         }
-        in_a_row.min(cache_bytes / CACHE_PARTS / self.all.len())
+        sequential_bytes.min(cache_bytes / CACHE_PARTS / self.all.len())
     }
 
-    /// Somebody needs a block that is neither in the cache nor on its way. It may have been evicted unread.
+    /// Shrinks the read-ahead of a consumer whose block is neither cached nor being downloaded. The block may have been
+    /// evicted unread.
     pub(crate) fn on_missed(&mut self, serial: u32, block: Range<u64>) {
-        for (_, (in_a_row, _)) in self.all.range_mut((serial, block.start)..=(serial, block.end.max(block.start))) {
-            *in_a_row /= 4;
+        for (_, (sequential_bytes, _)) in self.all.range_mut((serial, block.start)..=(serial, block.end.max(block.start))) {
+            *sequential_bytes /= 4;
         }
     }
 }

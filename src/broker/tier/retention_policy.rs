@@ -11,20 +11,22 @@ use crate::proto::tier::{Retention, Shortening, TierRetentionPolicy};
 
 pub(crate) const SHORTENING_DELAY_MS: i64 = 24 * HOUR_MS;
 
-/// What one master's settings and tables say.
+/// The retention policy that this master's settings and topics call for.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DesiredPolicy {
     pub owner: Millis,
     pub default_ms: i64,
-    /// A request has set the default. What a member was merely started with shortens nothing.
+    /// Whether a request has set the default retention. A default that a broker was merely started with never shortens
+    /// retention.
     pub is_default_requested: bool,
-    /// The topics with a retention of their own.
+    /// The retention in ms of each topic that overrides the default.
     pub topics: BTreeMap<Arc<str>, i64>,
     /// The topics that have messages in the bucket.
     pub stored: BTreeSet<Arc<str>>,
-    /// The time of the oldest range in the bucket.
+    /// The time of the oldest log range in the bucket.
     pub oldest: Option<Millis>,
-    /// What an operator wants shortened now. `None` is the default.
+    /// The topics whose retention an operator wants shortened without the day's delay. `None` stands for the default
+    /// retention.
     pub at_once: BTreeSet<Option<String>>,
 }
 
@@ -33,24 +35,24 @@ impl Retention {
         Retention { ms, shorter: None }
     }
 
-    fn towards(self, wanted: i64, at_once: bool, now: Millis) -> Retention {
-        // Each step down gets its own day.
-        let due = self.shorter.filter(|(ms, _)| *ms <= wanted).map_or(now.plus(SHORTENING_DELAY_MS), |(_, due)| due);
+    fn towards(self, desired_ms: i64, at_once: bool, now: Millis) -> Retention {
+        // Each further shortening restarts the one-day delay.
+        let due = self.shorter.filter(|(ms, _)| *ms <= desired_ms).map_or(now.plus(SHORTENING_DELAY_MS), |(_, due)| due);
         crate::sometimes!(
-            wanted < self.ms && !at_once && due <= now,
+            desired_ms < self.ms && !at_once && due <= now,
             "a shorter retention came into force after its day"
         );
-        crate::sometimes!(wanted >= self.ms && self.shorter.is_some(), "a shortening of the retention was cancelled");
-        match wanted >= self.ms || at_once || due <= now {
-            true => Retention::of(wanted),
-            false => Retention { shorter: Some((wanted, due)), ..self },
+        crate::sometimes!(desired_ms >= self.ms && self.shorter.is_some(), "a shortening of the retention was cancelled");
+        match desired_ms >= self.ms || at_once || due <= now {
+            true => Retention::of(desired_ms),
+            false => Retention { shorter: Some((desired_ms, due)), ..self },
         }
     }
 }
 
 impl DesiredPolicy {
-    /// A bucket without a retention policy may have been kept under a longer default. Messages that are older than
-    /// every retention show that.
+    /// The policy for a bucket that has none yet. Messages older than every retention show that it was kept under a
+    /// longer default, which then stays in force for a day.
     fn first_policy(&self, now: Millis) -> TierRetentionPolicy {
         let longest = self.topics.values().copied().fold(self.default_ms, i64::max);
         let age_hours = self.oldest.map_or(0, |oldest| now.since(oldest) as i64 / HOUR_MS);
@@ -89,14 +91,14 @@ impl DesiredPolicy {
 }
 
 impl TierRetentionPolicy {
-    /// `own` is what the topics' table says now, which this retention policy may not know yet. The marks of dead
-    /// letters stay as long as those.
+    /// A topic's effective retention. `own` gives the value in the topic table, which may be newer than this policy.
+    /// The topic that marks a group's dead letters is kept as long as its dead-letter queue.
     pub(crate) fn retention_ms(&self, topic: &str, own: &impl Fn(&str) -> Option<i64>) -> i64 {
         let of_letters = group_of_marks_topic(topic).map(|group| self.retention_ms(&dlq_topic(group), own));
         self.topics.get(topic).unwrap_or(&self.default).ms.max(own(topic).max(of_letters).unwrap_or(0))
     }
 
-    /// `default_ms` is the broker's setting.
+    /// The shortenings of retention that are not in force yet. `default_ms` is the broker's setting.
     pub(crate) fn shortenings(&self, default_ms: i64) -> impl Iterator<Item = Shortening> + '_ {
         let row = |topic: Option<&str>, retention: &Retention, ms: i64| Shortening {
             topic: topic.map(str::to_owned),
@@ -104,8 +106,8 @@ impl TierRetentionPolicy {
             new_hours: ms / HOUR_MS,
             due: retention.shorter.map(|(_, due)| due),
         };
-        let wanted = self.default.shorter.map_or(default_ms, |(ms, _)| ms);
-        let default = (wanted < self.default.ms).then(|| row(None, &self.default, wanted));
+        let desired_ms = self.default.shorter.map_or(default_ms, |(ms, _)| ms);
+        let default = (desired_ms < self.default.ms).then(|| row(None, &self.default, desired_ms));
         let topics = self.topics.iter().filter_map(move |(topic, it)| Some(row(Some(topic), it, it.shorter?.0)));
         default.into_iter().chain(topics)
     }
@@ -120,7 +122,7 @@ mod tests {
         DesiredPolicy { default_ms: default * HOUR_MS, topics, stored: ["T".into()].into(), ..DesiredPolicy::default() }
     }
 
-    /// The hours of `T` after each step, which has its hour.
+    /// Applies each desired policy at its hour, and returns the retention of topic `T` in hours after each.
     fn history<const N: usize>(steps: [(i64, DesiredPolicy); N]) -> [i64; N] {
         let mut policy = None;
         steps.map(|(hour, desired)| {

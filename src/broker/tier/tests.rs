@@ -30,7 +30,7 @@ fn catalog(ranges: u64) -> Catalog {
     catalog
 }
 
-/// Carries out all that is due at hour 10, with Drops that end at 9,000.
+/// Runs all expiry that is due at hour 10, with catalog records that end at log position 9,000.
 fn expire(catalog: &mut Catalog, left_to: u64, [brief, long]: [i64; 2]) {
     let retention = |topic: &str| HOUR_MS * if topic == "brief" { brief } else { long };
     while let Some(mut expiry) = Expiry::plan(catalog, left_to, hours(10), retention) {

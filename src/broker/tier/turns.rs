@@ -9,13 +9,13 @@ pub(crate) enum Work {
     Backup,
     Expire,
     Delete,
-    /// Only the read of the retention policy with which every job begins.
+    /// A job that only reads the retention policy, as every other job does first.
     Consult,
 }
 
 const ALL: [Work; 5] = [Work::Pack, Work::Backup, Work::Expire, Work::Delete, Work::Consult];
 
-/// The pause after so many failures in a row.
+/// The backoff after this many consecutive failures.
 fn pause_ms(failures: u32) -> u64 {
     (500 << failures.min(6)).min(15_000)
 }
@@ -28,7 +28,7 @@ pub(crate) struct Turns {
 }
 
 impl Turns {
-    /// The kinds that may start, in the order of their turns.
+    /// The kinds of job that may start now, in round-robin order.
     pub(crate) fn ready(&self, now: Millis) -> Vec<Work> {
         let all = (0..ALL.len()).map(|step| ALL[(self.first + step) % ALL.len()]);
         all.filter(|work| now >= self.not_before[*work as usize]).collect()
@@ -41,12 +41,13 @@ impl Turns {
         self.first = work as usize + 1;
     }
 
-    /// Whether it has failed for about a minute. An object that is missing for so long is lost.
+    /// Whether this kind of job has been failing for about a minute. An object that is missing for that long is
+    /// considered lost.
     pub(crate) fn has_failed_long(&self, work: Work) -> bool {
         self.failures[work as usize] >= 7
     }
 
-    /// It has nothing to do, and finding that out is not free.
+    /// Suspends a kind of job until `until`, because it has nothing to do and checking for work has a cost.
     pub(crate) fn rest(&mut self, work: Work, until: Millis) {
         self.not_before[work as usize] = until;
     }

@@ -6,69 +6,69 @@ use crate::env::Millis;
 /// Times of delivery are whole seconds: RocketMQ's `timerPrecisionMs`.
 pub const PRECISION_MS: i64 = 1000;
 
-/// What the settings say about times of delivery.
+/// The broker's settings for timed messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimerRules {
     /// `timerWheelEnable`
     pub enabled: bool,
-    /// `timerMaxDelaySec`, in milliseconds: a message may wait as long.
+    /// The longest allowed delay: `timerMaxDelaySec`, in milliseconds.
     pub delay_ms_max: i64,
 }
 
-/// What a message says about its time of delivery.
+/// The properties of a message that request a delivery time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TimerAsk<'a> {
-    /// `TIMER_DELAY_SEC`: seconds from its arrival.
+    /// `TIMER_DELAY_SEC`: seconds from the message's arrival.
     pub delay_sec: Option<&'a str>,
-    /// `TIMER_DELAY_MS`: milliseconds from its arrival.
+    /// `TIMER_DELAY_MS`: milliseconds from the message's arrival.
     pub delay_ms: Option<&'a str>,
     /// `TIMER_DELIVER_MS`: milliseconds since 1970.
     pub deliver_ms: Option<&'a str>,
-    /// `TIMER_DEL_UNIQKEY`: it takes back another message.
+    /// Whether the message has `TIMER_DEL_UNIQKEY`, and so recalls another message.
     pub recalls: bool,
-    /// `TIMER_OUT_MS`: it has waited already, and a consumer sends it on with the properties it came with.
+    /// Whether the message has `TIMER_OUT_MS`: it has already waited, and a consumer is forwarding it with its old
+    /// properties.
     pub has_waited: bool,
 }
 
-/// The second in which a message comes out of the timer, since 1970: the first whole one at or after the time it asks
-/// for.
+/// The second, since 1970, in which a timed message is delivered: the first whole one at or after its requested time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DueSecond(pub i64);
 
 impl DueSecond {
-    /// For a time of delivery.
+    /// The first whole second at or after a requested delivery time.
     pub fn at(deliver: Millis) -> DueSecond {
         DueSecond(deliver.0.saturating_sub(1).div_euclid(PRECISION_MS).saturating_add(1))
     }
 
-    /// For `TIMER_OUT_MS`, which is a second earlier.
+    /// Converts a value of `TIMER_OUT_MS`, which is one second before the delivery time.
     pub fn of_out_ms(out_ms: i64) -> DueSecond {
         DueSecond(out_ms.div_euclid(PRECISION_MS).saturating_add(1))
     }
 
-    /// What `TIMER_OUT_MS` holds: RocketMQ's name for the second, whose end is the time of delivery.
+    /// The value for `TIMER_OUT_MS`: as in RocketMQ, one second before the delivery time.
     pub fn out_ms(self) -> i64 {
         self.0.saturating_sub(1).saturating_mul(PRECISION_MS)
     }
 
-    /// What handles name it by: `TIMER_OUT_MS` and a millisecond, which lies in it.
+    /// The time that recall handles use for this second: `TIMER_OUT_MS` plus a millisecond, which rounds up to it.
     pub fn deliver_at(self) -> Millis {
         Millis(self.out_ms()).plus(1)
     }
 
-    /// When it begins.
+    /// The start of this second.
     pub fn begins(self) -> Millis {
         Millis(self.0.saturating_mul(PRECISION_MS))
     }
 
-    /// The last second that has begun.
+    /// The latest second that has begun at `now`.
     pub fn last_begun(now: Millis) -> DueSecond {
         DueSecond(now.0.div_euclid(PRECISION_MS))
     }
 }
 
 impl TimerAsk<'_> {
-    /// Whether it asks for a time.
+    /// Whether the message requests a delivery time, and has not already waited for it.
     pub fn is_timed(&self) -> bool {
         let asks = self.delay_sec.is_some() || self.delay_ms.is_some() || self.deliver_ms.is_some();
         asks && !self.has_waited
@@ -89,10 +89,10 @@ impl TimerAsk<'_> {
 }
 
 impl TimerRules {
-    /// Until when a message waits that arrives at `now`; `None` if it is to be delivered at once.
+    /// The second in which a message that arrives at `now` is due; `None` if it is to be delivered at once.
     ///
     /// # Errors
-    /// The refusal of one that waits too long, whose time is no number, or that comes too late to take another one back.
+    /// If the timer is disabled, the delay is too long, the time is not a number, or a recall comes too late.
     pub fn due(&self, ask: &TimerAsk<'_>, now: Millis) -> Result<Option<DueSecond>, BrokerError> {
         if !ask.is_timed() {
             return Ok(None);

@@ -9,30 +9,31 @@ use crate::env::Millis;
 use crate::proto::PhysicalOffset;
 use crate::store::timer::{Pending, PendingKind, Unit, UnitLog, UnitPosition};
 
-/// Units of one second taken into memory at a time, the oldest first.
+/// The most timer log entries of one second that are loaded into memory at a time, oldest first.
 pub(super) const LOAD_MAX: usize = 32_768;
-/// Pauses after failures double from the first to the last of these.
+/// The backoff after failures doubles from this value up to `PAUSE_MS_MAX`.
 const PAUSE_MS_MIN: i64 = 100;
 const PAUSE_MS_MAX: i64 = 10_000;
 
 /// The timed messages of one second, while they are being delivered.
 #[derive(Clone, Debug)]
 pub(super) struct Drain {
-    /// In the order of the log; those that are done stay until the log says so.
+    /// The loaded timer log entries, in log order. Finished ones stay until the timer log records them as done.
     pub units: VecDeque<Item>,
-    /// So many at the front are done.
+    /// The number of finished entries at the front of `units`.
     done_prefix: usize,
-    /// Everything up to here was taken into memory.
+    /// The position of the last timer log entry that was loaded.
     loaded_to: Option<UnitPosition>,
-    /// Units that take messages back, and what they name once that was read.
+    /// The timer log entries of this second that recall messages.
     pub recalls: Vec<(UnitPosition, Pending)>,
     unread_recalls: usize,
     recalled: Arc<BTreeSet<String>>,
-    /// The commit log holds no copy of these records below this but those that the timer log says are done.
+    /// The commit log position from which recovery must search for delivered copies that the timer log does not record
+    /// yet.
     pub scan_from: PhysicalOffset,
-    /// Where the last copy ends.
+    /// The commit log position at which the last delivered copy ends.
     copies_end: PhysicalOffset,
-    /// What may be written down as done once the commit log is on disk.
+    /// The progress to record in the timer log once the commit log is fsynced past its copies.
     settling: Option<Settling>,
 }
 
@@ -43,7 +44,7 @@ struct Settling {
     scan_from: PhysicalOffset,
 }
 
-/// A unit in memory.
+/// A timer log entry that is loaded for delivery.
 #[derive(Clone, Debug)]
 pub(super) struct Item {
     pub at: UnitPosition,
@@ -53,21 +54,21 @@ pub(super) struct Item {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ItemState {
-    /// To be handed out, not before this monotonic time, after so many failures.
+    /// Waiting for delivery, which must not be tried before the monotonic time `not_before`.
     Waiting { not_before: Millis, failures: u32 },
-    /// Handed out, after so many failures.
+    /// Handed to the caller for delivery, after `failures` failed attempts.
     InFlight { failures: u32 },
-    /// Done with.
+    /// Delivered, or in no need of delivery.
     Done,
 }
 
 impl Item {
-    /// To be handed out at once.
+    /// Creates an item that may be delivered at once.
     pub fn new(at: UnitPosition, pending: Pending) -> Item {
         Item { at, pending, state: ItemState::Waiting { not_before: Millis(i64::MIN), failures: 0 } }
     }
 
-    /// It is tried again after a pause that doubles up to 10 s.
+    /// Schedules a retry with a backoff that doubles up to 10 s, and returns its time.
     pub fn on_failed(&mut self, now: Millis) -> Option<Millis> {
         let ItemState::InFlight { failures } = self.state else { return None };
         crate::sometimes!("the delivery of a timed message was put off after a failure");
@@ -92,12 +93,12 @@ impl Drain {
         }
     }
 
-    /// Whether all that was loaded is done and the chain goes on.
+    /// Whether all loaded entries are finished, and this second has more in the timer log.
     pub fn wants_load(&self, slot: &Slot) -> bool {
         self.done_prefix == self.units.len() && self.loaded_to.is_none_or(|loaded| loaded < slot.last)
     }
 
-    /// Takes the `max` oldest units that are not in memory yet, and all that take messages back, wherever they stand.
+    /// Loads this second's `max` oldest timer log entries that are not in memory yet, and all its recalls.
     pub fn load(&mut self, log: &mut impl UnitLog, slot: &Slot, floor: UnitPosition, max: usize) -> io::Result<()> {
         let floor = floor.max(log.begin());
         let known = self.recalls.last().map(|(at, _)| *at);
@@ -105,19 +106,19 @@ impl Drain {
         let mut recalls = Vec::new();
         let mut next = Some(slot.last);
         while let Some(at) = next.filter(|at| *at >= floor && *at >= slot.first) {
-            let wanted = self.loaded_to.is_none_or(|loaded| at > loaded);
-            let recalls_wanted = slot.recalls > 0 && known.is_none_or(|known| at > known);
-            if !wanted && !recalls_wanted {
+            let needs_load = self.loaded_to.is_none_or(|loaded| at > loaded);
+            let needs_recalls = slot.recalls > 0 && known.is_none_or(|known| at > known);
+            if !needs_load && !needs_recalls {
                 break;
             }
             let Some(Unit::Pending(pending)) = log.read(at)? else {
                 let what = format!("the timer log has no pending entry at {}", at.0);
                 return Err(io::Error::new(io::ErrorKind::InvalidData, what));
             };
-            if recalls_wanted && pending.kind == PendingKind::Recall {
+            if needs_recalls && pending.kind == PendingKind::Recall {
                 recalls.push((at, pending));
             }
-            if wanted {
+            if needs_load {
                 oldest.push_front(Item::new(at, pending));
                 if oldest.len() > max {
                     crate::sometimes!("a second had more timed messages than are loaded at once");
@@ -133,18 +134,18 @@ impl Drain {
         Ok(())
     }
 
-    /// The units whose messages are not known yet that they take back.
+    /// The recalls whose records have not been read yet, so that their target messages are unknown.
     pub fn unread_recalls(&self) -> &[(UnitPosition, Pending)] {
         &self.recalls[self.unread_recalls..]
     }
 
-    /// What all of [`Drain::unread_recalls`] name.
+    /// Records the names of the messages that all of [`Drain::unread_recalls`] recall.
     pub fn on_recalls(&mut self, names: impl IntoIterator<Item = String>) {
         self.unread_recalls = self.recalls.len();
         Arc::make_mut(&mut self.recalled).extend(names);
     }
 
-    /// The messages that are taken back; `None` if none is.
+    /// The names of this second's recalled messages; `None` if there are none.
     pub fn recalled(&self) -> Option<&Arc<BTreeSet<String>>> {
         Some(&self.recalled).filter(|recalled| !recalled.is_empty())
     }
@@ -154,7 +155,8 @@ impl Drain {
         self.units.get_mut(index)
     }
 
-    /// The unit needs no copy, or has one that ends at `copy_end`.
+    /// Marks the entry at `at` as finished. `copy_end` is where its delivered copy ends in the commit log, if it needed
+    /// one.
     pub fn on_done(&mut self, at: UnitPosition, copy_end: Option<PhysicalOffset>) {
         if let Some(item) = self.item(at) {
             item.state = ItemState::Done;
@@ -165,34 +167,35 @@ impl Drain {
         }
     }
 
-    /// The unit is tried again at the time that is returned.
+    /// Schedules a retry of the entry at `at`, and returns its time.
     pub fn on_failed(&mut self, at: UnitPosition, now: Millis) -> Option<Millis> {
         self.item(at)?.on_failed(now)
     }
 
-    /// Units that are in memory and not done.
+    /// The number of loaded entries that are not finished.
     pub fn under_way(&self) -> u64 {
         self.units.range(self.done_prefix..).filter(|item| item.state != ItemState::Done).count() as u64
     }
 
-    /// Whether a unit is not done that is put again.
+    /// Whether an unfinished entry may be a roll: a message that is rewritten to the timer topic instead of delivered.
     pub fn has_rolls(&self, slot: &Slot) -> bool {
         let mut undone = self.units.range(self.done_prefix..).filter(|item| item.state != ItemState::Done);
         self.wants_load(slot) || undone.any(|item| item.pending.kind == PendingKind::Roll)
     }
 
-    /// Units that are not done, in order.
+    /// The loaded entries that are not finished, in order.
     pub fn undone(&mut self) -> impl Iterator<Item = &mut Item> {
         self.units.range_mut(self.done_prefix..).filter(|item| item.state != ItemState::Done)
     }
 
-    /// What is known to be done now and survives a power cut once the commit log is flushed as far as it reaches;
-    /// `None` while nothing new is.
+    /// The position up to which entries are finished and their copies fsynced (`flushed`), so that they survive a power
+    /// cut; `None` if that has not advanced.
     pub fn settled(&mut self, flushed: PhysicalOffset, log_end: PhysicalOffset) -> Option<UnitPosition> {
         if self.settling.is_none() {
             let through = self.done_prefix.checked_sub(1).and_then(|last| self.units.get(last))?.at;
             let all = !self.units.range(self.done_prefix..).any(|item| item.state == ItemState::Done);
-            // A copy of a unit behind one that failed is not covered yet.
+            // If an entry after an unfinished one is already delivered, recovery must still find its copy, so
+            // `scan_from` stays.
             let scan_from = if all { log_end } else { self.scan_from };
             self.settling = Some(Settling { through, copies_end: self.copies_end, scan_from });
         }
@@ -202,7 +205,7 @@ impl Drain {
         Some(settling.through)
     }
 
-    /// Forgets units that the log now says are done, and shows them to `gone`.
+    /// Drops the entries up to `through`, which the timer log has recorded as done, and calls `gone` for each.
     pub fn forget(&mut self, through: UnitPosition, mut gone: impl FnMut(&Item)) {
         while self.units.front().is_some_and(|item| item.at <= through) {
             self.done_prefix = self.done_prefix.saturating_sub(1);
@@ -210,7 +213,7 @@ impl Drain {
         }
     }
 
-    /// Whether anything waits for the commit log to be on disk.
+    /// Whether finished entries are waiting for the commit log's fsync.
     pub fn is_unsettled(&self) -> bool {
         self.done_prefix > 0
     }

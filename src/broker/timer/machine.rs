@@ -1,8 +1,9 @@
 //! The timer's state machine. It reads the records of the timer topic, hands out those that are due, and records
 //! deliveries in the timer log. A delivery is a *copy* of the record in its real queue.
 //!
-//! INV-TMR-1: at every prefix of the timer log, a record that has neither a unit that is done nor a copy in the commit log
-//! at or above `scan_from` is delivered later, and any other one is not. So a crash may leave any prefix.
+//! The timer log's entries are called *units*. INV-TMR-1: at every prefix of the timer log, a record is delivered later
+//! if and only if it has neither a unit that is done nor a copy in the commit log at or above `scan_from`. So a crash
+//! may leave any prefix.
 //!
 //! A delivery enters the timer log only once the commit log is fsynced past its copy. So if a power cut loses the copy,
 //! the record is still waiting.
@@ -21,23 +22,24 @@ use crate::env::{debug_invariant, Canaries, Canary, Millis, Threshold};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::{Pending, PendingKind, TimerCheckpoint, Unit, UnitLog, UnitPosition};
 
-/// Units in memory, of all seconds together.
+/// The most timer log entries in memory, over all seconds.
 const LOADED_MAX: usize = 4 * LOAD_MAX;
-/// Seconds that are delivered at once.
+/// The most seconds whose messages are being delivered at the same time.
 const DRAINS_MAX: usize = 4096;
-/// How long it waits for what has to be done before.
+/// The shortest sleep of the timer, used while due messages wait for earlier work.
 const BLOCKED_MS: i64 = 10;
 /// The longest the timer sleeps: the wall clock may be corrected forwards meanwhile.
 const SLEEP_MS_MAX: i64 = 1000;
-/// How far the commit log may grow before a crash's search for copies begins later.
+/// How far the commit log may grow before the timer writes a checkpoint. This bounds recovery's search for delivered
+/// copies.
 const SCAN_BYTES_MAX: u64 = 64 << 20;
 
 /// A record to deliver or to put into the timer topic again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimerDue {
-    /// Its unit.
+    /// The position of the record's entry in the timer log.
     pub at: UnitPosition,
-    /// What the unit says.
+    /// The contents of that timer log entry.
     pub pending: Pending,
 }
 
@@ -46,26 +48,27 @@ pub struct TimerDue {
 pub struct Timer<L> {
     pub(super) log: L,
     pub(super) wheel: Wheel,
-    /// How many live units each file holds.
+    /// The number of unfinished entries in each timer log file, by the file's start position.
     live: BTreeMap<u64, u64>,
     pub(super) draining: BTreeMap<i64, Drain>,
-    /// Records that have copies which no unit tells of, found after a crash.
+    /// The offsets of timer topic records that recovery found delivered in the commit log, but that the timer log does
+    /// not record as done.
     pub(super) copied: BTreeSet<u64>,
-    /// Where the copies of `copied` are.
+    /// The commit log range that holds the delivered copies of the records in `copied`.
     pub(super) copied_in: Range<PhysicalOffset>,
-    /// Records that are put again for retention.
+    /// The waiting records that are being rewritten so that retention can delete their segment.
     pub(super) trim: Option<Trim>,
-    /// When the first record that failed is tried again.
+    /// The earliest time at which a failed delivery is retried.
     pub(super) retry_at: Option<Millis>,
     pending: u64,
     canaries: Canaries,
 }
 
 impl<L: UnitLog> Timer<L> {
-    /// The state that the log's units amount to. [`Timer::adopt_copies`] comes next.
+    /// Rebuilds the state by replaying the timer log. Call [`Timer::adopt_copies`] next.
     ///
     /// # Errors
-    /// The disk's.
+    /// If the timer log cannot be read.
     pub fn open(mut log: L, canaries: Canaries) -> io::Result<Timer<L>> {
         let mut wheel = Wheel { floor: log.begin(), ..Wheel::default() };
         log.walk(&mut |at, unit| {
@@ -87,15 +90,16 @@ impl<L: UnitLog> Timer<L> {
         })
     }
 
-    /// Where to look for copies in the commit log.
+    /// The commit log position from which recovery must search for delivered copies of timed messages.
     pub fn scan_from(&self) -> PhysicalOffset {
         self.wheel.mark.scan_from
     }
 
-    /// Takes what was found in the commit log from [`Timer::scan_from`] to `end`: the numbers of records that have a copy.
+    /// Completes recovery. `found` holds the offsets of the timer topic's records that have a copy in the commit log
+    /// between [`Timer::scan_from`] and `end`.
     ///
     /// # Errors
-    /// The disk's.
+    /// If the timer log cannot be read.
     pub fn adopt_copies(&mut self, found: &BTreeSet<u64>, end: PhysicalOffset) -> io::Result<()> {
         let wheel = &self.wheel;
         let mut pending_count = 0;
@@ -122,16 +126,18 @@ impl<L: UnitLog> Timer<L> {
         Ok(())
     }
 
-    /// The first record of the timer topic that is not taken in yet.
+    /// The offset of the first record of the timer topic that is not in the timer log yet.
     pub fn next(&self) -> QueueOffset {
         self.wheel.mark.next
     }
 
-    /// Takes a record in; `previous` is found here. It counts at once and stays if the next [`Timer::write`] succeeds.
+    /// Adds a record of the timer topic to the timer log, filling in `previous`. It takes effect at once, and is
+    /// persisted by the next successful [`Timer::write`].
     pub fn take_in(&mut self, pending: Pending) {
         let end = self.log.end();
         if self.file_of(end) == end.0 {
-            // Each file can begin the log one day.
+            // Start each file with a checkpoint, because it becomes the log's first file once the earlier ones are
+            // deleted.
             let mark = Unit::Mark(self.wheel.mark);
             self.add(&mark);
         }
@@ -142,55 +148,55 @@ impl<L: UnitLog> Timer<L> {
         self.pending += u64::from(pending.kind != PendingKind::Recall);
     }
 
-    /// Leaves the next records out, up to `to`: they are gone, or nothing that the timer can deliver.
+    /// Skips the timer topic's records up to offset `to`, because they are deleted or undeliverable.
     pub fn leave_out(&mut self, to: QueueOffset) {
         self.wheel.mark.next = self.wheel.mark.next.max(to);
     }
 
-    /// Writes what was taken in and what is done.
+    /// Writes the buffered entries of the timer log.
     ///
     /// # Errors
-    /// The disk's; the next call tries again.
+    /// If the write fails; the next call tries again.
     pub fn write(&mut self) -> io::Result<()> {
         self.log.write()
     }
 
-    /// The log, to sync it.
+    /// The timer log, so that the caller can fsync it.
     pub fn log(&mut self) -> &mut L {
         &mut self.log
     }
 
-    /// Records that wait to be delivered.
+    /// The number of timed messages that wait to be delivered.
     pub fn pending(&self) -> u64 {
         self.pending
     }
 
-    /// The first second that somebody waits for.
+    /// The earliest second in which a waiting message is due.
     pub fn first(&self) -> Option<i64> {
         self.wheel.slots.keys().next().copied()
     }
 
-    /// The last second that somebody waits for.
+    /// The latest second in which a waiting message is due.
     pub(crate) fn last(&self) -> Option<i64> {
         self.wheel.slots.keys().next_back().copied()
     }
 
-    /// Messages that are being delivered.
+    /// The number of messages that are being delivered.
     pub fn under_way(&self) -> u64 {
         self.draining.values().map(Drain::under_way).sum()
     }
 
-    /// How many messages are to be taken back in each second that waits.
+    /// The number of recalls in each waiting second that has any.
     pub fn recalls(&self) -> impl Iterator<Item = (i64, u32)> + '_ {
         self.wheel.slots.iter().filter(|(_, slot)| slot.recalls > 0).map(|(second, slot)| (*second, slot.recalls))
     }
 
-    /// Appends up to `max` records to `out` whose second has begun. Each wants one outcome: [`Timer::on_done`] or
-    /// [`Timer::on_failed`]. Everything that the timer topic held when `now` was taken has to be taken in before, or a
-    /// message could come out although it was taken back.
+    /// Appends up to `max` due records to `out`. Each needs exactly one result: [`Timer::on_done`] or
+    /// [`Timer::on_failed`]. Everything that the timer topic held at `now` must have gone through [`Timer::take_in`]
+    /// first, or a recalled message could be delivered.
     ///
     /// # Errors
-    /// The timer log's.
+    /// If the timer log cannot be read.
     pub fn due(&mut self, now: Now, log_end: PhysicalOffset, max: usize, out: &mut Vec<TimerDue>) -> io::Result<()> {
         let early = i64::from(self.canaries.has(Canary::TimerTooEarly));
         let last = DueSecond::last_begun(now.wall).0 + early;
@@ -242,39 +248,39 @@ impl<L: UnitLog> Timer<L> {
             }
             if found {
                 crate::sometimes!("the timer found a copy that it had delivered before a crash");
-                // Until it is written down that they are done, a crash has to find their copies again.
+                // Until the timer log records these messages as done, recovery has to find their copies again.
                 drain.scan_from = drain.scan_from.min(self.copied_in.start);
             }
             let copies_end = found.then_some(self.copied_in.end);
             done.into_iter().for_each(|at| drain.on_done(at, copies_end));
             if slot.rolls > 0 && drain.has_rolls(slot) {
-                // What is put again may belong to the next second, together with what takes it back.
+                // Stop here: a rewritten message, or its recall, may be due in the next second.
                 break;
             }
         }
         Ok(())
     }
 
-    /// A second whose messages cannot be delivered before it is known which of them are taken back: read these records
-    /// for [`Timer::on_recalls`].
+    /// A second whose delivery is blocked until it is known which messages are recalled, with its recall records. Read
+    /// those, and pass the result to [`Timer::on_recalls`].
     pub fn unread_recalls(&self) -> Option<(i64, Vec<Pending>)> {
         let (second, drain) = self.draining.iter().find(|(_, drain)| !drain.unread_recalls().is_empty())?;
         Some((*second, drain.unread_recalls().iter().map(|(_, pending)| *pending).collect()))
     }
 
-    /// The messages that are taken back in a second, as `TIMER_DEL_UNIQKEY` names them.
+    /// Records the messages that are recalled in a second, as `TIMER_DEL_UNIQKEY` names them.
     pub fn on_recalls(&mut self, second: i64, names: Vec<String>) {
         if let Some(drain) = self.draining.get_mut(&second) {
             drain.on_recalls(names);
         }
     }
 
-    /// The messages that are taken back in a second, by their names; `None` if none is.
+    /// The names of the messages that are recalled in a second; `None` if there are none.
     pub fn recalled(&self, second: i64) -> Option<Arc<BTreeSet<String>>> {
         self.draining.get(&second)?.recalled().cloned()
     }
 
-    /// A record is done with: its copy ends at `copy_end` in the commit log, or it needs none.
+    /// Marks a due record as finished. `copy_end` is where its copy ends in the commit log, if it needed one.
     pub fn on_done(&mut self, due: &TimerDue, copy_end: Option<PhysicalOffset>) {
         let of_trim = self.trim.as_mut().is_some_and(|trim| trim.on_done(due.at, copy_end));
         if let Some(drain) = self.draining.get_mut(&due.pending.second).filter(|_| !of_trim) {
@@ -282,7 +288,7 @@ impl<L: UnitLog> Timer<L> {
         }
     }
 
-    /// A record could not be copied now.
+    /// Schedules a retry for a due record whose copy could not be stored.
     pub fn on_failed(&mut self, due: &TimerDue, now: Now) {
         let of_trim = self.trim.as_mut().and_then(|trim| trim.on_failed(due.at, now.monotonic));
         let drain = self.draining.get_mut(&due.pending.second).filter(|_| of_trim.is_none());
@@ -290,11 +296,11 @@ impl<L: UnitLog> Timer<L> {
         self.retry_at = self.retry_at.into_iter().chain(retry_at).min();
     }
 
-    /// Writes down what is done and, with the commit log on disk up to `flushed`, cannot be undone by a power cut. Says
-    /// whether something is still to be written down once more of it is.
+    /// Records in the timer log the deliveries that a power cut cannot undo, with the commit log fsynced up to
+    /// `flushed`. Returns whether more are waiting for a further fsync.
     ///
     /// # Errors
-    /// The timer log's; the next call tries again.
+    /// If the timer log cannot be written; the next call tries again.
     pub fn settle(&mut self, flushed: PhysicalOffset, log_end: PhysicalOffset) -> io::Result<bool> {
         let mut done = Vec::new();
         for (second, drain) in &mut self.draining {
@@ -317,11 +323,11 @@ impl<L: UnitLog> Timer<L> {
         Ok(self.trim.is_some() || self.draining.values().any(Drain::is_unsettled))
     }
 
-    /// Deletes the files at the log's beginning that hold nothing live. The log has to be synced before: what is done
-    /// must not come back when the file is gone that says so.
+    /// Deletes the timer log's first files while they hold no unfinished entry. Fsync the log first, or a crash could
+    /// bring finished entries back.
     ///
     /// # Errors
-    /// The disk's.
+    /// If a file cannot be deleted.
     pub fn delete_files(&mut self) -> io::Result<()> {
         while self.first_file_is_dead() {
             let before = self.log.begin();
@@ -342,9 +348,9 @@ impl<L: UnitLog> Timer<L> {
         !live && self.file_of(self.log.end()) > begin.0
     }
 
-    /// The monotonic time at which to ask again for what is due; `None` while nothing waits.
+    /// The monotonic time at which to call [`Timer::due`] again; `None` while nothing waits.
     pub fn wake_at(&self, now: Now) -> Option<Millis> {
-        // A second that has begun and is not being delivered has to wait for others.
+        // Sleep at least `BLOCKED_MS`: a second that has begun but is not being delivered is waiting for earlier ones.
         let sleep = |wait: i64| now.monotonic.plus(wait.clamp(BLOCKED_MS, SLEEP_MS_MAX));
         let next = self.wheel.slots.keys().find(|second| !self.draining.contains_key(second));
         let next = next.map(|second| sleep(DueSecond(*second).begins().0.saturating_sub(now.wall.0)));
@@ -354,22 +360,22 @@ impl<L: UnitLog> Timer<L> {
         self.retry_at.into_iter().chain(next).chain(more).min()
     }
 
-    /// Whether anything was ever taken in.
+    /// Whether the timer log has ever had an entry.
     pub fn is_used(&self) -> bool {
         self.log.end() > UnitPosition(0)
     }
 
-    /// Whether anything is being delivered or put again.
+    /// Whether any message is being delivered, or rewritten for retention.
     pub fn is_busy(&self) -> bool {
         !self.draining.is_empty() || self.trim.is_some()
     }
 
-    /// Whether a second is being delivered.
+    /// Whether the messages of `second` are being delivered.
     pub(super) fn is_draining(&self, second: i64) -> bool {
         self.draining.contains_key(&second)
     }
 
-    /// Where the first file begins that holds something live.
+    /// The start of the first timer log file that holds an unfinished entry.
     pub(super) fn first_live_file(&self) -> Option<UnitPosition> {
         self.live.iter().find(|(_, live)| **live > 0).map(|(base, _)| UnitPosition(*base))
     }
@@ -392,7 +398,7 @@ impl<L: UnitLog> Timer<L> {
         at.0 - at.0 % self.log.file_size()
     }
 
-    /// Units of a second are done, says the log now.
+    /// Drops a second's entries up to `through` from memory, after the timer log has recorded them as done.
     fn forget(&mut self, second: i64, through: UnitPosition) {
         let Some(mut drain) = self.draining.remove(&second) else { return };
         let mut gone: Vec<(UnitPosition, Pending)> = Vec::new();
@@ -410,7 +416,8 @@ impl<L: UnitLog> Timer<L> {
         gone.iter().for_each(|(at, pending)| self.unit_is_gone(*at, pending));
     }
 
-    /// Lets the next search for copies begin later, if that is worth a unit.
+    /// Writes a checkpoint that lets recovery's search for delivered copies start later, if the gain is worth a log
+    /// entry.
     fn mark(&mut self, log_end: PhysicalOffset, something_done: bool) {
         let drains = self.draining.values().map(|drain| drain.scan_from);
         let trim = self.trim.as_ref().map(|trim| trim.scan_from);

@@ -14,13 +14,14 @@ pub const TIMER_QUEUE: u32 = 0;
 
 /// Seconds after which a record that has longer to wait is put into the log again: RocketMQ's `timerRollWindowSlot`.
 pub const ROLL_WINDOW_SEC: i64 = 172_800;
-/// One that has less than this left after the window is put again earlier, for it is not worth a second round soon.
+/// If less than this would remain after the roll window, the record is rewritten after half the window instead, so that
+/// the last wait is not short.
 const ROLL_REST_SEC: i64 = ROLL_WINDOW_SEC / 3;
 
-/// The unit for the record `view`, the next one of the timer topic's queue, taken in at `now`.
+/// Builds the timer log entry for `view`, the timer topic's record at offset `number`, which is read at `now`.
 ///
 /// # Errors
-/// Why it is left out. RocketMQ's timer stops at such a record for good.
+/// Why the record must be skipped. RocketMQ's timer stops at such a record for good.
 pub fn pending(view: &RecordView<'_>, number: QueueOffset, now: Millis) -> Result<Pending, DueError> {
     let is_ours = view.topic_bytes() == system::TIMER_TOPIC.as_bytes()
         && view.queue_id() == TIMER_QUEUE as i32
@@ -41,7 +42,7 @@ pub fn pending(view: &RecordView<'_>, number: QueueOffset, now: Millis) -> Resul
     Ok(Pending { kind, second: second.0, previous: None, record, size: view.total_size(), number })
 }
 
-/// When a record that is due at `due` has to be put again; `None` if it can wait where it is.
+/// When a record with a distant due time has to be rewritten to the timer topic; `None` if it can wait in place.
 fn roll_at(due: DueSecond, now: Millis) -> Option<DueSecond> {
     let now = DueSecond::last_begun(now).0;
     let left = due.0.saturating_sub(now);
@@ -53,11 +54,11 @@ fn roll_at(due: DueSecond, now: Millis) -> Option<DueSecond> {
     Some(DueSecond(now + window))
 }
 
-/// Where the copy of a record that is due goes: to its real queue, or `again` into the timer topic. What the copy says
-/// beside what the record does is appended to `added` as properties; it has none of [`REPLACED`] from before.
+/// The destination of a due record's copy: its real queue, or with `again` the timer topic. The copy's new properties
+/// are appended to `added`; it must not keep the record's values of [`REPLACED`].
 ///
 /// # Errors
-/// Why there can be no copy.
+/// If the record does not match its timer log entry, or has no valid destination.
 pub fn copy_of<'a>(
     view: &RecordView<'a>,
     due: &Pending,
@@ -85,7 +86,7 @@ pub fn copy_of<'a>(
     real_destination(&text)
 }
 
-/// Properties that a copy has from its own way through the timer alone.
+/// The properties that the timer sets anew on each copy, so that old values must be removed.
 pub const REPLACED: [&str; 4] = [
     properties::TIMER_QUEUE_OFFSET,
     properties::TIMER_ROLL_TIMES,
@@ -93,21 +94,21 @@ pub const REPLACED: [&str; 4] = [
     properties::TIMER_DEQUEUE_MS,
 ];
 
-/// The number of the timer topic's record of which this record is a copy; `None` if it is none.
+/// If this record is a copy made by the timer, the offset of its original in the timer topic.
 pub fn copied_number(view: &RecordView<'_>) -> Option<u64> {
-    // Nearly all records are none, and need not be read as text.
+    // Fast path: nearly no record has this property, so search the bytes before parsing them.
     memchr::memmem::find(view.properties_bytes(), properties::TIMER_QUEUE_OFFSET.as_bytes())?;
     properties::find_number(&view.properties(), properties::TIMER_QUEUE_OFFSET)
 }
 
-/// The name under which a message of this record is taken back: its real topic and UNIQ_KEY.
+/// The name by which a recall refers to the message with these properties: its real topic and UNIQ_KEY.
 pub fn recall_name(text: &str) -> Option<String> {
     let topic = properties::find(text, properties::REAL_TOPIC)?;
     Some(format!("{topic}+{}", properties::find(text, properties::UNIQ_KEY)?))
 }
 
-/// The [names](recall_name) of the message that a record with these properties takes back. `TIMER_DEL_UNIQKEY` is
-/// `topic+key` in RocketMQ 5.3.2 and 5.3.3. Other releases write the bare key, which counts within the record's topic.
+/// The possible [names](recall_name) of the message that a record with these properties recalls. `TIMER_DEL_UNIQKEY` is
+/// `topic+key` in RocketMQ 5.3.2 and 5.3.3. Other releases write the bare key, which refers to the record's own topic.
 pub(crate) fn recalled_names(text: &str) -> Vec<String> {
     let Some(named) = properties::find(text, properties::TIMER_DEL_UNIQKEY) else { return Vec::new() };
     let topic = properties::find(text, properties::REAL_TOPIC).unwrap_or_default();
@@ -115,17 +116,17 @@ pub(crate) fn recalled_names(text: &str) -> Vec<String> {
     match named.split_once('+') {
         None => vec![in_topic],
         Some((prefix, _)) if prefix == topic => vec![named.to_owned()],
-        // Another topic's name, or a key with a plus sign in it.
+        // The prefix is another topic's name, or part of a key with a plus sign, so match both.
         Some(_) => vec![named.to_owned(), in_topic],
     }
 }
 
-/// The body of a record that takes a message back.
+/// The body of a record that recalls a message.
 pub const RECALL_BODY: &[u8] = b"0";
-/// The tag of one.
+/// The tag of a record that recalls a message.
 pub const RECALL_TAG: &str = "_RECALL_TAG_";
 
-/// The properties of a record that takes the message of `handle` back, asked for by a producer of `group`.
+/// The properties of the record with which a producer of `group` recalls the message of `handle`.
 pub fn recall_text(handle: &RecallHandle, group: &str, due: DueSecond, now: Millis) -> String {
     let RecallHandle { topic, deliver_at, unique_key, .. } = handle;
     let mut text = String::with_capacity(256);
@@ -152,7 +153,7 @@ mod tests {
 
     const RECORDS: &[u8] = include_bytes!("../../../tests/vectors/store/captured/records.bin");
 
-    /// The record with which a 5.3.2 broker took a message back.
+    /// The record with which a RocketMQ 5.3.2 broker recalled a message.
     fn captured() -> RecordView<'static> {
         match parse(&RECORDS[6166..], BodyCrc::Verify) {
             Ok(Parsed::Record(view)) => view,

@@ -70,9 +70,9 @@ impl UnitLog for MemoryLog {
 /// A record of the commit log; its position is its index.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Record {
-    /// In the timer topic: message `name` is due at `due`, or is to be taken back.
+    /// A record of the timer topic: message `name` is due at `due`, or is recalled.
     Timed { name: u32, due: i64, recalls: bool, copy_of: Option<u64> },
-    /// Delivered.
+    /// The delivered copy of a timed message.
     Copy { name: u32, copy_of: u64 },
 }
 
@@ -87,7 +87,7 @@ enum Event {
     Flush,
     Trim,
     Crash,
-    /// With so many quarters of the timer log left.
+    /// A power cut that keeps this many quarters of the timer log.
     PowerCut(usize),
 }
 
@@ -106,7 +106,7 @@ const EVENTS: [Event; 12] = [
     Event::PowerCut(4),
 ];
 
-/// A record waits this long where it is.
+/// The roll window in seconds: a record with a later due time is rewritten.
 const WINDOW: i64 = 2;
 
 #[derive(Clone)]
@@ -128,7 +128,7 @@ impl World {
         World { log: Vec::new(), flushed: 0, now: 100, timer, sent: 0, recalled, crashes: 0, history: Vec::new() }
     }
 
-    /// Positions of the timer topic's records, by their numbers.
+    /// The log positions of the timer topic's records, in offset order.
     fn timed(&self) -> Vec<usize> {
         (0..self.log.len()).filter(|at| matches!(self.log[*at], Record::Timed { .. })).collect()
     }
@@ -161,7 +161,7 @@ impl World {
         }
     }
 
-    /// One round, with batches of two; the first record of the round cannot be copied if `fails`.
+    /// Runs one delivery pass with batches of two. If `fails`, its first record cannot be copied.
     fn round(&mut self, mut fails: bool) {
         for _ in 0..4 {
             self.take_in();
@@ -214,7 +214,7 @@ impl World {
         self.timer.delete_files().unwrap();
     }
 
-    /// The timer begins again with what a crash left of its log, as the actor does.
+    /// Reopens the timer with what a crash left of its log, as the actor does.
     fn reopen(&mut self, mut log: MemoryLog) {
         let timed = self.timed();
         let end = self.end();
@@ -232,7 +232,7 @@ impl World {
         self.timer.adopt_copies(&copies.collect(), end).unwrap();
     }
 
-    /// `None` if the event changes nothing or is one too many.
+    /// The state after `event`; `None` if the event is impossible or exceeds the test's bounds.
     fn after(&self, event: Event) -> Option<World> {
         let mut world = self.clone();
         world.history.push(event);
@@ -296,7 +296,7 @@ impl World {
         self.settle();
     }
 
-    /// Never twice, whatever happened: nothing the log holds was delivered more than once.
+    /// Asserts that no message was delivered more than once.
     fn check(&self) {
         for name in 0..self.sent {
             let copies = self.copies(name);
@@ -308,7 +308,7 @@ impl World {
         self.log.iter().filter(|record| matches!(record, Record::Copy { name: found, .. } if *found == name)).count()
     }
 
-    /// With no more faults every message that is still there comes, unless it was taken back in time.
+    /// Runs on without faults, and asserts that every surviving message is delivered unless it was recalled in time.
     fn finish(mut self) {
         for _ in 0..9 {
             self.flushed = self.log.len();
@@ -393,7 +393,7 @@ fn a_crash_within_a_second_repeats_and_loses_no_delivery() {
     flushed.finish();
 }
 
-/// The oldest of very many go first, and memory holds a part of them at a time.
+/// A second's oldest messages are delivered first, and only a part of them is in memory at a time.
 #[test]
 fn one_second_with_very_many_messages_is_delivered_in_order() {
     let count = 40_000_u64;

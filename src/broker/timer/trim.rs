@@ -12,16 +12,16 @@ use crate::env::Millis;
 use crate::proto::PhysicalOffset;
 use crate::store::timer::{Pending, Unit, UnitLog, UnitPosition, UNIT_SIZE};
 
-/// Units looked at for one trim.
+/// The most timer log entries that one batch of rewrites examines.
 const TRIM_UNITS_MAX: usize = 4096;
 
-/// Units that are put again together.
+/// One batch of waiting timed messages that are rewritten so that retention can delete their segment.
 #[derive(Clone, Debug)]
 pub(super) struct Trim {
     units: Vec<Item>,
-    /// What lies below is done with, once all of them are.
+    /// Once the batch is finished, so are all timer log entries below this position.
     below: UnitPosition,
-    /// None of their copies lies below.
+    /// The commit log position from which recovery must search for this batch's copies.
     pub scan_from: PhysicalOffset,
     copies_end: PhysicalOffset,
 }
@@ -32,7 +32,7 @@ impl Trim {
         self.units.get_mut(index)
     }
 
-    /// Whether the unit is one of these.
+    /// Marks the entry at `at` as rewritten. Returns `false` if it is not in this batch.
     pub fn on_done(&mut self, at: UnitPosition, copy_end: Option<PhysicalOffset>) -> bool {
         let Some(item) = self.item(at) else { return false };
         item.state = ItemState::Done;
@@ -40,12 +40,13 @@ impl Trim {
         true
     }
 
-    /// When the unit is tried again, if it is one of these.
+    /// Schedules a retry of the entry at `at` and returns its time; `None` if it is not in this batch.
     pub fn on_failed(&mut self, at: UnitPosition, now: Millis) -> Option<Millis> {
         self.item(at)?.on_failed(now)
     }
 
-    /// Below which unit everything is done, once that survives a power cut.
+    /// The timer log position below which all entries are finished, once the whole batch is rewritten and fsynced
+    /// (`flushed`).
     pub fn settled(&self, flushed: PhysicalOffset) -> Option<UnitPosition> {
         let done = self.units.iter().all(|item| item.state == ItemState::Done) && self.copies_end <= flushed;
         done.then_some(self.below)
@@ -53,10 +54,10 @@ impl Trim {
 }
 
 impl<L: UnitLog> Timer<L> {
-    /// Where the oldest record lies in the commit log that waits and was taken in; `None` if none does.
+    /// The commit log position of the oldest record that the timer may still need; `None` if no message waits.
     ///
     /// # Errors
-    /// The timer log's.
+    /// If the timer log cannot be read.
     pub fn oldest_record(&mut self) -> io::Result<Option<PhysicalOffset>> {
         let Some(mut at) = self.first_live_file().map(|base| base.max(self.wheel.floor)) else { return Ok(None) };
         while let Some(unit) = self.log.read(at)? {
@@ -68,12 +69,12 @@ impl<L: UnitLog> Timer<L> {
         Ok(None)
     }
 
-    /// Begins to put records again that lie below `below` in the commit log, a few thousand at most, unless that is
-    /// under way. [`Timer::due_for_trim`] hands them out. Deliveries of other seconds begin again when they are done.
-    /// Records that are done with need no copy, so those are let go up to `unwanted`, which is not below `below`.
+    /// Begins to rewrite up to a few thousand waiting records below the commit log position `below`, unless that is
+    /// already in progress. [`Timer::due_for_trim`] hands them out, and no further second's delivery starts until they
+    /// are done. Finished records need no copy, so those are released up to `unwanted`, which is at least `below`.
     ///
     /// # Errors
-    /// The timer log's.
+    /// If the timer log cannot be read.
     pub fn start_trim(
         &mut self,
         below: PhysicalOffset,
@@ -96,7 +97,7 @@ impl<L: UnitLog> Timer<L> {
                 Some(Unit::Pending(pending)) if self.wheel.is_live(at, &pending) => {
                     let mut item = Item::new(at, pending);
                     if self.copied.remove(&pending.number.0) {
-                        // A crash came between its copy and the unit that says so.
+                        // The record was already copied, but a crash came before the timer log recorded that.
                         item.state = ItemState::Done;
                         scan_from = scan_from.min(self.copied_in.start);
                         copies_end = copies_end.max(self.copied_in.end);
@@ -114,12 +115,12 @@ impl<L: UnitLog> Timer<L> {
         Ok(())
     }
 
-    /// Whether that is under way.
+    /// Whether waiting records are being rewritten for retention.
     pub fn is_trimming(&self) -> bool {
         self.trim.is_some()
     }
 
-    /// Records to put into the timer topic again; see [`Timer::due`] for what they want.
+    /// Appends up to `max` records to rewrite to the timer topic. Each needs a result, as with [`Timer::due`].
     pub fn due_for_trim(&mut self, now: Millis, max: usize, out: &mut Vec<TimerDue>) {
         let Some(trim) = &mut self.trim else { return };
         for item in &mut trim.units {
@@ -136,7 +137,7 @@ impl<L: UnitLog> Timer<L> {
         }
     }
 
-    /// Writes down that all below is done with.
+    /// Records in the timer log that all entries below `below` are finished.
     pub(super) fn finish_trim(&mut self, below: UnitPosition) {
         let Some(trim) = self.trim.take() else { return };
         let mark = self.wheel.mark;

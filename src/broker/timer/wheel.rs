@@ -7,32 +7,32 @@ use std::collections::BTreeMap;
 
 use crate::store::timer::{Pending, PendingKind, TimerCheckpoint, Unit, UnitPosition};
 
-/// The chain of one second.
+/// The chain of timer log entries that are due in one second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Slot {
-    /// The oldest unit.
+    /// The position of the oldest entry.
     pub first: UnitPosition,
-    /// The newest unit.
+    /// The position of the newest entry.
     pub last: UnitPosition,
-    /// Units at or below this are done with.
+    /// The entries at or below this position are finished.
     pub done: Option<UnitPosition>,
-    /// How many of them take messages back.
+    /// The number of entries that recall a message.
     pub recalls: u32,
-    /// How many of them are put again.
+    /// The number of entries whose record is rewritten to the timer topic instead of delivered.
     pub rolls: u64,
 }
 
-/// The slots.
+/// The timer wheel: a slot for each second in which messages are due.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Wheel {
     pub slots: BTreeMap<i64, Slot>,
-    /// Units below are done with.
+    /// The timer log entries below this position are finished.
     pub floor: UnitPosition,
     pub mark: TimerCheckpoint,
 }
 
 impl Wheel {
-    /// Takes note of the unit at `at`, the next one of the log.
+    /// Applies the timer log's next entry, which is at position `at`.
     pub fn apply(&mut self, at: UnitPosition, unit: &Unit) {
         match unit {
             Unit::Pending(pending) => {
@@ -59,14 +59,14 @@ impl Wheel {
         }
     }
 
-    /// Whether the unit at `at` still has something to do: to be delivered, or to take messages back.
+    /// Whether the timer log entry at `at` is unfinished: it still has to be delivered, or to recall a message.
     pub fn is_live(&self, at: UnitPosition, pending: &Pending) -> bool {
         let Some(slot) = self.slots.get(&pending.second) else { return false };
         let done = pending.kind != PendingKind::Recall && slot.done.is_some_and(|done| at <= done);
         at >= self.floor && at >= slot.first && !done
     }
 
-    /// The unit before which a new one of this second comes.
+    /// The newest timer log entry of this second, to which a new one links.
     pub fn previous(&self, second: i64) -> Option<UnitPosition> {
         self.slots.get(&second).map(|slot| slot.last)
     }

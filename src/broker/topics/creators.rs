@@ -10,17 +10,18 @@ use crate::broker::BrokerError;
 use crate::proto::body::TopicConfig;
 use crate::proto::message::names;
 
-/// How many topics each user has created, as of so many changes of the table.
+/// A cache of how many topics each user has created, with the table's change count at which it was computed.
 #[derive(Debug, Default)]
 pub(super) struct Creators(Option<(u64, BTreeMap<String, usize>)>);
 
-/// Whether the broker creates such a topic for a group. These have room of their own, and count for no user.
+/// Whether the broker creates this topic for a consumer group. Such topics have a separate reserve, and count towards
+/// no user's limit.
 pub(super) fn is_of_group(topic: &str) -> bool {
     names::is_retry_topic(topic) || names::is_dlq_topic(topic) || names::group_of_marks_topic(topic).is_some()
 }
 
 impl TopicTable {
-    /// By user name.
+    /// The number of topics that each user has created, by user name.
     pub(crate) fn created(&mut self) -> &BTreeMap<String, usize> {
         let changes = self.changes.count();
         self.creators.0.take_if(|(counted_at, _)| *counted_at != changes);
@@ -46,10 +47,11 @@ impl TopicTable {
         }
     }
 
-    /// Before [`TopicTable::update`]: makes `user` the creator of those that are new, within its limit.
-    pub(crate) fn claim(&mut self, user: &User, asked: &mut [TopicConfig]) -> Result<(), BrokerError> {
+    /// Marks `user` as the creator of the new topics in a request, and checks its limit. Call it before
+    /// [`TopicTable::update`].
+    pub(crate) fn claim(&mut self, user: &User, requested: &mut [TopicConfig]) -> Result<(), BrokerError> {
         let mut added = 0;
-        for config in asked.iter_mut().filter(|config| !self.topics.contains_key(config.topic_name.as_str())) {
+        for config in requested.iter_mut().filter(|config| !self.topics.contains_key(config.topic_name.as_str())) {
             config.attributes.insert(format!("+{CREATOR}"), user.name.clone());
             added += 1;
         }

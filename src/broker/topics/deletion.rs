@@ -11,14 +11,14 @@ use crate::proto::message::names;
 use crate::store::paths::is_directory_name;
 
 impl TopicTable {
-    /// DELETE_TOPIC_IN_BROKER: the topic, its queues, all offsets in it, and its POP retry topics, as far as their names
-    /// tell that they are (`%RETRY%<group>+<topic>`; `%RETRY%a_b` may as well hold the retries of a group `a_b`). A
-    /// topic that is not there is deleted already. Any name that a stored topic can have is taken: older brokers had fewer rules.
+    /// Handles DELETE_TOPIC_IN_BROKER: deletes the topic, its queues, all offsets in it, and its POP retry topics named
+    /// `%RETRY%<group>+<topic>`. (`%RETRY%a_b` stays, because it may belong to a group `a_b`.) A missing topic is not
+    /// an error. Any name that a stored topic can have is accepted, because older brokers had fewer rules.
     pub fn delete(&mut self, topic: &str, wall: Millis, out: &mut Vec<Effect>) -> Result<(), BrokerError> {
         self.delete_all(&BTreeSet::from([topic]), wall, out)
     }
 
-    /// The same for several topics: all of them or none.
+    /// Like [`TopicTable::delete`] for several topics: deletes all of them or none.
     pub(crate) fn delete_all(
         &mut self,
         topics: &BTreeSet<&str>,
@@ -55,7 +55,7 @@ impl TopicTable {
         from_prefix.take_while(|name| name.starts_with(&prefix)).filter(is_of_topics).cloned().collect()
     }
 
-    /// The effects of a deletion are carried out: the name is free again.
+    /// Records that a deletion's effects have been performed, so that the name can be used again.
     pub fn on_deleted(&mut self, topic: &str) {
         match self.deleting.get_mut(topic) {
             Some(under_way) if *under_way > 1 => *under_way -= 1,

@@ -14,9 +14,9 @@ impl TopicTable {
         self.role.is_slave()
     }
 
-    /// Takes over the topics of a slave's master; `anew` if another process tells than the last time, see
-    /// [`metadata_sync`](crate::broker::metadata_sync). A topic that is gone goes with its queues. One with an illegal
-    /// name is left out and keeps none of the others away (REP-6).
+    /// At a slave, merges in the master's topics. `anew` means that the master is a different process than at the last
+    /// call; see [`metadata_sync`](crate::broker::metadata_sync). A removed topic is deleted with its queues. A topic
+    /// with an illegal name is skipped, and does not block the others (REP-6).
     pub fn follow(&mut self, master: TopicConfigSerializeWrapper, anew: bool, out: &mut Vec<Effect>) {
         let version = master.data_version;
         let mut new = Table::new();
@@ -97,14 +97,14 @@ mod tests {
         let fifo = TopicConfig { attributes, ..TopicConfig::new("Fifo", 4, 6) };
         master.update(vec![fifo], WALL, &mut out).unwrap();
         made(&mut master, "Plain");
-        let mut told = master.snapshot();
-        told.topic_config_table.insert("x".repeat(300), TopicConfig::new("x".repeat(300), 1, 6));
+        let mut master_table = master.snapshot();
+        master_table.topic_config_table.insert("x".repeat(300), TopicConfig::new("x".repeat(300), 1, 6));
         out.clear();
-        slave.follow(told.clone(), true, &mut out);
+        slave.follow(master_table.clone(), true, &mut out);
         assert_eq!(out, [Effect::PersistTopics, Effect::Register]);
         assert_eq!(slave.snapshot(), master.snapshot());
         out.clear();
-        slave.follow(told, false, &mut out);
+        slave.follow(master_table, false, &mut out);
         assert_eq!(out, [], "nothing has changed");
     }
 

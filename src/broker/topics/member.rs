@@ -8,12 +8,12 @@ use crate::broker::Effect;
 use crate::proto::body::{TopicConfig, TopicConfigSerializeWrapper};
 
 impl TopicTable {
-    /// For a slave that has the first `seen` changes; `None` if that is too long ago, or too much.
+    /// The changes after change number `seen`, for a slave; `None` if they are not all remembered, or too many.
     pub(crate) fn delta(&self, seen: u64) -> Option<Delta<TopicConfig>> {
         Delta::of(self.version, self.changes_since(seen)?.into_iter().map(|(name, config)| (name, config.cloned())))
     }
 
-    /// What makes this table equal to the master's, whatever their versions are.
+    /// The changes that make this table equal to the master's, whatever their versions are.
     pub(crate) fn delta_to(&self, master: TopicConfigSerializeWrapper) -> Delta<TopicConfig> {
         let gone = self.topics.keys().filter(|name| !master.topic_config_table.contains_key(&***name));
         let removed = gone.map(|name| name.to_string()).collect();
@@ -22,7 +22,7 @@ impl TopicTable {
         Delta { version: master.data_version, put: put.collect(), removed }
     }
 
-    /// Takes changes of the elected master.
+    /// Applies changes from the elected master.
     pub(crate) fn mirror(&mut self, Delta { version, put, removed }: Delta<TopicConfig>, out: &mut Vec<Effect>) {
         let before = (self.changes.count(), std::mem::replace(&mut self.version, version));
         for config in put.into_iter().filter(|config| (1..=STORED_NAME_MAX).contains(&config.topic_name.len())) {

@@ -1,4 +1,4 @@
-//! The broker's topics: `topics.json`, what registrations tell the NameServers, and what sessions look up.
+//! The broker's topic table, which is saved in `topics.json`, registered with the NameServers, and read by sessions.
 //!
 //! Table and data version change together in one call, and a snapshot is taken in one call, so no registration carries
 //! a new version with an old table or the reverse (NSR-2).
@@ -39,54 +39,54 @@ pub use view::{deduplication_ms, TopicView};
 
 /// The most queues of a topic.
 pub const QUEUES_MAX: i32 = 16_384;
-/// The most bytes of a name that is stored: a retry topic of the longest group.
+/// The longest stored topic name, which leaves room for the retry topics of groups with long names.
 const STORED_NAME_MAX: usize = 255;
-/// Retry, dead-letter and system topics that are created beyond `topicsMax`.
+/// How many retry, dead-letter and system topics may be created beyond `topicsMax`.
 const GROUP_TOPICS_RESERVE: usize = 50_000;
 /// All permission bits.
 const PERMISSION_MAX: i32 = 15;
 
-/// What the broker's settings say about topics.
+/// The broker's settings for topics.
 #[derive(Clone, Copy, Debug)]
 pub struct TopicRules {
     /// Create topics on the first send.
     pub auto_create: bool,
-    /// Refuse to create or change topics of the system by request.
+    /// Refuse requests that create or change system topics.
     pub validate_system: bool,
-    /// The most topics.
+    /// The maximum number of topics.
     pub topics_max: usize,
 }
 
-/// A send to a topic that is not there.
+/// A send to a topic that does not exist yet.
 #[derive(Clone, Copy, Debug)]
 pub struct FirstSend<'a> {
-    /// The topic.
     pub topic: &'a str,
-    /// The topic to make it after.
+    /// The template topic, whose configuration the new topic inherits.
     pub default_topic: &'a str,
-    /// Queues the client asks for.
+    /// The number of queues that the client requests.
     pub default_topic_queue_nums: i32,
     /// The topic's sysFlag: 1 if the producer is in unit mode.
     pub sys_flag: i32,
 }
 
-/// The topics. `wall` is the time that goes into the data version.
+/// The broker's topics. In its methods, `wall` is the timestamp for the data version.
 #[derive(Debug)]
 pub struct TopicTable {
     rules: TopicRules,
     topics: BTreeMap<Arc<str>, Arc<TopicView>>,
     version: DataVersion,
-    /// Names that belong to the system because of the broker's own names.
+    /// The system topics that this broker's settings create, such as those named after it and its cluster.
     own_system: BTreeSet<String>,
     directory: Arc<Directory<TopicView>>,
     changes: Changes,
-    /// So many of the changes are on disk.
+    /// The number of changes that are saved on disk.
     saved: u64,
-    /// Deletions whose queues are still there. A new topic of such a name would lose its first messages with them.
+    /// The deleted topics whose queues have not been dropped yet. A new topic of such a name would lose its first
+    /// messages with them.
     deleting: BTreeMap<Arc<str>, usize>,
     /// The `reserve.time` of the topics that have one, in ms.
     reserve_times: BTreeMap<Arc<str>, i64>,
-    /// On a slave: the master's topics when it was asked last.
+    /// On a slave: the master's topics at the last synchronization.
     followed: Option<Table<TopicView>>,
     role: Role,
     unconfirmed: unconfirmed::Unconfirmed,
@@ -94,7 +94,7 @@ pub struct TopicTable {
     creators: creators::Creators,
 }
 
-/// Logs each attribute that a topic from a file or from a master has and this broker does not act on.
+/// Logs each unsupported attribute of a topic that was loaded from a file or copied from a master.
 fn warn_of_unserved(topic: &TopicView) {
     for error in unserved(&topic.config().attributes) {
         tracing::warn!(topic = &**topic.name(), why = error.to_string(), "a topic has an unsupported attribute");
@@ -102,7 +102,7 @@ fn warn_of_unserved(topic: &TopicView) {
 }
 
 impl TopicTable {
-    /// The topics of the file, and those every broker has.
+    /// Builds the table from `topics.json`, and adds any missing built-in topics.
     pub fn new(
         rules: TopicRules,
         boot: &BootOptions<'_>,
@@ -136,17 +136,17 @@ impl TopicTable {
             table.changed(wall, out);
         }
         table.shared.unseeded.clear();
-        // Every start adds the boot topics again.
+        // Sends to the built-in topics need not wait for a save, because every start adds them again.
         table.unconfirmed = unconfirmed::Unconfirmed::default();
         table
     }
 
-    /// The same table of a broker with a role.
+    /// Sets the broker's role: master or slave.
     pub fn with_role(self, role: Role) -> TopicTable {
         TopicTable { role, ..self }
     }
 
-    /// The table is that of a slave that becomes the master; see [`DataVersion::promote`].
+    /// Marks the data version when this slave becomes the master; see [`DataVersion::promote`].
     pub fn promote(&mut self) {
         self.version.promote();
     }
@@ -156,22 +156,21 @@ impl TopicTable {
         self.version.state_version = state_version;
     }
 
-    /// For sessions: each change is published there.
+    /// The directory in which sessions look up topics. Every change is published there.
     pub fn directory(&self) -> &Arc<Directory<TopicView>> {
         &self.directory
     }
 
-    /// Takes other settings.
+    /// Applies changed broker settings.
     pub fn set_rules(&mut self, rules: TopicRules) {
         self.rules = rules;
     }
 
-    /// The topic of that name.
     pub fn get(&self, topic: &str) -> Option<&Arc<TopicView>> {
         self.topics.get(topic)
     }
 
-    /// All topics by name.
+    /// All topics, ordered by name.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<TopicView>> {
         self.topics.values()
     }
@@ -181,40 +180,39 @@ impl TopicTable {
         &self.reserve_times
     }
 
-    /// How many there are.
     pub fn len(&self) -> usize {
         self.topics.len()
     }
 
-    /// Whether there is none.
     pub fn is_empty(&self) -> bool {
         self.topics.is_empty()
     }
 
-    /// Whether the topic belongs to the system, of this broker or of all.
+    /// Whether the topic is a system topic, on every broker or because of this broker's settings.
     pub fn is_system(&self, topic: &str) -> bool {
         system::is_system_topic(topic) || self.own_system.contains(topic)
     }
 
-    /// Table and version of one moment: for `topics.json`, for registrations and for GET_ALL_TOPIC_CONFIG.
+    /// The table with its data version, for `topics.json`, registrations and GET_ALL_TOPIC_CONFIG.
     pub fn snapshot(&self) -> TopicConfigSerializeWrapper {
         self.rows().into_table()
     }
 
-    /// A part of that, with the key it ends with unless it is the last one; see [`pages`](crate::proto::pages).
+    /// One page of the snapshot, and the key to continue after, unless it is the last page; see
+    /// [`pages`](crate::proto::pages).
     pub fn page(&self, after: Option<&str>, bytes: usize) -> (TopicConfigSerializeWrapper, Option<String>) {
         let (page, next) = page_of(&self.topics, (after, bytes), |topic| json_len(topic.config()));
         let page = page.into_iter().map(|(name, topic)| (name.to_string(), topic.config().clone()));
         (TopicConfigSerializeWrapper { data_version: self.version, topic_config_table: page.collect() }, next)
     }
 
-    /// How often a topic was changed or deleted so far.
+    /// The number of topic changes and deletions so far.
     pub fn changes(&self) -> u64 {
         self.changes.count()
     }
 
-    /// As [`TopicTable::snapshot`], but only the topics changed after the first `seen` changes. `None` if that was too
-    /// many changes ago, or if one of them is gone: only a whole table tells that.
+    /// Like [`TopicTable::snapshot`], but only the topics changed after change number `seen`. `None` if those changes
+    /// are not all remembered, or include a deletion, which only a whole table can express.
     pub fn changed_since(&self, seen: u64) -> Option<TopicConfigSerializeWrapper> {
         let mut topic_config_table = BTreeMap::new();
         for name in self.changes.since(seen)? {
@@ -223,8 +221,8 @@ impl TopicTable {
         Some(TopicConfigSerializeWrapper { data_version: self.version, topic_config_table })
     }
 
-    /// What the topics are now that were changed or deleted after the first `seen` changes, `None` for those that are
-    /// gone. Nothing if that was too many changes ago.
+    /// The current configuration of each topic changed after change number `seen`, or `None` for a deleted one. Returns
+    /// `None` if those changes are not all remembered.
     pub fn changes_since(&self, seen: u64) -> Option<Vec<(Arc<str>, Option<&TopicConfig>)>> {
         let config = |name: &Arc<str>| self.topics.get(name).map(|topic| topic.config());
         Some(self.changes.since(seen)?.into_iter().map(|name| (Arc::clone(name), config(name))).collect())
@@ -235,8 +233,8 @@ impl TopicTable {
         self.version
     }
 
-    /// Makes a topic that was sent to, after its template. A missing retry topic is made with one queue, template or
-    /// not.
+    /// Auto-creates a topic on its first send, from its template. A missing retry topic is created with one queue, even
+    /// without a template.
     pub fn create_on_send(
         &mut self,
         send: FirstSend<'_>,
@@ -246,7 +244,8 @@ impl TopicTable {
         self.create_on_send_of(None, send, wall, out)
     }
 
-    /// The same for the send of an ordinary user.
+    /// Like [`TopicTable::create_on_send`], but records an ordinary `user` as the creator and checks its limit of
+    /// topics.
     pub(crate) fn create_on_send_of(
         &mut self,
         user: Option<&User>,
@@ -264,7 +263,7 @@ impl TopicTable {
         if names::is_retry_topic(send.topic) || names::group_of_marks_topic(send.topic).is_some() {
             return self.ensure(send.topic, 1, false, send.sys_flag, wall, out);
         }
-        // The setting is about the one template every client names; an operator may have made others.
+        // Auto-creation can be switched off only for the default template, TBW102; an operator may have created others.
         let open = self.rules.auto_create || send.default_topic != system::AUTO_CREATE_TOPIC;
         let template = self.topics.get(send.default_topic).filter(|template| open && template.is_template());
         let Some(template) = template else {
@@ -272,7 +271,7 @@ impl TopicTable {
         };
         let queues = send.default_topic_queue_nums.min(template.write_queues()).max(1);
         let perm = template.config().perm & !permission::INHERIT;
-        // Producers take this code for what it is, and ask for the route.
+        // Report TOPIC_NOT_EXIST during a deletion, because producers react to that code by fetching the route.
         self.refuse_deleting(send.topic).map_err(|_| BrokerError::TopicNotExist { topic: send.topic.to_owned() })?;
         self.check_new(send.topic)?;
         let mut config = TopicConfig { topic_sys_flag: send.sys_flag, ..TopicConfig::new(send.topic, queues, perm) };
@@ -285,9 +284,10 @@ impl TopicTable {
         Ok(created)
     }
 
-    /// A topic the broker needs for itself, readable and writable: a group's retries or dead letters. One that is there
-    /// keeps its configuration, but is marked as consumed in order if it is. (RocketMQ takes the mark off again with the
-    /// next heartbeat of a member that subscribes to less, and registers each time.)
+    /// Returns a topic that the broker itself needs, such as a group's retry or dead-letter topic, creating it readable
+    /// and writable if it is missing. An existing one keeps its configuration, except that `order` can be turned on.
+    /// (RocketMQ turns it off again with the next heartbeat of a member that subscribes to less, and registers each
+    /// time.)
     pub fn ensure(
         &mut self,
         topic: &str,
@@ -311,16 +311,17 @@ impl TopicTable {
         Ok(published)
     }
 
-    /// Has the table saved unless it is. For who stores a message under a topic that it has [ensured](TopicTable::ensure): an
-    /// earlier one may have made the topic, and its save have failed or not be over. What lies in a topic that a crash takes is
-    /// not found. With failover, the in-sync set must have saved it too.
+    /// Requests a save unless the table is already durable. Call it before storing a message in an
+    /// [ensured](TopicTable::ensure) topic: an earlier call may have created the topic, and its save may have failed or
+    /// be unfinished. Messages in a topic that a crash loses cannot be found. With failover, the in-sync set must have
+    /// saved it too.
     pub fn ensure_saved(&self, out: &mut Vec<Effect>) {
         if self.saved < self.changes.count() || self.unconfirmed.any() {
             out.push(Effect::PersistTopics);
         }
     }
 
-    /// The first so many [changes](TopicTable::changes) are on disk.
+    /// Records that the first `changes` [changes](TopicTable::changes) are on disk.
     pub fn on_saved(&mut self, changes: u64) {
         self.saved = self.saved.max(changes);
         if !self.unconfirmed.needs_set {
@@ -328,11 +329,11 @@ impl TopicTable {
         }
     }
 
-    /// UPDATE_AND_CREATE_TOPIC and its list form: all are valid and take effect, or none does. The attributes of each
-    /// are changes, `+key` or `-key`. What is as asked already causes nothing.
-    pub fn update(&mut self, asked: Vec<TopicConfig>, wall: Millis, out: &mut Vec<Effect>) -> Result<(), BrokerError> {
+    /// Handles UPDATE_AND_CREATE_TOPIC and its list form: all updates take effect or none does. Each config's
+    /// attributes are changes, `+key` or `-key`. An update that changes nothing causes no save or registration.
+    pub fn update(&mut self, requested: Vec<TopicConfig>, wall: Millis, out: &mut Vec<Effect>) -> Result<(), BrokerError> {
         let mut new = Vec::new();
-        for config in asked {
+        for config in requested {
             let config = self.checked(config)?;
             if self.topics.get(config.topic_name.as_str()).is_none_or(|found| *found.config() != config) {
                 new.push(config);
@@ -349,8 +350,8 @@ impl TopicTable {
         Ok(())
     }
 
-    /// The NameServers have key queues for these topics: their order counts more than their availability here,
-    /// too. As in RocketMQ, a topic that is in no list stays what it was made.
+    /// Marks these topics as ordered, because the NameServers have an order configuration (`orderTopicConf`) for them.
+    /// As in RocketMQ, other topics keep their flag.
     pub fn set_ordered<'a>(&mut self, topics: impl IntoIterator<Item = &'a str>, wall: Millis, out: &mut Vec<Effect>) {
         let unordered: Vec<TopicConfig> = topics
             .into_iter()
@@ -367,27 +368,27 @@ impl TopicTable {
         self.changed(wall, out);
     }
 
-    fn checked(&self, asked: TopicConfig) -> Result<TopicConfig, BrokerError> {
-        let topic = asked.topic_name.as_str();
+    fn checked(&self, requested: TopicConfig) -> Result<TopicConfig, BrokerError> {
+        let topic = requested.topic_name.as_str();
         if !self.topics.contains_key(topic) {
             names::validate_topic(topic)?;
         }
         self.refuse_system(topic)?;
         self.refuse_deleting(topic)?;
-        self.refuse_opening_paused(&asked)?;
+        self.refuse_opening_paused(&requested)?;
         let refuse = |what: String| Err(BrokerError::TopicConfig { what });
-        for (name, queues) in [("readQueueNums", asked.read_queue_nums), ("writeQueueNums", asked.write_queue_nums)] {
+        for (name, queues) in [("readQueueNums", requested.read_queue_nums), ("writeQueueNums", requested.write_queue_nums)] {
             if !(0..=QUEUES_MAX).contains(&queues) {
                 return refuse(format!("{name} of topic {topic} is {queues}, it must be 0 to {QUEUES_MAX}"));
             }
         }
-        if !(0..=PERMISSION_MAX).contains(&asked.perm) {
-            return refuse(format!("perm of topic {topic} is {}, it must be 0 to {}", asked.perm, PERMISSION_MAX));
+        if !(0..=PERMISSION_MAX).contains(&requested.perm) {
+            return refuse(format!("perm of topic {topic} is {}, it must be 0 to {}", requested.perm, PERMISSION_MAX));
         }
         let current = self.topics.get(topic).map(|found| &found.config().attributes);
-        let attributes = alter(&STORED_TOPIC_ATTRIBUTES, current, &asked.attributes)
+        let attributes = alter(&STORED_TOPIC_ATTRIBUTES, current, &requested.attributes)
             .map_err(|error| BrokerError::TopicConfig { what: error.to_string() })?;
-        Ok(TopicConfig { attributes, ..asked })
+        Ok(TopicConfig { attributes, ..requested })
     }
 
     fn refuse_system(&self, topic: &str) -> Result<(), BrokerError> {
@@ -406,7 +407,7 @@ impl TopicTable {
 
     fn check_new(&self, topic: &str) -> Result<(), BrokerError> {
         self.refuse_deleting(topic)?;
-        // The retry topic of a group with one of the longest names.
+        // The retry topic of a group with a very long name can exceed this limit.
         if topic.len() > STORED_NAME_MAX {
             return Err(names::NameError { kind: names::NameKind::Topic, fault: names::NameFault::Length }.into());
         }
@@ -448,7 +449,7 @@ impl TopicTable {
         self.changes.add(name, self.topics.len());
     }
 
-    /// Takes a topic out, and returns its name if it was there.
+    /// Removes a topic, and returns its name if it existed.
     fn withdraw(&mut self, topic: &str) -> Option<Arc<str>> {
         let (name, _) = self.topics.remove_entry(topic)?;
         self.directory.withdraw(&name);
@@ -457,9 +458,10 @@ impl TopicTable {
         Some(name)
     }
 
-    /// Has the table saved and registered under a new version, without which RocketMQ's NameServers do not look at it.
+    /// Requests a save and a registration under a new data version, without which RocketMQ's NameServers ignore the
+    /// table.
     pub fn changed(&mut self, wall: Millis, out: &mut Vec<Effect>) {
-        // A slave's version is its master's: what it makes for itself does not count.
+        // A slave's data version is copied from its master, so local changes do not advance it.
         if self.role.takes_writes() {
             self.version.next(wall);
         }

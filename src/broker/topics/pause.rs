@@ -1,4 +1,4 @@
-//! Keeps paused topics closed, and reports unfinished moves of keys.
+//! Keeps an ordered topic unwritable while it is paused to move its keys to other queues, and reports unfinished moves.
 
 use super::TopicTable;
 use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
@@ -8,15 +8,16 @@ use crate::proto::body::TopicConfig;
 use crate::proto::key_pause::{self, Pause};
 use crate::proto::key_queues;
 
-/// Topics that one entry of the runtime information names.
+/// The most topics that one entry of GET_BROKER_RUNTIME_INFO lists.
 const NAMED_MAX: usize = 100;
 
 impl TopicTable {
-    /// Refuses a request that opens a paused topic and does not end its pause. New messages could overtake unread ones.
-    pub(super) fn refuse_opening_paused(&self, asked: &TopicConfig) -> Result<(), BrokerError> {
-        let topic = asked.topic_name.as_str();
+    /// Refuses a request that makes a paused topic writable without ending its pause, because new messages could
+    /// overtake unread ones.
+    pub(super) fn refuse_opening_paused(&self, requested: &TopicConfig) -> Result<(), BrokerError> {
+        let topic = requested.topic_name.as_str();
         let is_closed = self.topics.get(topic).is_some_and(|it| is_paused(it.config()) && !it.is_writable());
-        if !is_closed || !is_writable(asked.perm) || asked.attributes.contains_key(&Pause::removal().0) {
+        if !is_closed || !is_writable(requested.perm) || requested.attributes.contains_key(&Pause::removal().0) {
             return Ok(());
         }
         crate::sometimes!("a request to open a paused topic was refused");
@@ -27,7 +28,8 @@ impl TopicTable {
         Err(BrokerError::TopicConfig { what })
     }
 
-    /// The entries of the runtime information about keys and queues, for the broker of this name.
+    /// The entries of GET_BROKER_RUNTIME_INFO that list paused topics, and topics with unused or unread queues at the
+    /// broker of this name.
     pub(crate) fn key_findings(&self, broker: &str) -> Vec<(String, String)> {
         let entry = |key: &str, applies: &dyn Fn(&TopicConfig) -> bool| {
             let topics = self.iter().map(|topic| topic.config()).filter(|topic| applies(topic));
@@ -49,7 +51,8 @@ fn has_unread_queues(topic: &TopicConfig) -> bool {
     is_writable(topic.perm) && topic.write_queue_nums > topic.read_queue_nums
 }
 
-/// A broker that the list leaves out does not count: keys come to a further broker only when the operator asks.
+/// Whether an ordered topic has write queues at `broker` to which no key maps. A broker outside the topic's list of key
+/// queues is not reported: keys move to a further broker only at the operator's request.
 fn has_unused_queues(topic: &TopicConfig, broker: &str) -> bool {
     let listed = key_queues::of(topic).and_then(|list| list.get(broker).copied());
     is_writable(topic.perm) && listed.is_some_and(|listed| listed < topic.write_queue_nums)

@@ -32,15 +32,15 @@ impl TopicTable {
         Rows { version: self.version, topics: self.topics.values().cloned().collect() }
     }
 
-    /// The topics that belong in routes.
+    /// The topics to register with the NameServers: all but those that are about to be deleted.
     pub(crate) fn routed_rows(&self) -> Rows {
         let mut rows = self.rows();
         rows.topics.retain(|topic| !self.is_doomed(topic.name()));
         rows
     }
 
-    /// Those of them that changed after the first `seen` changes, and the names that have left the routes since. `None` if that
-    /// was too many changes ago.
+    /// The topics to register that changed after change number `seen`, and the names that have left the routes since.
+    /// `None` if those changes are not all remembered.
     pub(crate) fn routed_since(&self, seen: u64) -> Option<(Rows, Vec<String>)> {
         let mut rows = Rows { version: self.version, topics: Vec::new() };
         let mut removed = Vec::new();

@@ -10,15 +10,15 @@ use crate::proto::key_queues;
 
 #[derive(Debug, Default)]
 pub(super) struct Shared {
-    /// Topics that were deleted while this replica group was away. Clients do not see them, since what they sent would go with
-    /// the deletion.
+    /// The topics that were deleted while this replica group was down. They are hidden from clients, because new
+    /// messages would be lost when the deletion is applied.
     pub doomed: BTreeSet<String>,
     /// Topics that this master has created, whose consumer groups at other brokers may have no offsets here yet.
     pub unseeded: BTreeSet<Arc<str>>,
 }
 
 impl TopicTable {
-    /// Hides exactly these topics until they are deleted here too.
+    /// Sets the topics whose deletion this replica group has missed, and hides them until they are deleted here too.
     pub(crate) fn set_doomed(&mut self, doomed: BTreeSet<String>, out: &mut Vec<Effect>) {
         let before = std::mem::replace(&mut self.shared.doomed, doomed);
         let changed =
@@ -41,27 +41,28 @@ impl TopicTable {
         &self.shared.unseeded
     }
 
-    /// An earlier master has left these.
+    /// Adds the new topics in which an earlier master had not yet given the consumer groups their first offsets.
     pub(crate) fn add_unseeded<'a>(&mut self, topics: impl Iterator<Item = &'a Arc<str>>) {
         self.shared.unseeded.extend(topics.filter(|topic| self.topics.contains_key(*topic)).cloned());
     }
 
-    /// Every other replica group was asked who consumes these topics.
+    /// Records that the groups which consume these topics at other replica groups have their first offsets here.
     pub(crate) fn on_seeded(&mut self, topics: &BTreeSet<Arc<str>>) {
         self.shared.unseeded.retain(|topic| !topics.contains(topic));
     }
 
-    /// Refuses a request that takes queues away from keys and leaves their list as it is. Sends of those keys would fail.
-    pub(crate) fn check_key_queues(&self, broker: &str, asked: &TopicConfig) -> Result<(), BrokerError> {
-        let Some(present) = self.topics.get(asked.topic_name.as_str()).map(|topic| topic.config()) else {
+    /// Refuses a request that removes queues to which ordering keys map, without updating the list of those queues.
+    /// Sends with those keys would fail.
+    pub(crate) fn check_key_queues(&self, broker: &str, requested: &TopicConfig) -> Result<(), BrokerError> {
+        let Some(present) = self.topics.get(requested.topic_name.as_str()).map(|topic| topic.config()) else {
             return Ok(());
         };
         let listed = key_queues::of(present).and_then(|list| list.get(broker).copied()).unwrap_or(0);
-        let names_list = asked.attributes.keys().any(|signed| signed.get(1..) == Some(key_queues::ATTRIBUTE));
-        if names_list || asked.write_queue_nums >= listed.min(present.write_queue_nums) {
+        let names_list = requested.attributes.keys().any(|signed| signed.get(1..) == Some(key_queues::ATTRIBUTE));
+        if names_list || requested.write_queue_nums >= listed.min(present.write_queue_nums) {
             return Ok(());
         }
-        let topic = &asked.topic_name;
+        let topic = &requested.topic_name;
         let what = format!(
             "the keys of topic {topic} use {listed} queues here; change that with `metaq topic update --queues`"
         );

@@ -37,7 +37,7 @@ fn create(table: &mut TopicTable, send: FirstSend<'_>) -> Result<(i32, i32), i32
     made.map(|topic| (topic.write_queues(), topic.config().perm)).map_err(|error| error.code())
 }
 
-fn asked(topic: &str, attributes: &[(&str, &str)]) -> TopicConfig {
+fn topic_config(topic: &str, attributes: &[(&str, &str)]) -> TopicConfig {
     let attributes = attributes.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
     TopicConfig { attributes, ..TopicConfig::new(topic, 4, 6) }
 }
@@ -82,7 +82,7 @@ fn nsr_2_a_snapshot_is_of_one_moment() {
     for step in 0..40 {
         let name = format!("t{}", step % 7);
         match step % 3 {
-            0 => drop(table.update(vec![asked(&name, &[])], WALL.plus(step), &mut Vec::new())),
+            0 => drop(table.update(vec![topic_config(&name, &[])], WALL.plus(step), &mut Vec::new())),
             1 => drop(table.create_on_send(first_send(&name, 4), WALL.plus(step), &mut Vec::new())),
             _ => drop(table.delete(&name, WALL.plus(step), &mut Vec::new())),
         }
@@ -98,27 +98,27 @@ fn nsr_2_a_snapshot_is_of_one_moment() {
 fn updates_are_checked_and_equal_ones_cause_nothing() {
     let mut table = table();
     let mut out = Vec::new();
-    assert_eq!(table.update(vec![asked("orders", &[("+message.type", "FIFO")])], WALL, &mut out), Ok(()));
+    assert_eq!(table.update(vec![topic_config("orders", &[("+message.type", "FIFO")])], WALL, &mut out), Ok(()));
     assert_eq!(out, [Effect::PersistTopics, Effect::Register]);
     let version = table.version();
     out.clear();
-    assert_eq!(table.update(vec![asked("orders", &[])], WALL.plus(1), &mut out), Ok(()));
+    assert_eq!(table.update(vec![topic_config("orders", &[])], WALL.plus(1), &mut out), Ok(()));
     assert_eq!((table.version(), out.len()), (version, 0), "its attributes stay, so nothing changed");
     assert_eq!(table.get("orders").unwrap().config().attributes["message.type"], "FIFO");
     for (config, code) in [
-        (asked("TBW102", &[]), 29),
-        (asked("broker-a", &[]), 29),
-        (asked("a b", &[]), 29),
-        (asked("t", &[("+foo", "1")]), 1),
-        (TopicConfig { perm: 16, ..asked("t", &[]) }, 1),
-        (TopicConfig { read_queue_nums: -1, ..asked("t", &[]) }, 1),
-        (TopicConfig { write_queue_nums: QUEUES_MAX + 1, ..asked("t", &[]) }, 1),
+        (topic_config("TBW102", &[]), 29),
+        (topic_config("broker-a", &[]), 29),
+        (topic_config("a b", &[]), 29),
+        (topic_config("t", &[("+foo", "1")]), 1),
+        (TopicConfig { perm: 16, ..topic_config("t", &[]) }, 1),
+        (TopicConfig { read_queue_nums: -1, ..topic_config("t", &[]) }, 1),
+        (TopicConfig { write_queue_nums: QUEUES_MAX + 1, ..topic_config("t", &[]) }, 1),
     ] {
-        let list = vec![asked("innocent", &[]), config];
+        let list = vec![topic_config("innocent", &[]), config];
         assert_eq!(table.update(list, WALL, &mut out).unwrap_err().code(), code);
         assert!(table.get("innocent").is_none(), "all or none");
     }
-    let unknown = table.update(vec![asked("t", &[("+foo", "1")])], WALL, &mut out).unwrap_err();
+    let unknown = table.update(vec![topic_config("t", &[("+foo", "1")])], WALL, &mut out).unwrap_err();
     assert_eq!(unknown.to_string(), "unsupported key: foo");
 }
 
@@ -127,7 +127,7 @@ fn updates_are_checked_and_equal_ones_cause_nothing() {
 fn off_4_deleting_a_topic_has_its_offsets_and_queues_dropped() {
     let mut table = table();
     let mut out = Vec::new();
-    table.update(vec![asked("orders", &[]), asked("%RETRY%g_orders", &[])], WALL, &mut out).unwrap();
+    table.update(vec![topic_config("orders", &[]), topic_config("%RETRY%g_orders", &[])], WALL, &mut out).unwrap();
     table.ensure("%RETRY%g+orders", 1, false, 0, WALL, &mut out).unwrap();
     out.clear();
     assert_eq!(table.delete("orders", WALL, &mut out), Ok(()));
@@ -179,11 +179,11 @@ fn what_changed_lately_is_told_by_itself() {
     };
     let start = table.changes();
     assert_eq!(names(&table, start), Some(vec![]));
-    table.update(vec![asked("a", &[]), asked("b", &[])], WALL, &mut Vec::new()).unwrap();
+    table.update(vec![topic_config("a", &[]), topic_config("b", &[])], WALL, &mut Vec::new()).unwrap();
     create(&mut table, first_send("c", 1)).unwrap();
     assert_eq!(names(&table, start), Some(vec!["a".into(), "b".into(), "c".into()]));
     assert_eq!(names(&table, start + 2), Some(vec!["c".into()]));
-    table.update(vec![asked("a", &[])], WALL, &mut Vec::new()).unwrap();
+    table.update(vec![topic_config("a", &[])], WALL, &mut Vec::new()).unwrap();
     assert_eq!(names(&table, start + 3), Some(vec![]), "it is as it was");
 
     table.delete("b", WALL, &mut Vec::new()).unwrap();
@@ -206,7 +206,7 @@ fn a_topic_is_not_made_again_before_its_queues_are_gone() {
     (0..2).for_each(|_| table.delete("orders", WALL, &mut out).unwrap());
     for _ in 0..2 {
         assert_eq!(table.create_on_send(send, WALL, &mut out).unwrap_err().code(), 17);
-        assert_eq!(table.update(vec![asked("orders", &[])], WALL, &mut out).err(), refusal);
+        assert_eq!(table.update(vec![topic_config("orders", &[])], WALL, &mut out).err(), refusal);
         table.on_deleted("orders");
     }
     assert!(table.create_on_send(send, WALL, &mut out).is_ok());
@@ -274,7 +274,7 @@ fn dj_10_a_large_table_tells_a_thousand_changes_by_themselves() {
     let mut table = table();
     table.set_rules(TopicRules { auto_create: true, validate_system: true, topics_max: 10_000 });
     let names = Vec::from_iter((0..4_000).map(|n| format!("t{n}")));
-    table.update(names.iter().map(|name| asked(name, &[])).collect(), WALL, &mut Vec::new()).unwrap();
+    table.update(names.iter().map(|name| topic_config(name, &[])).collect(), WALL, &mut Vec::new()).unwrap();
     for name in ["%RETRY%g+t7", "%RETRY%g+t3000", "%RETRY%g_t7"] {
         table.ensure(name, 1, false, 0, WALL, &mut Vec::new()).unwrap();
     }
@@ -293,10 +293,10 @@ fn dj_10_a_large_table_tells_a_thousand_changes_by_themselves() {
 fn st_4_a_padded_number_is_refused_and_one_that_is_stored_is_copied_in_pages() {
     let padded = "0".repeat(PAGE_BYTES);
     let mut table = table();
-    assert!(table.update(vec![asked("t", &[("+reserve.time", &padded[..21])])], WALL, &mut Vec::new()).is_err());
+    assert!(table.update(vec![topic_config("t", &[("+reserve.time", &padded[..21])])], WALL, &mut Vec::new()).is_err());
 
     let before = table.changes();
-    table.put(asked("t", &[("reserve.time", &padded)]));
+    table.put(topic_config("t", &[("reserve.time", &padded)]));
     assert!(table.delta(before).is_none());
     let (page, next) = table.page(None, PAGE_BYTES);
     assert!(!page.topic_config_table.contains_key("t"));

@@ -1,5 +1,5 @@
-//! Tracks the new topics and queues that a crash or an election could still take. Messages in them would not be found, so
-//! their sends wait for the table.
+//! Tracks the new topics and queues that a crash or an election could still lose. Messages in them would not be found,
+//! so their sends wait until the topic table is saved.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,25 +9,26 @@ use super::TopicTable;
 
 #[derive(Debug, Default)]
 pub(super) struct Unconfirmed {
-    /// Whether there is any. Sessions read it without the table's lock.
+    /// Whether any topic or queue is not durable yet. Sessions read this without the table's lock.
     any: Arc<AtomicBool>,
-    /// Nothing is confirmed in this run yet. An unacknowledged topic of an earlier master may have reached only this broker.
+    /// Whether all topics are treated as not durable, as they are until the first confirmation. An earlier master's
+    /// unacknowledged topic may have reached only this broker.
     all: bool,
-    /// Topics that it has created or given more queues as the master.
+    /// The topics that this broker has created or given more queues as the master, and that are not durable yet.
     made: BTreeMap<Arc<str>, Made>,
-    /// With failover, the whole in-sync set has to save a change. Otherwise the own disk is enough.
+    /// Whether the whole in-sync set has to save a change, as with failover. Otherwise the local disk is enough.
     pub needs_set: bool,
 }
 
 #[derive(Debug)]
 struct Made {
     change: u64,
-    /// So many queues were there before. Their sends do not wait, which also keeps them in order.
+    /// The number of queues before the change. Sends to those do not wait, which also keeps them in order.
     old_queues: i32,
 }
 
 impl Unconfirmed {
-    /// Call it before the topic is published.
+    /// Records that a topic was created or given more queues. Call it before the topic is published.
     pub(super) fn on_made(&mut self, topic: &Arc<str>, change: u64, old_queues: i32) {
         self.made.entry(Arc::clone(topic)).or_insert(Made { change, old_queues }).change = change;
         self.any.store(true, Ordering::Release);
@@ -43,14 +44,14 @@ impl Unconfirmed {
 }
 
 impl TopicTable {
-    /// From now on a topic counts only once [`TopicTable::on_confirmed`] covers it.
+    /// Switches to failover's rule: a topic is durable only once [`TopicTable::on_confirmed`] covers it.
     pub(crate) fn await_confirmations(&mut self) {
         self.unconfirmed.all = true;
         self.unconfirmed.needs_set = true;
         self.unconfirmed.any.store(true, Ordering::Release);
     }
 
-    /// While this is `false`, no topic [is unconfirmed](TopicTable::is_unconfirmed).
+    /// A flag for lock-free checks: while it is `false`, no topic [is unconfirmed](TopicTable::is_unconfirmed).
     pub(crate) fn unconfirmed_flag(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.unconfirmed.any)
     }
@@ -61,12 +62,12 @@ impl TopicTable {
         self.unconfirmed.all || self.unconfirmed.made.get(topic).is_some_and(is_new)
     }
 
-    /// So many changes are on this broker's disk.
+    /// The number of changes that are saved on this broker's disk.
     pub(crate) fn saved_changes(&self) -> u64 {
         self.saved
     }
 
-    /// All that have to save the first so many changes have done so.
+    /// Records that the first `changes` changes are durable: saved here and, with failover, by the whole in-sync set.
     pub(crate) fn on_confirmed(&mut self, changes: u64) {
         let Unconfirmed { any, all, made, .. } = &mut self.unconfirmed;
         made.retain(|_, made| made.change > changes);

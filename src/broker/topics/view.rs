@@ -27,12 +27,10 @@ impl TopicView {
         }
     }
 
-    /// The topic's name.
     pub fn name(&self) -> &Arc<str> {
         &self.name
     }
 
-    /// The whole configuration.
     pub fn config(&self) -> &TopicConfig {
         &self.config
     }
@@ -47,12 +45,12 @@ impl TopicView {
         self.config.write_queue_nums
     }
 
-    /// All its queues: read or written.
+    /// The larger of the numbers of read and write queues.
     pub fn queues(&self) -> i32 {
         self.read_queues().max(self.write_queues())
     }
 
-    /// Whether it has a queue of this number.
+    /// Whether the topic has a queue with this id.
     pub fn has_queue(&self, queue_id: i32) -> bool {
         (0..self.queues()).contains(&queue_id)
     }
@@ -68,61 +66,62 @@ impl TopicView {
         }
     }
 
-    /// How long its messages are to be kept, if it has a `reserve.time`.
+    /// How long the topic's messages are kept, if it has a `reserve.time`.
     pub(crate) fn reserve_ms(&self) -> Option<i64> {
         let hours: i64 = self.config.attributes.get(RESERVE_TIME)?.parse().ok()?;
         (hours > 0).then(|| hours.saturating_mul(3_600_000))
     }
 
-    /// Its `message.type`. A topic without one takes all types.
+    /// The topic's `message.type`. A topic without one accepts all types.
     pub(crate) fn message_type(&self) -> &str {
         self.config.attributes.get("message.type").map_or("MIXED", String::as_str)
     }
 
-    /// Whether it is the parent of lite topics.
+    /// Whether the topic has the type LITE, and so is the parent of lite topics.
     #[inline]
     pub(crate) fn is_lite(&self) -> bool {
         self.is_lite
     }
 
-    /// The read bit.
+    /// Whether the topic's permission allows reads.
     pub fn is_readable(&self) -> bool {
         self.config.perm & permission::READ != 0
     }
 
-    /// The write bit.
+    /// Whether the topic's permission allows writes.
     pub fn is_writable(&self) -> bool {
         self.config.perm & permission::WRITE != 0
     }
 
-    /// Topics may be made after it.
+    /// Whether the topic may serve as a template for auto-created topics.
     pub fn is_template(&self) -> bool {
         self.config.perm & permission::INHERIT != 0
     }
 
-    /// Its order counts more than its availability.
+    /// Whether the topic has the `order` flag, which puts message order before availability.
     pub fn is_order(&self) -> bool {
         self.config.order
     }
 
-    /// For how many ms a send is known by its key, 0 for none, where `usual` is the broker's setting.
+    /// The topic's window for de-duplicating sends by UNIQ_KEY, in ms; 0 for none. `usual` is the broker's default.
     pub fn deduplication_ms(&self, usual: i64) -> i64 {
         self.deduplication.unwrap_or(usual)
     }
 
-    /// It was created with `cleanup.policy=COMPACTION` elsewhere. Sends need a key, but nothing is compacted.
+    /// Whether the topic was created elsewhere with `cleanup.policy=COMPACTION`. Sends need a key, but nothing is
+    /// compacted.
     pub fn is_compaction(&self) -> bool {
         self.config.attributes.get("cleanup.policy").is_some_and(|policy| policy == "COMPACTION")
     }
 }
 
-/// For how many ms the sends to a topic are known by their keys, as [`TopicView::deduplication_ms`] says it.
+/// A topic's window for de-duplicating sends, in ms, like [`TopicView::deduplication_ms`].
 pub fn deduplication_ms(config: &TopicConfig, usual: i64) -> i64 {
     own_window(config).unwrap_or(usual)
 }
 
-/// A topic's own window. Messages of retry topics keep their key from try to try, and what lies in system topics is not a
-/// client's own.
+/// The topic's own de-duplication window, if any. It is 0 for retry and dead-letter topics, whose messages keep their
+/// key from attempt to attempt, and for system topics, whose messages are not a client's own.
 fn own_window(config: &TopicConfig) -> Option<i64> {
     let topic = &config.topic_name;
     if names::is_retry_topic(topic) || names::is_dlq_topic(topic) || is_system_topic(topic) {

@@ -41,7 +41,8 @@ pub(super) struct Ended {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct End {
     decision: Decision,
-    /// The offsets from the transaction's first half message to its last. They tell it from others with the same id.
+    /// The offsets from the transaction's first half message to its last, which distinguish it from others with the
+    /// same id.
     halves: RangeInclusive<QueueOffset>,
     /// The log position of the record that ended the transaction.
     position: PhysicalOffset,

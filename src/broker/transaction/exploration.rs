@@ -10,7 +10,8 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// The length of the explored event sequences.
 const DEPTH: usize = 8;
-/// How often the message is sent: a second time is a client's retry, or a new transaction if the first one has ended.
+/// How often the message may be sent. A second send is a client's retry, or a new transaction if the first one has
+/// ended.
 const SENDS_MAX: usize = 2;
 const RULES: CheckRules = CheckRules { timeout_ms: 0, checks_max: 2, age_max_ms: u64::MAX };
 const NOWHERE: PhysicalOffset = PhysicalOffset(u64::MAX);
@@ -24,9 +25,9 @@ enum Event {
         decision: Decision,
         newest: bool,
     },
-    /// A round of back-checks. `heard`: a producer is connected. `sent`: the message is sent again during the round.
+    /// A round of back-checks. `has_producer`: a producer is connected. `sent`: the message is sent again during the round.
     Round {
-        heard: bool,
+        has_producer: bool,
         sent: bool,
     },
     /// The next write is refused.
@@ -45,9 +46,9 @@ const EVENTS: [Event; 13] = [
     Event::End { decision: Decision::Rollback, newest: false },
     Event::End { decision: Decision::Commit, newest: true },
     Event::End { decision: Decision::Rollback, newest: true },
-    Event::Round { heard: true, sent: false },
-    Event::Round { heard: true, sent: true },
-    Event::Round { heard: false, sent: false },
+    Event::Round { has_producer: true, sent: false },
+    Event::Round { has_producer: true, sent: true },
+    Event::Round { has_producer: false, sent: false },
     Event::Refuse,
     Event::Save,
     Event::Crash { lost: 0 },
@@ -140,7 +141,7 @@ impl World {
         match event {
             Event::Send => world.send().then_some(())?,
             Event::End { decision, newest } => world.end(decision, newest)?,
-            Event::Round { heard, sent } => world.round(heard, sent),
+            Event::Round { has_producer, sent } => world.round(has_producer, sent),
             Event::Refuse => world.refusing = true,
             Event::Save => {
                 world.on_disk = world.log.len();
@@ -190,7 +191,7 @@ impl World {
                     self.ledger.on_ended(half, decision, self.last(number));
                 }
             }
-            Verdict::Ended(stands) => self.check_ended(transaction, stands),
+            Verdict::Ended(decided) => self.check_ended(transaction, decided),
             other => panic!("{other:?} to {decision:?} about {offset:?}"),
         }
         Some(())
@@ -198,10 +199,10 @@ impl World {
 
     /// Checks a `Verdict::Ended` against the log. It may be wrong only for an old half message of an open transaction
     /// that has a newer one: a crash makes the ledger forget the old one.
-    fn check_ended(&self, transaction: usize, stands: Option<Decision>) {
+    fn check_ended(&self, transaction: usize, decided: Option<Decision>) {
         let committed = self.log.iter().any(|r| matches!(r, Record::Committed { transaction: t } if *t == transaction));
         let given_up = self.log.iter().any(|r| matches!(r, Record::GivenUp { transaction: t } if *t == transaction));
-        match stands {
+        match decided {
             Some(Decision::Commit) => assert!(committed, "said to be committed"),
             Some(Decision::GivenUp) => assert!(given_up, "said to be given up"),
             Some(Decision::Rollback) => assert!(!committed && self.has_ended(transaction), "said to be rolled back"),
@@ -212,7 +213,7 @@ impl World {
         }
     }
 
-    fn round(&mut self, heard: bool, sent: bool) {
+    fn round(&mut self, has_producer: bool, sent: bool) {
         self.follow();
         self.store_missing_ops();
         if sent {
@@ -229,7 +230,7 @@ impl World {
                         self.ledger.on_ended(due.half, Decision::GivenUp, self.last(number));
                     }
                 }
-                DueKind::Ask if heard => {
+                DueKind::Ask if has_producer => {
                     let offset = self.halves().count() as u64;
                     let position = self.log.len();
                     let first = Some(self.ledger.first_of(due.half));

@@ -26,7 +26,8 @@ pub struct TransactionId {
 }
 
 impl TransactionId {
-    /// Clients keep the UNIQ_KEY of a message object that is sent again with another body. That is another transaction.
+    /// Adds the body's checksum to the id. Clients keep the UNIQ_KEY of a message object that is sent again with
+    /// another body, but that is a different transaction.
     pub(crate) fn with_body(self, body_crc: u32) -> TransactionId {
         TransactionId { topic: format!("{}@{body_crc:x}", self.topic).into(), ..self }
     }
@@ -45,7 +46,7 @@ pub struct Place {
     pub position: PhysicalOffset,
 }
 
-/// What the ledger needs to know of a half message.
+/// The facts about a half message that the ledger of open transactions needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Half {
     /// The transaction that the message belongs to.
@@ -267,16 +268,16 @@ impl HalfLedger {
         self.on_op_stored(op.offset, half);
     }
 
-    /// Records that `half` was rewritten at `place`, which becomes the current half message. `asked` counts a
+    /// Records that `half` was rewritten at `place`, which becomes the current half message. `is_back_check` counts a
     /// back-check. The read offset stays, because unread half messages may precede `place`.
-    pub fn on_put_again(&mut self, half: QueueOffset, place: Place, asked: bool) {
+    pub fn on_put_again(&mut self, half: QueueOffset, place: Place, is_back_check: bool) {
         self.ahead.insert(place.offset);
         let Some(mut open) = self.open.remove(&half) else { return };
-        open.checks = open.checks.saturating_add(u32::from(asked));
+        open.checks = open.checks.saturating_add(u32::from(is_back_check));
         self.set_current_half(open, place);
     }
 
-    /// Takes back the count of a back-check that could not be sent.
+    /// Undoes the count of a back-check that could not be sent.
     pub fn on_not_asked(&mut self, half: QueueOffset) {
         if let Some(open) = self.open.get_mut(&half) {
             open.checks = open.checks.saturating_sub(1);

@@ -36,7 +36,7 @@ fn end(key: &str, offset: u64) -> End {
     End { id: id(key), offset: QueueOffset(offset), from_check: false }
 }
 
-fn asked(ledger: &HalfLedger, now: i64) -> Vec<(u64, DueKind)> {
+fn due_at(ledger: &HalfLedger, now: i64) -> Vec<(u64, DueKind)> {
     let due = ledger.due(QueueOffset(0)..ledger.next(), 100, &RULES, Millis(now));
     due.iter().map(|due| (due.half.0, due.kind)).collect()
 }
@@ -48,12 +48,12 @@ fn txn_1_one_of_exactly_the_age_is_asked_about_once_in_a_round() {
     for (offset, since) in [(0, 1), (1, 0), (2, -1)] {
         ledger.on_half(half(&offset.to_string(), offset, since));
     }
-    assert_eq!(asked(&ledger, 6_000), [(1, DueKind::Ask), (2, DueKind::Ask)]);
+    assert_eq!(due_at(&ledger, 6_000), [(1, DueKind::Ask), (2, DueKind::Ask)]);
     let to = ledger.next();
     put_again(&mut ledger, 1, 3);
     let left = ledger.due(QueueOffset(2)..to, 100, &RULES, Millis(6_000));
     assert_eq!(left.len(), 1, "what was put again lies behind the round");
-    assert_eq!(asked(&ledger, 6_001).len(), 3, "none is passed over in the next round");
+    assert_eq!(due_at(&ledger, 6_001).len(), 3, "none is passed over in the next round");
 }
 
 /// TXN-2: committed transactions were back-checked again and again.
@@ -64,7 +64,7 @@ fn txn_2_nobody_is_asked_about_what_has_ended_and_progress_reaches_the_end() {
         ledger.on_half(half(&offset.to_string(), offset, 0));
         ledger.on_ended(QueueOffset(offset), Decision::Commit, op(offset));
     }
-    assert_eq!(asked(&ledger, 1_000_000), []);
+    assert_eq!(due_at(&ledger, 1_000_000), []);
     ledger.on_read_to(QueueOffset(100));
     assert_eq!(ledger.progress(), Progress { half: QueueOffset(100), op: QueueOffset(100) });
 }
@@ -82,7 +82,8 @@ fn txn_3_progress_of_the_op_queue_counts_ops() {
     assert_eq!(ledger.progress().op, QueueOffset(1));
 }
 
-/// TXN-4: the answer to a back-check said rollback, the slow local transaction commit: the message was delivered.
+/// TXN-4: the response to a back-check said rollback, the slow local transaction then committed, and the message was
+/// delivered.
 #[test]
 fn txn_4_the_first_decision_stands_and_later_ones_are_told_which() {
     let mut ledger = ledger();
@@ -118,8 +119,8 @@ fn the_op_queue_is_needed_from_the_oldest_op_that_says_something_about_an_open_h
 fn a_producer_that_wants_time_is_not_asked_before_and_decides_alone_only_in_it() {
     let mut ledger = ledger();
     ledger.on_half(Half { immunity_ms: Some(20_000), ..half("a", 0, 0) });
-    assert_eq!(asked(&ledger, 19_999), []);
-    assert_eq!(asked(&ledger, 20_000), [(0, DueKind::Ask)]);
+    assert_eq!(due_at(&ledger, 19_999), []);
+    assert_eq!(due_at(&ledger, 20_000), [(0, DueKind::Ask)]);
     assert_eq!(ledger.on_end(&end("a", 0), Millis(20_000)), Verdict::Decide(QueueOffset(0)));
     assert_eq!(ledger.on_end(&end("a", 0), Millis(20_001)), Verdict::Immune);
     let answer = End { from_check: true, ..end("a", 0) };
@@ -132,12 +133,12 @@ fn only_back_checks_that_were_sent_count() {
     let mut ledger = ledger();
     ledger.on_half(half("a", 0, 0));
     for offset in 1..=15 {
-        assert_eq!(asked(&ledger, 6_000 + offset as i64 * 30_000), [(offset - 1, DueKind::Ask)]);
+        assert_eq!(due_at(&ledger, 6_000 + offset as i64 * 30_000), [(offset - 1, DueKind::Ask)]);
         put_again(&mut ledger, offset - 1, offset);
     }
-    assert_eq!(asked(&ledger, 1_000_000), [(15, DueKind::GiveUp)]);
+    assert_eq!(due_at(&ledger, 1_000_000), [(15, DueKind::GiveUp)]);
     ledger.on_not_asked(QueueOffset(15));
-    assert_eq!((ledger.checks_of(QueueOffset(15)), asked(&ledger, 1_000_000)), (14, vec![(15, DueKind::Ask)]));
+    assert_eq!((ledger.checks_of(QueueOffset(15)), due_at(&ledger, 1_000_000)), (14, vec![(15, DueKind::Ask)]));
     assert_eq!(ledger.first_of(QueueOffset(15)), QueueOffset(0));
 }
 
@@ -146,11 +147,11 @@ fn what_is_about_to_expire_is_given_up_although_nobody_was_there_to_ask() {
     let mut ledger = ledger();
     ledger.on_half(half("a", 0, 0));
     ledger.on_half(Half { immunity_ms: Some(u64::MAX), ..half("b", 1, 0) });
-    let due = asked(&ledger, 72 * 3_600_000);
+    let due = due_at(&ledger, 72 * 3_600_000);
     assert_eq!(due, [(0, DueKind::GiveUp), (1, DueKind::GiveUp)]);
 }
 
-/// Race T11 on one broker: the answer to a half message was lost, and its client sent it again.
+/// Race T11 on one broker: the response to a half message was lost, and its client sent the message again.
 #[test]
 fn a_retried_half_message_is_the_same_transaction_while_that_is_open() {
     let mut ledger = ledger();
@@ -194,7 +195,7 @@ fn a_half_that_comes_in_between_is_not_passed_over() {
     assert_eq!(ledger.progress().half, QueueOffset(1));
     ledger.on_half(half("b", 1, 0));
     ledger.on_half(half("a", 2, 0));
-    assert_eq!(asked(&ledger, 10_000), [(1, DueKind::Ask), (2, DueKind::Ask)]);
+    assert_eq!(due_at(&ledger, 10_000), [(1, DueKind::Ask), (2, DueKind::Ask)]);
     assert_eq!(ledger.checks_of(QueueOffset(2)), 1);
 }
 
@@ -220,7 +221,7 @@ fn a_torn_commit_is_found_by_its_half() {
     assert_eq!((ledger.is_open(&id("a")), ledger.is_open(&id("b"))), (false, true));
 }
 
-/// However often a half message is sent under one id, its op stays short.
+/// However often a half message is sent under one id, its op record stays short.
 #[test]
 fn halves_of_one_transaction_are_bounded() {
     let mut ledger = ledger();

@@ -1,22 +1,23 @@
 //! Auto-renewed POP leases. They last while their client is active, at any broker and on any connection (INV-POP-11).
 //!
-//! The journal says only that a lease is renewable. Who holds it, and for how long, is in memory.
+//! The journal records only that a lease is renewable. Its holder and its deadline are kept in memory.
 
 use std::collections::BTreeSet;
 
 use sha1::{Digest, Sha1};
 
 use super::{Book, Handle, Terms, Validity};
-use crate::broker::pop::ledger::{Moment, Open, Stand};
+use crate::broker::pop::ledger::{Moment, Open, Phase};
 use crate::broker::pop::{Hide, Number, Op, HELD_AFTER_LOSS_MS};
 use crate::env::{debug_invariant, Canary, Millis};
 
-/// The longest that a client keeps a message invisible.
+/// The longest time for which automatic renewal keeps a message invisible.
 const HELD_MS_MAX: i64 = 3 * 3_600_000;
-/// A silent holder's leases get their deadline so long before it. That is longer than between two scans for such holders.
+/// A silent client's leases get their final deadline this long before it is reached. This is longer than the interval
+/// between scans for silent clients.
 const NOTICE_MS: u64 = 2_000;
 
-/// A gRPC client: a digest of its id and its user.
+/// Identifies the gRPC client that holds a lease: a digest of its client id and its user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Holder(u64);
 
@@ -30,11 +31,11 @@ impl Holder {
 
 #[derive(Debug)]
 pub(super) struct Holdings {
-    /// The holder's last sign of life.
+    /// The time of the client's last activity.
     seen: Millis,
-    /// Where it has held messages.
+    /// The ledgers in which the client has held messages.
     ledgers: BTreeSet<Number>,
-    /// The attempt id of its last batch of lite topics, and the ledgers of that.
+    /// The attempt id of the client's last batch from lite topics, and the ledgers that the batch came from.
     lite_batch: Option<(u64, Vec<Number>)>,
 }
 
@@ -53,14 +54,15 @@ impl Book {
         }
     }
 
-    /// A lite push consumer was given a batch of these ledgers.
+    /// Remembers the ledgers from which a push consumer of lite topics got its latest batch.
     pub(crate) fn note_lite_batch(&mut self, terms: &Terms, numbers: Vec<Number>) {
         if let (Hide::WhileAlive(holder), Some(attempt)) = (terms.hide, terms.attempt) {
             self.holders.entry(holder).and_modify(|holdings| holdings.lite_batch = Some((attempt, numbers)));
         }
     }
 
-    /// A receive that repeats the attempt id of that batch has not read it. Otherwise its names would stay held for hours.
+    /// Takes back a push consumer's last batch from lite topics if a request repeats its attempt id, which shows that
+    /// the client never read it. Otherwise those lite topics would stay blocked for hours.
     pub(crate) fn on_lite_attempt(&mut self, terms: &Terms, now: Millis) {
         let Hide::WhileAlive(holder) = terms.hide else { return };
         let last = self.holders.get_mut(&holder).map(|holdings| &mut holdings.lite_batch);
@@ -70,26 +72,28 @@ impl Book {
         }
     }
 
-    /// `holder` has this message, so its lease lasts. Once the consumer has changed the invisible time, that is `Stale`.
+    /// Extends a message's lease for as long as the client `holder` stays active. Returns `Stale` once the consumer has
+    /// changed the invisible time.
     pub(crate) fn renew(&mut self, group: &str, handle: &Handle, holder: Holder, now: Millis) -> Validity {
         let (number, open) = match self.check(group, handle, now) {
             Ok(found) => found,
             Err(validity) => return validity,
         };
-        match open.stand {
-            Stand::Held(known) if known == holder => return Validity::Valid,
-            Stand::Renewable(Some(known)) if known == holder => {}
-            Stand::Renewable(None) => self.note_holder(number, Hide::WhileAlive(holder), now),
+        match open.phase {
+            Phase::Held(known) if known == holder => return Validity::Valid,
+            Phase::Renewable(Some(known)) if known == holder => {}
+            Phase::Renewable(None) => self.note_holder(number, Hide::WhileAlive(holder), now),
             _ if self.canaries.has(Canary::PopRenewalUndoesChange) => {}
             _ => return Validity::Stale,
         }
         debug_invariant!(!open.is_returned, "INV-POP-11: a renewal undoes a consumer's change");
-        let held = Open { stand: Stand::Held(holder), deadline: now.plus(HELD_MS_MAX), ..open };
+        let held = Open { phase: Phase::Held(holder), deadline: now.plus(HELD_MS_MAX), ..open };
         self.with(number, |ledger| ledger.put(handle.offset, held));
         Validity::Valid
     }
 
-    /// A delivery was part of the response to this attempt. Only the process that made it knows that by itself.
+    /// Records that a delivery was part of the response to the request with this attempt id. A new master may not know
+    /// that, since another process sent the response.
     pub(crate) fn learn_attempt(&mut self, group: &str, handle: &Handle, attempt: u64) {
         if let Some(number) = self.of_handle(group, handle).map(|ledger| ledger.number) {
             self.with(number, |ledger| ledger.add_to_batch(attempt, handle.token, handle.offset));
@@ -100,8 +104,8 @@ impl Book {
         self.holders.entry(holder).and_modify(|holdings| holdings.seen = now);
     }
 
-    /// A client has announced its shutdown. What it holds has not failed, so it becomes visible in `hidden_ms`, and those
-    /// deliveries do not count.
+    /// Releases the messages of a client that has announced its shutdown. They become visible in `hidden_ms`, and their
+    /// deliveries are not counted as failures.
     pub(crate) fn on_holder_terminated(&mut self, holder: Holder, hidden_ms: u64, now: Millis) {
         for number in self.holders.remove(&holder).into_iter().flat_map(|holdings| holdings.ledgers) {
             for offset in self.numbered(number).map(|ledger| ledger.held_by(holder, now)).unwrap_or_default() {
@@ -112,7 +116,8 @@ impl Book {
         }
     }
 
-    /// A client is silent, perhaps because of a message. What it holds becomes visible in `hidden_ms`.
+    /// Makes the messages of a silent client visible in `hidden_ms`. Their deliveries are counted, because a message
+    /// may have crashed the client.
     pub(crate) fn on_holder_gone(&mut self, holder: Holder, hidden_ms: u64, now: Millis) {
         for number in self.holders.remove(&holder).into_iter().flat_map(|holdings| holdings.ledgers) {
             for offset in self.numbered(number).map(|ledger| ledger.held_by(holder, now)).unwrap_or_default() {
@@ -122,7 +127,7 @@ impl Book {
         }
     }
 
-    /// Ends leases [`HELD_AFTER_LOSS_MS`] after their holders' last signs of life. Call it every second.
+    /// Ends the leases of clients that have been inactive for [`HELD_AFTER_LOSS_MS`]. Call it every second.
     pub(crate) fn expire_holders(&mut self, now: Millis) {
         let left_ms = |holdings: &Holdings| HELD_AFTER_LOSS_MS.saturating_sub(now.since(holdings.seen));
         let all = self.holders.iter().map(|(holder, holdings)| (*holder, left_ms(holdings)));

@@ -1,5 +1,5 @@
-//! The POP ledgers of lite topics. Each incarnation of a lite topic has a ledger while a group consumes it. An idle
-//! ledger shrinks to one number, its *compact offset*.
+//! The POP ledgers of lite topics. An *incarnation* is a lite topic from its first message until it ends. It has a
+//! ledger while a group consumes it. An idle ledger shrinks to one number, its *compact offset*.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::broker::pop::ledger::{Moment, Scope};
 use crate::broker::pop::{Incarnation, Ledger, Number, Op};
 use crate::env::Millis;
 
-/// Incarnations in one table of compact offsets.
+/// The most idle lite topics whose offsets share one table in the journal.
 const COMPACT_TABLE_LEN_MAX: usize = 256;
 
 /// A lite topic in which a message may have become available to a group.
@@ -32,19 +32,19 @@ impl Book {
         self.numbered(*self.groups.get(group)?.incarnations.get(&incarnation)?)
     }
 
-    /// The first offset of an incarnation that the group was never given; `None` if it has never got any.
+    /// The first offset of a lite topic that was never delivered to the group; `None` if the group has never read it.
     pub(crate) fn next_in(&self, group: &str, incarnation: u64) -> Option<u64> {
         self.of_incarnation(group, incarnation)
             .map(Ledger::next)
             .or_else(|| Some(self.compact_offset(group, incarnation)?.1))
     }
 
-    /// The first offset of an incarnation that the group has not finished; `None` if it has never got any.
+    /// The first offset of a lite topic that the group has not finished; `None` if the group has never read it.
     pub(crate) fn oldest_in(&self, group: &str, incarnation: u64) -> Option<u64> {
         self.of_incarnation(group, incarnation).map(Ledger::oldest).or_else(|| self.next_in(group, incarnation))
     }
 
-    /// How fast the group finishes messages, in all incarnations together.
+    /// The rate at which the group finishes messages, over all its lite topics.
     pub(crate) fn lite_pace(&self, group: &str) -> Option<Pace> {
         self.groups.get(group)?.lite_pace
     }
@@ -56,7 +56,7 @@ impl Book {
         }
     }
 
-    /// The group goes on at `next`, and the handles that it has out become stale.
+    /// Resets the group to offset `next` in a lite topic. Its outstanding receipt handles become stale.
     pub(crate) fn move_in_incarnation(
         &mut self,
         group: &Arc<str>,
@@ -69,7 +69,8 @@ impl Book {
         {
             return;
         }
-        // The new ledger may be compacted before its State is stored, so that would not replace the old one in the journal.
+        // Drop the old ledger explicitly. The new one may be compacted before its snapshot is stored, and would then
+        // never replace the old one in the journal.
         if let Some(old) = self.of_incarnation(group, incarnation.id).map(|ledger| ledger.number) {
             self.drop_ledger(old);
         }
@@ -77,7 +78,8 @@ impl Book {
         self.wake(number);
     }
 
-    /// The group's ledger in an incarnation. A new one goes on where the group was, or at the incarnation's first message.
+    /// Returns the group's ledger for a lite topic, creating it if needed. A new one continues at the group's saved
+    /// offset, or at the first message.
     pub(crate) fn open_incarnation(&mut self, group: &Arc<str>, parent: &Arc<str>, incarnation: Incarnation) -> Number {
         if let Some(ledger) = self.of_incarnation(group, incarnation.id) {
             return ledger.number;
@@ -105,12 +107,15 @@ impl Book {
         number
     }
 
-    /// Shrinks the ledgers of incarnations that have nothing open. Call it every second, between two turns of the journal.
+    /// Reduces each lite topic's ledger without unacknowledged messages to a single offset. Call it every second,
+    /// between two writes of the journal.
     ///
-    /// Nobody finishes the messages of a name without a subscriber. If its group has no room, and none of them is out, they count as
-    /// never delivered again, so that other names go on (INV-LITE-5).
+    /// Nobody acknowledges the messages of a lite topic without a subscriber. If its group is at the limit of
+    /// unacknowledged messages and none of them is leased, they are treated as never delivered, so that other lite
+    /// topics can proceed (INV-LITE-5).
     ///
-    /// One call stores the compact offset, and a later one drops the ledger: a crash between two records must leave one of them.
+    /// One call stores the offset, and a later one drops the ledger, so that a crash between the two records leaves one
+    /// of them.
     pub(crate) fn compact_idle(
         &mut self,
         open_max: usize,
@@ -161,7 +166,7 @@ impl Book {
         self.record(Op::SetCompactOffset { number: table, incarnation, next }, Moment::Live { now, holder: None });
     }
 
-    /// To be called with each [`Op::SetCompactOffset`].
+    /// Records which table holds an idle lite topic's offset. Call it with each [`Op::SetCompactOffset`].
     pub(in crate::broker::pop) fn note_compacted(&mut self, table: Number, incarnation: u64) {
         let group = self.ledgers.get(&table).and_then(|table| self.groups.get_mut(&table.group));
         if group.is_some_and(|group| group.compacted.insert(incarnation, table).is_none()) {
@@ -169,14 +174,14 @@ impl Book {
         }
     }
 
-    /// The table that has the compact offset of an incarnation, and that offset.
+    /// The saved offset of an idle lite topic, with the number of the table that holds it.
     pub(super) fn compact_offset(&self, group: &str, incarnation: u64) -> Option<(Number, u64)> {
         let table = *self.groups.get(group)?.compacted.get(&incarnation)?;
         Some((table, *self.numbered(table)?.compact_offsets()?.get(&incarnation)?))
     }
 
-    /// Forgets incarnations that have ended. A table of compact offsets loses them without a word to the journal, since
-    /// [`Book::fit_incarnations`] follows a replay.
+    /// Forgets lite topics that have ended. Their removal from the tables of offsets is not journaled, because
+    /// [`Book::fit_incarnations`] repeats it after a replay.
     pub(crate) fn end_incarnations(&mut self, incarnations: &[u64]) {
         let mut dropped = Vec::new();
         for group in
@@ -196,7 +201,8 @@ impl Book {
         dropped.into_iter().for_each(|number| self.drop_ledger(number));
     }
 
-    /// After a replay: `end_of` gives the next offset of an incarnation that has not ended.
+    /// After a replay, drops the state of lite topics that have ended, and lowers offsets beyond a lite topic's end.
+    /// `end_of` gives the end offset of one that has not ended.
     pub(crate) fn fit_incarnations(&mut self, end_of: impl Fn(u64) -> Option<u64>, now: Millis) {
         let all = self.groups.iter().flat_map(|(name, group)| {
             group.incarnations.keys().chain(group.compacted.keys()).map(move |incarnation| (name, *incarnation))
@@ -208,7 +214,7 @@ impl Book {
                 ended.push(incarnation);
                 continue;
             };
-            // Its last records are corrupt, so their offsets are given out again.
+            // The lite topic's last records are corrupt, so their offsets will be reused.
             if let Some((number, _)) = self.compact_offset(&group, incarnation).filter(|(_, next)| *next > end) {
                 self.record(
                     Op::SetCompactOffset { number, incarnation, next: end },

@@ -3,25 +3,27 @@
 use super::Book;
 use crate::broker::pop::attempts::Attempt;
 use crate::broker::pop::journal::{Hidden, Run};
-use crate::broker::pop::ledger::{Moment, Open, Stand};
+use crate::broker::pop::ledger::{Moment, Open, Phase};
 use crate::broker::pop::{Batch, Hide, Ledger, Number, Op, Token};
 use crate::broker::QueueKey;
 use crate::env::{debug_invariant, Canary, Millis};
 
-/// Dead letters that are being stored at one time.
+/// The most dead letters that are being stored at one time.
 const DEAD_LETTERINGS_MAX: usize = 256;
 /// How long a message waits after its dead letter could not be stored.
 const DEAD_LETTER_RETRY_MS: i64 = 1_000;
 /// How long a message waits after a push consumer could not read it.
 const UNREAD_PAUSE_MS: u64 = 5_000;
-/// The highest attempt of a FIFO message behind another. It tells the consumer that the message may have been processed.
+/// The highest attempt count of a FIFO message that is not the first of its batch. It shows the consumer that the
+/// message may have been processed.
 const REPEATED: u32 = 2;
 
-/// What a receive has read of one queue, without holding the book.
+/// The messages that a POP request has read from one queue without holding the lock. They are leased only if still
+/// available.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Pick {
     pub number: Number,
-    /// Offsets that were offered for another delivery.
+    /// The offsets to redeliver.
     pub due: Vec<u64>,
     /// The offsets from `from` up to `to` were examined, and `new` passed the filter.
     pub from: u64,
@@ -29,35 +31,36 @@ pub(crate) struct Pick {
     pub new: Vec<u64>,
 }
 
-/// How a receive wants its messages.
+/// The delivery options of a POP request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Terms {
     pub hide: Hide,
     pub is_ordered: bool,
-    /// Deliveries that a message gets.
+    /// The most deliveries of a message before it is dead-lettered.
     pub attempts_max: u32,
-    /// The hash of its attempt id.
+    /// The hash of the request's attempt id, which a client repeats when it retries the request.
     pub attempt: Option<u64>,
 }
 
-/// Names one delivery of one message.
+/// A receipt handle: identifies one delivery of one message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Handle {
     pub queue: QueueKey,
-    /// For a message of a lite topic: the incarnation that the name has now.
+    /// For a message of a lite topic: the id of that lite topic's current incarnation.
     pub incarnation: Option<u64>,
     pub offset: u64,
     pub token: Token,
 }
 
-/// What a handle was worth.
+/// The result of using a receipt handle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Validity {
-    /// It had its effect.
+    /// The operation took effect.
     Valid,
-    /// Its message was done already.
+    /// The message was already acknowledged or otherwise finished.
     Done,
-    /// Its invisible time is over, or it is not of the latest delivery. It had no effect (INV-POP-4).
+    /// The invisible time is over, or the handle is not of the latest delivery. The operation had no effect
+    /// (INV-POP-4).
     Stale,
 }
 
@@ -70,8 +73,8 @@ pub(crate) struct DeadLettering {
 }
 
 impl Terms {
-    /// How many messages at the start of a batch have each delivery counted. A FIFO consumer stops at a message that fails,
-    /// so those behind it must not use up their attempts (INV-POP-5).
+    /// How many messages at the start of a batch have this delivery counted as an attempt. A FIFO consumer stops at a
+    /// message that fails, so the later ones must not use up their attempts (INV-POP-5).
     fn counted_max(&self) -> usize {
         if self.is_ordered {
             1
@@ -80,7 +83,8 @@ impl Terms {
         }
     }
 
-    /// How often a batch is given again to its attempt id. A FIFO queue has nothing else to give meanwhile.
+    /// How often a batch is sent again to requests that repeat its attempt id. FIFO allows more, because its queue has
+    /// nothing else to deliver meanwhile.
     pub(crate) fn repeats_max(&self) -> u32 {
         if self.is_ordered {
             3
@@ -100,7 +104,7 @@ impl Hide {
 }
 
 impl Pick {
-    /// Whether nobody else has taken any of it meanwhile.
+    /// Whether all picked messages are still available, and no other request has leased any meanwhile.
     fn holds(&self, ledger: &Ledger, terms: &Terms, now: Millis) -> bool {
         let offer = || ledger.offer(true, terms.attempts_max, now);
         let is_due = |offset: &u64| {
@@ -110,7 +114,7 @@ impl Pick {
         takes_new && if terms.is_ordered { offer().due.starts_with(&self.due) } else { self.due.iter().all(is_due) }
     }
 
-    /// It is about to be leased under `token`.
+    /// Asserts the invariants just before the picked messages are leased under `token`.
     fn check(&self, ledger: &Ledger, terms: &Terms, token: Token, now: Millis) {
         let earlier = self.due.iter().filter_map(|offset| ledger.get(*offset));
         debug_invariant!(
@@ -121,7 +125,7 @@ impl Pick {
             earlier.clone().all(|open| !open.is_leased() || open.deadline <= now),
             "INV-POP-3: a message is delivered again during its lease"
         );
-        // A clock can show the last time there is.
+        // `pop_time` cannot increase further if the clock shows `i64::MAX`.
         debug_invariant!(
             earlier.clone().all(|open| open.token.pop_time < token.pop_time) || token.pop_time == i64::MAX,
             "INV-POP-4: the handle of an earlier delivery may fit this one"
@@ -141,8 +145,8 @@ impl Pick {
 }
 
 impl Book {
-    /// Leases the picks that still hold, under one token. Returns for each pick how often its messages have been delivered
-    /// now, the due ones first, or `None` if it does not hold.
+    /// Leases the picked messages that are still available, all under one token. Returns for each pick the delivery
+    /// counts of its messages, redelivered ones first, or `None` if another request has taken any of them.
     pub(crate) fn lease<'a>(
         &mut self,
         picks: impl Iterator<Item = &'a Pick> + Clone,
@@ -192,7 +196,8 @@ impl Book {
         Some(attempts)
     }
 
-    /// For the FIFO messages that have waited behind one that becomes a dead letter.
+    /// Resets the delivery counts of the FIFO messages after `offset`, which have only waited for that message to be
+    /// dead-lettered.
     fn clear_attempts_behind(&mut self, number: Number, offset: u64, now: Millis) {
         let ledger = self.numbered(number).filter(|ledger| ledger.is_ordered());
         for (token, offset) in ledger.map(|ledger| ledger.counted_behind(offset, now)).unwrap_or_default() {
@@ -205,7 +210,8 @@ impl Book {
         self.numbered(number).and_then(|ledger| ledger.get(offset)).is_some_and(Open::is_leased)
     }
 
-    /// Leases a batch again to a receive that repeats its attempt id. Token and attempts stay.
+    /// Leases a batch again to a request that repeats its attempt id. The receipt handles and delivery counts stay the
+    /// same.
     pub(crate) fn repeat(&mut self, pick: &Pick, token: Token, terms: &Terms, now: Millis) -> Option<Vec<u32>> {
         let attempt = terms.attempt?;
         let Batch { token: current, offsets: out, .. } = self.numbered(pick.number)?.batch_of(attempt, now)?;
@@ -217,9 +223,11 @@ impl Book {
         Some(self.lease_again(pick.number, (token, &pick.due), 0, terms.hide, now))
     }
 
-    /// A consumer has asked for one response too often, so it cannot read it. `numbers` are the ledgers of that response.
+    /// Takes back a response that its consumer has requested too often, and so evidently cannot read. `numbers` are the
+    /// ledgers that it came from.
     ///
-    /// Renewed leases end. Only a message that was alone loses an attempt; the others go alone from now on (INV-POP-12).
+    /// Auto-renewed leases end. The delivery is counted only for a message that was alone in the response; the others
+    /// are delivered one at a time from now on (INV-POP-12).
     pub(crate) fn on_unread(&mut self, numbers: &[Number], terms: &Terms, now: Millis) {
         let Some(attempt) = terms.attempt else { return };
         let batch = |number: &Number| Some((*number, self.numbered(*number)?.batch_of(attempt, now)?));
@@ -245,7 +253,8 @@ impl Book {
         attempt: Option<u64>,
         now: Millis,
     ) {
-        // The receive's repetition can come before the news that it was cancelled.
+        // The client's retry of the request can arrive before the cancellation of the original, and then keeps the
+        // lease.
         let is_repeated = self.numbered(number).zip(attempt).is_some_and(|(it, id)| it.is_repeated(id, token));
         if is_repeated && !self.canaries.has(Canary::PopCancelEndsRepeatedLease) {
             return;
@@ -291,7 +300,7 @@ impl Book {
             .map_or_else(|| self.get(group, &handle.queue), |incarnation| self.of_incarnation(group, incarnation))
     }
 
-    /// The ledger and the message of a valid handle.
+    /// Validates a receipt handle, and returns its ledger's number and its message's state.
     pub(super) fn check(&self, group: &str, handle: &Handle, now: Millis) -> Result<(Number, Open), Validity> {
         let Some(ledger) = self.of_handle(group, handle) else {
             let compacted = handle.incarnation.and_then(|incarnation| self.compact_offset(group, incarnation));
@@ -309,9 +318,10 @@ impl Book {
             || self.canaries.has(Canary::PopHandleUnchecked)
             || self.canaries.has(Canary::PopTokenWithoutEpoch) && open.token.pop_time == handle.token.pop_time;
         crate::sometimes!(!is_latest, "a handle of an earlier delivery was used");
-        match open.stand {
-            // A deposed master does not know that its successor has given the message out again.
-            Stand::Acked if handle.token.pop_time <= open.token.pop_time => Err(Validity::Done),
+        match open.phase {
+            // A later delivery's handle is stale here: a deposed master does not know that its successor has
+            // redelivered the message.
+            Phase::Acked if handle.token.pop_time <= open.token.pop_time => Err(Validity::Done),
             _ if open.is_leased() && is_latest && now < open.deadline => Ok((ledger.number, *open)),
             _ => Err(Validity::Stale),
         }
@@ -324,7 +334,7 @@ impl Book {
         })
     }
 
-    /// A message is done: it was acknowledged, or its record cannot be read any more.
+    /// Finishes a message, because it was acknowledged or its record cannot be read any more.
     pub(crate) fn finish(&mut self, number: Number, offset: u64, now: Millis) {
         self.record(Op::Ack { number, offset }, Moment::Live { now, holder: None });
         debug_invariant!(!self.is_leased(number, offset), "INV-POP-2: an acknowledged message can become due again");
@@ -333,7 +343,7 @@ impl Book {
         }
     }
 
-    /// The message stays invisible for `hidden_ms` from now. The handle stays valid.
+    /// Changes a message's invisible time to `hidden_ms` from now. The handle stays valid.
     pub(crate) fn change(&mut self, group: &str, handle: &Handle, hidden_ms: u64, now: Millis) -> Validity {
         self.check(group, handle, now).map_or_else(std::convert::identity, |(number, _)| {
             self.record(Op::Change { number, offset: handle.offset, hidden_ms }, Moment::Live { now, holder: None });
@@ -344,7 +354,7 @@ impl Book {
         })
     }
 
-    /// [`Book::change`], and the delivery does not count.
+    /// Like [`Book::change`], but the current delivery is not counted as an attempt.
     pub(crate) fn suspend(&mut self, group: &str, handle: &Handle, hidden_ms: u64, now: Millis) -> Validity {
         self.check(group, handle, now).map_or_else(std::convert::identity, |(number, _)| {
             crate::sometimes!("a delivery was suspended without being counted");
@@ -354,7 +364,8 @@ impl Book {
         })
     }
 
-    /// A consumer gives up on a message that it holds. The inner `None`: too many dead letters are being stored.
+    /// Begins to dead-letter a message at its consumer's request. Returns `Ok(None)` if too many dead letters are being
+    /// stored.
     pub(crate) fn give_up(
         &mut self,
         group: &str,
@@ -364,7 +375,7 @@ impl Book {
         self.check(group, handle, now).map(|(number, _)| self.begin_dead_lettering(number, handle.offset))
     }
 
-    /// Sets a message aside if it is due and has had its last delivery.
+    /// Begins to dead-letter a message, if its invisible time is over and it has had `attempts_max` deliveries.
     pub(crate) fn exhaust(
         &mut self,
         number: Number,
@@ -377,25 +388,26 @@ impl Book {
         self.begin_dead_lettering(number, offset)
     }
 
-    /// [`Book::end_dead_lettering`] has to follow.
+    /// Marks a message as being dead-lettered. The caller must call [`Book::end_dead_lettering`] afterwards.
     fn begin_dead_lettering(&mut self, number: Number, offset: u64) -> Option<DeadLettering> {
         let open = *self
             .numbered(number)?
             .get(offset)
-            .filter(|open| open.stand != Stand::DeadLettering && self.dead_letterings < DEAD_LETTERINGS_MAX)?;
-        self.with(number, |ledger| ledger.put(offset, Open { stand: Stand::DeadLettering, ..open }));
+            .filter(|open| open.phase != Phase::DeadLettering && self.dead_letterings < DEAD_LETTERINGS_MAX)?;
+        self.with(number, |ledger| ledger.put(offset, Open { phase: Phase::DeadLettering, ..open }));
         self.dead_letterings += 1;
         Some(DeadLettering { number, offset, attempts: open.attempts })
     }
 
-    /// Whether the message still waits for its dead letter: a reset or retention may have come between.
+    /// Whether the message is still being dead-lettered: a reset or retention may have removed it meanwhile.
     pub(crate) fn is_dead_lettering(&self, dead_lettering: &DeadLettering) -> bool {
         self.numbered(dead_lettering.number)
             .and_then(|ledger| ledger.get(dead_lettering.offset))
-            .is_some_and(|open| open.stand == Stand::DeadLettering)
+            .is_some_and(|open| open.phase == Phase::DeadLettering)
     }
 
-    /// The dead letter is in the log behind an [`Op::DeadLetter`], or it is not and the message is open again.
+    /// Completes dead-lettering. If `is_stored`, the dead letter is in the log after an [`Op::DeadLetter`], and the
+    /// message is finished. Otherwise it is retried later.
     pub(crate) fn end_dead_lettering(&mut self, dead_lettering: &DeadLettering, is_stored: bool, now: Millis) {
         let DeadLettering { number, offset, .. } = *dead_lettering;
         self.dead_letterings = self.dead_letterings.saturating_sub(1);
@@ -405,7 +417,7 @@ impl Book {
         self.with(number, |ledger| match (is_stored, ledger.get(offset)) {
             (false, Some(&open)) => {
                 let deadline = open.deadline.max(now.plus(DEAD_LETTER_RETRY_MS));
-                ledger.put(offset, Open { stand: Stand::Leased, deadline, ..open });
+                ledger.put(offset, Open { phase: Phase::Leased, deadline, ..open });
             }
             _ => ledger.apply(&Op::Ack { number, offset }, Moment::Live { now, holder: None }),
         });

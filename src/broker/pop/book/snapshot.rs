@@ -1,4 +1,4 @@
-//! What the simulator's checkers see of a [`Book`].
+//! A view of the POP state in a [`Book`], for the simulator's checkers.
 
 use super::Book;
 use crate::broker::pop::journal::Hidden;
@@ -9,22 +9,23 @@ use crate::env::Millis;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PopSnapshot {
-    /// One line for each ledger and each open message, without deadlines. A replay gives the same lines (INV-POP-7).
+    /// One line for each ledger and each unacknowledged message, without deadlines. Replaying the journal gives the
+    /// same lines (INV-POP-7).
     pub lines: Vec<String>,
     /// The number of ledgers.
     pub ledgers: usize,
-    /// The open messages of all ledgers.
+    /// The number of unacknowledged messages in all ledgers.
     pub open: usize,
-    /// Whether the journal lacks a change.
+    /// Whether there are changes that have not been written to the journal yet.
     pub is_ahead: bool,
-    /// The journal records that a start would replay (INV-POP-10).
+    /// The number of journal records that a restart would replay (INV-POP-10).
     pub replayed_records: u64,
     /// The length of the book's `Debug` text, which grows with every collection in it (INV-POP-10).
     pub size: usize,
 }
 
 impl Book {
-    /// `end` is the journal's next offset.
+    /// Describes the POP state for the simulator's checkers. `end` is the journal's next offset.
     pub(crate) fn snapshot(&self, end: u64) -> PopSnapshot {
         let mut ops = Vec::new();
         let mut lines = Vec::new();
