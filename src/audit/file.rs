@@ -3,8 +3,8 @@
 //! ```text
 //! block | block | …        each a snapshot: magic 8 | version 4 | length 4 | content | CRC-32 4
 //! ```
-//! The file is append-only. If the process was killed, the last block may be torn, and the blocks before it still
-//! count. A history without [`Entry::End`] may lack the last operations of its process.
+//! The file is append-only. If the process was killed, the last block may be torn, and the blocks before it are still
+//! valid. A history without [`Entry::End`] may lack the last operations of its process.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::history::Event;
 use crate::store::snapshot::{self, Kind, SnapshotError};
 
-/// How names of such files end.
+/// The file name extension of history files.
 pub const EXTENSION: &str = "history";
 
 /// The longest file that is written or read, in bytes.
@@ -21,98 +21,98 @@ pub const FILE_LEN_MAX: u64 = 1 << 30;
 
 const KIND: Kind = Kind { magic: *b"metaqHIS", version: 1 };
 
-/// Something that a process has to tell.
+/// One entry of a history file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Entry {
-    /// What happened, and when, in microseconds of the process's monotonic clock.
+    /// An event and its time, in microseconds of the process's monotonic clock.
     Event(u64, Event),
-    /// It has a producer.
+    /// The settings of one of the process's producers.
     Producer(Producer),
-    /// It has a consumer of a group.
+    /// The settings of one of the process's consumers.
     Consumer(Consumer),
-    /// All messages of a topic were looked for until then, and those that were there are told as [`Event::Found`].
+    /// The process finished reading a whole topic at this time. Each message in it is recorded as an [`Event::Found`].
     Read(u64, Arc<str>),
-    /// So many events are not here: they could not be written.
+    /// The number of events that are missing because they could not be written.
     Lost(u64),
-    /// It ended in order, and told everything.
+    /// The process shut down cleanly, and has no more events to record.
     End,
 }
 
-/// How a producer sends.
+/// The settings of a producer that decide which guarantees apply.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Producer {
-    /// It tries again so many times.
+    /// How many times the producer retries a failed send.
     pub retries: u32,
-    /// A send ends after so many microseconds.
+    /// The timeout of a send, in microseconds.
     pub timeout_us: u64,
 }
 
-/// How a consumer consumes.
+/// The settings of a consumer that decide which guarantees apply.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Consumer {
-    /// Its group.
     pub group: Arc<str>,
-    /// One message of a queue after the other.
+    /// Whether the consumer handles the messages of a queue one at a time, in order.
     pub in_order: bool,
-    /// Only some of its topics' messages, by a filter or of assigned queues.
+    /// Whether the consumer receives only some of its topics' messages, because of a filter or manually assigned
+    /// queues.
     pub filtered: bool,
-    /// It was told to go on elsewhere in a queue.
+    /// Whether the consumer was moved to another offset in a queue, as by a seek or a reset.
     pub moved: bool,
-    /// Where the group was never before it begins with a queue's first message.
+    /// Whether the consumer starts at a queue's first message if its group has no committed offset there.
     pub from_first: bool,
 }
 
-/// What is written at once.
+/// The entries that are appended to a history file in one write, under one checksum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Block {
-    /// Random: tells histories apart, and their messages.
+    /// The recorder's random id, which distinguishes its history and its messages from those of other recorders.
     pub recorder: u32,
-    /// The process, for people.
+    /// The name of the process, for reports.
     pub name: String,
-    /// The wall-clock time at which the monotonic clock was 0, in microseconds since 1970, as well as it is known.
+    /// The best estimate of the wall-clock time at which the monotonic clock was 0, in microseconds since 1970.
     pub zero_us: i64,
-    /// What happened since the block before.
+    /// The entries recorded since the previous block.
     pub entries: Vec<Entry>,
 }
 
-/// What one process told.
+/// The decoded history file of one process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recorded {
-    /// Which recorder it was.
+    /// The random id of the recorder that wrote the file.
     pub recorder: u32,
-    /// The process, for people.
+    /// The name of the process, for reports.
     pub name: String,
-    /// As in its last block.
+    /// The wall-clock time at which the monotonic clock was 0, in microseconds since 1970. Taken from the last block.
     pub zero_us: i64,
-    /// Everything, in order.
+    /// The entries of all blocks, in order.
     pub entries: Vec<Entry>,
-    /// Bytes at the end that are no whole block.
+    /// The number of bytes ignored at the end of the file, from the first torn or corrupt block on.
     pub cut_bytes: usize,
 }
 
-/// A block as bytes.
+/// Encodes a block for appending to a history file.
 ///
 /// # Errors
-/// If it is larger than a snapshot can be.
+/// If the block exceeds the size limit of the [`snapshot`] format.
 pub fn encode(block: &Block) -> Result<Vec<u8>, SnapshotError> {
     snapshot::encode(KIND, block)
 }
 
-/// Why bytes are no history.
+/// Why a history file could not be decoded.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// The file does not begin with a block.
     #[error("not a history file: {0}")]
     First(#[from] SnapshotError),
-    /// A later block is another recorder's.
+    /// A later block has a different recorder id than the first.
     #[error("the file mixes the histories of two recorders")]
     Mixed,
 }
 
-/// Reads a file's bytes. What follows the first block that is not whole is passed over.
+/// Decodes a history file. Ignores the first torn or corrupt block and everything after it.
 ///
 /// # Errors
-/// [`ReadError`], if there is nothing to read.
+/// If the first block is invalid, or the blocks are from different recorders.
 pub fn decode(bytes: &[u8]) -> Result<Recorded, ReadError> {
     let mut found: Option<Recorded> = None;
     let mut rest = bytes;
@@ -147,30 +147,30 @@ fn next(bytes: &[u8]) -> Result<(Block, &[u8]), SnapshotError> {
     Ok((snapshot::decode(KIND, block)?, rest))
 }
 
-/// The time of a monotonic clock's 0 by a wall clock that shows whole milliseconds only.
+/// Estimates the wall-clock time at which a monotonic clock was 0, from a wall clock with millisecond resolution.
 ///
-/// Each reading says that it lies within a millisecond; many readings at different moments leave a few microseconds of it. So
-/// histories of one machine fit together as closely as its processes can see.
+/// One reading gives the time to within a millisecond. Many readings at different moments narrow it to a few
+/// microseconds, so that the histories of one machine can be merged in the right order.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Zero {
     least_us: Option<i64>,
 }
 
-/// A reading that says something else by more than this means that the wall clock was set.
-const SET_US: i64 = 2_000;
+/// If a reading is further than this below the estimate, the wall clock was set back and the estimate starts over.
+const CLOCK_STEP_US: i64 = 2_000;
 
 impl Zero {
-    /// Both clocks were looked at, the monotonic one in microseconds.
+    /// Refines the estimate with a simultaneous reading of both clocks.
     pub fn look(&mut self, wall_ms: i64, monotonic_us: u64) {
         let least = wall_ms.saturating_mul(1_000).saturating_sub_unsigned(monotonic_us);
         let known = self.least_us.get_or_insert(least);
         let apart = least.saturating_sub(*known);
-        if !(-SET_US..=0).contains(&apart) {
+        if !(-CLOCK_STEP_US..=0).contains(&apart) {
             *known = least;
         }
     }
 
-    /// As well as it is known, in microseconds since 1970.
+    /// The estimated wall-clock time at which the monotonic clock was 0, in microseconds since 1970.
     pub fn at_us(&self) -> i64 {
         self.least_us.unwrap_or(0)
     }

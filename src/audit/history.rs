@@ -7,28 +7,27 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// A message of a run. Every attempt to send is a message of its own, so that a retry is no duplicate.
+/// The number that identifies a message in a history. Each send attempt has a separate number, so a retry does not look
+/// like a duplicate.
 pub type Message = u64;
 
 /// A queue of a broker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Queue {
-    /// The broker's name.
     pub broker: Arc<str>,
-    /// The topic.
     pub topic: Arc<str>,
-    /// Its number in the topic.
+    /// The queue id within the topic.
     pub id: u32,
 }
 
 impl Queue {
-    /// Queue `id` of `topic` at `broker`.
     pub fn new(broker: &str, topic: &str, id: u32) -> Queue {
         Queue { broker: broker.into(), topic: topic.into(), id }
     }
 }
 
-/// By broker, topic and number. Checkers compare little else, and mostly names that are one and the same.
+/// Orders by broker, topic and id. Checkers compare queues very often, so names that share one `Arc` skip the string
+/// comparison.
 impl Ord for Queue {
     fn cmp(&self, other: &Queue) -> Ordering {
         let names =
@@ -49,106 +48,112 @@ impl fmt::Display for Queue {
     }
 }
 
-/// Where a message lies.
+/// The location of a message: its queue and its offset in that queue.
 pub type Place = (Queue, u64);
 
 /// One thing that a client did or saw.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
-    /// It began to send a message.
+    /// A producer started to send the message.
     Sending(Message),
-    /// It was told that the message is stored, and where.
+    /// The broker acknowledged the send, with this queue and offset.
     Acknowledged(Message, Place),
-    /// It was told that the message is stored and will be delivered after this time.
+    /// The broker acknowledged a delayed message, to be delivered after this delay.
     Scheduled(Message, Duration),
-    /// It was told that the message is stored and will be delivered in the second after this time.
+    /// The broker acknowledged a timed message, to be delivered within a second after this delay.
     TimedFor(Message, Duration),
-    /// It begins to take back a message that waits for its time.
+    /// A producer started to recall a timed message.
     Recalling(Message),
-    /// It was told that the message is taken back.
+    /// The broker acknowledged the recall of the message.
     Recalled(Message),
-    /// It was told that the message is not stored.
+    /// The send failed, and the message is certainly not stored.
     Refused(Message),
-    /// It was told nothing, or something that leaves it open.
+    /// The send's outcome is unknown: there was no response, or one that leaves open whether the message is stored.
     Unknown(Message),
-    /// A consumer of the group got a message.
+    /// A consumer of the named group received the message from this queue and offset.
     Consumed(Arc<str>, Message, Place),
-    /// A consumer of the group handed a message back, to get it again later, and was told that this is done.
+    /// The broker acknowledged that a consumer of the named group sent the message back for a retry.
     HandedBack(Arc<str>, Message),
-    /// The message lay there when all faults had ended.
+    /// The final read, after all faults had ended, found the message at this queue and offset.
     Found(Message, Place),
-    /// A consumer of the group begins to read there: it asked for the committed offset, or was sent elsewhere.
+    /// A consumer of the named group starts reading at this queue and offset, after it fetched the committed offset or
+    /// was moved.
     Began(Arc<str>, Place),
-    /// A consumer of the group got bytes that are no whole message, or the message of another queue.
+    /// A consumer of the named group received a corrupt message, or one of another queue. The string describes the
+    /// defect.
     Damaged(Arc<str>, Queue, String),
-    /// A consumer of the group got a message that says it was handed back so many times before.
+    /// A consumer of the named group received the message with this retry count.
     Tried(Arc<str>, Message, u32),
-    /// A consumer of the group begins to hand a message back.
+    /// A consumer of the named group started to send the message back for a retry.
     HandingBack(Arc<str>, Message),
-    /// As [`Event::HandedBack`], for the last time that the group allows.
+    /// The broker acknowledged that the message was sent back after the last retry that the named group allows.
     GivenUp(Arc<str>, Message),
-    /// The message lay among the dead letters of the group when all faults had ended.
+    /// The message was in the named group's dead-letter queue after all faults had ended.
     DeadLetter(Arc<str>, Message),
-    /// A member of the group begins to commit an offset.
+    /// A member of the named group started to commit this offset.
     Committing(Arc<str>, Place),
-    /// It was told that the offset is committed.
+    /// The broker acknowledged the named group's offset commit.
     Committed(Arc<str>, Place),
-    /// Somebody asked for the group's offset and was told.
+    /// A broker returned the named group's committed offset in the queue, or that there is none.
     Offset(Arc<str>, Queue, Option<u64>),
-    /// A member of the group, the first name, was granted a queue; it trusts in that until this time.
+    /// A queue lock was granted. The fields are the group, the client, the queue, and the time until which the client
+    /// relies on the lock.
     Locked(Arc<str>, Arc<str>, Queue, Duration),
-    /// A member gives a queue back, and has stopped to work on it.
+    /// A client has stopped consuming a queue and releases its lock. The fields are the group, the client and the
+    /// queue.
     Unlocking(Arc<str>, Arc<str>, Queue),
-    /// A client became a member of the group: its heartbeat was answered.
+    /// A client joined a group: its heartbeat was acknowledged. The fields are the group and the client.
     Joined(Arc<str>, Arc<str>),
-    /// A client is no member any more: it died, or said goodbye.
+    /// A client left a group, by crashing or unregistering. The fields are the group and the client.
     Left(Arc<str>, Arc<str>),
-    /// Somebody asked for the group's members and was told.
+    /// A broker returned this member list for the named group.
     Members(Arc<str>, Vec<Arc<str>>),
-    /// A tool was told that a topic is made.
+    /// The creation of the named topic was acknowledged.
     TopicMade(Arc<str>),
-    /// Somebody asked whether a topic is there and was told.
+    /// A lookup returned whether the named topic exists.
     TopicSeen(Arc<str>, bool),
-    /// A NameServer, the first name, was asked for a topic's brokers, and said these.
+    /// A NameServer returned a topic's route. The fields are the NameServer and the brokers in the route.
     Route(Arc<str>, Vec<Arc<str>>),
-    /// A broker serves from now on.
+    /// The named broker has started to serve requests.
     Up(Arc<str>),
-    /// A broker's process has ended, whatever way.
+    /// The named broker's process has ended, by a crash or a shutdown.
     Down(Arc<str>),
-    /// Somebody asked, at that time, for the first offset of a queue and the one behind the last, and was told.
+    /// A broker returned a queue's minimum offset and its exclusive maximum offset. The last field is the time of the
+    /// request.
     Range(Queue, u64, u64, Duration),
     /// All faults have ended.
     Healed,
-    /// It was told that the half message is stored.
+    /// The broker acknowledged a transaction's half message.
     Prepared(Message),
-    /// It begins to tell the broker that a transaction is committed, or rolled back.
+    /// A producer started to commit (`true`) or roll back (`false`) the message's transaction.
     Deciding(Message, bool),
-    /// It was told that this is done.
+    /// The broker acknowledged the commit (`true`) or rollback (`false`) of the message's transaction.
     Decided(Message, bool),
-    /// The message lay in the topic for transactions that were given up when all faults had ended.
+    /// After all faults had ended, the half message was in the topic for transactions whose back-checks were given up.
     KeptAside(Message),
-    /// A client begins the operation of this number: it gives a register, that is something small that many clients
-    /// share, a value, or takes its value away.
+    /// A client started to write a register, which is a small value that clients share. The fields are the operation's
+    /// number, the register's name, and the new value or `None` to delete it.
     Writing(u64, Arc<str>, Option<u64>),
-    /// It was told whether that is done.
+    /// The register write with this operation number succeeded (`true`) or was refused (`false`).
     Wrote(u64, bool),
-    /// A client begins the operation of this number: it asks for the value of a register.
+    /// A client started to read a register. The fields are the operation's number and the register's name.
     Reading(u64, Arc<str>),
-    /// It was told.
+    /// The register read with this operation number returned this value.
     Read(u64, Option<u64>),
-    /// Something happened that may take what was sent before it from the ends of queues, within the promise of the settings: a
-    /// power cut under ASYNC_FLUSH, the promotion of a slave that nobody waited for, the deletion of a topic.
+    /// From here on, earlier messages may be missing from the ends of queues without violating the configured
+    /// guarantees. Causes are a power cut under ASYNC_FLUSH, the promotion of an asynchronous slave, and the deletion
+    /// of a topic.
     MayLose,
 }
 
 impl Event {
-    /// The message that it is about.
+    /// The message that the event is about. `None` for events without one, and for those of timed messages and recalls.
     pub fn message(&self) -> Option<Message> {
-        // Through the same list as the other way round, so that no variant is forgotten in one of them.
+        // Reuses `message_mut`, so that there is only one list of variants to maintain.
         self.clone().message_mut().copied()
     }
 
-    /// The same, to give it another number.
+    /// Like [`Event::message`], but mutable, for renumbering the message.
     pub fn message_mut(&mut self) -> Option<&mut Message> {
         match self {
             Event::Sending(message)
@@ -171,7 +176,7 @@ impl Event {
         }
     }
 
-    /// Where it says that its message lies.
+    /// The queue and offset at which the event reports its message.
     pub fn place(&self) -> Option<&Place> {
         match self {
             Event::Acknowledged(_, place) | Event::Consumed(_, _, place) | Event::Found(_, place) => Some(place),
@@ -180,7 +185,7 @@ impl Event {
     }
 }
 
-/// As a line for people: what happened, to which message, where, to whom.
+/// Formats the event as one line of a report.
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -211,5 +216,5 @@ impl fmt::Display for Event {
     }
 }
 
-/// An event and the time of it, from a start that all events of a history share.
+/// An event and its time, measured from an origin that all events of the history share.
 pub type Timed = (Duration, Event);

@@ -16,35 +16,34 @@ use crate::proto::message::names::is_retry_topic;
 
 /// Brokers save committed offsets every 5 s; a busy machine may take a little longer.
 const SAVED_WITHIN: Duration = Duration::from_secs(7);
-/// What a busy machine may add to a send's time-out.
+/// The time by which a send may exceed its timeout on a busy machine.
 const SLACK: Duration = Duration::from_secs(10);
 
-/// What the histories do not say of themselves.
+/// Facts about a run that its histories do not record, and that exempt it from some checks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Terms {
-    /// Acknowledged messages may be gone: a machine lost its power under ASYNC_FLUSH.
+    /// Whether acknowledged messages may be missing, as after a power cut under ASYNC_FLUSH.
     pub may_lose: bool,
-    /// Groups may not have come to the end of their queues when these were read.
+    /// Whether consumer groups may still have had lag when the topics were read at the end.
     pub unfinished: bool,
 }
 
-/// What came of one promise.
+/// The result of checking one guarantee.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It was kept.
+    /// The checker found no violation.
     Held,
-    /// It was broken.
+    /// The checker found this violation.
     Broken(Violation),
-    /// It could not be judged, or does not hold, for this reason.
+    /// The checker was skipped for this reason: the history lacks data, or the guarantee does not apply.
     NotAsked(&'static str),
 }
 
-/// A promise and what came of it.
+/// A guarantee and the result of checking it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Judged {
-    /// What was promised.
+    /// The guarantee, as worded in the report.
     pub promise: &'static str,
-    /// What came of it.
     pub outcome: Outcome,
 }
 
@@ -52,7 +51,7 @@ const NOT_READ: &str = "no topic was read to its end";
 const LOSSES: &str = "acknowledged messages may be lost";
 const COPIES: &str = "a delayed or retried message is stored twice by design";
 
-/// Asks every checker whose promise holds.
+/// Runs every checker whose guarantee applies. Returns one entry per guarantee, including the skipped ones.
 pub fn judge(merged: &Merged, terms: Terms) -> Vec<Judged> {
     let case = Case::new(merged, terms);
     let mut judged = Vec::new();
@@ -81,7 +80,7 @@ pub fn judge(merged: &Merged, terms: Terms) -> Vec<Judged> {
     ask("offsets are dense and unique", &[], &|| offsets_dense(if terms.may_lose { &case.found } else { events }));
     ask("messages are stored once", &[unread, again, tries], &|| stored_once(&case.found));
     ask("the reference model explains the history", &[unread, loses], &|| {
-        // Clocks of different processes do not tell which of two things came first.
+        // Leave out the starts of sends: the clocks of different processes cannot order them reliably.
         follow(&read.iter().filter(|event| !matches!(event, Event::Sending(_))).cloned().collect::<Vec<_>>())
     });
     ask("nothing is read that is not safe", &[unread, loses], &|| nothing_read_early(read));
@@ -103,7 +102,7 @@ pub fn judge(merged: &Merged, terms: Terms) -> Vec<Judged> {
         offsets_committed(&case.commits(), SAVED_WITHIN)
     });
     ask("sends end in time", &[], &|| {
-        // A process that was killed does not tell how its last sends ended.
+        // Skip incomplete histories: a killed process has not recorded how its last sends ended.
         let mut complete = merged.of_each().into_iter().zip(&merged.processes).filter(|(_, process)| process.complete);
         complete.try_for_each(|(events, _)| {
             let own = events.into_iter().filter(|(_, event)| !event.message().is_some_and(is_foreign));
@@ -113,33 +112,33 @@ pub fn judge(merged: &Merged, terms: Terms) -> Vec<Judged> {
     judged
 }
 
-/// True if a promise was broken.
+/// Whether any guarantee was violated.
 pub fn is_broken(judged: &[Judged]) -> bool {
     judged.iter().any(|judged| matches!(judged.outcome, Outcome::Broken(_)))
 }
 
-/// A merged history in the forms that checkers want.
+/// A merged history, with the filtered views of it that the checkers take.
 struct Case<'a> {
     merged: &'a Merged,
     timed: Vec<Timed>,
     events: Vec<Event>,
-    /// All but what lies in topics that nobody read to the end.
+    /// All events, except those that locate a message in a topic that was not read to its end.
     read: Vec<Event>,
     found: Vec<Event>,
-    /// A message may lie in two of the queues that were read: it was delayed, or a retry topic was read too.
+    /// Whether a message may rightly be found in two queues: some message was delayed, or a retry topic was read too.
     comes_again: bool,
-    /// Some producer tries again by itself.
+    /// Whether any producer retries failed sends automatically.
     tries_again: bool,
-    /// The longest time-out of a producer.
+    /// The longest send timeout of any producer.
     send_limit: Duration,
-    /// Where each group began in each queue, the first time.
+    /// The offset at which each group first started to read each queue.
     began: BTreeMap<(Arc<str>, Queue), First>,
 }
 
 /// A group's first offset in a queue.
 struct First {
     offset: u64,
-    /// The group was never there before, and begins with the queue's first message.
+    /// Whether the group had no committed offset in the queue, and is configured to start at the first message.
     fresh: bool,
 }
 
@@ -170,7 +169,7 @@ impl<'a> Case<'a> {
         }
     }
 
-    /// Groups that want every message of their topics.
+    /// The groups that should receive every message of their topics, because no member has a filter.
     fn groups(&self) -> BTreeSet<&'a str> {
         let consumers = self.merged.consumers.iter();
         let partial: BTreeSet<&str> = consumers.clone().filter(|one| one.filtered).map(|one| &*one.group).collect();
@@ -185,8 +184,9 @@ impl<'a> Case<'a> {
         groups
     }
 
-    /// What a group got, and what it should have got: what lies behind its first beginning, is a recorded message, and was
-    /// not given up by it.
+    /// Returns the `Consumed` events of `group`, and the `Found` events of the messages that it should have received.
+    /// Exempt are messages below a committed offset that it first resumed from, messages of clients that do not record,
+    /// and messages whose retries it used up.
     fn due_to(&self, group: &str) -> Vec<Event> {
         let given_up: BTreeSet<u64> =
             self.given_up().filter(|(by, _)| *by == group).map(|(_, message)| message).collect();
@@ -202,12 +202,13 @@ impl<'a> Case<'a> {
         self.events.iter().filter(due).cloned().collect()
     }
 
-    /// What groups read; the first beginning of one that had been there before says nothing about what it left out.
+    /// Returns the events that `nothing_skipped` needs for `groups`. Leaves out a group's first `Began` in a queue if
+    /// it may have resumed from an earlier commit, since that skips no message.
     fn reading(&self, groups: &BTreeSet<&str>) -> Vec<Event> {
         let mut seen: BTreeSet<(&Arc<str>, &Queue)> = BTreeSet::new();
         let mut events = Vec::new();
         for event in &self.events {
-            let wanted = match event {
+            let keep = match event {
                 Event::Consumed(group, ..) => groups.contains(&**group),
                 Event::Began(group, (queue, offset)) => {
                     let first = seen.insert((group, queue));
@@ -217,14 +218,15 @@ impl<'a> Case<'a> {
                 Event::Found(..) => true,
                 _ => false,
             };
-            if wanted {
+            if keep {
                 events.push(event.clone());
             }
         }
         events
     }
 
-    /// Everything but acknowledgements of commits that a broker's death overtook: it had forgotten when they arrived.
+    /// Returns all events, except acknowledgements of commits during which the broker went down. The broker may have
+    /// lost such a commit before its acknowledgement arrived.
     fn commits(&self) -> Vec<Timed> {
         let mut deaths: BTreeMap<&Arc<str>, usize> = BTreeMap::new();
         let mut begun: BTreeMap<(&Arc<str>, &Queue, u64), usize> = BTreeMap::new();
@@ -264,14 +266,15 @@ impl<'a> Case<'a> {
         self.events.iter().filter(handed).cloned().collect()
     }
 
-    /// Whether some group has several members. One that takes a queue over begins with the offset that it was told, though
-    /// the last owner's commit is still on its way, and moves the group back to where it is: messages come twice.
+    /// Whether any group has several members. After a rebalance, a queue's new owner may fetch the offset while the old
+    /// owner's commit is still in flight. It then commits a lower offset, and messages are delivered twice.
     fn shares_queues(&self) -> bool {
         let mut groups = BTreeSet::new();
         self.merged.consumers.iter().any(|consumer| !groups.insert(&consumer.group))
     }
 
-    /// Whether somebody told when brokers came and went: what they may forget depends on it.
+    /// Returns a reason to skip the offset check if broker starts and stops were not recorded. They determine which
+    /// commits a broker may lose.
     fn is_watched(&self) -> Option<&'static str> {
         let watched = self.events.iter().any(|event| matches!(event, Event::Up(_)));
         (!watched).then_some("broker starts and stops were not recorded")
@@ -285,13 +288,13 @@ fn untimed(events: &[Timed]) -> Vec<Event> {
 fn first_offsets(merged: &Merged, events: &[Event]) -> BTreeMap<(Arc<str>, Queue), First> {
     let from_first: BTreeSet<&str> =
         merged.consumers.iter().filter(|consumer| consumer.from_first).map(|consumer| &*consumer.group).collect();
-    let mut told: BTreeSet<(&Arc<str>, &Queue)> = BTreeSet::new();
+    let mut with_offset: BTreeSet<(&Arc<str>, &Queue)> = BTreeSet::new();
     let mut offsets = BTreeMap::new();
     for event in events {
         match event {
-            Event::Offset(group, queue, Some(_)) => drop(told.insert((group, queue))),
+            Event::Offset(group, queue, Some(_)) => drop(with_offset.insert((group, queue))),
             Event::Began(group, (queue, offset)) => {
-                let fresh = from_first.contains(&**group) && !told.contains(&(group, queue));
+                let fresh = from_first.contains(&**group) && !with_offset.contains(&(group, queue));
                 offsets.entry((group.clone(), queue.clone())).or_insert(First { offset: *offset, fresh });
             }
             _ => {}

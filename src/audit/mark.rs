@@ -2,23 +2,25 @@
 
 use super::history::Message;
 
-/// The property that holds it. Its name is none of RocketMQ's, so every broker keeps it and every client shows it.
+/// The message property that holds the fingerprint. RocketMQ does not reserve the name, so every broker stores the
+/// property and every client exposes it.
 pub const PROPERTY: &str = "metaqAudit";
 
-/// A message of nobody who records: only its place tells it from others.
+/// The number of any message from a client that does not record a history. Only queue and offset identify such a
+/// message.
 pub const FOREIGN: Message = 0;
 
-/// The fingerprint of a message: who sent it, its number there, and the CRC-32 of its body.
+/// The fingerprint of a message: the id of the sender's recorder, a sequence number, and the CRC-32 of the body.
 ///
 /// ```text
 /// recorder 8 | number 8 | CRC-32 8        hexadecimal digits
 /// ```
-/// The unique key would tell messages apart too, but it says neither whose history has to know it nor what the body was.
+/// RocketMQ's unique key would identify the message too, but not the history that must contain its send, nor its body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fingerprint {
-    /// Which message: its recorder above its number, as [`number`] has it.
+    /// The recorder's id in the high 32 bits and the sequence number in the low 32 bits, as built by [`number`].
     pub message: Message,
-    /// Of the body as its sender gave it.
+    /// The CRC-32 of the body as it was sent.
     pub checksum: u32,
 }
 
@@ -30,25 +32,24 @@ pub fn number(recorder: u32, count: u32) -> Message {
     u64::from(recorder) << 32 | u64::from(count)
 }
 
-/// The recorder of a message and its count there.
+/// Splits a message's number into the recorder's id and the sequence number. The inverse of [`number`].
 pub fn parts(message: Message) -> (u32, u32) {
     ((message >> 32) as u32, message as u32)
 }
 
 impl Fingerprint {
-    /// The fingerprint of a message.
     pub fn new(message: Message, body: &[u8]) -> Fingerprint {
         Fingerprint { message, checksum: crc32fast::hash(body) }
     }
 
-    /// As the property's value.
+    /// Formats the fingerprint as the value of the message property [`PROPERTY`].
     pub fn encode(&self) -> String {
         format!("{:016x}{:08x}", self.message, self.checksum)
     }
 
-    /// Reads a property's value; `None` if it is none of ours.
+    /// Parses the value of the message property [`PROPERTY`]. Returns `None` if it is not a fingerprint.
     pub fn decode(value: &str) -> Option<Fingerprint> {
-        // A sign would pass as a digit.
+        // Check the digits first, because `from_str_radix` accepts a leading sign.
         if value.len() != 24 || !value.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return None;
         }

@@ -11,47 +11,44 @@ use super::file::{Consumer, Entry, Producer, Recorded};
 use super::history::{Event, Message, Place, Timed};
 use super::mark::{parts, FOREIGN};
 
-/// A message's number in the merged history is its process's place in the list, counted from 1, times this, and its number
-/// there: people can read it.
+/// A message's number in the merged history is `process * PROCESS_STEP + sequence number`, with processes counted from
+/// 1. A power of ten keeps both parts readable in reports.
 pub const PROCESS_STEP: u64 = 10_000_000_000;
-/// Messages of others have numbers from here on.
+/// The first number for messages whose senders recorded no history.
 pub const FOREIGN_FROM: u64 = 1_000_000 * PROCESS_STEP;
 
-/// One of the processes.
+/// A summary of one process whose history was merged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Process {
-    /// Its name.
     pub name: String,
-    /// Events that it told.
+    /// The number of events that the process recorded.
     pub events: usize,
-    /// Whether it ended in order and told everything.
+    /// Whether the process shut down cleanly and lost no events.
     pub complete: bool,
-    /// Its producers.
     pub producers: Vec<Producer>,
 }
 
-/// Several histories as one.
+/// The histories of several processes, merged into one timeline.
 #[derive(Clone, Debug, Default)]
 pub struct Merged {
-    /// Everything that happened, in the order of time, counted from the first event; and the process that told it.
+    /// All events in time order, each with the index of the process that recorded it. Times start at the first event.
     events: Vec<(usize, Timed)>,
-    /// The processes.
     pub processes: Vec<Process>,
-    /// Everybody who consumed.
+    /// The consumers of all processes.
     pub consumers: Vec<Consumer>,
     /// Topics that were read from end to end.
     pub read: BTreeSet<Arc<str>>,
-    /// Messages of others that were seen.
+    /// The number of messages seen whose senders recorded no history.
     pub foreign: usize,
-    /// Messages whose sender was killed before it could tell of them.
+    /// The number of messages seen whose send is missing from the sender's incomplete history, as after a kill.
     pub untold: usize,
 }
 
-/// Merges what several processes told.
+/// Merges the histories of several processes into one timeline, and renumbers their messages.
 pub fn merge(histories: &[Recorded]) -> Merged {
     let first_us = histories.iter().filter_map(first_event_us).min().unwrap_or(0);
     let number = histories.iter().enumerate().map(|(index, history)| (history.recorder, index)).collect();
-    let mut names = Names { number, places: BTreeMap::new(), told: told(histories), untold: BTreeSet::new() };
+    let mut names = Renumbering { number, places: BTreeMap::new(), recorded_sends: recorded_sends(histories), untold: BTreeSet::new() };
     let mut merged = Merged::default();
     let mut raw: Vec<(usize, i64, Event)> = Vec::new();
     for (index, history) in histories.iter().enumerate() {
@@ -77,7 +74,7 @@ pub fn merge(histories: &[Recorded]) -> Merged {
         Event::Found(_, (queue, _)) => readings.get(&queue.topic).is_none_or(|last| last.holds(*index, *at_us)),
         _ => true,
     });
-    // Stable: what one process told stays in its order.
+    // The sort is stable, so a process's events with equal timestamps keep their order.
     raw.sort_by_key(|(_, at_us, _)| *at_us);
     for (index, at_us, mut event) in raw {
         let at = Duration::from_micros(u64::try_from(at_us - first_us).unwrap_or(0));
@@ -95,10 +92,11 @@ pub fn merge(histories: &[Recorded]) -> Merged {
     merged
 }
 
-/// The last time that somebody read a topic from end to end: what earlier ones found says nothing about the end.
+/// The last complete read of a topic. Only its `Found` events are kept, since earlier reads do not show the final
+/// state.
 struct Reading {
     process: usize,
-    /// It began after this, in microseconds since 1970.
+    /// The read began after this time, in microseconds since 1970.
     after_us: i64,
     until_us: i64,
 }
@@ -137,8 +135,8 @@ fn is_complete(history: &Recorded) -> bool {
     !lost && history.entries.last() == Some(&Entry::End)
 }
 
-/// Of each history that is not complete, the messages that it tells of: others may be its own as well.
-fn told(histories: &[Recorded]) -> BTreeMap<u32, BTreeSet<Message>> {
+/// Returns the messages whose sends each incomplete history records, by recorder id. Its process may have sent more.
+fn recorded_sends(histories: &[Recorded]) -> BTreeMap<u32, BTreeSet<Message>> {
     let sent = |history: &Recorded| {
         let sent = history.entries.iter().filter_map(|entry| match entry {
             Entry::Event(_, Event::Sending(message)) => Some(*message),
@@ -150,28 +148,29 @@ fn told(histories: &[Recorded]) -> BTreeMap<u32, BTreeSet<Message>> {
     cut.map(|history| (history.recorder, sent(history))).collect()
 }
 
-/// Numbers of messages as the merged history has them.
-struct Names {
+/// Assigns messages their numbers in the merged history.
+struct Renumbering {
     number: BTreeMap<u32, usize>,
-    /// Messages of others by their place.
+    /// The numbers given to messages whose senders recorded no history, by queue and offset.
     places: BTreeMap<Place, Message>,
-    /// Of histories that are not complete: what they tell of.
-    told: BTreeMap<u32, BTreeSet<Message>>,
-    /// Messages that they do not tell of.
+    /// The messages whose sends each incomplete history records, by recorder id.
+    recorded_sends: BTreeMap<u32, BTreeSet<Message>>,
+    /// The messages seen so far whose send is missing from the sender's incomplete history.
     untold: BTreeSet<Message>,
 }
 
-/// What became of an event.
+/// The result of renumbering an event's message.
 enum Renamed {
-    /// It is about no message, or about one that is known.
+    /// The event has no message, or its message needs no `Sending` event added.
     Known,
-    /// It is the first one about a message that nobody told of having sent; its sender, if it records.
+    /// The event is the first about a message without a recorded send. Has the message, and the index of the sending
+    /// process if known.
     New(Message, Option<usize>),
-    /// It is about a message of others and does not say where it lies.
+    /// The event's message cannot be identified: its sender recorded no history, and the event has no queue and offset.
     Nameless,
 }
 
-impl Names {
+impl Renumbering {
     fn rename(&mut self, event: &mut Event) -> Renamed {
         let place = event.place().cloned();
         let Some(message) = event.message_mut() else { return Renamed::Known };
@@ -183,7 +182,7 @@ impl Names {
             return if *message == next { Renamed::New(next, None) } else { Renamed::Known };
         };
         let renamed = (*index as u64 + 1) * PROCESS_STEP + u64::from(count);
-        let untold = self.told.get(&recorder).is_some_and(|told| !told.contains(message));
+        let untold = self.recorded_sends.get(&recorder).is_some_and(|recorded_sends| !recorded_sends.contains(message));
         *message = renamed;
         if untold && self.untold.insert(renamed) {
             return Renamed::New(renamed, Some(*index));
@@ -198,12 +197,12 @@ impl Merged {
         self.events.iter().map(|(_, event)| event.clone()).collect()
     }
 
-    /// All events with the number of the process that told them.
+    /// All events in time order, each with the index of the process that recorded it.
     pub fn with_processes(&self) -> impl Iterator<Item = (usize, &Timed)> {
         self.events.iter().map(|(process, event)| (*process, event))
     }
 
-    /// The events of each process by themselves.
+    /// The events in one list per process.
     pub fn of_each(&self) -> Vec<Vec<Timed>> {
         let mut each = vec![Vec::new(); self.processes.len()];
         for (process, event) in &self.events {
@@ -212,14 +211,14 @@ impl Merged {
         each
     }
 
-    /// The process that sent a message; `None` for one of others.
+    /// The process that sent a message, or `None` if the sender recorded no history.
     pub fn sender(&self, message: Message) -> Option<&Process> {
         let index = usize::try_from(message / PROCESS_STEP).ok()?.checked_sub(1)?;
         self.processes.get(index)
     }
 }
 
-/// True for a message of somebody who does not record.
+/// Whether a message of the merged history is from a sender that recorded no history.
 pub fn is_foreign(message: Message) -> bool {
     message >= FOREIGN_FROM
 }

@@ -4,12 +4,12 @@
 //! ```text
 //! metaq::client, Recorder ── file ──┐
 //! metaq::client, Recorder ── file ──┼─> merge ─> history ─> judge ─> checkers ─> verdict
-//! whoever does the harm   ── file ──┘                ^
+//! the fault injector      ── file ──┘                ^
 //!                                    the simulator ──┘
 //! ```
 //!
-//! The simulator records a history in every run and judges it with these checkers; they need nothing but the history, so
-//! they judge those of real clusters as well. A new promise is an event or two in [`history`] and a checker in
+//! The simulator records a history in every run and judges it with these checkers. They need nothing but the history,
+//! so they work on real clusters as well. To check a new guarantee, add its events to [`history`] and a checker to
 //! [`checkers`], with histories that it must reject and histories that it must accept.
 
 pub mod checkers;

@@ -7,69 +7,69 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How long a lock lasts that is not renewed.
+/// How long a queue lock lasts without renewal.
 const LEASE: Duration = Duration::from_secs(60);
-/// The same for a client whose connection has ended.
+/// How long a queue lock lasts, from its last grant, once its holder's connection has closed.
 const LEASE_WITHOUT_CONNECTION: Duration = Duration::from_secs(31);
 
-/// What a client asks for. Groups are there from the beginning.
+/// A client's request to the model. Consumer groups need not be created first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// To store a message with a tag, or none.
+    /// Stores a message, with an optional tag.
     Send(Queue, u64, Option<String>),
-    /// To read from an offset on, only messages with one of these tags; all if there are none.
+    /// Reads the messages that have one of the tags, starting at the offset. An empty set matches all messages.
     Pull(Queue, u64, BTreeSet<String>),
-    /// For the beginning and the end of a queue.
+    /// Queries a queue's minimum and maximum offsets.
     Range(Queue),
-    /// A client wants a group's offset to be kept.
+    /// Commits an offset. The fields are the group, the client, the queue and the offset.
     Commit(String, String, Queue, u64),
-    /// For a group's kept offset; if the last is true a group that has none begins a young queue at 0.
+    /// Queries the named group's committed offset. If the flag is set, a group without one gets 0 in an existing topic.
     Offset(String, Queue, bool),
-    /// A client of a group wants to have queues for itself.
+    /// Locks queues for orderly consumption. The fields are the group, the client and the queues.
     Lock(String, String, BTreeSet<Queue>),
-    /// A client of a group gives them back.
+    /// Releases queue locks. The fields are the group, the client and the queues.
     Unlock(String, String, BTreeSet<Queue>),
-    /// A client wants to be a member of a group.
+    /// Adds a member to a group. The fields are the group and the client.
     Join(String, String),
-    /// A client wants to be none any more.
+    /// Removes a member from a group, and releases its locks. The fields are the group and the client.
     Leave(String, String),
-    /// For the members of a group.
+    /// Lists the members of the named group.
     Members(String),
-    /// To make a topic.
+    /// Creates the named topic.
     MakeTopic(String),
-    /// To remove it with all its messages.
+    /// Deletes the named topic, with its messages and committed offsets.
     DeleteTopic(String),
 }
 
-/// A queue of a topic.
+/// A topic's name and a queue id.
 pub type Queue = (String, u32);
 
-/// What a broker answers.
+/// A broker's response to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// The message lies there.
+    /// The message was stored at this offset.
     Stored(u64),
-    /// Offsets and messages, and where to go on.
+    /// The pulled messages as (offset, message), and the offset for the next pull.
     Messages(Vec<(u64, u64)>, u64),
-    /// Nothing there yet.
+    /// The pull's offset is the end of the queue, so there is no message yet.
     NotFound,
-    /// The offset is not in the queue; this one is.
+    /// The pull's offset is outside the queue. The consumer should continue at this offset.
     Moved(u64),
-    /// There is something, but nothing with these tags up to here.
+    /// The queue has messages, but none below this offset matches the pull's tags.
     NoMatch(u64),
-    /// Beginning and end.
+    /// A queue's minimum offset and its exclusive maximum offset.
     Range(u64, u64),
-    /// An offset, or none.
+    /// A group's committed offset, if it has one.
     Offset(Option<u64>),
-    /// The queues that the client has now.
+    /// The requested queues whose locks the client now holds.
     Held(BTreeSet<Queue>),
-    /// Names.
+    /// The client ids of a group's members.
     Names(BTreeSet<String>),
-    /// It is done.
+    /// The request succeeded, and returns no data.
     Done,
     /// There is no such topic.
     NoTopic,
-    /// It asks for what cannot be.
+    /// The broker rejected the request, such as a commit beyond the end of the queue.
     Refused,
 }
 
@@ -81,20 +81,20 @@ struct Stored {
     tag: Option<String>,
 }
 
-/// A queue: its messages in their order, as far as the model was told of them.
+/// A queue's known messages, in offset order. Offsets that unrecorded messages took are missing.
 #[derive(Clone, Debug, Default)]
 struct Log {
     messages: Vec<Stored>,
     end: u64,
 }
 
-/// A lock.
+/// A client's lock on one queue, for one consumer group.
 #[derive(Clone, Debug)]
 struct Lock {
     client: String,
     granted: Duration,
     lease: Duration,
-    /// The connection over which it was granted is still there.
+    /// Whether the connection on which the lock was granted is still open.
     connected: bool,
 }
 
@@ -104,7 +104,7 @@ impl Lock {
     }
 }
 
-/// The broker.
+/// The reference model of a broker: its topics, queues, committed offsets, locks and group members.
 #[derive(Clone, Debug, Default)]
 pub struct Model {
     topics: BTreeSet<String>,
@@ -115,7 +115,7 @@ pub struct Model {
 }
 
 impl Model {
-    /// Answers a request that arrives at `now`.
+    /// Applies a request that arrives at `now`, and returns the expected response.
     pub fn answer(&mut self, request: &Request, now: Duration) -> Answer {
         match request {
             Request::Send(queue, ..) | Request::Pull(queue, ..) | Request::Commit(_, _, queue, _)
@@ -131,16 +131,16 @@ impl Model {
             }
             Request::Pull(queue, from, tags) => self.pull(queue, *from, tags),
             Request::Range(queue) => Answer::Range(0, self.end(queue)),
-            // One above the end would have the group miss the messages between.
+            // A commit beyond the queue's end would make the group skip the messages that later fill the gap.
             Request::Commit(_, _, queue, offset) if *offset > self.end(queue) => Answer::Refused,
             Request::Commit(group, client, queue, offset) => {
                 let key = (group.clone(), queue.clone());
                 let lock = self.locks.get(&key).filter(|lock| lock.is_live(now));
                 let holds = lock.is_some_and(|lock| lock.client == *client);
                 match lock {
-                    // A member that lost the queue to another one is late; it is not told.
+                    // Another client holds the lock, so this member's commit is stale: acknowledge it, but ignore it.
                     Some(_) if !holds && self.is_member(group, client) => return Answer::Done,
-                    // Nobody knows who this is: it may be one that lost the queue.
+                    // A commit from a non-member is refused, because it may come from a client that has lost the lock.
                     Some(lock) if !self.is_member(group, client) && (!holds || !lock.connected) => {
                         return Answer::Refused
                     }
@@ -167,7 +167,7 @@ impl Model {
                 Answer::Done
             }
             Request::Leave(group, client) => {
-                // Who says goodbye frees what it holds; a stranger's goodbye means nothing.
+                // A member that unregisters releases its locks. The same request from a non-member has no effect.
                 if self.members.entry(group.clone()).or_default().remove(client) {
                     self.locks.retain(|(of, _), lock| of != group || lock.client != *client);
                 }
@@ -187,7 +187,8 @@ impl Model {
         }
     }
 
-    /// A client's connection ended: it is no member any more, and its locks will not last long.
+    /// Handles the close of a client's connection: removes the client from its groups, and shortens the leases of its
+    /// locks.
     pub fn disconnected(&mut self, client: &str) {
         for members in self.members.values_mut() {
             members.remove(client);
@@ -198,13 +199,15 @@ impl Model {
         }
     }
 
-    /// The process ended and was started again, so long ago that locks of before have run out: what is only in memory is gone.
+    /// Models a broker restart, after which all earlier locks have expired. Clears the in-memory state: locks and
+    /// members.
     pub fn restarted(&mut self) {
         self.locks.clear();
         self.members.clear();
     }
 
-    /// After a crash a group's offset may be an older one that was saved; `told` is the one that is there.
+    /// Sets a group's offset to `told`, the one that the real broker returned. A crash may revert it to an older saved
+    /// offset.
     pub fn adopt_offset(&mut self, group: &str, queue: &Queue, told: Option<u64>) {
         let key = (group.to_owned(), queue.clone());
         match told {
@@ -213,22 +216,21 @@ impl Model {
         }
     }
 
-    /// Whether a client is a member of a group.
     pub fn is_member(&self, group: &str, client: &str) -> bool {
         self.members.get(group).is_some_and(|members| members.contains(client))
     }
 
-    /// A group's offset.
+    /// A group's committed offset in a queue.
     pub fn offset(&self, group: &str, queue: &Queue) -> Option<u64> {
         self.offsets.get(&(group.to_owned(), queue.clone())).copied()
     }
 
-    /// Where the next message of a queue goes.
+    /// The offset that the queue's next message will get.
     pub fn end(&self, queue: &Queue) -> u64 {
         self.queues.get(queue).map_or(0, |log| log.end)
     }
 
-    /// Messages that nobody has recorded fill a queue up to `end`.
+    /// Advances a queue's end offset to `end`, to account for messages that no history recorded.
     pub fn others_sent(&mut self, queue: &Queue, end: u64) {
         if end > self.end(queue) {
             self.queues.entry(queue.clone()).or_default().end = end;
@@ -270,8 +272,8 @@ impl Model {
     }
 }
 
-/// Whether a broker's answer is one that the model's allows: a pull may bring less than there is, but at least one
-/// message, and must say where it stopped.
+/// Whether the real broker's response `got` is consistent with the model's. A pull may return only a prefix of the
+/// expected messages, but at least one, and its next offset must skip none of the rest.
 pub fn allows(expected: &Answer, got: &Answer) -> bool {
     match (expected, got) {
         (Answer::Messages(all, end), Answer::Messages(some, next)) => {

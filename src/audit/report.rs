@@ -6,26 +6,26 @@ use super::checkers::Violation;
 use super::history::{Event, Message};
 use super::merge::{Merged, PROCESS_STEP};
 
-/// Events shown of a violation at most.
-const MATTERS_MAX: usize = 12;
+/// The most events shown for one violation.
+const EVENTS_MAX: usize = 12;
 
-/// The life of the messages that a finding names, and what befell brokers around it, as lines: time in seconds, process,
-/// event.
+/// Returns the report lines that explain a violation: the events of the messages that it names, and the broker starts
+/// and stops around them. Each line has the time in seconds, the process and the event.
 pub fn matters(merged: &Merged, violation: &Violation) -> Vec<String> {
     let named = numbers(&violation.finding);
     let events: Vec<_> = merged.with_processes().collect();
     let about = |event: &Event| event.message().is_some_and(|message| named.contains(&message));
-    let is_turn = |event: &Event| matches!(event, Event::Up(_) | Event::Down(_) | Event::Healed);
-    let lives: Vec<usize> = (0..events.len()).filter(|at| about(&events[*at].1 .1)).collect();
+    let is_cluster_event = |event: &Event| matches!(event, Event::Up(_) | Event::Down(_) | Event::Healed);
+    let message_events: Vec<usize> = (0..events.len()).filter(|at| about(&events[*at].1 .1)).collect();
     let mut chosen: BTreeSet<usize> = BTreeSet::new();
-    chosen.extend(lives.iter().take(6));
-    chosen.extend(lives.iter().rev().take(3));
-    // Of the turns of fate those nearest to that life, or else the last ones.
-    let from = lives.first().copied().unwrap_or(events.len());
-    let turns = (0..events.len()).filter(|at| is_turn(&events[*at].1 .1));
-    let (before, after): (Vec<usize>, Vec<usize>) = turns.partition(|at| *at < from);
+    chosen.extend(message_events.iter().take(6));
+    chosen.extend(message_events.iter().rev().take(3));
+    // Add broker starts and stops: first those after the messages' first event, then the latest ones before it.
+    let from = message_events.first().copied().unwrap_or(events.len());
+    let cluster_events = (0..events.len()).filter(|at| is_cluster_event(&events[*at].1 .1));
+    let (before, after): (Vec<usize>, Vec<usize>) = cluster_events.partition(|at| *at < from);
     for at in after.into_iter().chain(before.into_iter().rev()) {
-        if chosen.len() < MATTERS_MAX {
+        if chosen.len() < EVENTS_MAX {
             chosen.insert(at);
         }
     }
@@ -36,7 +36,7 @@ pub fn matters(merged: &Merged, violation: &Violation) -> Vec<String> {
     chosen.iter().map(line).collect()
 }
 
-/// The numbers of recorded messages in a text.
+/// Extracts the message numbers from a violation's text. Smaller numbers, such as offsets, are ignored.
 fn numbers(text: &str) -> BTreeSet<Message> {
     let words = text.split(|c: char| !c.is_ascii_digit());
     words.filter_map(|word| word.parse().ok()).filter(|number| *number >= PROCESS_STEP).collect()
@@ -52,11 +52,11 @@ mod tests {
 
     #[test]
     fn a_message_s_life_and_what_befell_brokers_matter() {
-        let mut told = vec![Event::Up("b".into()), Event::Sending(number(7, 1)), Event::Sending(number(7, 2))];
-        told.extend((3..1_000).map(|count| Event::Unknown(number(7, count))));
-        told.push(Event::Down("b".into()));
-        told.push(Event::Acknowledged(number(7, 1), (Queue::new("b", "t", 0), 5)));
-        let entries = told.into_iter().zip(0..).map(|(event, at)| Entry::Event(at, event)).collect();
+        let mut events = vec![Event::Up("b".into()), Event::Sending(number(7, 1)), Event::Sending(number(7, 2))];
+        events.extend((3..1_000).map(|count| Event::Unknown(number(7, count))));
+        events.push(Event::Down("b".into()));
+        events.push(Event::Acknowledged(number(7, 1), (Queue::new("b", "t", 0), 5)));
+        let entries = events.into_iter().zip(0..).map(|(event, at)| Entry::Event(at, event)).collect();
         let recorded = Recorded { recorder: 7, name: "orders".into(), zero_us: 0, entries, cut_bytes: 0 };
         let merged = merge(&[recorded]);
         let lines = matters(&merged, &Violation::new("x", "10000000001 was acknowledged at 5 of b/t/0 and is lost"));

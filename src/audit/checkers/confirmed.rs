@@ -5,13 +5,15 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::audit::history::{Event, Place};
 
-/// Under ASYNC_FLUSH, the simulator exempts the records that were not on the device at a power cut or a failed fsync.
-/// With failover, it exempts a forced election, and records that faults took from every member of the in-sync set.
+/// The name under which violations are reported. Under ASYNC_FLUSH, the simulator exempts the records that were not on
+/// the device at a power cut or a failed fsync. With failover, it exempts a forced election, and records that faults
+/// removed from every member of the in-sync set.
 const NAME: &str = "nothing is read above the confirmed position";
 
-/// What a consumer got is at the end where it was: it was never shown something that a crash could still take away.
+/// Checks that every consumed message is still at the same offset at the end of the run. If one is not, a consumer read
+/// it while a crash could still remove it.
 ///
-/// Holds under SYNC_FLUSH always, under ASYNC_FLUSH as long as no machine loses its power.
+/// The guarantee always holds under SYNC_FLUSH, and under ASYNC_FLUSH as long as no machine loses power.
 pub fn nothing_read_early(history: &[Event]) -> Result<(), Violation> {
     let mut found: BTreeMap<&Place, u64> = BTreeMap::new();
     for event in history {

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use super::Violation;
 use crate::audit::history::{Event, Message, Place};
 
-/// `group` consumed every message that was acknowledged, from its queue or from the retry queue. The simulator gives it
-/// 5 s after a hand-over, and 180 s after a storm.
+/// Checks that `group` consumed every acknowledged message, from its queue or from the retry queue. The simulator
+/// allows the group 5 s for this after a handover of queues, and 180 s after a storm of faults.
 pub fn everything_consumed(history: &[Event], group: &str) -> Result<(), Violation> {
     let consumed: BTreeSet<Message> = consumed_by(history, group).map(|(message, _)| message).collect();
     match acknowledged(history).find(|(message, _)| !consumed.contains(message)) {
@@ -19,9 +19,11 @@ pub fn everything_consumed(history: &[Event], group: &str) -> Result<(), Violati
     }
 }
 
-/// Whenever somebody was told the offset of `group`, the group had consumed every acknowledged message before it.
+/// Checks that whenever a broker returned a committed offset of `group`, the group had consumed every acknowledged
+/// message below that offset.
 ///
-/// Holds for a group that begins at the beginning and hands nothing back: the offset passes a message in the retry queue.
+/// The group must start at the beginning of each queue and send nothing back for a retry, because the committed offset
+/// moves past a message that waits in the retry queue.
 pub fn commits_consumed(history: &[Event], group: &str) -> Result<(), Violation> {
     let mut open: BTreeSet<(&Place, Message)> =
         acknowledged(history).map(|(message, place)| (place, message)).collect();

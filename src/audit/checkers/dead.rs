@@ -6,34 +6,35 @@ use std::sync::Arc;
 use super::Violation;
 use crate::audit::history::Event;
 
-/// Each attempt to hand a message back may store one copy.
+/// The name under which violations are reported. Each attempt to send a message back may store one dead letter.
 const NAME: &str = "failed messages end as dead letters";
 
 #[derive(Default)]
-struct Fate {
+struct RetryRecord {
     given_up: bool,
     attempts: usize,
     dead: usize,
     tried: u32,
 }
 
-/// Every message that was handed back for the last time lies among its group's dead letters; none lies there more often
-/// than it was handed back, or without having been tried `times` times; none comes with more than `times` tries.
+/// Checks that every message that was sent back after its last retry is in its group's dead-letter queue. No message
+/// may be there more often than it was sent back, or before it was retried `times` times. No message may be retried
+/// more than `times` times.
 pub fn dead_letters(history: &[Event], times: u32) -> Result<(), Violation> {
-    let mut fates: BTreeMap<(&Arc<str>, u64), Fate> = BTreeMap::new();
+    let mut records: BTreeMap<(&Arc<str>, u64), RetryRecord> = BTreeMap::new();
     for event in history {
         match event {
             Event::Tried(group, message, tried) => {
-                let fate = fates.entry((group, *message)).or_default();
-                fate.tried = fate.tried.max(*tried);
+                let record = records.entry((group, *message)).or_default();
+                record.tried = record.tried.max(*tried);
             }
-            Event::HandingBack(group, message) => fates.entry((group, *message)).or_default().attempts += 1,
-            Event::GivenUp(group, message) => fates.entry((group, *message)).or_default().given_up = true,
-            Event::DeadLetter(group, message) => fates.entry((group, *message)).or_default().dead += 1,
+            Event::HandingBack(group, message) => records.entry((group, *message)).or_default().attempts += 1,
+            Event::GivenUp(group, message) => records.entry((group, *message)).or_default().given_up = true,
+            Event::DeadLetter(group, message) => records.entry((group, *message)).or_default().dead += 1,
             _ => {}
         }
     }
-    for ((group, message), Fate { given_up, attempts, dead, tried }) in fates {
+    for ((group, message), RetryRecord { given_up, attempts, dead, tried }) in records {
         let wrong = if given_up && dead == 0 {
             "was sent back after its last retry and is lost".to_owned()
         } else if dead > attempts {

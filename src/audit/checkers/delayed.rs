@@ -6,12 +6,13 @@ use std::time::Duration;
 use super::Violation;
 use crate::audit::history::{Event, Timed};
 
-/// A send that ASYNC_FLUSH lost is exempt. A lost delivery is no excuse.
+/// The name under which violations are reported. A send that was lost under ASYNC_FLUSH is exempt. If only the delivery
+/// to the target queue was lost, the broker must repeat it.
 const NAME: &str = "delayed messages are kept and on time";
-/// Brokers count whole milliseconds of their own clock.
+/// The tolerance for an early delivery: brokers measure time in whole milliseconds.
 const PRECISION: Duration = Duration::from_millis(1);
 
-/// Every message that was accepted for later is stored in the end, whatever clocks did.
+/// Checks that every acknowledged delayed message is in a queue at the end of the run, even if clocks jumped.
 pub fn delayed_kept(history: &[Timed]) -> Result<(), Violation> {
     let mut missing = scheduled(history);
     for (_, event) in history {
@@ -25,13 +26,14 @@ pub fn delayed_kept(history: &[Timed]) -> Result<(), Violation> {
     }
 }
 
-/// The messages that were accepted for later.
+/// The delayed messages that a broker acknowledged.
 fn scheduled(history: &[Timed]) -> BTreeSet<u64> {
     let events = history.iter().map(|(_, event)| event);
     events.filter(|event| matches!(event, Event::Scheduled(..))).filter_map(Event::message).collect()
 }
 
-/// [`delayed_kept`], and nobody got a message before its time, counted from the beginning of its sending.
+/// Runs [`delayed_kept`], and checks that no message was consumed before its delay had passed, measured from the start
+/// of its send.
 pub fn delayed_on_time(history: &[Timed]) -> Result<(), Violation> {
     delayed_kept(history)?;
     let scheduled = scheduled(history);

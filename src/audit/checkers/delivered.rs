@@ -8,8 +8,8 @@ use crate::audit::history::Event;
 
 const NAME: &str = "consumers get everything";
 
-/// Every group that consumed anything, and every one of `groups`, got every message that lies in a queue at the end.
-/// Getting one twice is allowed: consumers commit offsets now and then.
+/// Checks that each of `groups`, and every other group that consumed anything, received every message that is in a
+/// queue at the end of the run. Duplicates are allowed, because consumers commit offsets only periodically.
 pub fn all_delivered(history: &[Event], groups: &[&str]) -> Result<(), Violation> {
     let mut got: BTreeMap<Arc<str>, BTreeSet<u64>> =
         groups.iter().map(|group| (Arc::from(*group), BTreeSet::new())).collect();

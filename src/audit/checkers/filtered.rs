@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Violation;
 use crate::audit::history::Event;
 
-/// A message may come more than once.
+/// The name under which violations are reported. Duplicate deliveries are no violation.
 const NAME: &str = "a filtered group gets exactly what matches";
 
-/// A group and whether it wants a message.
+/// A consumer group's name, and a predicate that is true for the messages that match its filter.
 pub type Wants<'a> = (&'a str, fn(u64) -> bool);
 
-/// Each group got every message that lies in a queue at the end and that it wants, and none that it does not want.
+/// Checks that each group received every matching message that is in a queue at the end of the run, and no message that
+/// does not match its filter.
 pub fn filtered(history: &[Event], groups: &[Wants<'_>]) -> Result<(), Violation> {
     let mut got: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
     for event in history {

@@ -9,48 +9,48 @@ use crate::audit::model::{self, Answer, Model, Request};
 
 const NAME: &str = "the reference model explains the history";
 
-/// Plays a history on the [`Model`], event by event, and compares all that clients were told about places with what the
-/// model holds then.
+/// Replays a history on the [`Model`], and checks every offset that a client saw against the model's state at that
+/// event.
 ///
-/// The model is given a send at the last moment: when somebody hears of its place or of a later one in that queue. It must
-/// have begun by then, and must not be refused ever. When a queue is read in the end, all must be there that the model
-/// holds from the first message found on.
+/// A send is applied to the model as late as possible: when a client first sees its offset, or a higher one in the same
+/// queue. The send must have started by then, and must never be refused. The final read of a queue must find every
+/// message that the model has, from the first message found onwards.
 ///
-/// Of a message that was sent before an [`Event::MayLose`] only this counts: where it is found behind the last such event,
-/// and an acknowledgement of that very place.
+/// For a message sent before an [`Event::MayLose`], only two kinds of event are checked: an [`Event::Found`] after the
+/// last `MayLose`, and an acknowledgement with that same queue and offset.
 pub fn follow(history: &[Event]) -> Result<(), Violation> {
     let sends = Sends::of(history);
-    let mut queues: BTreeMap<&Queue, Played> = BTreeMap::new();
-    let counted =
-        || history.iter().enumerate().filter_map(|(index, event)| Some((index, event, sends.counts(index, event)?)));
-    for (_, _, (message, queue, offset)) in counted() {
-        queues.entry(queue).or_insert_with(|| Played::new(queue)).waiting.entry(offset).or_insert(message);
+    let mut queues: BTreeMap<&Queue, QueueReplay> = BTreeMap::new();
+    let observations =
+        || history.iter().enumerate().filter_map(|(index, event)| Some((index, event, sends.observation(index, event)?)));
+    for (_, _, (message, queue, offset)) in observations() {
+        queues.entry(queue).or_insert_with(|| QueueReplay::new(queue)).waiting.entry(offset).or_insert(message);
     }
-    for (index, event, (message, queue, offset)) in counted() {
-        let played = queues.get_mut(queue).expect("it was entered above");
-        played
+    for (index, event, (message, queue, offset)) in observations() {
+        let replay = queues.get_mut(queue).expect("it was entered above");
+        replay
             .send_up_to(offset, index, &sends)
-            .and_then(|()| played.compare(offset, message))
+            .and_then(|()| replay.compare(offset, message))
             .map_err(wrong(queue))?;
         if matches!(event, Event::Found(..)) {
-            played.found(offset);
+            replay.found(offset);
         }
     }
-    queues.into_iter().try_for_each(|(queue, played)| played.all_found().map_err(wrong(queue)))
+    queues.into_iter().try_for_each(|(queue, replay)| replay.all_found().map_err(wrong(queue)))
 }
 
 fn wrong(queue: &Queue) -> impl Fn(String) -> Violation + '_ {
     move |finding| Violation::new(NAME, format!("{queue}: {finding}"))
 }
 
-/// What a history says of its sends. Moments are indexes into it.
+/// The sends of a history. Points in time are indexes into the history.
 #[derive(Default)]
 struct Sends<'a> {
     began: BTreeMap<Message, usize>,
-    /// Those of which every attempt was refused.
+    /// The messages that were sent only once, and refused.
     refused: BTreeSet<Message>,
     last_loss: Option<usize>,
-    /// What was found behind the last loss, if there was a loss.
+    /// The messages found after the last [`Event::MayLose`]. Empty if the history has no such event.
     survivors: BTreeSet<Seen<'a>>,
 }
 
@@ -78,8 +78,9 @@ impl<'a> Sends<'a> {
         sends
     }
 
-    /// What an event says about a place, if the model has to agree.
-    fn counts(&self, index: usize, event: &'a Event) -> Option<Seen<'a>> {
+    /// Returns the message, queue and offset that an event reports. Returns `None` if it reports none, or if a
+    /// permitted loss of data means that the model need not agree.
+    fn observation(&self, index: usize, event: &'a Event) -> Option<Seen<'a>> {
         let (Event::Acknowledged(message, place) | Event::Consumed(_, message, place) | Event::Found(message, place)) =
             event
         else {
@@ -87,35 +88,35 @@ impl<'a> Sends<'a> {
         };
         let seen = (*message, &place.0, place.1);
         let Some(loss) = self.last_loss else { return Some(seen) };
-        let counts = match event {
+        let applies = match event {
             _ if self.began.get(message).is_some_and(|began| *began > loss) => true,
             Event::Found(..) => index > loss,
             Event::Acknowledged(..) => self.survivors.contains(&seen),
             _ => false,
         };
-        counts.then_some(seen)
+        applies.then_some(seen)
     }
 }
 
-/// One queue while the history is played. Queues know nothing of each other, so each has a model of its own.
-struct Played {
+/// The replay state of one queue. Queues are independent, so each has a separate model.
+struct QueueReplay {
     model: Model,
     queue: model::Queue,
-    /// What the model was not given yet, by the offset at which it was seen first.
+    /// The messages not yet applied to the model, by offset. If several were seen at one offset, the first is kept.
     waiting: BTreeMap<u64, Message>,
-    /// The offsets that were found in the end, and where the model ended at the first of them.
+    /// The offsets that the final read found, and the model's end offset when that read began.
     read: Option<(Vec<u64>, u64)>,
 }
 
-impl Played {
-    fn new(queue: &Queue) -> Played {
+impl QueueReplay {
+    fn new(queue: &Queue) -> QueueReplay {
         let mut model = Model::default();
         let topic = queue.topic.to_string();
         model.answer(&Request::MakeTopic(topic.clone()), Duration::ZERO);
-        Played { model, queue: (topic, queue.id), waiting: BTreeMap::new(), read: None }
+        QueueReplay { model, queue: (topic, queue.id), waiting: BTreeMap::new(), read: None }
     }
 
-    /// Gives the model every send up to `offset`, of which somebody hears at the moment `now`.
+    /// Applies every waiting send up to `offset` to the model. `now` is the index of the event that reported `offset`.
     fn send_up_to(&mut self, offset: u64, now: usize, sends: &Sends<'_>) -> Result<(), String> {
         while let Some(next) = self.waiting.first_entry().filter(|next| *next.key() <= offset) {
             let (at, message) = next.remove_entry();
@@ -148,7 +149,7 @@ impl Played {
         self.read.get_or_insert_with(|| (Vec::new(), self.model.end(&self.queue))).0.push(offset);
     }
 
-    /// What was found has no gap, and reaches as far as the model did when the reading began.
+    /// Checks that the final read has no gap, and reaches the end offset that the model had when the read began.
     fn all_found(self) -> Result<(), String> {
         let Some((mut found, end)) = self.read else { return Ok(()) };
         found.sort_unstable();

@@ -7,7 +7,7 @@ use crate::audit::history::Event;
 
 const NAME: &str = "consumers get whole messages";
 
-/// Nobody gets bytes that are no whole message, and nobody gets or finds a message that nobody sent.
+/// Checks that no consumer received a corrupt message, and that every message consumed or found in a queue was sent.
 pub fn messages_intact(history: &[Event]) -> Result<(), Violation> {
     let mut sent = BTreeSet::new();
     for event in history {

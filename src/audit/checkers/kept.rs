@@ -6,15 +6,15 @@ use std::time::Duration;
 use super::Violation;
 use crate::audit::history::{Event, Place, Timed};
 
-/// Under ASYNC_FLUSH, the simulator exempts exactly the records that were not on the device at a power cut or a failed
-/// fsync. It also exempts the loss of two disks of a SYNC_MASTER's group. With failover, it exempts a forced election,
-/// and records that faults took from every member of the in-sync set.
+/// The name under which violations are reported. Under ASYNC_FLUSH, the simulator exempts exactly the records that were
+/// not on the device at a power cut or a failed fsync. It also exempts the loss of two disks of a SYNC_MASTER's group.
+/// With failover, it exempts a forced election, and records that faults removed from every member of the in-sync set.
 const NAME: &str = "acknowledged messages are kept";
 const SYNCED: &str = "what is old enough to be synced is kept";
 
-/// Every acknowledged message lies where it was said to lie, and no message that was refused lies anywhere.
+/// Checks that every acknowledged message is stored at the acknowledged offset, and that no refused message is stored.
 ///
-/// A message whose sending ended without a clear answer may be there or not.
+/// A message whose send had an unknown outcome may be stored or not.
 pub fn acknowledged_kept(history: &[Event]) -> Result<(), Violation> {
     let found: BTreeMap<&Place, u64> = history.iter().filter_map(found).collect();
     let stored: BTreeSet<u64> = found.values().copied().collect();
@@ -43,8 +43,9 @@ pub fn acknowledged_kept(history: &[Event]) -> Result<(), Violation> {
     Ok(())
 }
 
-/// The same where a crash may take what is not synced: a message is missing only if its broker's machine went down between
-/// its sending and `unsynced_for` after its answer.
+/// Checks that acknowledged messages are kept, when a crash may lose data that was not fsynced. A message may be
+/// missing only if its broker's machine went down between the start of the send and `unsynced_for` after the
+/// acknowledgement.
 pub fn synced_kept(history: &[Timed], unsynced_for: Duration) -> Result<(), Violation> {
     let found: BTreeMap<&Place, u64> = history.iter().filter_map(|(_, event)| found(event)).collect();
     let mut sent = BTreeMap::new();

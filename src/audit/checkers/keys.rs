@@ -6,17 +6,17 @@ use std::sync::Arc;
 use super::Violation;
 use crate::audit::history::{Event, Message};
 
-/// Sends without an acknowledgement are exempt.
+/// The name under which violations are reported. No message has to wait for an unacknowledged send.
 const NAME: &str = "messages of a key keep their order";
 
-/// A message is consumed for the first time only when every message of its key has been that was acknowledged before it was
-/// begun. `key_of` tells a message's key; those without one keep no order.
+/// Checks the order per key: before a group first consumes a message, it must have consumed every message of the same
+/// key that was acknowledged before that message's send started. `key_of` returns `None` for unordered messages.
 ///
-/// What is consumed again may come in any order: who repeats, repeats all that follows, but a retry of a send may lie twice.
-/// Holds for groups that consume in order, where no acknowledged message may be lost.
+/// Redeliveries may come in any order: a consumer that rewinds repeats all later messages too, but a retried send may
+/// be stored twice. The guarantee holds for orderly consumer groups, if no acknowledged message may be lost.
 pub fn keys_in_order(history: &[Event], key_of: impl Fn(Message) -> Option<u64>) -> Result<(), Violation> {
     let mut acknowledged: BTreeMap<u64, Vec<Message>> = BTreeMap::new();
-    // How many messages of its key were acknowledged when a message was begun.
+    // For each message: its key, and how many messages of that key were acknowledged when its send started.
     let mut before: BTreeMap<Message, (u64, usize)> = BTreeMap::new();
     let mut consumed: BTreeSet<(&Arc<str>, Message)> = BTreeSet::new();
     for event in history {
@@ -55,7 +55,7 @@ mod tests {
     use super::super::testing::{accepts, rejects, untimed};
     use super::*;
 
-    /// The last digit is the key, and 0 is none.
+    /// Runs the checker with a message's last digit as its key. The digit 0 means no key.
     fn check(history: &[Event]) -> Result<(), Violation> {
         keys_in_order(history, |message| Some(message % 10).filter(|key| *key > 0))
     }

@@ -6,15 +6,16 @@ use std::sync::Arc;
 use super::Violation;
 use crate::audit::history::Event;
 
-/// Requests without a response may or may not have taken effect.
+/// The name under which violations are reported. A write without a response may or may not have taken effect.
 const NAME: &str = "registers are linearizable";
-/// Operations on one register at most: a history for this checker is a short one.
+/// The most operations on one register that can be checked. The search keeps one bit for each in a `u128`.
 const OPERATIONS_MAX: usize = 128;
 
-/// One operation, from the event that began it to the one that ended it.
+/// A read or write of a register, with the indexes of the events that started and ended it.
 struct Operation {
     begun: usize,
-    /// `usize::MAX` if no answer came: a change may have had its effect since, at any time, or never.
+    /// The index of the response, or `usize::MAX` if none came. Such a write may take effect at any later time, or
+    /// never.
     ended: usize,
     change: Change,
 }
@@ -25,9 +26,12 @@ enum Change {
     Read(Option<u64>),
 }
 
-/// Each register goes through one value after the other, every operation has its effect at one moment between its
-/// beginning and its end, and every reader is told what was there at its moment (Wing and Gong's search, one register at
-/// a time). A register begins without a value. What was refused had no effect; what was not answered may have one later.
+/// Checks that the operations on each register are linearizable: each takes effect at one instant between its request
+/// and its response, and each read returns the value at that instant. Uses Wing and Gong's search, one register at a
+/// time.
+///
+/// A register starts without a value. A refused write has no effect. A write without a response may take effect at any
+/// later time.
 pub fn linearizable(events: &[Event]) -> Result<(), Violation> {
     for (register, operations) in collect(events) {
         if operations.len() > OPERATIONS_MAX {
@@ -35,29 +39,29 @@ pub fn linearizable(events: &[Event]) -> Result<(), Violation> {
             return Err(Violation::new(NAME, finding));
         }
         let mut search = Search { operations: &operations, seen: BTreeSet::new(), furthest: 0 };
-        if !search.goes_on(0, None) {
+        if !search.can_complete(0, None) {
             let mut stuck = operations.iter().rev().filter(|operation| operation.ended <= search.furthest);
-            let told = stuck.find_map(|operation| match operation.change {
-                Change::Read(told) => Some(format!("{told:?}")),
+            let returned = stuck.find_map(|operation| match operation.change {
+                Change::Read(returned) => Some(format!("{returned:?}")),
                 Change::Write(_) => None,
             });
-            let told = told.unwrap_or_else(|| "nothing".to_owned());
-            let finding = format!("no ordering of the operations on {register} explains a read of {told}");
+            let returned = returned.unwrap_or_else(|| "nothing".to_owned());
+            let finding = format!("no ordering of the operations on {register} explains a read of {returned}");
             return Err(Violation::new(NAME, finding));
         }
     }
     Ok(())
 }
 
-/// An operation that was begun and not ended yet.
+/// An operation that has no response yet.
 struct Begun {
     register: Arc<str>,
     at: usize,
-    /// What it writes, or nothing if it reads.
+    /// The value to write, or `None` for a read. `Some(None)` deletes the register's value.
     write: Option<Option<u64>>,
 }
 
-/// The operations on each register that can have had an effect, or tell of one.
+/// Groups the operations by register. Leaves out refused writes, and reads without a response.
 fn collect(events: &[Event]) -> BTreeMap<Arc<str>, Vec<Operation>> {
     let mut open: BTreeMap<u64, Begun> = BTreeMap::new();
     let mut done: BTreeMap<Arc<str>, Vec<Operation>> = BTreeMap::new();
@@ -78,9 +82,9 @@ fn collect(events: &[Event]) -> BTreeMap<Arc<str>, Vec<Operation>> {
                     done.entry(register).or_default().push(operation);
                 }
             }
-            Event::Read(number, told) => {
+            Event::Read(number, returned) => {
                 if let Some(Begun { register, at, write: None }) = open.remove(number) {
-                    let operation = Operation { begun: at, ended: now, change: Change::Read(*told) };
+                    let operation = Operation { begun: at, ended: now, change: Change::Read(*returned) };
                     done.entry(register).or_default().push(operation);
                 }
             }
@@ -98,17 +102,17 @@ fn collect(events: &[Event]) -> BTreeMap<Arc<str>, Vec<Operation>> {
 
 struct Search<'a> {
     operations: &'a [Operation],
-    /// Which operations were done and what the value was, of all states that lead nowhere.
+    /// The search states already visited: a bit set of the operations applied, and the register's value.
     seen: BTreeSet<(u128, Option<u64>)>,
-    /// The end of the first operation that could not be done, in the attempt that came furthest.
+    /// The end index of the first operation that could not be applied, in the ordering that got furthest.
     furthest: usize,
 }
 
 impl Search<'_> {
-    /// True if the operations that are not in `done` can follow, in some order.
-    fn goes_on(&mut self, done: u128, value: Option<u64>) -> bool {
+    /// Whether the operations outside the bit set `done` can be applied in some valid order, starting from `value`.
+    fn can_complete(&mut self, done: u128, value: Option<u64>) -> bool {
         let left = |index: &usize| done & (1 << index) == 0;
-        // Nothing begins its effect after another one has ended before it.
+        // The next operation to take effect must have begun before the earliest end of any remaining operation.
         let first_end = (0..self.operations.len()).filter(left).map(|index| self.operations[index].ended).min();
         let Some(first_end) = first_end.filter(|end| *end != usize::MAX) else { return true };
         if !self.seen.insert((done, value)) {
@@ -119,11 +123,11 @@ impl Search<'_> {
             let operation = &self.operations[index];
             let next = match operation.change {
                 _ if operation.begun > first_end => continue,
-                Change::Read(told) if told != value => continue,
+                Change::Read(returned) if returned != value => continue,
                 Change::Read(_) => value,
                 Change::Write(value) => value,
             };
-            if self.goes_on(done | (1 << index), next) {
+            if self.can_complete(done | (1 << index), next) {
                 return true;
             }
         }

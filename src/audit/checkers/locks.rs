@@ -7,12 +7,12 @@ use std::time::Duration;
 use super::Violation;
 use crate::audit::history::{Event, Queue, Timed};
 
-/// A group and a queue.
-type Of<'a> = (&'a Arc<str>, &'a Queue);
+type GroupQueue<'a> = (&'a Arc<str>, &'a Queue);
 
-/// No two clients of a group trust in the lock of one queue at the same time, whatever becomes of its broker.
+/// Checks that no two clients of a group believe at the same time that they hold a queue's lock, even across broker
+/// crashes.
 pub fn one_lock_holder(history: &[Timed]) -> Result<(), Violation> {
-    let mut holders: BTreeMap<Of<'_>, (&Arc<str>, Duration)> = BTreeMap::new();
+    let mut holders: BTreeMap<GroupQueue<'_>, (&Arc<str>, Duration)> = BTreeMap::new();
     for (at, event) in history {
         match event {
             Event::Locked(group, client, queue, until) => {
@@ -40,8 +40,9 @@ pub fn one_lock_holder(history: &[Timed]) -> Result<(), Violation> {
     Ok(())
 }
 
-/// After all faults have ended, every queue that was ever locked is granted to somebody within `limit`, and again within
-/// every further `limit` until the history ends: whoever holds it renews it. The simulator's limit is 90 s.
+/// Checks that after all faults have ended, every queue that was ever locked is granted to some client within `limit`.
+/// It must be granted again within every further `limit` until the history ends, since a holder renews its lock. The
+/// simulator's limit is 90 s.
 pub fn locks_come_free(history: &[Timed], limit: Duration) -> Result<(), Violation> {
     let Some(healed) = history.iter().rposition(|(_, event)| matches!(event, Event::Healed)) else { return Ok(()) };
     let began = history[healed].0;

@@ -54,17 +54,16 @@ pub use soon::{delayed_soon, delivered_soon, sends_end, works_again};
 pub use timed::{timed_kept, timed_on_time};
 pub use transactions::{transactions_as_decided, Promises};
 
-/// A broken promise.
+/// A violation of a guarantee, found in a history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The checker that found it.
+    /// The name of the checker that found the violation.
     pub checker: &'static str,
-    /// What was promised and what was found.
+    /// A description of the violation, for people.
     pub finding: String,
 }
 
 impl Violation {
-    /// A finding of `checker`.
     pub fn new(checker: &'static str, finding: impl Into<String>) -> Violation {
         Violation { checker, finding: finding.into() }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::Violation;
 use crate::audit::history::{Event, Timed};
 
-/// A topic that a tool was told of is there, whenever somebody asks, crashes or not.
+/// Checks that once a topic's creation was acknowledged, every later lookup finds the topic, even after crashes.
 pub fn topics_kept(history: &[Event]) -> Result<(), Violation> {
     let mut made = BTreeSet::new();
     for event in history {
@@ -25,11 +25,12 @@ pub fn topics_kept(history: &[Event]) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Whether each client is there, and since when.
+/// For each client: whether it is a member of the group, and when that last changed.
 type Clients<'a> = BTreeMap<&'a Arc<str>, (bool, Duration)>;
 
-/// Whoever asks a broker for a group's members is told of no stranger, and of nobody who left longer than `limit` ago.
-/// After all faults have ended and `limit` later, everybody is told of who is there. The simulator's limit is 30 s.
+/// Checks the member lists of consumer groups. No list may name a client that never joined, or one that left more than
+/// `limit` ago. From `limit` after the last fault, a list must name every client that has been a member for longer than
+/// `limit`. The simulator's limit is 30 s.
 pub fn members_true(history: &[Timed], limit: Duration) -> Result<(), Violation> {
     let healed = history.iter().rev().find(|(_, event)| matches!(event, Event::Healed)).map(|(at, _)| *at);
     let mut groups: BTreeMap<&Arc<str>, Clients<'_>> = BTreeMap::new();
@@ -45,7 +46,7 @@ pub fn members_true(history: &[Timed], limit: Duration) -> Result<(), Violation>
             Event::Left(group, client) => {
                 groups.entry(group).or_default().insert(client, (false, *at));
             }
-            // Clients are named after their machine and its incarnation.
+            // A client's name ends in `@` and its machine, so all members on this machine have left.
             Event::Down(machine) => {
                 let lived_there = |client: &str| client.rsplit_once('@').is_some_and(|(_, at)| at == &**machine);
                 for members in groups.values_mut() {
@@ -54,9 +55,9 @@ pub fn members_true(history: &[Timed], limit: Duration) -> Result<(), Violation>
                     }
                 }
             }
-            Event::Members(group, told) => {
+            Event::Members(group, listed) => {
                 let members = groups.entry(group).or_default();
-                for client in told {
+                for client in listed {
                     match members.get(client) {
                         None => return wrong(format!("{client} is listed as a member of {group} but never joined")),
                         Some((false, since)) if *since + limit < *at => {
@@ -70,7 +71,7 @@ pub fn members_true(history: &[Timed], limit: Duration) -> Result<(), Violation>
                 }
                 let settled = healed.is_some_and(|healed| healed + limit < *at);
                 let missing = members.iter().find(|(client, (there, since))| {
-                    settled && *there && *since + limit < *at && !told.contains(client)
+                    settled && *there && *since + limit < *at && !listed.contains(client)
                 });
                 if let Some((client, _)) = missing {
                     return wrong(format!("{client} joined {group} but is not listed as a member"));
@@ -82,7 +83,7 @@ pub fn members_true(history: &[Timed], limit: Duration) -> Result<(), Violation>
     Ok(())
 }
 
-/// No NameServer names a broker that never was, or one that has been down for longer than `expiry`.
+/// Checks that no route names a broker that never started, or one that has been down for longer than `expiry`.
 pub fn routes_sound(history: &[Timed], expiry: Duration) -> Result<(), Violation> {
     let mut brokers: BTreeMap<&Arc<str>, (bool, Duration)> = BTreeMap::new();
     for (at, event) in history {
@@ -93,8 +94,8 @@ pub fn routes_sound(history: &[Timed], expiry: Duration) -> Result<(), Violation
             Event::Down(broker) => {
                 brokers.insert(broker, (false, *at));
             }
-            Event::Route(nameserver, told) => {
-                let stale = told.iter().find(|broker| match brokers.get(broker) {
+            Event::Route(nameserver, listed) => {
+                let stale = listed.iter().find(|broker| match brokers.get(broker) {
                     None => true,
                     Some((up, since)) => !up && *since + expiry < *at,
                 });
@@ -109,7 +110,8 @@ pub fn routes_sound(history: &[Timed], expiry: Duration) -> Result<(), Violation
     Ok(())
 }
 
-/// After all faults have ended and `limit` later, every NameServer names every broker that is up.
+/// Checks that from `limit` after the last fault, every NameServer's route names every broker that has been up for
+/// longer than `limit`.
 pub fn routes_true(history: &[Timed], limit: Duration) -> Result<(), Violation> {
     let healed = history.iter().rev().find(|(_, event)| matches!(event, Event::Healed)).map(|(at, _)| *at);
     let Some(healed) = healed else { return Ok(()) };
@@ -122,9 +124,9 @@ pub fn routes_true(history: &[Timed], limit: Duration) -> Result<(), Violation> 
             Event::Down(broker) => {
                 brokers.remove(broker);
             }
-            Event::Route(nameserver, told) => {
+            Event::Route(nameserver, listed) => {
                 let since = |up: &Duration| healed.max(*up) + limit < *at;
-                if let Some((broker, _)) = brokers.iter().find(|(name, up)| since(up) && !told.contains(name)) {
+                if let Some((broker, _)) = brokers.iter().find(|(name, up)| since(up) && !listed.contains(name)) {
                     let finding =
                         format!("{nameserver} has no route to {broker} {} s after the last fault", limit.as_secs());
                     return Err(Violation::new("routes become true", finding));

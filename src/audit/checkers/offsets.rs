@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::audit::history::{Event, Place, Queue};
 
-/// Under ASYNC_FLUSH, the simulator exempts the records that were not on the device at a power cut or a failed fsync.
+/// The name under which violations are reported. Under ASYNC_FLUSH, the simulator exempts the records that were not on
+/// the device at a power cut or a failed fsync.
 const NAME: &str = "offsets are dense and unique";
 
-/// At the end each queue holds its messages with consecutive offsets; and no offset ever named two messages, whoever was
-/// told of it and whenever.
+/// Checks that each queue has consecutive offsets at the end of the run, and that clients never saw two different
+/// messages at one offset.
 ///
-/// Where a power cut may take acknowledged messages (ASYNC_FLUSH), offsets may be given out again: pass only the events
-/// from the last cut on.
+/// If a power cut may lose acknowledged messages (ASYNC_FLUSH), offsets may be reused. In that case, pass only the
+/// events since the last power cut.
 pub fn offsets_dense(history: &[Event]) -> Result<(), Violation> {
     let mut names: BTreeMap<&Place, u64> = BTreeMap::new();
     let mut queues: BTreeMap<&Queue, Vec<u64>> = BTreeMap::new();

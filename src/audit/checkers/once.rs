@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::audit::history::{Event, Place};
 
-/// Delayed and handed-back messages are exempt, because they have a second copy.
+/// The name under which violations are reported. Delayed messages, and those sent back for a retry, are exempt because
+/// they have a second copy.
 const NAME: &str = "messages are stored once";
 
-/// No message lies in two places. Every attempt to send is a message of its own here, so a client's retry is no excuse.
+/// Checks that no message is stored twice. Each send attempt has a separate message number, so a client's retry does
+/// not explain a duplicate.
 ///
-/// Does not hold for delayed messages and retries: their delivery is repeated after a crash.
+/// The guarantee does not cover delayed messages and consumer retries, whose delivery is repeated after a crash.
 pub fn stored_once(history: &[Event]) -> Result<(), Violation> {
     let mut places: BTreeMap<u64, &Place> = BTreeMap::new();
     for event in history {

@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::audit::history::{Event, Queue};
 
-/// Under ASYNC_FLUSH, the simulator exempts the records that were not on the device at a power cut or a failed fsync.
+/// The name under which violations are reported. Under ASYNC_FLUSH, the simulator exempts the records that were not on
+/// the device at a power cut or a failed fsync.
 const NAME: &str = "a queue keeps the order of its sends";
 
-/// A message that was acknowledged before another one of its queue was begun has the smaller offset.
+/// Checks that if a message was acknowledged before the send of another to the same queue started, the first has the
+/// smaller offset.
 ///
-/// This is what a single log gives, whoever the senders are. Holds where no acknowledged message may be lost.
+/// A single log guarantees this across all producers, provided that no acknowledged message may be lost.
 pub fn stored_in_order(history: &[Event]) -> Result<(), Violation> {
-    // Each queue's acknowledgements that named a larger offset than all before: the moment, the message, the offset.
+    // For each queue, the acknowledgements that raised its largest offset, as (event index, message, offset).
     let mut largest: BTreeMap<&Queue, Vec<(usize, u64, u64)>> = BTreeMap::new();
     let mut began: BTreeMap<u64, usize> = BTreeMap::new();
     for (now, event) in history.iter().enumerate() {

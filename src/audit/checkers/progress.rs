@@ -7,23 +7,25 @@ use std::time::Duration;
 use super::Violation;
 use crate::audit::history::{Event, Queue, Timed};
 
-/// The simulator exempts commits of the last 5 or 10 s before a crash.
+/// The name under which violations are reported. The simulator exempts commits of the last 5 or 10 s before a crash.
 const NAME: &str = "offsets are what was committed";
 
 #[derive(Default)]
 struct Progress {
     /// The largest offset anybody tried to commit.
     tried: Option<u64>,
-    /// Acknowledged commits, and when.
+    /// The acknowledged commits, as (time, offset).
     committed: Vec<(Duration, u64)>,
-    /// What must be there at least.
+    /// The lowest offset that the broker may return.
     floor: Option<u64>,
-    /// The broker's process ended since the last commit began: its answer may be one of that process's last words.
+    /// Whether the broker went down since the last commit began. An acknowledgement that arrives now may be from the
+    /// dead process, so it is ignored.
     interrupted: bool,
 }
 
-/// For groups whose members commit growing offsets: the offset is never one that nobody committed, and never falls below
-/// one that was acknowledged, unless the broker's process ended less than `saved_within` later.
+/// Checks the committed offsets of groups whose members commit only increasing offsets. The broker must never return an
+/// offset above the highest that a member tried to commit. Nor may it return one below an acknowledged commit, unless
+/// it went down less than `saved_within` after that commit.
 pub fn offsets_committed(history: &[Timed], saved_within: Duration) -> Result<(), Violation> {
     let mut groups: BTreeMap<(&Arc<str>, &Queue), Progress> = BTreeMap::new();
     for (at, event) in history {
@@ -49,16 +51,16 @@ pub fn offsets_committed(history: &[Timed], saved_within: Duration) -> Result<()
                     progress.interrupted = true;
                 }
             }
-            Event::Offset(group, queue, told) => {
+            Event::Offset(group, queue, returned) => {
                 let Some(progress) = groups.get(&(group, queue)) else { continue };
-                if *told < progress.floor {
+                if *returned < progress.floor {
                     let finding =
-                        format!("{group} committed {:?} in {queue}, but the broker returned {told:?}", progress.floor);
+                        format!("{group} committed {:?} in {queue}, but the broker returned {returned:?}", progress.floor);
                     return Err(Violation::new(NAME, finding));
                 }
-                if *told > progress.tried && told.is_some_and(|told| told > 0) {
+                if *returned > progress.tried && returned.is_some_and(|returned| returned > 0) {
                     let finding = format!(
-                        "the broker returned {told:?} for {group} in {queue}, but at most {:?} was committed",
+                        "the broker returned {returned:?} for {group} in {queue}, but at most {:?} was committed",
                         progress.tried
                     );
                     return Err(Violation::new(NAME, finding));

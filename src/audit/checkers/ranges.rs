@@ -8,12 +8,12 @@ use crate::audit::history::{Event, Queue, Timed};
 
 const NAME: &str = "queues only grow";
 
-/// What clients are told of a queue's range never goes back, and never denies what was known when they asked: the end
-/// lies behind every message that was acknowledged or consumed before.
+/// Checks that the minimum and maximum offsets that a broker returns for a queue never decrease. The maximum must also
+/// be above every message that was acknowledged or consumed before the request.
 ///
-/// Holds where no acknowledged message may be lost.
+/// The guarantee holds if no acknowledged message may be lost.
 pub fn ranges_grow(history: &[Timed]) -> Result<(), Violation> {
-    // Beginning and end of each queue as they were known from a time on; both only grow.
+    // For each queue, the bounds that clients have seen so far, as (time, minimum offset, maximum offset).
     let mut known: BTreeMap<&Queue, Vec<(Duration, u64, u64)>> = BTreeMap::new();
     for (at, event) in history {
         match event {
@@ -24,9 +24,9 @@ pub fn ranges_grow(history: &[Timed]) -> Result<(), Violation> {
                     known.push((*at, least, offset + 1));
                 }
             }
-            Event::Range(queue, min, max, asked) => {
+            Event::Range(queue, min, max, requested_at) => {
                 let known = known.entry(queue).or_default();
-                let before = known.iter().rev().find(|(since, ..)| since <= asked);
+                let before = known.iter().rev().find(|(since, ..)| since <= requested_at);
                 let (least, most) = before.map_or((0, 0), |before| (before.1, before.2));
                 if min > max || *min < least || *max < most {
                     let finding = format!("{queue} spans offsets {min} to {max}, but spanned {least} to {most} before");

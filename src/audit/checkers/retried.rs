@@ -8,11 +8,11 @@ use crate::audit::history::Event;
 
 const NAME: &str = "handed back messages come again";
 
-/// Every message that a consumer handed back was delivered to its group once more, after the consumer began to hand it back:
-/// the answer to that may be slower than the retry.
+/// Checks that every message that a consumer sent back was redelivered to its group. Any delivery after the start of
+/// the send-back request is accepted, because the retry may arrive before that request's response.
 pub fn handed_back_again(history: &[Event]) -> Result<(), Violation> {
     let mut waiting: BTreeSet<(&Arc<str>, u64)> = BTreeSet::new();
-    // Whether they came again before the answer did.
+    // The send-back requests without a response yet, and whether each message has already been redelivered.
     let mut under_way: BTreeMap<(&Arc<str>, u64), bool> = BTreeMap::new();
     for event in history {
         match event {

@@ -8,10 +8,10 @@ use crate::audit::history::{Event, Queue};
 
 const NAME: &str = "consumers skip nothing";
 
-/// A group reads a queue offset by offset, and begins anew no later than behind what it has got. At its first begin
-/// there is nothing before.
+/// Checks that each group reads each queue offset by offset. A group must start at the queue's first message, and may
+/// resume at most one past the highest offset that it has received.
 ///
-/// Readers without a filter, and queues from which nothing is deleted.
+/// The guarantee holds for consumers without a filter, on queues from which nothing is deleted.
 pub fn nothing_skipped(history: &[Event]) -> Result<(), Violation> {
     let mut first: BTreeMap<&Queue, u64> = BTreeMap::new();
     for event in history {
@@ -20,7 +20,7 @@ pub fn nothing_skipped(history: &[Event]) -> Result<(), Violation> {
             *least = (*least).min(*offset);
         }
     }
-    // Where the group may go on, and up to where it has got everything.
+    // For each group and queue: the next offset expected, and the offset below which every message was received.
     let mut next: BTreeMap<(&Arc<str>, &Queue), (u64, u64)> = BTreeMap::new();
     for event in history {
         match event {
@@ -33,7 +33,7 @@ pub fn nothing_skipped(history: &[Event]) -> Result<(), Violation> {
                 *at = *offset;
             }
             Event::Consumed(group, _, (queue, offset)) => {
-                // A reader that never said where it began is not judged before its second message.
+                // Without an `Event::Began`, the check starts at the first message that the group consumed.
                 let (at, got) = next.entry((group, queue)).or_insert((*offset, *offset));
                 if *offset > *at {
                     return Err(skipped(group, queue, *at, *offset));

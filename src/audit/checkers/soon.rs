@@ -10,8 +10,9 @@ fn healed(history: &[Timed]) -> Option<Duration> {
     history.iter().rev().find(|(_, event)| matches!(event, Event::Healed)).map(|(at, _)| *at)
 }
 
-/// A message that was acknowledged after the last fault reaches every one of `groups` within `limit`, though nobody
-/// asks again: whoever waits is told. The simulator's limit is 1 s for the library, and 2 s for a raw consumer.
+/// Checks that a message acknowledged after the last fault reaches each of `groups` within `limit`, so the broker must
+/// wake waiting long polls. The simulator's limit is 1 s for the client library, and 2 s for a consumer that uses the
+/// protocol directly.
 pub fn delivered_soon(history: &[Timed], groups: &[&str], limit: Duration) -> Result<(), Violation> {
     let Some(healed) = healed(history) else { return Ok(()) };
     let ended = history.last().map_or(Duration::ZERO, |(at, _)| *at);
@@ -44,7 +45,7 @@ fn late(group: &str, message: u64, after: Duration) -> Violation {
     Violation::new("who waits is told", finding)
 }
 
-/// Every send ends, with an answer or without one, within `limit`.
+/// Checks that every send completes within `limit`, whether it succeeds, fails or times out.
 pub fn sends_end(history: &[Timed], limit: Duration) -> Result<(), Violation> {
     let ended = history.last().map_or(Duration::ZERO, |(at, _)| *at);
     let mut running: BTreeMap<u64, Duration> = BTreeMap::new();
@@ -74,8 +75,7 @@ pub fn sends_end(history: &[Timed], limit: Duration) -> Result<(), Violation> {
     }
 }
 
-/// After the last fault sends succeed within `limit`: of those that begin later, none is refused or unknown, and if any
-/// are begun, one is acknowledged.
+/// Checks that no send that starts more than `limit` after the last fault is refused or has an unknown outcome.
 pub fn works_again(history: &[Timed], limit: Duration) -> Result<(), Violation> {
     let Some(healed) = healed(history) else { return Ok(()) };
     let mut judged = BTreeMap::new();
@@ -95,14 +95,15 @@ pub fn works_again(history: &[Timed], limit: Duration) -> Result<(), Violation> 
     Ok(())
 }
 
-/// Delayed messages reach every one of `groups` within `limit` of their time, or of the last fault if that is later.
+/// Checks that each delayed message reaches each of `groups` within `limit` of its due time, or of the last fault if
+/// that is later.
 pub fn delayed_soon(history: &[Timed], groups: &[&str], limit: Duration) -> Result<(), Violation> {
     let Some(healed) = healed(history) else { return Ok(()) };
     let ended = history.last().map_or(Duration::ZERO, |(at, _)| *at);
     let mut due: BTreeMap<u64, Duration> = BTreeMap::new();
     for (at, event) in history {
         if let Event::Scheduled(message, delay) = event {
-            // Its time counts from some moment between its sending and this answer.
+            // The delay starts between the send and this acknowledgement, so this is the latest possible due time.
             due.insert(*message, (*at + *delay).max(healed));
         }
     }
@@ -131,14 +132,14 @@ mod tests {
 
     const LIMIT: Duration = Duration::from_secs(2);
 
-    fn told(history: &[Timed]) -> Result<(), Violation> {
+    fn in_time(history: &[Timed]) -> Result<(), Violation> {
         delivered_soon(history, &["g"], LIMIT)
     }
 
     #[test]
     fn rejects_late_deliveries() {
         rejects(
-            told,
+            in_time,
             &[
                 ("healed, send 1, ack 1 q0:0, at 3, got g 1 q0:0", "late"),
                 ("healed, send 1, ack 1 q0:0, at 9, send 2", "never"),
@@ -155,7 +156,7 @@ mod tests {
     #[test]
     fn accepts_deliveries_in_time() {
         accepts(
-            told,
+            in_time,
             &[
                 ("", "nothing happened"),
                 ("healed, send 1, ack 1 q0:0, at 2, got g 1 q0:0", "in time"),

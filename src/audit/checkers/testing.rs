@@ -17,7 +17,7 @@ fn queue(text: &str) -> Queue {
     Queue::new("broker", if text.starts_with('r') { "%RETRY%g" } else { "topic" }, id)
 }
 
-/// The events of a history in words.
+/// Parses a history in the tests' text notation, such as `send 1, at 3, ack 1 q0:5`.
 pub(in crate::audit) fn parse(text: &str) -> Vec<Timed> {
     let mut now = Duration::ZERO;
     let mut events = Vec::new();
@@ -61,8 +61,8 @@ pub(in crate::audit) fn parse(text: &str) -> Vec<Timed> {
             "up" => Event::Up(words[1].into()),
             "down" => Event::Down(words[1].into()),
             "range" => {
-                let asked = words.get(4).map_or(now, |_| Duration::from_secs(number(4)));
-                Event::Range(queue(words[1]), number(2), number(3), asked)
+                let requested_at = words.get(4).map_or(now, |_| Duration::from_secs(number(4)));
+                Event::Range(queue(words[1]), number(2), number(3), requested_at)
             }
             "prepared" => Event::Prepared(number(1)),
             "commit" => Event::Deciding(number(1), true),
@@ -84,7 +84,7 @@ pub(in crate::audit) fn parse(text: &str) -> Vec<Timed> {
     events
 }
 
-/// A checker that does not look at times.
+/// Adapts a checker of events without timestamps to a history with timestamps.
 pub(super) fn untimed(check: impl Fn(&[Event]) -> Result<(), Violation>) -> impl Fn(&[Timed]) -> Result<(), Violation> {
     move |history| check(&history.iter().map(|(_, event)| event.clone()).collect::<Vec<_>>())
 }

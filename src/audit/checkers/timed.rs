@@ -7,19 +7,20 @@ use super::Violation;
 use crate::audit::history::{Event, Timed};
 use crate::proto::message::names;
 
-/// A send or recall that ASYNC_FLUSH lost is exempt from these checkers. A lost delivery is no excuse.
+/// The name under which a lost message is reported. A send or recall that was lost under ASYNC_FLUSH is exempt from
+/// these checkers. If only the delivery to the target queue was lost, the broker must repeat it.
 const KEPT: &str = "timed messages are kept";
 const ONCE: &str = "timed messages come once";
 const EARLY: &str = "timed messages are not early";
 const LATE: &str = "timed messages come in time";
 const RECALLED: &str = "what is taken back does not come";
-/// Brokers count whole milliseconds of their own clock.
+/// The tolerance for an early delivery: brokers measure time in whole milliseconds.
 const PRECISION: Duration = Duration::from_millis(1);
 
-/// What a history says of timed messages.
+/// The events of a history that concern timed messages, indexed by message.
 #[derive(Default)]
-struct Story {
-    /// When the answer came, and the time that it promised.
+struct TimedFacts {
+    /// For each acknowledged message: the time of the acknowledgement, and the delay.
     accepted: BTreeMap<u64, (Duration, Duration)>,
     sent: BTreeMap<u64, Duration>,
     consumed: BTreeMap<u64, Duration>,
@@ -29,59 +30,59 @@ struct Story {
     downs: Vec<Duration>,
 }
 
-fn read(history: &[Timed]) -> Story {
-    let mut story = Story::default();
+fn read(history: &[Timed]) -> TimedFacts {
+    let mut facts = TimedFacts::default();
     if !history.iter().any(|(_, event)| matches!(event, Event::TimedFor(..))) {
-        return story;
+        return facts;
     }
     for (at, event) in history {
         match event {
-            Event::Sending(message) => drop(story.sent.insert(*message, *at)),
-            Event::TimedFor(message, delay) => drop(story.accepted.insert(*message, (*at, *delay))),
-            Event::Recalling(message) => drop(story.recalling.insert(*message)),
-            Event::Recalled(message) => drop(story.recalled.insert(*message)),
-            Event::Consumed(_, message, _) => drop(story.consumed.entry(*message).or_insert(*at)),
-            // A consumer that hands a message back makes a copy of it.
+            Event::Sending(message) => drop(facts.sent.insert(*message, *at)),
+            Event::TimedFor(message, delay) => drop(facts.accepted.insert(*message, (*at, *delay))),
+            Event::Recalling(message) => drop(facts.recalling.insert(*message)),
+            Event::Recalled(message) => drop(facts.recalled.insert(*message)),
+            Event::Consumed(_, message, _) => drop(facts.consumed.entry(*message).or_insert(*at)),
+            // A copy in a retry topic is no duplicate: a consumer sent the message back.
             Event::Found(_, (queue, _)) if names::is_retry_topic(&queue.topic) => {}
-            Event::Found(message, _) => *story.found.entry(*message).or_default() += 1,
-            Event::Down(_) => story.downs.push(*at),
+            Event::Found(message, _) => *facts.found.entry(*message).or_default() += 1,
+            Event::Down(_) => facts.downs.push(*at),
             _ => {}
         }
     }
-    story
+    facts
 }
 
-/// Every message that was accepted for a time lies in its queue once in the end; one that was taken back does not. Of one
-/// whose broker went down between its sending and `unsafe_for` after the answer nothing is known but that it comes once at
-/// most.
+/// Checks that every acknowledged timed message is in its queue exactly once at the end of the run, and that a recalled
+/// one is not. If a broker went down between a send and `unsafe_for` after its acknowledgement, the message may be
+/// missing. Recalls are checked only if `unsafe_for` is zero.
 pub fn timed_kept(history: &[Timed], unsafe_for: Duration) -> Result<(), Violation> {
-    let story = read(history);
-    for (message, (accepted, _)) in &story.accepted {
-        let found = story.found.get(message).copied().unwrap_or_default();
+    let facts = read(history);
+    for (message, (accepted, _)) in &facts.accepted {
+        let found = facts.found.get(message).copied().unwrap_or_default();
         if found > 1 {
             return Err(Violation::new(ONCE, format!("{message} is stored {found} times")));
         }
-        // The answer may have been on its way when its broker went down.
-        let sent = story.sent.get(message).copied().unwrap_or_default();
-        let took_it = |down: &Duration| *down >= sent && *down < *accepted + unsafe_for;
-        let is_safe = unsafe_for == Duration::ZERO || !story.downs.iter().any(took_it);
-        if found == 0 && !story.recalling.contains(message) && is_safe {
+        // The window for a crash opens at the send, since the acknowledgement may arrive after the broker went down.
+        let sent = facts.sent.get(message).copied().unwrap_or_default();
+        let may_have_lost_it = |down: &Duration| *down >= sent && *down < *accepted + unsafe_for;
+        let is_safe = unsafe_for == Duration::ZERO || !facts.downs.iter().any(may_have_lost_it);
+        if found == 0 && !facts.recalling.contains(message) && is_safe {
             return Err(Violation::new(KEPT, format!("{message} was acknowledged and is lost")));
         }
-        if found > 0 && story.recalled.contains(message) && unsafe_for == Duration::ZERO {
+        if found > 0 && facts.recalled.contains(message) && unsafe_for == Duration::ZERO {
             return Err(Violation::new(RECALLED, format!("{message} was recalled but delivered")));
         }
     }
     Ok(())
 }
 
-/// Nobody gets a message before its time, counted from the beginning of its sending, nor, with a `bound`, later than
-/// that after its answer.
+/// Checks that no timed message is consumed before its delay has passed, measured from the start of its send. With a
+/// `bound`, also checks that none is more than `bound` late, measured from its acknowledgement.
 pub fn timed_on_time(history: &[Timed], bound: Option<Duration>) -> Result<(), Violation> {
-    let story = read(history);
-    for (message, (accepted, delay)) in &story.accepted {
-        let due = story.sent.get(message).copied().unwrap_or_default() + *delay;
-        let Some(at) = story.consumed.get(message) else { continue };
+    let facts = read(history);
+    for (message, (accepted, delay)) in &facts.accepted {
+        let due = facts.sent.get(message).copied().unwrap_or_default() + *delay;
+        let Some(at) = facts.consumed.get(message) else { continue };
         if *at + PRECISION <= due {
             let at = at.as_secs_f64();
             let due = due.as_secs_f64();

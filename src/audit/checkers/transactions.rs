@@ -5,46 +5,51 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Violation;
 use crate::audit::history::{Event, Place};
 
-/// Under ASYNC_FLUSH two things are exempt: an acknowledgement that is younger than one flush at a power cut, and the
-/// offset at which a consumer saw a message.
+/// The name under which violations are reported. Under ASYNC_FLUSH, two things are exempt: an acknowledgement less than
+/// one flush before a power cut, and the offset at which a consumer saw a message.
 const NAME: &str = "a transaction takes effect exactly as first decided";
 
-/// What a run leaves standing.
+/// The assumptions about a run that decide how strictly [`transactions_as_decided`] checks it.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Promises {
-    /// What is not synced may be lost: a decision, with its message, or a half message.
+    /// Whether data that was not fsynced may be lost: a commit with its message, a rollback, or a half message.
     pub may_lose: bool,
-    /// Everybody hears all back-checks in the end: nothing that was decided is given up.
+    /// Whether back-checks eventually reach a producer, so that the broker gives up no transaction that a producer
+    /// committed.
     pub all_heard: bool,
 }
 
 #[derive(Default)]
 struct Transaction<'a> {
     prepared: bool,
-    /// What anybody told the broker, and what the broker said it did.
-    told: BTreeSet<bool>,
-    done: BTreeSet<bool>,
+    /// The outcomes that producers sent to the broker, where `true` is a commit. `acknowledged` has those that the
+    /// broker confirmed.
+    requested: BTreeSet<bool>,
+    acknowledged: BTreeSet<bool>,
     consumed: BTreeSet<&'a Place>,
     found: BTreeSet<&'a Place>,
     kept: u64,
 }
 
-/// Of every transaction: the broker never agrees to two decisions; what nobody committed, or what was rolled back, is seen
-/// by nobody; what was committed is there once and was seen in one place; what was prepared and never decided lies where
-/// an operator finds it.
+/// Checks every transaction:
 ///
-/// A crash leaves a choice only where `may_lose` says so: a commit that is lost leaves its half message open, so the
-/// message may be seen in a second place, but is there once in the end.
+/// - The broker never acknowledges both a commit and a rollback.
+/// - A message that was never committed, or was rolled back, is never visible.
+/// - A committed message is stored once, and was seen at only one offset.
+/// - A half message that was never decided ends in the topic for given-up transactions.
+///
+/// With `may_lose`, a crash may lose a commit and leave its half message open. The message may then be seen at a second
+/// offset, but is stored at most once at the end.
 pub fn transactions_as_decided(history: &[Event], promises: Promises) -> Result<(), Violation> {
     let mut transactions: BTreeMap<u64, Transaction<'_>> = BTreeMap::new();
     for event in history {
         match event {
             Event::Prepared(message) => transactions.entry(*message).or_default().prepared = true,
             Event::Deciding(message, commit) => {
-                transactions.entry(*message).or_default().told.insert(*commit);
+                transactions.entry(*message).or_default().requested.insert(*commit);
             }
             Event::Decided(message, commit) => {
-                transactions.entry(*message).or_default().done.insert(*commit);
+                transactions.entry(*message).or_default().acknowledged.insert(*commit);
             }
             Event::Consumed(_, message, place) => {
                 transactions.entry(*message).or_default().consumed.insert(place);
@@ -63,8 +68,8 @@ pub fn transactions_as_decided(history: &[Event], promises: Promises) -> Result<
 
 impl Transaction<'_> {
     fn check(&self, Promises { may_lose, all_heard }: Promises) -> Result<(), String> {
-        let commit = self.told.contains(&true);
-        let rollback = self.told.contains(&false);
+        let commit = self.requested.contains(&true);
+        let rollback = self.requested.contains(&false);
         let seen = !self.consumed.is_empty() || !self.found.is_empty();
         if self.found.len() > 1 {
             return Err(format!("is stored {} times", self.found.len()));
@@ -73,22 +78,22 @@ impl Transaction<'_> {
             return Err("is visible although it was never committed".to_owned());
         }
         if may_lose {
-            // A decision that was lost may be taken anew, and otherwise.
+            // A commit or rollback that a crash lost may be decided again, even the other way.
             return Ok(());
         }
-        if self.done.len() > 1 {
+        if self.acknowledged.len() > 1 {
             return Err("was acknowledged as both committed and rolled back".to_owned());
         }
         if self.consumed.union(&self.found).count() > 1 {
             return Err("was seen at two offsets".to_owned());
         }
-        if self.done.contains(&false) && seen {
+        if self.acknowledged.contains(&false) && seen {
             return Err("was rolled back but is visible".to_owned());
         }
-        if self.done.contains(&true) && self.found.is_empty() {
+        if self.acknowledged.contains(&true) && self.found.is_empty() {
             return Err("was committed but is missing".to_owned());
         }
-        if !self.prepared || !self.found.is_empty() || self.done.contains(&false) {
+        if !self.prepared || !self.found.is_empty() || self.acknowledged.contains(&false) {
             return Ok(());
         }
         match (commit, rollback) {

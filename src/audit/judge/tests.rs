@@ -6,7 +6,8 @@ use super::*;
 
 const SENDER: u32 = 7;
 
-/// A whole history of one process: what it is, then its events in words.
+/// Builds the complete history of one process: the entries `about`, then the events that `words` gives in text
+/// notation.
 fn history(about: &[Entry], words: &str) -> Merged {
     let events = parse(words).into_iter().map(|(at, mut event)| {
         if let Some(message) = event.message_mut() {
@@ -26,7 +27,7 @@ fn group(in_order: bool) -> Entry {
     Entry::Consumer(Consumer { group: "g".into(), in_order, filtered: false, moved: false, from_first: true })
 }
 
-/// Promises that were broken.
+/// The names of the checkers that found a violation.
 fn broken(merged: &Merged, terms: Terms) -> Vec<&'static str> {
     let broken = |judged: Judged| match judged.outcome {
         Outcome::Broken(violation) => Some(violation.checker),
@@ -48,12 +49,12 @@ fn reason(merged: &Merged, terms: Terms, promise: &str) -> Option<&'static str> 
 fn a_lost_message_is_found_once_the_topic_was_read() {
     let words = "send 1, ack 1 q0:0, send 2, ack 2 q0:1, found 1 q0:0";
     assert_eq!(broken(&history(&[], words), Terms::default()), [""; 0]);
-    let told = broken(&history(&[read()], words), Terms::default());
-    assert_eq!(told, ["acknowledged messages are kept", "the reference model explains the history"]);
+    let violated = broken(&history(&[read()], words), Terms::default());
+    assert_eq!(violated, ["acknowledged messages are kept", "the reference model explains the history"]);
     let may_lose = Terms { may_lose: true, ..Terms::default() };
     assert_eq!(broken(&history(&[read()], words), may_lose), [""; 0]);
-    // All of a topic that was read is gone.
-    assert_eq!(broken(&history(&[read()], "send 1, ack 1 q0:0"), Terms::default())[0], told[0]);
+    // The topic was read to its end, and no message was found at all.
+    assert_eq!(broken(&history(&[read()], "send 1, ack 1 q0:0"), Terms::default())[0], violated[0]);
 }
 
 #[test]
@@ -65,11 +66,11 @@ fn a_group_has_to_get_everything_unless_it_is_not_done_or_does_not_want_it() {
     assert_eq!(broken(&history(&[read(), group(true)], words), unfinished), [""; 0]);
     let tags = Consumer { group: "g".into(), in_order: true, filtered: true, moved: false, from_first: true };
     assert_eq!(broken(&history(&[read(), Entry::Consumer(tags)], words), Terms::default()), [""; 0]);
-    // The group had been there before.
+    // The group resumes from an earlier commit, so it need not receive message 1.
     let words = "send 1, ack 1 q0:0, send 2, ack 2 q0:1, offset g q0 1, begin g q0:1, got g 2 q0:1, found 1 q0:0, \
                  found 2 q0:1";
     assert_eq!(broken(&history(&[read(), group(true)], words), Terms::default()), [""; 0]);
-    // It gave one up.
+    // The group used up the retries of message 1, which exempts that message.
     let words = "send 1, ack 1 q0:0, begin g q0:0, handing g 1, gave g 1, found 1 q0:0";
     assert_eq!(broken(&history(&[read(), group(false)], words), Terms::default()), [""; 0]);
 }
@@ -79,10 +80,10 @@ fn only_groups_that_read_in_order_skip_nothing() {
     let words = "send 1, send 2, send 3, begin g q0:0, got g 3 q0:2, got g 1 q0:0, got g 2 q0:1";
     assert_eq!(broken(&history(&[group(false)], words), Terms::default()), [""; 0]);
     assert_eq!(broken(&history(&[group(true)], words), Terms::default()), ["consumers skip nothing"]);
-    // The first beginning: of a group that never was there, and of one that was.
+    // Starting at offset 2 is a violation for a new group, but not for one that had committed that offset.
     let words = "send 1, send 2, send 3, begin g q0:2, got g 3 q0:2, found 1 q0:0, found 2 q0:1, found 3 q0:2";
-    let told = broken(&history(&[group(true), read()], words), Terms::default());
-    assert_eq!(told, ["consumers get everything", "consumers skip nothing"]);
+    let violated = broken(&history(&[group(true), read()], words), Terms::default());
+    assert_eq!(violated, ["consumers get everything", "consumers skip nothing"]);
     let words = format!("offset g q0 2, {words}");
     assert_eq!(broken(&history(&[group(true), read()], &words), Terms::default()), [""; 0]);
 }
@@ -113,7 +114,7 @@ fn whoever_does_not_tell_of_its_sends_is_not_asked_how_they_ended() {
     let taker = Recorded { recorder: 9, name: "taker".into(), zero_us: 0, entries, cut_bytes: 0 };
     let merged = merge(&[sends("killed", 7), taker.clone()]);
     assert_eq!((broken(&merged, Terms::default()), merged.untold, merged.foreign), (vec![], 1, 1));
-    // One that told everything has to tell that too.
+    // A complete history, unlike that of a killed process, must record the outcome of every send.
     let mut ended = sends("ended", 8);
     ended.entries.extend([Entry::Event(60_000_000, Event::Healed), Entry::End]);
     assert_eq!(broken(&merge(&[ended, taker]), Terms::default()), ["sends end"]);
@@ -149,7 +150,7 @@ fn each_promise_can_be_broken() {
         ),
         (vec![], "send 1, at 60, ack 1 q0:0".to_owned(), "sends end"),
     ] {
-        let told = broken(&history(&about, &words), Terms::default());
-        assert!(told.contains(&checker), "{checker} is missing in {told:?} for: {words}");
+        let violated = broken(&history(&about, &words), Terms::default());
+        assert!(violated.contains(&checker), "{checker} is missing in {violated:?} for: {words}");
     }
 }
