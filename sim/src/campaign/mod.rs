@@ -1,4 +1,5 @@
-//! A sweep: many runs, a part of them made twice, and an account of what was reached.
+//! A sweep: many simulated runs, each in a child process, and a summary of their failures and coverage. Some runs are
+//! repeated to check determinism.
 
 mod shares;
 mod summary;
@@ -20,28 +21,28 @@ use crate::scenarios::SUBJECTS;
 use crate::sweep::{child, in_parallel, ChildRun};
 use crate::trace::Fnv;
 
-/// One run in so many is made twice and compared. A prime, or some turns of the scenarios would never be among them.
+/// One run in this many is repeated and compared, to check determinism. The number is prime, because the scenarios take
+/// turns and a common divisor would leave some of them unchecked.
 const AUDIT_EVERY: usize = 47;
 
-/// What to sweep.
+/// The parameters of a sweep over many simulated runs.
 pub struct Campaign {
-    /// The simulator.
+    /// The simulator's executable, which is started once for each run.
     pub binary: PathBuf,
     /// At least one scenario, and none twice.
     pub scenarios: Vec<&'static str>,
-    /// Which runs to make.
     pub extent: Extent,
-    /// Runs at the same time.
+    /// The number of runs in parallel.
     pub jobs: usize,
-    /// Planted bugs that are on.
+    /// The bugs planted in the product that are switched on for all runs.
     pub canaries: BTreeSet<Canary>,
-    /// Once this is set, no further run begins.
+    /// Once this flag is set, no further run begins.
     pub interrupted: Arc<AtomicBool>,
 }
 
-/// The runs of a sweep.
+/// The size of a sweep: a range of seeds, or a time limit.
 pub enum Extent {
-    /// Each scenario with each of these seeds.
+    /// Runs each scenario with each of these seeds.
     Seeds(Range<u64>),
     /// One run of each scenario, and further runs until the time is up.
     Time {
@@ -52,10 +53,10 @@ pub enum Extent {
     },
 }
 
-/// Is called for each failed run, or with the summary so far.
+/// A callback that gets each failed run, or the summary so far.
 type Listener<'a, T> = &'a (dyn Fn(&T) + Sync);
 
-/// The first seed of a commit, short enough to be typed.
+/// Derives a sweep's first seed from a commit hash. The seed is short enough to be typed.
 pub fn seed_of(commit: &str) -> u64 {
     let mut hash = Fnv::EMPTY;
     hash.bytes(commit.as_bytes());
@@ -63,7 +64,7 @@ pub fn seed_of(commit: &str) -> u64 {
 }
 
 impl Campaign {
-    /// Sweeps. `failed` is told of each failure at once, `progress` about once a second.
+    /// Runs the sweep. Calls `failed` for each failure at once, and `progress` about once a second.
     pub fn run(&self, failed: Listener<'_, ChildRun>, progress: Listener<'_, Summary>) -> Summary {
         let first_seed = match &self.extent {
             Extent::Seeds(seeds) => seeds.start,
@@ -87,7 +88,7 @@ impl Campaign {
         self.interrupted.load(Ordering::Relaxed)
     }
 
-    /// The scenarios, each with the number of seeds that its subject lists.
+    /// The chosen scenarios, each with its weight: the number of seeds that [`SUBJECTS`] lists for it.
     fn weights(&self) -> Vec<(&'static str, u64)> {
         let all = SUBJECTS.iter().flat_map(|subject| subject.scenarios);
         all.map(|(scenario, seeds)| (scenario.name, *seeds)).filter(|(name, _)| self.scenarios.contains(name)).collect()
@@ -124,7 +125,7 @@ impl Running<'_> {
         });
     }
 
-    /// Makes the sweep's run of this index and counts it. Returns false once the sweep is interrupted.
+    /// Executes the sweep's run of this index and adds it to the summary. Returns false once the sweep is interrupted.
     fn make_run(&self, index: usize, scenario: &str, seed: u64) -> bool {
         let Some(run) = self.child(scenario, seed) else { return false };
         let again = if index.is_multiple_of(AUDIT_EVERY) { self.child(scenario, seed) } else { None };
@@ -141,7 +142,8 @@ impl Running<'_> {
         true
     }
 
-    /// A run, unless the sweep is interrupted. Ctrl-C also ends the children, perhaps before this process has seen it.
+    /// Executes one run in a child process; `None` if the sweep is interrupted. Ctrl-C also ends the children, perhaps
+    /// before this process has seen the signal.
     fn child(&self, scenario: &str, seed: u64) -> Option<ChildRun> {
         let Campaign { binary, canaries, interrupted, .. } = self.campaign;
         if self.campaign.is_interrupted() {

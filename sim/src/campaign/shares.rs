@@ -1,18 +1,19 @@
 //! Decides which scenario of a timed sweep runs next.
 //!
-//! Each scenario first gets one run. After that, half of the time is shared equally, so that a cheap scenario sees many seeds.
-//! The other half goes by weight, which counts runs. The halves alternate, so a sweep that ends early has had both.
+//! Each scenario first gets one run. After that, half of the time is shared equally, so that a cheap scenario sees many
+//! seeds. In the other half, each scenario's number of runs is in proportion to its weight. The halves alternate, so a
+//! sweep that ends early has had both.
 
 use std::time::Duration;
 
-/// The time that the scenarios of a sweep have had.
+/// The real time that each scenario of a sweep has used so far.
 pub(super) struct Shares {
     scenarios: Vec<Share>,
     /// The number of scenarios whose first run has begun.
     begun: usize,
-    /// One round of the weighted half, as indexes of `scenarios`.
+    /// One cycle of the runs that are allotted by weight, as indexes into `scenarios`.
     round: Vec<usize>,
-    /// The number of runs that the weighted half has begun.
+    /// The number of runs that have been allotted by weight.
     weighted_runs: usize,
     equal_time: Duration,
     weighted_time: Duration,
@@ -20,13 +21,13 @@ pub(super) struct Shares {
 
 struct Share {
     name: &'static str,
-    /// The time of its first run and of its runs in the equal half.
+    /// The real time that the scenario's runs took, without those that were allotted by weight.
     used: Duration,
-    /// The number of those runs that have not ended.
+    /// The number of the scenario's runs in progress, without those that were allotted by weight.
     running: usize,
 }
 
-/// A run to make, and then to charge.
+/// The next run to execute. Pass it to [`Shares::charge`] when the run has ended.
 #[derive(Clone, Copy)]
 pub(super) struct Turn {
     pub scenario: &'static str,
@@ -55,7 +56,7 @@ impl Shares {
         }
     }
 
-    /// The next run. Without time left, only a scenario's first run still begins.
+    /// Picks the next run. If `has_time` is false, only a scenario's first run still begins.
     pub fn next(&mut self, has_time: bool) -> Option<Turn> {
         if self.begun < self.scenarios.len() {
             self.begun += 1;
@@ -71,8 +72,8 @@ impl Shares {
         }
         // A run that has not ended may still take long, so its scenario comes last.
         let indexes = 0..self.scenarios.len();
-        let poorest = indexes.min_by_key(|index| (self.scenarios[*index].running, self.scenarios[*index].used))?;
-        Some(self.begin(poorest, Reason::Equal))
+        let least_used = indexes.min_by_key(|index| (self.scenarios[*index].running, self.scenarios[*index].used))?;
+        Some(self.begin(least_used, Reason::Equal))
     }
 
     fn begin(&mut self, index: usize, reason: Reason) -> Turn {
@@ -83,7 +84,7 @@ impl Shares {
         Turn { scenario: share.name, index, reason }
     }
 
-    /// Counts the time of a run that has ended.
+    /// Adds the duration of a finished run to the time used.
     pub fn charge(&mut self, turn: Turn, took: Duration) {
         if turn.reason == Reason::Weighted {
             self.weighted_time += took;
@@ -98,11 +99,12 @@ impl Shares {
     }
 }
 
-/// Each scenario's index as often as its weight says, spread evenly.
+/// Lists each scenario's index as many times as its weight, spread evenly over the list.
 fn round(weights: &[(&'static str, u64)]) -> Vec<usize> {
     let mut turns = Vec::new();
     for (index, (_, weight)) in weights.iter().enumerate() {
-        // A place between 0 and 1 for each scenario, so that subjects are mixed in a sweep that ends within a round.
+        // Each scenario gets a different phase between 0 and 1, so that a sweep that uses only the beginning of the
+        // list still runs a mix of scenarios.
         let phase = (index as f64 * 0.618).fract();
         turns.extend((0..*weight).map(|turn| ((turn as f64 + phase) / *weight as f64, index)));
     }
@@ -139,7 +141,8 @@ mod tests {
     #[test]
     fn half_of_the_time_is_shared_equally_and_half_by_weight() {
         let runs = runs_within(6_000, &[("heavy", 1_000, 10), ("cheap", 1, 1), ("dear", 1, 20)]);
-        // Each has 1,000 s of the equal half, and `heavy` has nearly all of the other.
+        // Each scenario gets 1,000 s of the equally shared time, and `heavy` gets nearly all of the time that goes by
+        // weight.
         for (name, expected) in [("heavy", 400), ("cheap", 1_000), ("dear", 50)] {
             assert!(runs[name].abs_diff(expected) <= expected / 20, "{runs:?}");
         }

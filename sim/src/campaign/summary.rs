@@ -1,4 +1,4 @@
-//! What a sweep has found and reached, as text and as JSON.
+//! The failures and the coverage of a sweep, as text and as JSON.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -12,81 +12,73 @@ use crate::scenarios;
 use crate::settings::Varied;
 use crate::sweep::ChildRun;
 
-/// One scenario's part of a sweep.
+/// The totals of one scenario in a sweep.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Part {
-    /// Runs.
     pub runs: u64,
-    /// Runs that failed.
     pub failed: u64,
-    /// Simulated seconds.
     pub simulated_s: f64,
-    /// Runs that reached the scenario's mark.
+    /// The number of runs that reached the scenario's mark: the coverage point that it is written to exercise.
     pub reached: u64,
     /// Processor time, in milliseconds.
     pub cpu_ms: u64,
 }
 
-/// A failed run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Failure {
-    /// The scenario.
     pub scenario: String,
-    /// Its seed.
     pub seed: u64,
-    /// Hash of all events.
+    /// The hash of all events of the run.
     pub hash: String,
-    /// The checker.
+    /// The name of the checker that failed.
     pub checker: String,
-    /// What it found.
+    /// The checker's description of the violation.
     pub finding: String,
 }
 
-/// How often a kind of fault came and did something.
+/// How often a kind of fault was injected, and how often it had an effect.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct Effect {
-    /// Times it was applied.
+    /// The number of times that the fault was injected.
     pub fired: u64,
-    /// Times it had an effect.
+    /// The number of times that the fault had an effect.
     pub mattered: u64,
 }
 
-/// What a sweep found.
+/// The results of a sweep over many simulated runs.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Summary {
     /// The commit of the sources.
     pub commit: String,
-    /// The first seed.
     pub first_seed: u64,
-    /// Real seconds.
+    /// The sweep's duration in seconds of real time.
     pub wall_s: f64,
-    /// Simulated seconds, runs that were made twice counted once.
+    /// The simulated seconds of all runs, without the repetitions that check determinism.
     pub simulated_s: f64,
-    /// Runs.
     pub runs: u64,
     /// The fewest runs that any chosen scenario got.
     pub fewest_runs: u64,
     /// Whether a signal ended the sweep early.
     pub interrupted: bool,
-    /// Runs that were made twice.
+    /// The number of runs that were repeated to check determinism.
     pub audited: u64,
-    /// Those of them that differed: a bug of the simulator.
+    /// The runs whose repetition gave a different result. Each is a bug of the simulator.
     pub mismatched: Vec<String>,
-    /// What failed.
     pub failures: Vec<Failure>,
-    /// By scenario.
+    /// The totals by scenario name.
     pub scenarios: BTreeMap<String, Part>,
-    /// Marks that were reached and in how many runs.
+    /// For each mark (a named coverage point) that was reached, the number of runs that reached it.
     pub marks: BTreeMap<String, u64>,
-    /// Marks that were never reached.
+    /// The marks (named coverage points) that no run reached.
     pub never_reached: Vec<String>,
-    /// All kinds of faults.
+    /// The counts for every kind of fault, by its name.
     pub faults: BTreeMap<String, Effect>,
     /// Settings that had the same value in all runs.
     pub never_varied: Vec<String>,
     #[serde(skip)]
     varied: Varied,
-    /// For features and kinds of faults: the features that they never met in a run with workloads.
+    /// For each feature and each kind of fault: the features that never occurred together with it in a run with
+    /// workloads.
     pub never_met: BTreeMap<String, Vec<String>>,
     #[serde(skip)]
     pairs: Pairs,
@@ -99,7 +91,7 @@ impl Summary {
         Summary { commit, first_seed, scenarios, ..Summary::default() }
     }
 
-    /// Counts a run, which was made `again` for comparison.
+    /// Adds a run to the summary. `again` is its repetition, if it was repeated to check determinism.
     pub fn add(&mut self, run: &ChildRun, again: Option<&ChildRun>) {
         let simulated_s = run.report.simulated_us as f64 / 1e6;
         self.runs += 1;
@@ -141,7 +133,7 @@ impl Summary {
         }
     }
 
-    /// Fills in what no run reached or varied.
+    /// Fills in the fields that need all runs, such as the coverage points never reached and the settings never varied.
     pub fn finish(&mut self) {
         self.fewest_runs = self.scenarios.values().map(|part| part.runs).min().unwrap_or(0);
         self.never_varied = self.varied.never();
@@ -153,12 +145,12 @@ impl Summary {
         }
     }
 
-    /// True if nothing failed and every second run was the same as the first.
+    /// True if no run failed and every repeated run gave the same result twice.
     pub fn is_good(&self) -> bool {
         self.failures.is_empty() && self.mismatched.is_empty()
     }
 
-    /// One line for those who wait.
+    /// A one-line progress report.
     pub fn progress(&self) -> String {
         let hours = self.simulated_s / 3_600.0;
         let speed = self.simulated_s / self.wall_s.max(0.001);
@@ -166,7 +158,8 @@ impl Summary {
         format!("{} runs, {failed} failed, {hours:.1} simulated hours, {speed:.0} times real time", self.runs)
     }
 
-    /// For each scenario: its runs, the share of them that reached its mark, and the processor time of one.
+    /// A table with each scenario's runs, the share of them that reached its target coverage point (mark), and the CPU
+    /// time of one run.
     pub fn scenario_table(&self) -> String {
         let mut text = format!(
             "{:<32} {:>6} {:>6} {:>11} {:>6} {:>6}\n",
@@ -181,7 +174,8 @@ impl Summary {
         text
     }
 
-    /// The pairs of features and faults that never met; nothing if no run had workloads. `--json` has all.
+    /// Lists the pairs of features and faults that never occurred in the same run. The text is empty if no run had
+    /// workloads. Only `--json` prints the full list.
     pub fn pairs_table(&self) -> String {
         const SHOWN: usize = 3;
         const ROWS: usize = 20;
@@ -203,7 +197,7 @@ impl Summary {
         text
     }
 
-    /// The whole account, for people.
+    /// The whole summary as readable text.
     pub fn text(&self) -> String {
         let mut text = String::new();
         let _ = writeln!(text, "commit {}, seeds from {} on, {:.0} s", self.commit, self.first_seed, self.wall_s);

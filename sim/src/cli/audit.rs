@@ -1,4 +1,4 @@
-//! The command that compares runs with themselves.
+//! `sim audit`: executes each run twice and compares the results, to check determinism.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -26,11 +26,10 @@ pub struct Audit {
     jobs: usize,
 }
 
-/// Runs between two lines of progress.
-const TOLD_EVERY: u64 = 100;
+/// A line of progress is printed after this many runs.
+const PROGRESS_EVERY: u64 = 100;
 
 impl Audit {
-    /// Compares.
     pub fn run(self) -> anyhow::Result<ExitCode> {
         let scenarios = match self.scenario.as_str() {
             "all" => scenarios::ALL.iter().map(|scenario| scenario.name).collect(),
@@ -40,7 +39,7 @@ impl Audit {
         let other = self.against.unwrap_or_else(|| binary.clone());
         let audit = audit::Audit { binary, other, scenarios, runs: self.runs, jobs: self.jobs };
         let summary = audit.run(&|summary| {
-            if summary.compared % TOLD_EVERY == 0 {
+            if summary.compared % PROGRESS_EVERY == 0 {
                 eprintln!("{}", summary.text());
             }
         });

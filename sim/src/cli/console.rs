@@ -1,5 +1,5 @@
-//! Output that survives `| head`. These macros replace the standard ones in the whole binary, since those panic when
-//! the reader has gone.
+//! Output that survives `| head`. These macros replace the standard ones in the whole binary, since those panic on a
+//! closed pipe.
 
 use std::fmt::Arguments;
 use std::io::{ErrorKind, Write};
@@ -35,7 +35,7 @@ pub fn out(text: Arguments<'_>) {
     }
 }
 
-/// Writes to standard error, if anybody reads it.
+/// Writes to standard error, and ignores errors such as a closed pipe.
 pub fn err(text: Arguments<'_>) {
     let _ = std::io::stderr().write_fmt(text);
 }

@@ -16,7 +16,7 @@ use sim::{shrink as shrinking, why as reasons};
 /// Lines of a trace that `why` prints in one list, at most.
 const LINES_MAX: usize = 20;
 
-/// What a plan holds, in few words.
+/// Describes a plan's size in one line: its faults, sends, clients, servers and settings.
 fn size(plan: &Plan) -> String {
     let faults = plan.faults.len() + plan.lasting.len();
     let machines = plan.nameservers + plan.brokers * (1 + plan.slaves);
@@ -26,7 +26,7 @@ fn size(plan: &Plan) -> String {
     format!("{faults} faults, {sends} sends, {clients} clients, {machines} servers, {settings} settings")
 }
 
-/// `sim shrink`
+/// `sim shrink`: reduces a failing plan to a smaller one that still fails, and saves that.
 pub fn shrink(plan: &Plan, out: Option<PathBuf>, effort: shrinking::Effort) -> anyhow::Result<ExitCode> {
     eprintln!("{:>5} runs: {}", 0, size(plan));
     let shown = Mutex::new(size(plan));
@@ -39,7 +39,8 @@ pub fn shrink(plan: &Plan, out: Option<PathBuf>, effort: shrinking::Effort) -> a
     });
     let Some(shrunk) = shrunk else { bail!("this plan does not fail") };
     let mut small = shrunk.plan;
-    // With a planted bug it must go on failing, without one it is kept until the bug is fixed, and then must pass.
+    // A plan with a deliberately planted bug must keep failing. Any other plan is kept until its bug is fixed, and must
+    // pass from then on.
     small.violates = (!small.canaries.is_empty()).then(|| shrunk.run.checker().unwrap_or_default().to_owned());
     let path = match out {
         Some(path) => path,
@@ -52,7 +53,7 @@ pub fn shrink(plan: &Plan, out: Option<PathBuf>, effort: shrinking::Effort) -> a
     Ok(ExitCode::SUCCESS)
 }
 
-/// `sim show`
+/// `sim show`: runs a plan and writes its trace as an HTML page.
 pub fn show(plan: &Plan, which: &str, out: Option<PathBuf>, compare: bool) -> anyhow::Result<ExitCode> {
     let (outcome, mut page) = run_as_page(plan, which);
     let path = out.unwrap_or_else(|| files::pages().join(format!("{}-{}.html", plan.scenario, plan.seed)));
@@ -68,22 +69,22 @@ pub fn show(plan: &Plan, which: &str, out: Option<PathBuf>, compare: bool) -> an
     Ok(ExitCode::SUCCESS)
 }
 
-/// Orders of tasks in which the plan is tried until it passes.
-const SIBLINGS: u64 = 30;
+/// The number of task schedules that `sim show` tries, to find a passing run of a failing plan.
+const SCHEDULES_MAX: u64 = 30;
 
-/// The page of a run of the same plan that passes: without the planted bug if there is one, or else with another order of
-/// tasks. It is made in a process of its own.
+/// Renders the HTML page of a passing run of the same plan: without the planted bug if there is one, or else with
+/// another task schedule. The run takes place in a child process.
 fn page_of_passing(plan: &Plan, path: &Path) -> anyhow::Result<String> {
     let binary = std::env::current_exe()?;
     let mut sibling = plan.clone();
     sibling.canaries.clear();
-    let mut siblings = (0..SIBLINGS).map(|number| {
+    let mut siblings = (0..SCHEDULES_MAX).map(|number| {
         let mut sibling = sibling.clone();
         sibling.schedule = sibling.schedule.wrapping_add(number);
         sibling
     });
     let sibling = siblings.find(|sibling| child_of_plan(&binary, sibling, None).passed);
-    let sibling = sibling.with_context(|| format!("in {SIBLINGS} orders of tasks this plan never passes"))?;
+    let sibling = sibling.with_context(|| format!("in {SCHEDULES_MAX} orders of tasks this plan never passes"))?;
     let plan_file = path.with_extension("passes.json");
     let page_file = path.with_extension("passes.html");
     files::write(&plan_file, &sibling.text())?;
@@ -95,7 +96,7 @@ fn page_of_passing(plan: &Plan, path: &Path) -> anyhow::Result<String> {
     page.with_context(|| String::from_utf8_lossy(&made.stderr).into_owned())
 }
 
-/// `sim why`
+/// `sim why`: branches a failing run at several moments, to find when its failure became inevitable.
 pub fn why(plan: &Plan, jobs: usize, branches: u64) -> anyhow::Result<ExitCode> {
     let mut lines = Vec::new();
     let outcome = replay(plan, &Filter::default(), &mut |line| lines.push(line));

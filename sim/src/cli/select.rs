@@ -1,4 +1,4 @@
-//! `sim select`
+//! `sim select`: chooses the runs that the test suite executes.
 
 use std::process::ExitCode;
 
@@ -17,8 +17,8 @@ pub struct Select {
 }
 
 impl Select {
-    /// Measures, selects, and writes the lists. Fails if a planted bug is not found or a mark not reached, but writes them
-    /// all the same.
+    /// Measures the candidate runs, selects among them, and writes the lists. Fails if a planted bug is not found or a
+    /// mark (a named coverage point) is not reached, but writes the lists all the same.
     pub fn run(self) -> anyhow::Result<ExitCode> {
         let mut reach = Reach::read()?;
         let kills = Kills::read()?;
@@ -41,7 +41,8 @@ impl Select {
         Ok(if all_found && unreached.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
     }
 
-    /// Returns whether every planted bug was found.
+    /// Searches for seeds that expose the planted bugs, and measures the candidate runs. Returns whether every planted
+    /// bug was found.
     fn hunt_and_measure(&self) -> anyhow::Result<bool> {
         let binary = std::env::current_exe()?;
         eprintln!("hunting the planted bugs");

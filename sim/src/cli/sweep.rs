@@ -1,4 +1,4 @@
-//! `sim sweep`
+//! `sim sweep`: runs scenarios with many seeds, and prints a summary.
 
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, Write};
@@ -48,7 +48,6 @@ pub struct Sweep {
 }
 
 impl Sweep {
-    /// Sweeps.
     pub fn run(self) -> anyhow::Result<ExitCode> {
         let campaign = Campaign {
             binary: std::env::current_exe()?,
@@ -120,7 +119,8 @@ impl Sweep {
         }
     }
 
-    /// Tells of a failure, and keeps the plan of the first one that a checker found.
+    /// Prints a failure in full, and saves the plan of each checker's first failure. `known` holds the checkers that
+    /// have already failed.
     fn report(&self, run: &ChildRun, known: &Mutex<BTreeSet<String>>) {
         let Ok(scenario) = find(&run.scenario) else { return };
         let mut plan = scenario.plan(run.seed);
@@ -138,7 +138,8 @@ impl Sweep {
     }
 }
 
-/// The scenarios that a list of names stands for. A scenario goes before a subject of the same name; `transactions/` is the subject.
+/// Resolves a comma-separated list of scenarios and subjects (folders of scenarios). A scenario takes precedence over a
+/// subject of the same name; `transactions/` is the subject.
 fn chosen(names: &str) -> anyhow::Result<Vec<&'static str>> {
     let mut chosen = Vec::new();
     for name in names.split(',') {

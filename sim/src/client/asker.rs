@@ -1,4 +1,4 @@
-//! Sends the reference model's requests to a broker and reads its answers.
+//! Sends the reference model's requests to a broker, and translates the responses into the model's types.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,10 +14,10 @@ use crate::kit::requests::{self, Pull, SendMessage};
 use crate::model::{Answer, Queue, Request};
 use crate::world::{NodeId, World};
 
-/// How long an answer may take: a deletion syncs several files, each of which a disk may take a second for.
-const ASK_LIMIT: Duration = Duration::from_secs(15);
+/// The timeout of a request. A deletion fsyncs several files, and each fsync may take a second.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// A connection of one client.
+/// A client that sends the reference model's requests to one broker.
 pub struct Asker {
     peer: Peer,
     broker: String,
@@ -26,16 +26,17 @@ pub struct Asker {
 impl Asker {
     /// A client on `node` of the broker called `broker` at `address`.
     pub fn new(world: &World, node: NodeId, address: &str, broker: &str) -> Asker {
-        let peer = Peer::new(world, node, address).with_retry(Retry::never(ASK_LIMIT));
+        let peer = Peer::new(world, node, address).with_retry(Retry::never(REQUEST_TIMEOUT));
         Asker { peer, broker: broker.to_owned() }
     }
 
-    /// Ends the connection.
+    /// Closes the connection.
     pub fn disconnect(&mut self) {
         self.peer.remote.disconnect();
     }
 
-    /// The broker's answer to `client`; `None` if there is none, or one that the model does not know.
+    /// Sends `request` with the client id `client`. Returns `None` if there is no response, or one that the reference
+    /// model does not know.
     pub async fn ask(&mut self, request: &Request, client: &str) -> Option<Answer> {
         let answer = self.peer.call(self.command(request, client)).await.ok()?;
         if let Request::Range((topic, id)) = request {
@@ -49,7 +50,7 @@ impl Asker {
         let named = |(topic, id): &Queue| requests::queue(&self.broker, topic, *id);
         match request {
             Request::Send((topic, id), message, tag) => {
-                // No template: a send must not create a missing topic.
+                // The template topic does not exist, so that the send cannot create a missing topic.
                 let send = SendMessage {
                     template: "none",
                     template_queues: 2,
@@ -76,7 +77,7 @@ impl Asker {
     }
 }
 
-/// What an answer says in the model's words.
+/// Translates a response into the reference model's type; `None` if the model does not know it.
 fn read(request: &Request, answer: &Command) -> Option<Answer> {
     let code = answer.code;
     if code == response::TOPIC_NOT_EXIST {
@@ -97,7 +98,7 @@ fn read(request: &Request, answer: &Command) -> Option<Answer> {
             return Some(Answer::Refused);
         }
         Request::Offset(..) if code == response::QUERY_NOT_FOUND => return Some(Answer::Offset(None)),
-        // A group without members is answered by an error.
+        // For a group without members, the broker responds with an error.
         Request::Members(..) if code != response::SUCCESS => return Some(Answer::Names(BTreeSet::new())),
         _ if code != response::SUCCESS => return None,
         _ => {}

@@ -17,16 +17,16 @@ use crate::world::{NodeId, World};
 
 /// How long a broker may hold a pull.
 const HOLD: Duration = Duration::from_secs(5);
-/// Pause after an answer without messages.
-const BREATH: Duration = Duration::from_millis(20);
+/// The pause after a pull that returns no messages.
+const EMPTY_PULL_PAUSE: Duration = Duration::from_millis(20);
 /// Pause after an error.
 const PAUSE: Duration = Duration::from_millis(300);
 
-/// `sysFlag` of a pull: commit the offset, hold if there is nothing, the subscription comes along.
+/// The bits of a pull's `sysFlag`: commit the offset, use long polling, and the request includes the subscription.
 const COMMIT: i32 = 1;
 const SUSPEND: i32 = 2;
 pub(super) const SUBSCRIPTION: i32 = 4;
-/// Messages that a pull asks for.
+/// The most messages that one pull requests.
 const PULLED_MAX: i32 = 32;
 
 /// A consumer of one queue.
@@ -37,11 +37,11 @@ pub struct Consumer {
     queue: Queue,
     group: String,
     route: Option<Arc<TopicRouteData>>,
-    /// The next offset to pull; `None` if the broker is to be asked for it.
+    /// The next offset to pull; `None` if the committed offset has to be fetched from the broker first.
     next: Option<u64>,
-    /// Of 1,000 messages, how many it hands back.
+    /// Of 1,000 messages, how many the consumer fails and sends back for a retry.
     failures_per_mille: u64,
-    /// How often a message may be handed back.
+    /// The `maxReconsumeTimes` for messages that are sent back.
     tries_max: u32,
 }
 
@@ -49,14 +49,14 @@ pub struct Consumer {
 struct Pulled {
     message: Message,
     offset: u64,
-    /// Where its record lies in the broker's log.
+    /// The record's position in the broker's commit log.
     position: u64,
-    /// How often it was handed back before.
+    /// The message's reconsume times.
     tried: u32,
 }
 
 impl Consumer {
-    /// A member of `group` that has `queue` for itself.
+    /// A member of `group` that is the only consumer of `queue`.
     pub fn new(world: World, node: NodeId, nameservers: &[String], queue: Queue, group: &str) -> Consumer {
         let env = world.env(node);
         let routes = Routes::new(env, nameservers);
@@ -64,25 +64,25 @@ impl Consumer {
         Consumer { world, node, routes, queue, group, route: None, next: None, failures_per_mille: 0, tries_max: 16 }
     }
 
-    /// Lets it hand back so many of 1,000 messages, to get them again later.
+    /// Makes the consumer fail `per_mille` of 1,000 messages, and send them back for a retry.
     pub fn failing(mut self, per_mille: u64) -> Consumer {
         self.failures_per_mille = per_mille;
         self
     }
 
-    /// Lets messages come back so many times; then they go to the dead letters.
+    /// Sets how many times a message is retried before it becomes a dead letter.
     pub fn trying(mut self, times: u32) -> Consumer {
         self.tries_max = times;
         self
     }
 
-    /// Consumes until it is dropped.
+    /// Consumes until the future is dropped.
     pub async fn run(mut self) {
         loop {
             match self.step().await {
                 Ok(()) => {}
                 Err(_) => {
-                    // As after a rebalance: what is known about the broker is forgotten.
+                    // Forget the route and the offset, as a client does after a rebalance.
                     self.route = None;
                     self.next = None;
                     self.routes.env().clock.sleep(PAUSE).await;
@@ -91,7 +91,7 @@ impl Consumer {
         }
     }
 
-    /// Reads the whole queue from its beginning and adds what lies there to the history. For the end of a run.
+    /// Reads the whole queue from its beginning and adds each stored message to the history. For the end of a run.
     pub async fn find_all(mut self) -> Result<(), ClientError> {
         let mut next = 0;
         loop {
@@ -143,8 +143,8 @@ impl Consumer {
                     }
                 }
             }
-            // A broker that holds no more pulls answers at once, and would be asked without end.
-            response::PULL_NOT_FOUND => self.routes.env().clock.sleep(BREATH).await,
+            // A broker at its limit of long polls responds at once. The pause prevents a busy loop.
+            response::PULL_NOT_FOUND => self.routes.env().clock.sleep(EMPTY_PULL_PAUSE).await,
             response::PULL_RETRY_IMMEDIATELY | response::PULL_OFFSET_MOVED => {}
             _ => return Err(ClientError::Refused(answer)),
         }
@@ -160,7 +160,7 @@ impl Consumer {
         self.world.history().add(self.node, began);
     }
 
-    /// Which messages it hands back follows from their numbers alone.
+    /// Whether the consumer fails this message. That depends only on the message's number and the group.
     fn hands_back(&self, message: Message) -> bool {
         self.failures_per_mille > 0 && Stream::new(message, &self.group).chance(self.failures_per_mille)
     }
@@ -187,7 +187,7 @@ impl Consumer {
         self.route.clone().ok_or(ClientError::NoRoute)
     }
 
-    /// The group's offset, or the queue's beginning if it has none.
+    /// The group's committed offset, or 0 if it has none.
     async fn committed(&mut self, route: &TopicRouteData) -> Result<u64, ClientError> {
         let ask = requests::query_offset(&self.group, &self.queue.topic, self.queue.id, true);
         let answer = self.routes.ask(route, &self.queue.broker, ask, CALL_LIMIT).await?;
@@ -198,7 +198,7 @@ impl Consumer {
         }
     }
 
-    /// The messages of a body. One that is damaged is a broken promise.
+    /// Decodes the messages in the body of a pull response. A corrupt message is reported as a violation.
     fn records(&self, body: &[u8]) -> Vec<Pulled> {
         let mut records = Vec::new();
         for record in iterate(body, BodyCrc::Verify) {

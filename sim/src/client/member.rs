@@ -1,4 +1,4 @@
-//! A client of one broker that says and asks everything beside sending: membership, locks, offsets, topics.
+//! A client of one broker for requests other than sends: group membership, queue locks, offsets and topics.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,11 +17,11 @@ use crate::kit::peer::{number, pull_one};
 use crate::kit::requests::{self, Pull};
 use crate::world::{NodeId, World};
 
-/// How long a client trusts in a lock, counted from its request: RocketMQ's clients count from the answer, which is as
-/// good while answers are quick.
+/// How long a client assumes that it holds a queue lock, measured from its request. RocketMQ's clients measure from the
+/// response, which is equivalent while responses are quick.
 pub const LOCK_TRUST: Duration = Duration::from_secs(30);
 
-/// A member of a group, or an operator.
+/// A client that acts as a member of a consumer group, or as an operator.
 pub struct Member {
     world: World,
     node: NodeId,
@@ -46,30 +46,30 @@ impl Member {
         }
     }
 
-    /// A queue of the topic at its broker.
+    /// The queue `id` of [`TOPIC`] at this client's broker.
     pub fn queue(&self, id: u32) -> Queue {
         Queue::new(&self.broker, TOPIC, id)
     }
 
-    /// Which connection it uses: another number is another one.
+    /// A number that changes with each new connection.
     pub fn connection(&self) -> u64 {
         self.remote.connections()
     }
 
-    /// Lets go of the connection, and so leaves the group until its next heartbeat; the next request makes a new one.
+    /// Closes the connection, and so leaves the group until the next heartbeat. The next request reconnects.
     pub fn disconnect(&mut self) {
         self.note(Event::Left(self.group.clone(), self.client.clone()));
         self.remote.disconnect();
     }
 
-    /// Says that it is there; true if it was heard.
+    /// Sends a heartbeat; true if it was acknowledged.
     pub async fn beat(&mut self) -> bool {
-        // What the broker makes of a heartbeat is unknown if no answer comes, so it counts from here on.
+        // A heartbeat may take effect even if no response comes, so the history records the join before the request.
         self.note(Event::Joined(self.group.clone(), self.client.clone()));
         self.ask(requests::consumer_heartbeat(&self.group, &self.client, &[TOPIC])).await.is_some()
     }
 
-    /// Says goodbye to the group.
+    /// Unregisters from the consumer group, and closes the connection.
     pub async fn leave(&mut self) {
         let request = requests::unregister(&self.client, None, Some(&self.group));
         self.note(Event::Left(self.group.clone(), self.client.clone()));
@@ -77,7 +77,7 @@ impl Member {
         self.remote.disconnect();
     }
 
-    /// Asks who is in the group.
+    /// Fetches the group's client ids, and records them in the history.
     pub async fn members(&mut self) {
         let ask = GetConsumerListByGroup { consumer_group: (*self.group).into() };
         let Some(answer) = self.ask(Command::request(request::GET_CONSUMER_LIST_BY_GROUP).with_ext(&ask)).await else {
@@ -88,7 +88,7 @@ impl Member {
         self.note(Event::Members(self.group.clone(), ids));
     }
 
-    /// Locks queues, or renews what it holds of them.
+    /// Locks queues, or renews the locks that this client holds.
     pub async fn lock(&mut self, queues: &[Queue]) {
         let until = self.world.now() + LOCK_TRUST;
         let Some(answer) = self.ask(requests::lock(&self.group, &self.client, queues.iter().map(named))).await else {
@@ -106,7 +106,7 @@ impl Member {
         }
     }
 
-    /// Gives queues back, also ones that it does not hold.
+    /// Unlocks queues, even ones that this client does not hold.
     pub async fn unlock(&mut self, queues: &[Queue]) {
         for queue in queues {
             if self.held.remove(queue) {
@@ -116,12 +116,12 @@ impl Member {
         self.ask(requests::unlock(&self.group, &self.client, queues.iter().map(named))).await;
     }
 
-    /// Whether it believes that it holds a queue.
+    /// Whether this client believes that it holds the queue's lock.
     pub fn holds(&self, queue: &Queue) -> bool {
         self.held.contains(queue)
     }
 
-    /// Believes in no lock any more; nobody is told.
+    /// Forgets all locks locally, without unlocking them at the broker.
     pub fn forget(&mut self) {
         self.held.clear();
     }
@@ -136,31 +136,33 @@ impl Member {
         done
     }
 
-    /// Commits an offset of a queue that another member has taken over; that must change nothing.
+    /// Commits an offset without recording it in the history. For a queue that another member has taken over, where the
+    /// commit must change nothing.
     pub async fn commit_late(&mut self, queue: &Queue, offset: u64) -> bool {
         self.ask(requests::commit(&self.group, &queue.topic, queue.id, offset)).await.is_some()
     }
 
-    /// Asks for the group's offset.
+    /// Fetches the group's committed offset, and records it in the history.
     pub async fn offset(&mut self, queue: &Queue) -> Option<u64> {
         let request = requests::query_offset(&self.group, &queue.topic, queue.id, false);
         let answer = self.remote.call(request, CALL_LIMIT).await.ok()?;
-        let told = match answer.code {
+        let offset = match answer.code {
             response::SUCCESS => number(&answer, "offset"),
             response::QUERY_NOT_FOUND => None,
             _ => return None,
         };
-        self.note(Event::Offset(self.group.clone(), queue.clone(), told));
-        told
+        self.note(Event::Offset(self.group.clone(), queue.clone(), offset));
+        offset
     }
 
-    /// Pulls at an offset and drops what comes: from then on the queue is its own. True if there was an answer.
+    /// Pulls at an offset and discards the result, so that the broker sees this client as the queue's consumer. True if
+    /// there was a response.
     pub async fn pull(&mut self, queue: &Queue, from: u64) -> bool {
         let request = Pull { topic: &queue.topic, ..pull_one(&self.group, queue.id, from) }.command();
         self.remote.call(request, CALL_LIMIT).await.is_ok()
     }
 
-    /// Asks for a queue's range.
+    /// Fetches a queue's minimum and maximum offsets, and records them in the history.
     pub async fn range(&mut self, queue: &Queue) -> Option<(u64, u64)> {
         let asked = self.world.now();
         let min = self.ask(requests::min_offset(&queue.topic, queue.id)).await?;
@@ -171,7 +173,7 @@ impl Member {
         Some((min, max))
     }
 
-    /// Makes a topic, or changes it; true if that was acknowledged.
+    /// Creates or updates a topic; true if that was acknowledged.
     pub async fn make_topic(&mut self, topic: &str) -> bool {
         let made = self.ask(requests::make_topic_as_mqadmin(topic, 1)).await.is_some();
         if made {
@@ -180,7 +182,7 @@ impl Member {
         made
     }
 
-    /// Asks whether a topic is there.
+    /// Queries whether a topic exists, and records the result in the history.
     pub async fn see_topic(&mut self, topic: &str) {
         let mut ask = Command::request(request::GET_TOPIC_CONFIG);
         ask.ext.push("topic", topic);
@@ -191,12 +193,12 @@ impl Member {
         }
     }
 
-    /// Asks the broker to delete files whose time is over, now.
+    /// Makes the broker delete its expired commit log segments now.
     pub async fn delete_expired(&mut self) {
         self.ask(Command::request(request::DELETE_EXPIRED_COMMITLOG)).await;
     }
 
-    /// The answer, if there is one and it is a success.
+    /// Sends a request, and returns the response if it is a success.
     async fn ask(&mut self, request: Command) -> Option<Command> {
         let answer = self.remote.call(request, CALL_LIMIT).await.ok()?;
         (answer.code == response::SUCCESS).then_some(answer)

@@ -1,4 +1,4 @@
-//! Sends messages and records what became of them.
+//! A producer that sends messages and records the outcome of each send in the history.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,15 +15,15 @@ use crate::plan::{Manner, Send};
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
-/// Seconds of RocketMQ's first delay levels.
+/// RocketMQ's first four delay levels, in seconds.
 const DELAYS: [u64; 4] = [1, 5, 10, 30];
 
-/// The delay that a level stands for; 0 is none.
+/// The delay of a delay level; `None` for level 0.
 fn delay(level: u32) -> Option<Duration> {
     level.checked_sub(1).and_then(|index| DELAYS.get(index as usize)).map(|seconds| Duration::from_secs(*seconds))
 }
 
-/// A producer on a node.
+/// A remoting producer on a simulated machine.
 pub struct Producer {
     world: World,
     node: NodeId,
@@ -31,14 +31,14 @@ pub struct Producer {
     nameservers: Vec<String>,
     topic: String,
     route: Option<Arc<TopicRouteData>>,
-    /// The only broker it sends to.
+    /// If set, the producer sends only to this broker.
     broker: Option<String>,
-    /// Its messages have keys of their own.
+    /// Whether each message gets a `UNIQ_KEY` property.
     keyed: bool,
 }
 
 impl Producer {
-    /// A producer of `topic`, which exists or is made by the first send.
+    /// A producer of `topic`, which exists or is created by the first send.
     pub fn new(world: World, node: NodeId, nameservers: &[String], topic: &str) -> Producer {
         let env = world.env(node);
         let routes = Routes::new(env, nameservers);
@@ -55,7 +55,7 @@ impl Producer {
         }
     }
 
-    /// Lets it send to the queues of one broker only.
+    /// Restricts the producer to the queues of one broker.
     pub fn only_to(mut self, broker: &str) -> Producer {
         self.broker = Some(broker.to_owned());
         self
@@ -67,12 +67,13 @@ impl Producer {
         self
     }
 
-    /// Sends one message once; true if it was acknowledged. A broker that did not answer is looked up anew next time.
+    /// Sends one message without retries; true if it was acknowledged. After a failure, the next send fetches the route
+    /// again.
     pub async fn send(&mut self, send: &Send) -> bool {
         self.send_burst(std::slice::from_ref(send)).await == 1
     }
 
-    /// Sends messages to the broker of the first, in one write; says how many were acknowledged.
+    /// Sends all messages in one socket write, to the broker chosen for the first. Returns how many were acknowledged.
     pub async fn send_burst(&mut self, burst: &[Send]) -> u64 {
         let Some((route, broker, id)) = self.choose(burst[0].queue).await else {
             sometimes!("a client found no route");
@@ -81,7 +82,7 @@ impl Producer {
         burst.iter().for_each(|send| self.world.history().add(self.node, Event::Sending(send.message)));
         let parts: Vec<&[Send]> = burst.chunk_by(|_, next| next.manner == Manner::Batched).collect();
         let queues = route.queue_datas.iter().find(|data| data.broker_name == broker).map_or(1, queues_used);
-        // The first goes where it was chosen to, the others to any queue beside that.
+        // The first message goes to the chosen queue, and the others to any queue of the same broker.
         let id_of = |send: &Send| (id + send.queue.abs_diff(burst[0].queue) as i32) % queues;
         let mut requests: Vec<Command> = parts.iter().map(|part| self.request(part, id_of(&part[0]))).collect();
         let mut answers = vec![None; requests.len()];
@@ -89,7 +90,7 @@ impl Producer {
             burst.iter().for_each(|send| self.ended(send, Event::Refused(send.message)));
             return 0;
         };
-        // What was not answered is unknown, whatever the error.
+        // The error does not matter: each send without a response is recorded as having an unknown outcome.
         let _ = master.call_all(&mut requests, &mut answers, CALL_LIMIT).await;
         let mut acknowledged = 0;
         for (part, answer) in parts.into_iter().zip(&answers) {
@@ -109,7 +110,7 @@ impl Producer {
         acknowledged
     }
 
-    /// Records what became of a send.
+    /// Records the outcome of a send in the history, and drops the cached route after a failure.
     fn ended(&mut self, send: &Send, event: Event) {
         if matches!(event, Event::Refused(_) | Event::Unknown(_)) && send.manner != Manner::Oneway {
             sometimes!(matches!(event, Event::Refused(_)), "a send was refused");
@@ -119,7 +120,7 @@ impl Producer {
         self.world.history().add(self.node, event);
     }
 
-    /// Takes a message back when its time has nearly come, or sooner.
+    /// Spawns a task that recalls a timed message after `send.recall_ms`.
     fn recall_later(&self, send: &Send, route: Arc<TopicRouteData>, broker: String, handle: String) {
         let world = self.world.clone();
         let node = self.node;
@@ -140,7 +141,8 @@ impl Producer {
         });
     }
 
-    /// A queue to send to: any of the topic's, or of the template's while the topic does not exist.
+    /// Picks a queue to send to, and returns the route, the broker name and the queue id. While the topic does not
+    /// exist, the route is that of the template topic TBW102.
     async fn choose(&mut self, queue: u32) -> Option<(Arc<TopicRouteData>, String, i32)> {
         if self.route.is_none() {
             self.route = match self.routes.route(&self.topic).await {
@@ -194,7 +196,7 @@ impl Producer {
             (0, millis) => format!("TIMER_DELAY_MS\u{1}{millis}\u{2}"),
             (level, _) => format!("DELAY\u{1}{level}\u{2}"),
         };
-        // So that every run has something in its index, and tags in its queues.
+        // Every eighth message gets a key and a tag, so that each run has index entries and tag hashes.
         if send.message.is_multiple_of(8) {
             properties.push_str(&format!("TAGS\u{1}eighth\u{2}KEYS\u{1}{}\u{2}", send.message));
         }
@@ -205,13 +207,14 @@ impl Producer {
     }
 }
 
-/// How many of a broker's queues are sent to.
+/// How many of a broker's write queues the producer uses.
 fn queues_used(data: &QueueData) -> i32 {
     data.write_queue_nums.min(4)
 }
 
-/// What an answer says about a message, which lies at the `place` of the queue and offset that it names. Only codes that are
-/// given before anything is stored prove that it is not.
+/// Translates the response to a send into an event of the history. `place` builds the message's location from the
+/// response's queue id and offset. Only codes that a broker returns before it stores anything prove that the message is
+/// not stored.
 fn outcome(send: &Send, answer: &Command, place: impl Fn(u32, u64) -> Place) -> Event {
     let message = send.message;
     let number = |name: &str| answer.ext(name).and_then(|value| value.parse::<u64>().ok());

@@ -1,4 +1,4 @@
-//! Requests to one server, and their answers.
+//! A minimal remoting client: requests to one server, and their responses.
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
@@ -11,7 +11,7 @@ use metaq::proto::remoting::{frame, request, Command, Serialization};
 
 use crate::security;
 
-/// A server and the connection to it, made when it is needed.
+/// A connection to one server, which is opened on demand.
 pub struct Remote {
     env: Env,
     address: String,
@@ -23,7 +23,7 @@ pub struct Remote {
     /// Codes of the requests that the server has sent.
     requests: BTreeSet<i32>,
     back_checks: Vec<Command>,
-    /// Who signs its requests. At first that is the administrator, if the plan has users.
+    /// The user who signs the requests. Initially that is the administrator, if the run has access control.
     pub(crate) user: Option<Credentials>,
 }
 
@@ -46,29 +46,30 @@ impl Remote {
         }
     }
 
-    /// How many connections it has made.
+    /// The number of connections opened so far.
     pub fn connections(&self) -> u64 {
         self.connections
     }
 
-    /// The codes of the server's own requests that came before the last response, since this was last called.
+    /// Takes the codes of the requests that the server has sent to this client since the last call. Such requests are
+    /// read only while the client waits for a response.
     pub(crate) fn take_requests(&mut self) -> BTreeSet<i32> {
         std::mem::take(&mut self.requests)
     }
 
-    /// The back-checks among those requests.
+    /// Takes the transaction back-checks that the server has sent since the last call.
     pub(crate) fn take_back_checks(&mut self) -> Vec<Command> {
         std::mem::take(&mut self.back_checks)
     }
 
-    /// Lets go of the connection.
+    /// Closes the connection.
     pub fn disconnect(&mut self) {
         self.stream = None;
         self.received.clear();
     }
 
-    /// Sends a request and waits for its answer, for `limit` in all. After an error the connection is closed, and
-    /// whether the server has carried the request out is unknown.
+    /// Sends a request and waits for its response, for `limit` in all. After an error the connection is closed, and it
+    /// is unknown whether the server has executed the request.
     pub async fn call(&mut self, request: Command, limit: Duration) -> io::Result<Command> {
         let mut answers = [None];
         self.call_all(&mut [request], &mut answers, limit).await?;
@@ -76,8 +77,8 @@ impl Remote {
         answer.ok_or_else(|| io::Error::other("a one-way request has no answer"))
     }
 
-    /// As [`Remote::call`], with several requests in one write. Answers go to the places of their requests as they come, so
-    /// some may be there after an error.
+    /// As [`Remote::call`], with several requests in one write. Each response is stored at its request's index in
+    /// `answers` as it arrives, so some may be there after an error.
     pub async fn call_all(
         &mut self,
         requests: &mut [Command],
@@ -120,7 +121,7 @@ impl Remote {
                 let command = Command::decode(&frame).map_err(io::Error::other)?;
                 let len = frame.len;
                 self.received.drain(..len);
-                // Servers may ask something too; these clients do not answer.
+                // Servers send requests too. This client records them and does not respond.
                 if !command.is_response() {
                     self.requests.insert(command.code);
                     self.back_checks

@@ -1,4 +1,4 @@
-//! Where brokers are: what the NameServers say.
+//! Fetches routes from the NameServers, and sends requests to the masters in those routes.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,45 +13,45 @@ use super::Remote;
 /// How long a request to a server may take.
 pub const CALL_LIMIT: Duration = Duration::from_secs(3);
 
-/// Why a client could not do something.
+/// Why a client's request failed.
 #[derive(Debug)]
 pub enum ClientError {
-    /// The server did not answer, or the connection broke: whether it did what was asked is unknown.
+    /// The request timed out, or the connection broke. It is unknown whether the server has executed the request.
     NoAnswer(io::Error),
-    /// It answered with another code than success.
+    /// The server responded with an error code.
     Refused(Command),
     /// No NameServer knows a broker for the topic.
     NoRoute,
 }
 
-/// Routes and connections of one client.
+/// One client's connections to NameServers and brokers.
 pub struct Routes {
     env: Env,
     nameservers: Vec<Remote>,
-    /// The NameServer asked last; the next one is tried when it fails.
+    /// The index of the NameServer in use. The next one is tried when it fails.
     current: usize,
     brokers: BTreeMap<String, Remote>,
     wants_member_addresses: bool,
 }
 
 impl Routes {
-    /// A client that asks these NameServers.
+    /// A client that gets its routes from these NameServers.
     pub fn new(env: Env, nameservers: &[String]) -> Routes {
         let nameservers = nameservers.iter().map(|address| Remote::new(env.clone(), address.clone())).collect();
         Routes { env, nameservers, current: 0, brokers: BTreeMap::new(), wants_member_addresses: false }
     }
 
-    /// Asks for the brokers' own addresses, also where a group has a service address.
+    /// Requests routes with the individual brokers' addresses, even where a replica group has a service address, such
+    /// as a load balancer's.
     pub fn of_members(self) -> Routes {
         Routes { wants_member_addresses: true, ..self }
     }
 
-    /// The doors of the client's node.
     pub fn env(&self) -> &Env {
         &self.env
     }
 
-    /// The route of a topic from the NameServer asked last, or from the next one that answers.
+    /// Fetches a topic's route from the NameServer in use, or from the next one that responds.
     pub async fn route(&mut self, topic: &str) -> Result<TopicRouteData, ClientError> {
         let mut error = ClientError::NoRoute;
         for _ in 0..self.nameservers.len() {
@@ -74,7 +74,7 @@ impl Routes {
         Err(error)
     }
 
-    /// Asks the master of a broker of `route`.
+    /// Sends a request to the master that `route` lists for `broker`.
     pub async fn ask(
         &mut self,
         route: &TopicRouteData,
@@ -86,7 +86,7 @@ impl Routes {
         master.call(request, limit).await.map_err(ClientError::NoAnswer)
     }
 
-    /// The master of a broker of `route`, if it has one.
+    /// The connection to the master that `route` lists for `broker`, if it lists one.
     pub fn master(&mut self, route: &TopicRouteData, broker: &str) -> Option<&mut Remote> {
         let address = route.broker_datas.iter().find(|data| data.broker_name == broker)?.broker_addrs.get(&0)?;
         let env = &self.env;

@@ -1,4 +1,4 @@
-//! A gRPC client with the habits of the official SDKs: it stays with one endpoint until that connection fails. Behind a
+//! A gRPC client that behaves like the official SDKs: it stays with one endpoint until that connection fails. Behind a
 //! proxy, each of its calls takes a new connection to the next endpoint.
 
 use std::pin::pin;
@@ -20,22 +20,23 @@ pub(crate) const KEEP_ALIVE: Duration = Duration::from_secs(30);
 const AVOIDED_FOR: Duration = Duration::from_secs(10);
 
 pub(crate) struct Sdk {
-    /// Its client id.
+    /// The client id.
     pub name: String,
     pub user: Option<Credentials>,
     pub is_proxied: bool,
-    /// How many connections it has tried.
+    /// The number of connection attempts so far.
     pub attempts: usize,
     world: World,
     env: Env,
-    /// Each with the time until which the proxy avoids it. The first is the next one.
+    /// The endpoints' addresses in the order in which they are tried, each with the time until which the proxy avoids
+    /// it.
     endpoints: Vec<(String, Duration)>,
-    /// With the time of the last response.
+    /// The open connection, with the time of its last response.
     channel: Option<(Channel, Duration)>,
 }
 
 impl Sdk {
-    /// It runs on `node` as the administrator, and takes the ports of these `members` in turn.
+    /// A client on `node` that signs as the administrator, and tries the gRPC ports of `members` in turn.
     pub fn new(world: &World, node: NodeId, name: &str, members: &[NodeId]) -> Sdk {
         let endpoint = |member: &NodeId| (format!("{}:{GRPC_PORT}", world.ip(*member)), Duration::ZERO);
         Sdk {
@@ -55,7 +56,8 @@ impl Sdk {
         self.with_channel(async |channel| channel.call(request, CALL_LIMIT).await).await.ok()
     }
 
-    /// The code of the response. A refusal of the signature counts as UNAUTHORIZED in either of its forms.
+    /// Sends a request and returns the response's status code. A rejected signature gives UNAUTHORIZED, whether it
+    /// comes as a status or as a transport error.
     pub async fn code<T: Rpc>(&mut self, request: &T) -> Option<i32> {
         let call = async |channel: &Channel| channel.raw(T::METHOD.name(), frame::encode(request), CALL_LIMIT).await;
         match self.with_channel(call).await {
@@ -71,7 +73,7 @@ impl Sdk {
         self.code(request).await == Some(code::OK)
     }
 
-    /// `None` after an error.
+    /// Receives messages; `None` after an error.
     pub async fn receive(&mut self, request: &ReceiveMessageRequest) -> Option<Vec<Message>> {
         let limit =
             CALL_LIMIT + Duration::from_millis(request.long_polling_timeout.as_ref().map_or(0, Time::ms) as u64);
@@ -79,19 +81,20 @@ impl Sdk {
         [code::OK, code::MESSAGE_NOT_FOUND].contains(&status.code).then_some(messages)
     }
 
-    /// Neither a refusal nor one time-out makes it give up its connection.
+    /// Runs `call` on the connection, and connects first if needed. Without a proxy, the connection stays open after an
+    /// error response or a single timeout.
     pub async fn with_channel<T>(
         &mut self,
         call: impl AsyncFnOnce(&Channel) -> Result<T, GrpcError>,
     ) -> Result<T, GrpcError> {
-        let (channel, heard) = match self.channel.take() {
+        let (channel, last_response) = match self.channel.take() {
             Some(open) => open,
             None => (self.connect().await.inspect_err(|_| self.avoid())?, self.world.now()),
         };
         let outcome = call(&channel.named(&self.name).signed_by(self.user.as_ref())).await;
         match outcome {
-            Err(GrpcError::TimedOut) if !self.is_proxied && self.world.now() < heard + KEEP_ALIVE => {
-                self.channel = Some((channel, heard));
+            Err(GrpcError::TimedOut) if !self.is_proxied && self.world.now() < last_response + KEEP_ALIVE => {
+                self.channel = Some((channel, last_response));
             }
             Err(GrpcError::Broken(_) | GrpcError::TimedOut) => self.avoid(),
             _ => self.channel = (!self.is_proxied).then(|| (channel, self.world.now())),
@@ -111,7 +114,7 @@ impl Sdk {
         }
     }
 
-    /// The last endpoint has failed.
+    /// Makes the proxy avoid the endpoint that was used last, because it has failed.
     fn avoid(&mut self) {
         if let Some((_, until)) = self.endpoints.last_mut().filter(|_| self.is_proxied) {
             *until = self.world.now() + AVOIDED_FOR;

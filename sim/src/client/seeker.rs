@@ -20,10 +20,11 @@ use crate::random::Stream;
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
-/// A broker without faults has indexed all that it had within this time.
+/// A broker without faults indexes all of its stored messages within this time.
 const INDEXED_WITHIN: Duration = Duration::from_secs(30);
 
-/// What monitoring asks of a broker in whatever state. Nobody judges the answers; the broker has to survive the questions.
+/// The requests that monitoring tools send to a broker in any state. The responses are not checked; the broker only has
+/// to survive the requests.
 const MONITORING: &[i32] = &[
     request::GET_BROKER_RUNTIME_INFO,
     request::GET_BROKER_HA_STATUS,
@@ -40,22 +41,24 @@ const MONITORING: &[i32] = &[
     request::VIEW_BROKER_STATS_DATA,
 ];
 
-/// Asks one broker.
+/// A client that looks up messages at one broker, and checks that the results agree.
 pub struct Seeker {
     world: World,
     remote: Remote,
-    /// What the broker has said, and over which connection: the next one may lead to another process.
-    said: (Lookups, u64),
+    /// The lookup checker's state, and the number of the connection that it is valid for. The next connection may reach
+    /// another process.
+    lookups: (Lookups, u64),
 }
 
 impl Seeker {
-    /// One on `node` that asks the broker on that machine, be it a master or a slave.
+    /// A client on `node` of the broker on the machine `broker`, be it a master or a slave.
     pub fn new(world: &World, node: NodeId, broker: NodeId) -> Seeker {
         let remote = Remote::new(world.env(node), format!("{}:{BROKER_PORT}", world.ip(broker)));
-        Seeker { world: world.clone(), remote, said: Default::default() }
+        Seeker { world: world.clone(), remote, lookups: Default::default() }
     }
 
-    /// Looks into these queues until it is dropped, at their newest messages as often as at any.
+    /// Looks up messages of these queues until the future is dropped. Half of the lookups are for a queue's newest
+    /// message.
     pub async fn run(mut self, queues: Vec<Queue>, mut random: Stream, pause_ms: u64) {
         loop {
             self.world.sleep(Duration::from_millis(random.below(pause_ms + 1))).await;
@@ -69,7 +72,8 @@ impl Seeker {
         }
     }
 
-    /// The first message of a queue, the last and one in between must be found in every way. For the end of a run.
+    /// Checks that the first message of a queue, the last and one in between are found by key, by id and by time. For
+    /// the end of a run.
     pub async fn find_some(&mut self, queue: &Queue, random: &mut Stream) -> Result<(), Violation> {
         let deadline = self.world.now() + INDEXED_WITHIN;
         for per_mille in [1_000, random.below(1_000), 0] {
@@ -93,13 +97,14 @@ impl Seeker {
         Ok(())
     }
 
-    /// True if the message was found in every way; false if it is not indexed yet, or there was no clear answer.
+    /// True if the message was found by key, by id and by time. False if it is not indexed yet, or there was no clear
+    /// response.
     async fn look(&mut self, queue: &Queue, offset: u64) -> Result<bool, Violation> {
         let Some(sight) = self.sight(queue, offset).await else { return Ok(false) };
-        if self.said.1 != self.remote.connections() {
-            self.said = (Lookups::default(), self.remote.connections());
+        if self.lookups.1 != self.remote.connections() {
+            self.lookups = (Lookups::default(), self.remote.connections());
         }
-        let found = self.said.0.look(&sight);
+        let found = self.lookups.0.look(&sight);
         sometimes!(matches!(found, Ok(false)), "a message was looked for before it was indexed");
         match found {
             Err(_) if may_be_corrupt(&self.world, &queue.broker) => Ok(false),
@@ -107,7 +112,8 @@ impl Seeker {
         }
     }
 
-    /// `None` unless all was answered, and the record and the one before it were there all the time.
+    /// Looks up one record by offset, key, id and time. Returns `None` if a request got no clear response, or if the
+    /// record or its predecessor was deleted meanwhile.
     async fn sight(&mut self, queue: &Queue, offset: u64) -> Option<Sight> {
         let before = match offset.checked_sub(1) {
             Some(before) => self.pulled(queue, before).await?,
@@ -129,7 +135,7 @@ impl Seeker {
 
     async fn range(&mut self, queue: &Queue) -> Option<(u64, u64)> {
         let min = self.offset(requests::min_offset(&queue.topic, queue.id)).await?;
-        // Without the field `committed`, as older clients ask.
+        // This request lacks the field `committed`, like those of older clients.
         let max = Command { code: request::GET_MAX_OFFSET, ..requests::min_offset(&queue.topic, queue.id) };
         Some((min, self.offset(max).await?))
     }
@@ -155,7 +161,7 @@ impl Seeker {
     async fn by_id(&mut self, position: u64) -> Option<Option<Record>> {
         let view = ViewMessageById { offset: position as i64, topic: None };
         let answer = self.ask(Command::request(request::VIEW_MESSAGE_BY_ID).with_ext(&view)).await?;
-        // Only the words tell this from a disk that fails.
+        // Only the remark distinguishes a missing message from a disk error.
         let is_missing = answer.remark.as_ref().is_some_and(|remark| remark.starts_with("can not find message"));
         (answer.code == response::SUCCESS || is_missing).then(|| records(&answer).pop())
     }
@@ -176,7 +182,7 @@ impl Seeker {
     }
 }
 
-/// One of [`MONITORING`], with the fields of all.
+/// A request with one of the [`MONITORING`] codes. It has the header fields that any of them needs.
 fn monitoring(code: i32, queue: &Queue) -> Command {
     let of_queue = Command::request(code).with("topic", &queue.topic).with("queueId", &queue.id.to_string());
     let of_group = of_queue.with("consumerGroup", GROUP).with("group", GROUP).with("index", "0").with("count", "8");

@@ -1,5 +1,5 @@
-//! A remoting client with the habits of RocketMQ's own: it stays with one NameServer until that connection fails, and
-//! asks for routes every 30 s, not after a failure.
+//! A remoting client that behaves like RocketMQ's Java client: it stays with one NameServer until that connection
+//! fails, and fetches routes every 30 s, not after a failure.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -17,20 +17,20 @@ use crate::world::{NodeId, World};
 /// The time between two requests for a route.
 pub(crate) const POLL_EVERY: Duration = Duration::from_secs(30);
 
-/// A broker as the last route gave it.
+/// A broker's master, according to the last route.
 #[derive(Clone)]
 pub(crate) struct Master {
     address: String,
     pub write_queues: i32,
 }
 
-/// The client of one topic.
+/// A client of one topic that changes its NameServer and refreshes its route only as late as RocketMQ's client does.
 pub(crate) struct Stubborn {
     world: World,
     node: NodeId,
     user: String,
     topic: String,
-    /// It asks the first.
+    /// The client uses the first NameServer, and rotates the list after a failure.
     nameservers: Vec<Remote>,
     next_poll: Duration,
     masters: BTreeMap<String, Master>,
@@ -59,7 +59,8 @@ impl Stubborn {
         }
     }
 
-    /// By broker name. While it knows of none, it asks each time.
+    /// The masters of the cached route, by broker name. Refreshes the route first if the next poll is due, or if no
+    /// master is known.
     pub async fn masters(&mut self) -> &BTreeMap<String, Master> {
         if self.masters.is_empty() || self.next_poll <= self.world.now() {
             while self.next_poll <= self.world.now() {
@@ -70,7 +71,7 @@ impl Stubborn {
         &self.masters
     }
 
-    /// The response of a broker's master, which may hold the request for so long.
+    /// Sends a request to a broker's master. `hold` is added to the timeout, for long polling.
     pub async fn call(&mut self, broker: &str, request: Command, hold: Duration) -> Option<Command> {
         let address = self.masters().await.get(broker)?.address.clone();
         let remote = self.connections.entry(address).or_insert_with_key(|address| {
@@ -81,18 +82,18 @@ impl Stubborn {
         remote.call(request, hold + CALL_LIMIT).await.ok()
     }
 
-    /// The response, if it is a success.
+    /// Sends a request to a broker's master, and returns the response if it is a success.
     pub async fn ask(&mut self, broker: &str, request: Command) -> Option<Command> {
         self.call(broker, request, Duration::ZERO).await.filter(|answer| answer.code == response::SUCCESS)
     }
 
-    /// Those that have come since this was last called.
+    /// Takes the transaction back-checks that have arrived since the last call.
     pub fn take_back_checks(&mut self) -> Vec<Command> {
         self.connections.values_mut().flat_map(Remote::take_back_checks).collect()
     }
 
-    /// A closed connection leads to the next NameServer at once, a silent one costs this poll. The old route stays unless
-    /// a new one comes.
+    /// Fetches the route. After a closed connection the next NameServer is tried at once, but after a timeout only at
+    /// the next poll. The old route stays unless a new one comes.
     async fn poll(&mut self) {
         for _ in 0..=self.nameservers.len() {
             match self.nameservers[0].call(requests::route(&self.topic), CALL_LIMIT).await {

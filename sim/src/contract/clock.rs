@@ -1,4 +1,4 @@
-//! Time.
+//! Conformance checks for the `Clock` trait.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ async fn sleeps_long_enough(place: Place) {
     let clock = place.server.clock;
     let began = clock.monotonic();
     clock.sleep(STEP).await;
-    // Resolution is a millisecond.
+    // The clock's resolution is one millisecond.
     assert!(clock.monotonic() - began + Duration::from_millis(1) >= STEP);
 }
 

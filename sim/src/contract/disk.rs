@@ -1,4 +1,4 @@
-//! Files and directories.
+//! Conformance checks for the `Disk` trait: files, directories and mappings.
 
 use std::io::ErrorKind::{AlreadyExists, NotADirectory, NotFound};
 use std::sync::Arc;

@@ -1,8 +1,9 @@
-//! What the product may rely on at its doors, as checks that run on the simulated world and on the real one: loopback TCP,
-//! a real file system, the system's clock. A simulator that is kinder or stranger than the world proves nothing.
+//! A conformance suite for the I/O traits of `metaq::env`. The same checks run on the simulator and on the real system:
+//! loopback TCP, a real file system, the system's clock. A simulator that is more lenient or behaves differently would
+//! prove nothing.
 //!
-//! Left out is what the product does not do and the two worlds do differently: opening a directory as a file,
-//! and a second lock of one process (a lock of the real world excludes other processes only).
+//! The suite leaves out two operations that the product does not use, and in which the two differ: opening a directory
+//! as a file, and a second file lock of one process (a real lock excludes other processes only).
 
 mod clock;
 mod disk;
@@ -14,20 +15,20 @@ use std::path::{Path, PathBuf};
 use futures::future::LocalBoxFuture;
 use metaq::env::Env;
 
-/// Where a contract is checked: an empty directory, and two machines, which may be one.
+/// The fixture of one conformance check: an empty directory, and two machines, which may be the same.
 #[derive(Clone)]
 pub(crate) struct Place {
-    /// Doors of the machine that listens and has the directory.
+    /// The environment of the machine that listens and has the directory.
     pub(crate) server: Env,
-    /// Doors of the machine that connects.
+    /// The environment of the machine that connects.
     pub(crate) client: Env,
-    /// How the client calls the server.
+    /// The host name or address at which the client reaches the server.
     pub(crate) host: String,
     directory: PathBuf,
 }
 
 impl Place {
-    /// A path in the directory.
+    /// The path of `name` in the check's directory.
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         if name.is_empty() {
             self.directory.clone()
@@ -37,23 +38,21 @@ impl Place {
     }
 }
 
-/// One promise. The check panics if it is broken.
+/// One behaviour that the product may expect of its environment. `check` panics if the behaviour differs.
 pub(crate) struct Contract {
-    /// The promise.
     pub(crate) name: &'static str,
-    /// Its check.
     pub(crate) check: fn(Place) -> LocalBoxFuture<'static, ()>,
 }
 
-/// All promises.
+/// All conformance checks of disk, network and clock.
 pub(crate) fn all() -> impl Iterator<Item = &'static Contract> {
     [disk::CONTRACTS, net::CONTRACTS, clock::CONTRACTS].into_iter().flatten()
 }
 
-/// A list of contracts from async functions.
+/// Defines the constant `CONTRACTS` from the names of async check functions and their descriptions.
 macro_rules! contracts {
     ($($name:ident: $text:literal,)+) => {
-        /// The promises of this door.
+        /// The conformance checks of this module.
         pub(super) const CONTRACTS: &[$crate::contract::Contract] =
             &[$($crate::contract::Contract { name: $text, check: |place| Box::pin($name(place)) }),+];
     };

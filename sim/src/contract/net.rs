@@ -1,4 +1,4 @@
-//! Connections.
+//! Conformance checks for the network traits: listeners and TCP streams.
 
 use std::future::{poll_fn, Future};
 use std::io::{self, ErrorKind};
@@ -210,7 +210,7 @@ async fn dropped(place: Place) {
 async fn dropped_unread(place: Place) {
     let (mut near, mut far, _listener) = pair(&place).await;
     write(&mut near, b"read this").await.unwrap();
-    // One byte of it has come, and so the rest has, or will before the answer.
+    // Once the first byte has arrived, the rest has too, or will arrive during the sleep below.
     let mut one = [0; 1];
     poll_fn(|cx| far.poll_read(cx, &mut one)).await.unwrap();
     place.server.clock.sleep(Duration::from_millis(50)).await;

@@ -1,4 +1,4 @@
-//! The suite in both worlds.
+//! Runs the conformance suite on the simulator and on the real system.
 
 use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
@@ -8,7 +8,7 @@ use futures::FutureExt;
 use super::{all, Contract, Place};
 use crate::testing::simulate;
 
-/// The contracts that are broken.
+/// The names of the contracts for which `check` returns false.
 fn broken(check: impl Fn(&'static Contract) -> bool) -> Vec<&'static str> {
     all().filter(|contract| !check(contract)).map(|contract| contract.name).collect()
 }

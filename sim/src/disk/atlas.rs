@@ -1,23 +1,23 @@
-//! Which data a fault may destroy: never the last good copy of what the configuration promises to keep.
+//! Decides which data a fault may destroy: never the last good copy of data that the configuration promises to keep.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::world::NodeId;
 
-/// What a file holds, as far as its loss matters.
+/// A file's kind, by whether its content can be recovered after a loss.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Content {
-    /// Follows from the log: consume queues, index, checkpoint, queue table.
+    /// A file that can be rebuilt from the commit log: consume queues, index, checkpoint, queue table.
     Derived,
-    /// A config file that has a backup, or the backup: one of the two may go.
+    /// A config file that has a backup, or that backup. One of the two may be destroyed.
     Backed,
     /// Messages, or anything else of which there is no other copy on this machine.
     Only,
 }
 
 impl Content {
-    /// What lies at a path of a store or of a NameServer.
+    /// Classifies a file of a store or of a NameServer by its path.
     pub fn of(path: &Path) -> Content {
         let part = |name: &str| path.components().any(|component| component.as_os_str() == name);
         let file = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
@@ -31,22 +31,22 @@ impl Content {
     }
 }
 
-/// Keeps account of the good copies.
+/// Tracks which machines still have an intact copy of their data, so that no fault destroys the last copy.
 #[derive(Clone, Debug, Default)]
 pub struct Atlas {
-    /// Replica groups: the machines that hold a copy, and those whose copy is whole.
+    /// For each replica group: all of its machines, and those whose copy is intact.
     groups: Vec<(BTreeSet<NodeId>, BTreeSet<NodeId>)>,
-    /// Config files of which one of the two was hit, by machine and name without `.bak`.
+    /// For each config file that a fault has hit, by machine and path without `.bak`: whether it hit the backup.
     backed: BTreeMap<(NodeId, String), bool>,
 }
 
 impl Atlas {
-    /// An atlas of these replica groups. A machine in none of them holds the only copy of what it has.
+    /// Tracks these replica groups. A machine in none of them holds the only copy of its data.
     pub fn new(groups: impl IntoIterator<Item = BTreeSet<NodeId>>) -> Atlas {
         Atlas { groups: groups.into_iter().map(|group| (group.clone(), group)).collect(), backed: BTreeMap::new() }
     }
 
-    /// Asks whether what lies at `path` on `node` may be destroyed, and takes note that it was if so.
+    /// Whether the file at `path` on `node` may be destroyed. If so, it is recorded as destroyed.
     pub fn may_destroy(&mut self, node: NodeId, path: &Path) -> bool {
         match Content::of(path) {
             Content::Derived => true,
@@ -62,7 +62,7 @@ impl Atlas {
         }
     }
 
-    /// Asks whether everything on `node` may be destroyed, and takes note that it was if so.
+    /// Whether all data on `node` may be destroyed. If so, it is recorded as destroyed.
     pub fn may_destroy_all(&mut self, node: NodeId) -> bool {
         let Some((_, whole)) = self.groups.iter_mut().find(|(all, _)| all.contains(&node)) else { return false };
         if !whole.contains(&node) {
@@ -74,12 +74,12 @@ impl Atlas {
         whole.remove(&node)
     }
 
-    /// All machines that hold a copy of what `node` has, itself among them; none if it holds the only one.
+    /// The machines of `node`'s replica group, itself among them; none if it is in no replica group.
     pub fn copies_of(&self, node: NodeId) -> BTreeSet<NodeId> {
         self.groups.iter().find(|(all, _)| all.contains(&node)).map(|(all, _)| all.clone()).unwrap_or_default()
     }
 
-    /// The copy on `node` is whole again: it has caught up with another one.
+    /// Records that the copy on `node` is intact again, because it has caught up with another replica.
     pub fn restored(&mut self, node: NodeId) {
         for (all, whole) in &mut self.groups {
             if all.contains(&node) {

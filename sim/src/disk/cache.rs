@@ -1,7 +1,8 @@
-//! Pages that are not in the page cache, and what it costs to get them.
+//! Simulates a cold page cache: evicted pages, and the time that it takes to read them.
 //!
-//! Reading one takes the drive's read time, and so does freeing a large file. Inside `Disk::offload` that delays only the
-//! offloaded work. Anywhere else it blocks the thread that serves the machine's connections, which the drive records.
+//! Reading an evicted page takes the drive's read time, and so does freeing a large file. Inside `Disk::offload` that
+//! delays only the offloaded work. Anywhere else it blocks the thread that serves the machine's connections, which the
+//! drive records.
 
 use std::future::{poll_fn, Future};
 use std::ops::Range;
@@ -19,34 +20,32 @@ use super::tree::{lock, FileRef};
 use crate::agenda::Sleep;
 use crate::marks;
 
-/// From this length on, freeing a file takes time.
+/// Deleting a file of at least this length takes time while the page cache is cold.
 pub(super) const LARGE_FILE: u64 = 16 << 10;
 
-/// The device's side of the page cache.
+/// The cost of page cache misses on one disk, and the waits that they have caused.
 #[derive(Default)]
 pub(super) struct Cache {
     read_time: Duration,
-    /// From then on all pages are back.
+    /// From this time on, all pages count as cached again.
     cold_until: Duration,
-    /// What the offloaded work that is running has to wait for.
-    offloaded: Option<Owed>,
+    /// While work in `Disk::offload` is being polled: the device reads that it will have to wait for.
+    offloaded: Option<PendingReads>,
     blocked: Vec<Blocked>,
     on_blocked: Option<Arc<dyn Fn(Duration) + Send + Sync>>,
 }
 
 #[derive(Clone, Copy, Default)]
-struct Owed {
+struct PendingReads {
     reads: u32,
-    /// Prefetches run side by side, and take one read time together.
+    /// Whether the work has prefetched cold pages. Prefetches run in parallel, and take one read time together.
     prefetches: bool,
 }
 
-/// The thread that serves connections waited for the device.
+/// One occasion on which the thread that serves connections waited for the device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Blocked {
-    /// When.
     pub at: Duration,
-    /// The file or folder.
     pub path: PathBuf,
 }
 
@@ -65,7 +64,8 @@ impl Drive {
         self.lock().cache.blocked.clone()
     }
 
-    /// From now on `stop` hears for how long that thread is blocked.
+    /// Sets a callback that gets the length of the wait whenever the thread that serves connections blocks on the
+    /// device.
     pub fn on_blocked(&self, stop: impl Fn(Duration) + Send + Sync + 'static) {
         self.lock().cache.on_blocked = Some(Arc::new(stop));
     }
@@ -80,7 +80,7 @@ impl Drive {
         first.map_or(len, |page| (page * PAGE).saturating_sub(at as usize))
     }
 
-    /// Brings a range into the page cache; true if the device has to work for that.
+    /// Brings a range into the page cache; true if that needs a read from the device.
     fn fetch(&self, file: &FileRef, at: u64, len: usize) -> bool {
         let was_cold = self.cached_len(file, at, len) < len;
         if was_cold {
@@ -93,7 +93,7 @@ impl Drive {
         was_cold
     }
 
-    /// The calling thread reads a range.
+    /// Simulates the wait of a thread that reads this range, if the range is not cached.
     pub(super) fn read(&self, file: &FileRef, at: u64, len: usize) {
         if self.fetch(file, at, len) {
             self.wait(|| {
@@ -103,7 +103,7 @@ impl Drive {
         }
     }
 
-    /// The calling thread frees the space of a large file or a folder.
+    /// Simulates the wait of a thread that frees the space of a large file or a folder, while the page cache is cold.
     pub(super) fn free(&self, path: &std::path::Path) {
         if self.is_cold() {
             self.wait(|| path.to_owned());
@@ -112,13 +112,13 @@ impl Drive {
 
     pub(super) fn prefetch(&self, file: &FileRef, at: u64, len: usize) {
         if self.lock().cache.offloaded.is_some() && self.fetch(file, at, len) {
-            self.lock().cache.offloaded.iter_mut().for_each(|owed| owed.prefetches = true);
+            self.lock().cache.offloaded.iter_mut().for_each(|pending| pending.prefetches = true);
         }
     }
 
     fn wait(&self, path: impl FnOnce() -> PathBuf) {
-        if let Some(owed) = &mut self.lock().cache.offloaded {
-            owed.reads += 1;
+        if let Some(pending) = &mut self.lock().cache.offloaded {
+            pending.reads += 1;
             return;
         }
         let blocked = Blocked { at: self.agenda.now(), path: path() };
@@ -128,7 +128,8 @@ impl Drive {
         cache.on_blocked.iter().for_each(|stop| stop(cache.read_time));
     }
 
-    /// Each step of `work` takes effect at once, and the next one waits for the device.
+    /// Runs `work` as on a blocking thread. Each poll takes effect at once, and the next poll waits for the device
+    /// reads that it caused.
     pub(super) fn offload(self: Arc<Self>, mut work: BoxFuture<'static, ()>) -> impl Future<Output = ()> {
         let mut waiting = None::<Sleep>;
         let mut is_done = false;
@@ -140,11 +141,11 @@ impl Drive {
             if is_done {
                 return Poll::Ready(());
             }
-            let outer = self.lock().cache.offloaded.replace(Owed::default());
+            let outer = self.lock().cache.offloaded.replace(PendingReads::default());
             let polled = work.as_mut().poll(cx);
             let cache = &mut self.lock().cache;
-            let owed = std::mem::replace(&mut cache.offloaded, outer).unwrap_or_default();
-            match owed.reads + u32::from(owed.prefetches) {
+            let pending = std::mem::replace(&mut cache.offloaded, outer).unwrap_or_default();
+            match pending.reads + u32::from(pending.prefetches) {
                 0 => return polled,
                 reads => (waiting, is_done) = (Some(self.agenda.sleep(cache.read_time * reads)), polled.is_ready()),
             }
@@ -152,7 +153,7 @@ impl Drive {
     }
 }
 
-/// The pages that hold a range.
+/// The indexes of the pages that hold a byte range.
 pub(super) fn pages(at: u64, len: usize) -> Range<usize> {
     let first = at as usize / PAGE;
     first..if len == 0 { first } else { (at as usize + len).div_ceil(PAGE) }

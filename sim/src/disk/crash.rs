@@ -1,4 +1,4 @@
-//! Which unsynced changes a power cut keeps.
+//! Decides which unsynced changes survive a power cut.
 
 use std::path::PathBuf;
 
@@ -8,7 +8,8 @@ use super::tree::lock;
 use crate::random::Stream;
 use crate::trace::tap::{self, Observed};
 
-/// Makes the choices of a crash: a random stream, or all of them in turn.
+/// A source of the decisions about which writes survive a crash: a random stream, or an enumeration of all
+/// combinations.
 pub trait Choose {
     /// A number in `0..count`; `count` is at least 1.
     fn choose(&mut self, count: u64) -> u64;
@@ -20,23 +21,25 @@ impl Choose for Stream {
     }
 }
 
-/// The shape of the loss. Real devices rarely lose sectors at random: they lose everything, nothing, or a tail.
+/// The pattern in which a power cut loses unsynced changes. Real devices rarely lose sectors at random: they lose
+/// everything, nothing, or a tail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Style {
-    /// Nothing unsynced is there.
+    /// No unsynced change survives.
     Nothing,
-    /// Everything is there.
+    /// All unsynced changes survive.
     Everything,
-    /// The changes before one moment are there, given in thousandths of all changes; the one at that moment is torn.
+    /// The changes before one moment survive, and the change at that moment is torn. The moment is given in thousandths
+    /// of all changes.
     Before(u64),
-    /// Every write as a whole, in any order.
+    /// Each write survives or is lost as a whole, independently of the others.
     Writes,
-    /// Every sector for itself.
+    /// Each sector survives or is lost independently of the others.
     Each,
 }
 
 impl Style {
-    /// Draws a style.
+    /// Picks a style at random.
     pub fn draw(stream: &mut Stream) -> Style {
         match stream.below(8) {
             0 => Style::Nothing,
@@ -47,8 +50,8 @@ impl Style {
         }
     }
 
-    /// How many of `count` changes of the length landed. The length and the data are separate on a device, so even a
-    /// style that loses all data may keep the length.
+    /// How many of `count` unsynced changes of a file's length survive. The length and the data are separate on a
+    /// device, so even a style that loses all data may keep the length.
     pub(super) fn lengths(self, count: usize, choose: &mut dyn Choose) -> usize {
         match self {
             Style::Everything => count,
@@ -58,8 +61,8 @@ impl Style {
         }
     }
 
-    /// How many of the writes `indexes` to one sector landed, out of `total` changes of the file. `whole` says of each
-    /// change whether it landed, for [`Style::Writes`].
+    /// How many of the unsynced writes to one sector survive. `indexes` are their positions among the `total` changes
+    /// of the file. For [`Style::Writes`], `whole` says of each change whether it survives.
     pub(super) fn version(self, indexes: &[usize], total: usize, whole: &[bool], choose: &mut dyn Choose) -> u64 {
         let all = indexes.len() as u64;
         match self {
@@ -76,7 +79,8 @@ impl Style {
         }
     }
 
-    /// Whether a change of a name landed, given its place among `total` of its directory.
+    /// Whether an unsynced change of a directory entry survives, given its `index` among the `total` changes of its
+    /// directory.
     pub(super) fn name(self, index: usize, total: usize, choose: &mut dyn Choose) -> bool {
         match self {
             Style::Nothing => false,
@@ -87,10 +91,10 @@ impl Style {
     }
 }
 
-/// Goes through all combinations of choices: as an odometer, the last digit turns fastest.
+/// Enumerates all combinations of a crash's choices. As in an odometer, the last choice changes fastest.
 #[derive(Default)]
 pub struct Odometer {
-    /// Choice made and number of choices, in the order they were asked for.
+    /// For each choice, in the order of the calls of `choose`: the value chosen, and the number of possible values.
     digits: Vec<(u64, u64)>,
     next: usize,
 }
@@ -121,7 +125,7 @@ impl Choose for Odometer {
 }
 
 impl Drive {
-    /// Applies `crash` to this disk. The reader of a shown run is told what each file has lost.
+    /// Applies `crash` to this disk. For `sim show`, also reports the byte ranges that each file has lost.
     pub(crate) fn showing_losses(&self, crash: impl FnOnce(&Drive)) {
         if !self.trace.is_shown() {
             return crash(self);

@@ -1,4 +1,4 @@
-//! The product's view: paths, open files, mappings.
+//! The simulated implementations of the product's traits `Disk`, `File` and `Mapping`.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,14 +15,14 @@ use super::tree::{lock, Entry, FileRef};
 use crate::trace::tap::{self, Observed};
 use crate::world::Life;
 
-/// The disk of one incarnation of a node.
+/// A machine's disk as one process sees it.
 pub struct SimDisk {
     drive: Arc<Drive>,
     life: Life,
 }
 
 impl SimDisk {
-    /// The disk as it is for as long as `life` lasts.
+    /// A view of `drive` that works until the process of `life` ends.
     pub fn new(drive: Arc<Drive>, life: Life) -> SimDisk {
         SimDisk { drive, life }
     }
@@ -66,10 +66,10 @@ impl Disk for SimDisk {
         drop(state);
         let drive = self.drive.clone();
         let life = self.life.clone();
-        let (id, told) = {
+        let (id, reported_errors) = {
             let inode = lock(&inode);
-            // Whoever opens a file hears of a failure that nobody was told of.
-            (inode.id, if inode.error_told { inode.errors } else { inode.errors - 1 })
+            // A new handle also gets a write-back error that has not been reported to any handle yet.
+            (inode.id, if inode.is_error_reported { inode.errors } else { inode.errors - 1 })
         };
         drive.opened(id)?;
         tap::send(|| Observed::Opened { node: drive.node, file: id, path: path.display().to_string() });
@@ -78,7 +78,7 @@ impl Disk for SimDisk {
             life,
             inode,
             id,
-            told: Arc::new(Mutex::new(told)),
+            reported_errors: Arc::new(Mutex::new(reported_errors)),
             writable: mode != OpenMode::Read,
         }))
     }
@@ -192,8 +192,8 @@ struct SimFile {
     life: Life,
     inode: FileRef,
     id: u64,
-    /// Failures to write back that this handle was told of.
-    told: Arc<Mutex<u64>>,
+    /// How many of the file's write-back errors this handle no longer has to report.
+    reported_errors: Arc<Mutex<u64>>,
     writable: bool,
 }
 
@@ -306,13 +306,13 @@ impl File for SimFile {
         let life = self.life.clone();
         let inode = self.inode.clone();
         let time = self.drive.sync_time(dirty);
-        let told = self.told.clone();
+        let reported_errors = self.reported_errors.clone();
         Box::pin(async move {
             life.check()?;
             drive.agenda.sleep(time).await;
             life.check()?;
-            let mut told = told.lock().unwrap_or_else(PoisonError::into_inner);
-            drive.finish_sync(&inode, mark, &mut told)
+            let mut reported_errors = reported_errors.lock().unwrap_or_else(PoisonError::into_inner);
+            drive.finish_sync(&inode, mark, &mut reported_errors)
         })
     }
 
@@ -385,7 +385,7 @@ impl Mapping for SimMapping {
     }
 
     fn write_back(&self, at: usize, len: usize) {
-        // A crash may keep any of what is unsynced anyway.
+        // Nothing to simulate, since a crash may keep any part of the unsynced data anyway.
         self.check(at, len);
     }
 

@@ -19,19 +19,19 @@ use crate::random::Stream;
 use crate::trace::Trace;
 use crate::world::NodeId;
 
-/// How a device behaves.
+/// The speed and size of a simulated disk.
 #[derive(Clone, Copy, Debug)]
 pub struct DriveSettings {
-    /// Shortest time of a sync.
+    /// The shortest duration of an fsync.
     pub sync_min: Duration,
-    /// Longest time of a sync of little data.
+    /// The longest usual duration of an fsync of little data.
     pub sync_max: Duration,
-    /// Data per second that a sync brings to the device.
+    /// The rate at which an fsync writes data to the device.
     pub bytes_per_second: u64,
-    /// Of 1,000 syncs, how many take a hundred times as long, though no more than 0.7 s: they come without a fault, and
-    /// some in a row must not use up the 3 s that a client waits.
+    /// Of 1,000 fsyncs, how many take a hundred times as long, though no more than 0.7 s. These stalls are no injected
+    /// faults, so a few in a row must not use up a client's timeout of 3 s.
     pub stalls_per_mille: u64,
-    /// Space in bytes.
+    /// The disk's size in bytes.
     pub capacity: u64,
 }
 
@@ -45,14 +45,14 @@ impl DriveSettings {
         capacity: 64 << 30,
     };
 
-    /// Settings for the disk of one run: from a good SSD to a busy hard disk.
+    /// Random settings for the disk of one run: from a good SSD to a busy hard disk.
     pub fn draw(random: &mut Stream) -> DriveSettings {
         let sync_max = Duration::from_micros(*random.pick(&[200, 600, 3_000, 20_000]));
         DriveSettings { sync_min: sync_max / 10, sync_max, stalls_per_mille: *random.pick(&[0, 2, 20]), ..Self::SSD }
     }
 }
 
-/// What is on the disk and what is wrong with it.
+/// A disk's files, settings and active faults.
 pub(super) struct State {
     pub(super) tree: Tree,
     pub(super) settings: DriveSettings,
@@ -97,7 +97,8 @@ impl Drive {
         Arc::new(Drive { agenda, trace, node, clock, state: Mutex::new(state), ledger: Mutex::default() })
     }
 
-    /// Draws everything from now on from other streams.
+    /// Reseeds the disk's latencies and crash outcomes with `number`, so that the run takes another course from here
+    /// on.
     pub fn branch(&self, number: u64) {
         let mut state = self.lock();
         let salt = state.latency.draw() ^ number;
@@ -105,8 +106,8 @@ impl Drive {
         state.crashes = Stream::new(salt, "crash branch");
     }
 
-    /// Makes the next `count` syncs of files fail. What they were to bring to the device is partly there, stays
-    /// readable, and no later sync brings it.
+    /// Makes the next `count` fsyncs of files fail. Only a part of their data reaches the device. All of it stays
+    /// readable in the page cache, but no later fsync writes it.
     pub fn fail_syncs(&self, count: u32) {
         self.fail_syncs_with(count, FailedPages::Clean);
     }
@@ -123,7 +124,7 @@ impl Drive {
         self.lock().settings.capacity = bytes;
     }
 
-    /// Fills the disk up to `bytes`, or empties it again, with what is nobody's.
+    /// Shrinks the disk so that only `bytes` are free.
     pub fn leave_free(&self, bytes: u64) {
         let used = self.lock().tree.used_pages() * PAGE as u64;
         self.set_capacity(used + bytes);
@@ -138,23 +139,24 @@ impl Drive {
         Ok(())
     }
 
-    /// Brings everything to the device, as if the machine had been idle for long.
+    /// Makes all unsynced changes durable, as if the machine had been idle for long.
     pub fn settle(&self) {
         self.lock().tree.settle_all();
     }
 
-    /// The process died: its locks are free, everything it wrote is still in the page cache.
+    /// Simulates the death of the process: its locks are released, and everything that it wrote stays in the page
+    /// cache.
     pub fn kill(&self) {
         let mut state = self.lock();
         state.locks.clear();
         state.faults.open.clear();
     }
 
-    /// The machine lost its power: of what was not synced, a random part is gone.
+    /// Simulates a power cut: a random part of the unsynced changes is lost.
     pub fn power_cut(&self) {
         let mut state = self.lock();
         let mut random = state.crashes.clone();
-        // One style for the whole disk in half of all cuts: losses of different files then fit together.
+        // In half of all power cuts, all files share one pattern of loss, so that their losses are correlated.
         let common = (random.below(2) == 0).then(|| Style::draw(&mut random));
         let mut styles = Stream::new(random.draw(), "styles");
         let State { tree, locks, faults, .. } = &mut *state;
@@ -165,8 +167,8 @@ impl Drive {
         state.crashes = random;
     }
 
-    /// The kernel stopped and the machine started again: the page cache is gone, but the device ends what it was given,
-    /// so no write is torn.
+    /// Simulates a kernel crash: the page cache is lost, but the device completes the writes that it was given, so none
+    /// is torn.
     pub fn os_crash(&self) {
         let mut state = self.lock();
         let mut random = state.crashes.clone();
@@ -212,14 +214,14 @@ impl Drive {
         stall + state.faults.delay(now + stall, Duration::from_nanos(nanos + transfer), bytes as u64)
     }
 
-    /// The device answers a sync of `file` that covers the changes before `mark`.
-    pub(super) fn finish_sync(&self, file: &FileRef, mark: u64, told: &mut u64) -> io::Result<()> {
+    /// Completes an fsync of `file` that covers the changes before `mark`, or fails it if a fault is active.
+    pub(super) fn finish_sync(&self, file: &FileRef, mark: u64, reported_errors: &mut u64) -> io::Result<()> {
         let mut state = self.lock();
         let State { faults, crashes, tree, .. } = &mut *state;
         let mut inode = lock(file);
-        if inode.errors > *told {
-            *told = inode.errors;
-            inode.error_told = true;
+        if inode.errors > *reported_errors {
+            *reported_errors = inode.errors;
+            inode.is_error_reported = true;
             self.trace.note(self.node, "disk sync tells of a failure", &[inode.id], "");
             return Err(eio("write-back"));
         }
@@ -253,14 +255,14 @@ impl Drive {
         Ok(())
     }
 
-    /// Bytes that may still be taken.
+    /// The free space in bytes.
     pub(super) fn available(&self) -> u64 {
         let mut state = self.lock();
         let used = state.tree.used_pages() * PAGE as u64;
         state.settings.capacity.saturating_sub(used)
     }
 
-    /// Fails if `pages` more pages do not fit. A disk of the default size is taken for endless.
+    /// Fails if `pages` more pages do not fit. A disk of the default size is treated as unlimited.
     pub(super) fn check_space(&self, pages: u64) -> io::Result<()> {
         if pages == 0 || self.lock().settings.capacity >= DriveSettings::SSD.capacity {
             return Ok(());

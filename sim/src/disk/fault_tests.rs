@@ -1,4 +1,4 @@
-//! What each fault of a disk does.
+//! Tests of the effect of each disk fault.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -45,7 +45,7 @@ fn a_failed_sync_leaves_the_pages_clean_reverted_or_dirty() {
         contents(move |world, node, env| async move {
             world.disk(node).fail_syncs_with(1, pages);
             overwrite(&env, b'x').await.unwrap_err();
-            // A second sync reports success whatever it did.
+            // A second fsync reports success, whether or not it writes the data.
             env.disk.open(path("/a"), OpenMode::Read).unwrap().sync().await.unwrap();
         })
     };

@@ -1,9 +1,10 @@
-//! What can be wrong with a disk.
+//! The faults that can be injected into a disk.
 //!
-//! Within the promise of `env::Disk`, so that every store must live with it: syncs that fail (in three ways, as file
-//! systems differ), calls that fail, space, files or names that run out, slowness, the loss of unsynced data.
-//! Outside of it: a device that lies about syncs, loses, misplaces or forgets what it has, rots, is replaced. Such
-//! faults destroy data that was promised to be kept, so [`super::Atlas`] is asked first.
+//! `env::Disk` allows some faults, so every store must survive them: failed fsyncs (in three ways, as file systems
+//! differ), other failed calls, a lack of space, file descriptors or inodes, slowness, and the loss of unsynced data.
+//!
+//! Other faults go beyond that contract: a device fakes fsyncs, loses or misdirects writes, corrupts data, or is
+//! replaced. They destroy data that was promised to be kept, so they need the permission of [`super::Atlas`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -16,55 +17,58 @@ use super::pages::SECTOR;
 use super::tree::{lock, Tree};
 use crate::marks;
 
-/// What a failed sync leaves in the page cache. In all three ways the device has some of the sectors.
+/// The state in which a failed fsync leaves the page cache. The device may have some of the sectors.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FailedPages {
-    /// The new content, taken for clean: it can be read, no later sync brings it, a crash takes it (ext4, XFS).
+    /// The pages keep the new content and are marked clean: it can be read, no later fsync writes it, and a crash loses
+    /// it (ext4, XFS).
     #[default]
     Clean,
-    /// What the device has: readers see the write undone at once (Btrfs).
+    /// The pages revert to the device's content: readers see the write undone at once (Btrfs).
     Reverted,
-    /// The new content, still dirty: a later sync tries again, and its success proves something for once.
+    /// The pages keep the new content and stay dirty: a later fsync retries, and its success does mean that they are
+    /// durable.
     Dirty,
 }
 
-/// Faults that are on.
+/// The active faults of one disk.
 #[derive(Default)]
 pub(super) struct DiskFaults {
-    /// So many syncs of files fail.
+    /// The number of upcoming fsyncs of files that fail.
     pub(super) syncs: u32,
     pub(super) failed_pages: FailedPages,
-    /// So many syncs of directories fail.
+    /// The number of upcoming fsyncs of directories that fail.
     pub(super) dir_syncs: u32,
     pub(super) reads: u32,
     pub(super) writes: u32,
     pub(super) renames: u32,
-    /// Most open files, if there is a limit.
+    /// The limit on open files, if there is one.
     pub(super) files_max: Option<usize>,
-    /// Nothing new can be made.
+    /// No file or directory can be created.
     pub(super) no_names: bool,
-    /// Syncs say that all is well and do nothing.
+    /// Fsyncs report success without writing anything.
     pub(super) lies: bool,
-    /// So many writes go to a wrong place of their file, or nowhere, when they reach the device.
+    /// The number of upcoming writes that go to a wrong position of their file when they reach the device.
     pub(super) misdirected: u32,
     pub(super) lost: u32,
     /// Sectors that cannot be read until they are written: file, sector.
     pub(super) bad_sectors: BTreeSet<(u64, u64)>,
-    /// Everything takes so many times as long until then; 0 and 1 are no change.
+    /// The factor by which fsyncs and allocations are slowed down until `slow_until`; 0 and 1 are no change.
     pub(super) slowness: u32,
     pub(super) slow_until: Duration,
     /// Bytes that are written at full speed between pauses; 0 is no throttling.
     pub(super) burst: u64,
     pub(super) burst_left: u64,
     pub(super) throttled_until: Duration,
-    /// Open files by number, of the present life.
+    /// The number of handles that the current process has open, by file id.
     pub(super) open: BTreeMap<u64, usize>,
 }
 
 impl DiskFaults {
-    /// How long something takes that begins `now`, would take `time`, and brings `bytes` to the device. What is under way
-    /// when a fault ends goes on at full speed: a fault does not outlast its end in a single long sync.
+    /// The duration, under the active faults, of an operation that begins `now`, would normally take `time`, and writes
+    /// `bytes` to the device. When a fault ends, the operation goes on at full speed, so that a single long fsync does
+    /// not prolong the fault.
     pub(super) fn delay(&mut self, now: Duration, time: Duration, bytes: u64) -> Duration {
         let mut time = time;
         if self.slowness > 1 && now < self.slow_until {
@@ -88,13 +92,14 @@ impl DiskFaults {
         time
     }
 
-    /// Where writes go.
+    /// A function that decides, for the position of each write, whether the device stores it correctly, misdirects it
+    /// or loses it.
     pub(super) fn device(&mut self) -> impl FnMut(u64) -> Landing + '_ {
         |at| {
             if take(&mut self.lost, "lost_writes") {
                 Landing::Lost
             } else if take(&mut self.misdirected, "misdirected_writes") {
-                // One sector before or behind: what firmware gets wrong is an address.
+                // A misdirected write is off by one sector, as when firmware gets an address wrong.
                 let sector = SECTOR as u64;
                 Landing::At(if at >= sector { at - sector } else { at + sector })
             } else {
@@ -104,12 +109,12 @@ impl DiskFaults {
     }
 }
 
-/// An input or output error, as a device gives it.
+/// An injected I/O error, like EIO.
 pub(super) fn eio(what: &str) -> io::Error {
     io::Error::other(format!("input/output error ({what}, injected)"))
 }
 
-/// Takes one of what is left; true if there was one.
+/// Decrements a count of pending faults; true if it was above zero.
 pub(super) fn take(left: &mut u32, kind: &'static str) -> bool {
     let some = *left > 0;
     if some {
@@ -128,8 +133,8 @@ impl Drive {
         state.faults.failed_pages = pages;
     }
 
-    /// The kernel fails to write back what is unsynced, while nobody syncs: the pages are clean and the device has a
-    /// part of them. Each open file is told by its next sync, once. Returns how many files it befell.
+    /// Fails the kernel's background write-back of all unsynced data: the pages become clean, and the device has only a
+    /// part of them. The next fsync of each open handle reports the error, once. Returns the number of affected files.
     pub fn fail_write_back(&self) -> usize {
         let mut state = self.lock();
         let state = &mut *state;
@@ -140,7 +145,7 @@ impl Drive {
                 let mark = inode.mark();
                 inode.fail(mark, &mut state.crashes);
                 inode.errors += 1;
-                inode.error_told = false;
+                inode.is_error_reported = false;
                 count += 1;
             }
         }
@@ -175,19 +180,19 @@ impl Drive {
         self.lock().faults.renames = count;
     }
 
-    /// The process may have so many files open; further ones fail with "too many open files".
+    /// Limits the number of open files; further opens fail with "too many open files".
     pub fn limit_files(&self, most: Option<usize>) {
         self.note_fault("open files", most.map_or(u32::MAX, |most| most as u32));
         self.lock().faults.files_max = most;
     }
 
-    /// There is space, but no file or directory can be made (no inodes are left).
+    /// Makes the creation of files and directories fail although there is space, as when no inodes are left.
     pub fn fail_new_names(&self, failing: bool) {
         self.note_fault("new names", u32::from(failing));
         self.lock().faults.no_names = failing;
     }
 
-    /// Everything takes `times` times as long, for `duration`.
+    /// Makes fsyncs and allocations take `times` times as long, for `duration`.
     pub fn slow_down(&self, times: u32, duration: Duration) {
         self.note_fault("slowness", times);
         let faults = &mut self.lock().faults;
@@ -195,7 +200,8 @@ impl Drive {
         faults.slow_until = self.agenda.now() + duration;
     }
 
-    /// After every `burst` bytes synced the device pauses for a second, as a volume that is out of credits, for `duration`.
+    /// Throttles the device for `duration`, like a cloud volume that is out of credits: it pauses for a second after
+    /// every `burst` fsynced bytes.
     pub fn throttle(&self, burst: u64, duration: Duration) {
         self.note_fault("burst", burst as u32);
         let faults = &mut self.lock().faults;
@@ -204,7 +210,7 @@ impl Drive {
         faults.throttled_until = self.agenda.now() + duration;
     }
 
-    /// Syncs say that all is well and do nothing, until this is called with `false`.
+    /// Makes fsyncs report success without writing anything, until this is called with `false`.
     pub fn lie(&self, lying: bool) {
         self.note_fault("lies", u32::from(lying));
         let mut state = self.lock();
@@ -212,12 +218,13 @@ impl Drive {
         state.tree.has_lied = true;
     }
 
-    /// Whether it has ever lied, in whichever machine.
+    /// Whether this disk has ever faked fsyncs, also in another machine before a swap of disks.
     pub fn has_lied(&self) -> bool {
         self.lock().tree.has_lied
     }
 
-    /// Whether it has ever changed or lost what was synced in the middle of a file, in whichever machine.
+    /// Whether this disk may have corrupted or lost fsynced data within a file, also in another machine before a swap
+    /// of disks.
     pub fn is_spoiled(&self) -> bool {
         let tree = &self.lock().tree;
         tree.has_lied || tree.is_spoiled
@@ -228,7 +235,7 @@ impl Drive {
         self.lock().tree.has_undone_writes
     }
 
-    /// How many files are open that have no name any more.
+    /// The number of removed files that are still open.
     pub fn removed_but_open(&self) -> usize {
         let paths = self.paths();
         let state = self.lock();
@@ -237,7 +244,8 @@ impl Drive {
         state.faults.open.keys().filter(|id| !named.contains(id)).count()
     }
 
-    /// The next `count` writes that reach the device go to a wrong place of their file. The page cache is right.
+    /// Makes the next `count` writes that reach the device go to a wrong position of their file. The page cache stays
+    /// correct.
     pub fn misdirect_writes(&self, count: u32) {
         self.note_fault("misdirected", count);
         let mut state = self.lock();
@@ -245,7 +253,7 @@ impl Drive {
         state.tree.is_spoiled = true;
     }
 
-    /// The next `count` writes that are to reach the device do not. The page cache is right.
+    /// Makes the device drop the next `count` writes that reach it. The page cache stays correct.
     pub fn lose_writes(&self, count: u32) {
         self.note_fault("lost writes", count);
         let mut state = self.lock();
@@ -253,7 +261,7 @@ impl Drive {
         state.tree.is_spoiled = true;
     }
 
-    /// One sector of a file cannot be read any more, until it is written again.
+    /// Makes the sector of a file at byte `at` unreadable, until it is written again.
     pub fn spoil_sector(&self, path: &Path, at: u64) -> io::Result<()> {
         let mut state = self.lock();
         let file = state.tree.file(path)?;
@@ -264,7 +272,7 @@ impl Drive {
         Ok(())
     }
 
-    /// A file is gone, for good. Nothing may run on the machine.
+    /// Deletes a file durably, as a fault. No process may run on the machine.
     pub fn lose_file(&self, path: &Path) -> io::Result<()> {
         self.trace.note(self.node, "disk lost a file", &[], &path.display().to_string());
         self.ledger().on_file_lost(path);
@@ -274,7 +282,7 @@ impl Drive {
         Ok(())
     }
 
-    /// A file ends in its middle, at a sector. Nothing may run on the machine.
+    /// Truncates a file to half its length, rounded down to a sector. No process may run on the machine.
     pub fn lose_second_half(&self, path: &Path) -> io::Result<()> {
         self.trace.note(self.node, "disk lost half a file", &[], &path.display().to_string());
         let mut state = self.lock();
@@ -287,7 +295,7 @@ impl Drive {
         Ok(())
     }
 
-    /// The disk is replaced by an empty one. Nothing may run on the machine.
+    /// Replaces the disk with an empty one. No process may run on the machine.
     pub fn wipe(&self) {
         self.trace.note(self.node, "disk replaced", &[], "");
         let mut state = self.lock();
@@ -296,7 +304,7 @@ impl Drive {
         state.locks.clear();
     }
 
-    /// Two machines get each other's disk. Nothing may run on either.
+    /// Swaps the disks of two machines. No process may run on either.
     pub fn swap_with(&self, other: &Drive) {
         self.trace.note(self.node, "disks swapped", &[u64::from(other.node.0)], "");
         let mine = std::mem::replace(&mut self.lock().tree, Tree::new());
@@ -308,13 +316,13 @@ impl Drive {
         }
     }
 
-    /// Ends every fault of this disk. What it destroyed stays destroyed.
+    /// Ends every fault of this disk. Data that the faults destroyed stays destroyed.
     pub fn repair(&self) {
         let mut state = self.lock();
         let open = std::mem::take(&mut state.faults.open);
         state.faults = DiskFaults { open, ..DiskFaults::default() };
-        // A failed write-back that nobody has heard of would strike whoever syncs that file next.
-        state.tree.files().for_each(|file| lock(file).error_told = true);
+        // Discard unreported write-back errors, which would otherwise fail the file's next fsync.
+        state.tree.files().for_each(|file| lock(file).is_error_reported = true);
         state.stalled_until = Duration::ZERO;
     }
 
@@ -334,7 +342,7 @@ impl Drive {
         self.trace.note(self.node, "disk fault", &[u64::from(count)], what);
     }
 
-    /// Fails a call if it is its turn.
+    /// Returns an injected error if failures of this kind of call are pending.
     pub(super) fn check_call(&self, call: Call) -> io::Result<()> {
         let faults = &mut self.lock().faults;
         let (left, kind) = match call {
@@ -350,7 +358,7 @@ impl Drive {
         Err(eio(kind))
     }
 
-    /// Fails if a new name cannot be made.
+    /// Fails while a fault prevents the creation of files and directories.
     pub(super) fn check_name(&self) -> io::Result<()> {
         if self.lock().faults.no_names {
             marks::mattered("no_inodes");
@@ -373,7 +381,7 @@ impl Drive {
         Ok(())
     }
 
-    /// An open file was closed.
+    /// Records that a handle of the file `id` was closed.
     pub(super) fn closed(&self, id: u64) {
         let faults = &mut self.lock().faults;
         if let Some(count) = faults.open.get_mut(&id) {
@@ -396,7 +404,7 @@ impl Drive {
         Ok(())
     }
 
-    /// A written sector can be read again.
+    /// Makes the bad sectors in a range readable again, because the range is being written.
     pub(super) fn heal_sectors(&self, id: u64, at: u64, len: usize) {
         let faults = &mut self.lock().faults;
         if !faults.bad_sectors.is_empty() {

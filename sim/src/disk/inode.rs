@@ -1,4 +1,5 @@
-//! A file as the kernel and the device hold it: the page cache, what is on the device, and what lies between.
+//! A simulated file: its content in the page cache, its content on the device, and the unsynced changes between the
+//! two.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,13 +9,14 @@ use super::cache::pages;
 use super::crash::{Choose, Style};
 use super::pages::{Pages, PAGE, SECTOR};
 
-/// Unsynced bytes of one file above which the kernel begins to write by itself.
+/// The unsynced bytes of one file above which the kernel begins to write back without an fsync.
 const DIRTY_MAX: usize = 4 << 20;
 
 /// A change that is in the page cache and perhaps not on the device.
 #[derive(Clone, Copy)]
 enum Change {
-    /// Bytes at a position, kept in the arena from `start` (counted from the file's first change) on.
+    /// A write of `len` bytes at the file position `at`. `start` locates the bytes in `Inode::arena`, counted from the
+    /// file's first write.
     Write { at: u64, start: u64, len: usize },
     /// A new length.
     SetLen(u64),
@@ -24,13 +26,13 @@ enum Change {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Landing {
     Right,
-    /// To this position of the same file.
+    /// The write goes to this wrong position of the same file.
     At(u64),
-    /// Nowhere.
+    /// The device drops the write.
     Lost,
 }
 
-/// A file without its names.
+/// A file's content and state, independent of its paths.
 pub(super) struct Inode {
     pub(super) id: u64,
     pub(super) cache: Pages,
@@ -41,10 +43,10 @@ pub(super) struct Inode {
     settled: u64,
     arena: Vec<u8>,
     arena_start: u64,
-    /// Failures to write back while nobody synced.
+    /// The number of times that the kernel's background write-back of this file has failed.
     pub(super) errors: u64,
-    /// Whether somebody was told of the last one; nobody who opens the file later is told again.
-    pub(super) error_told: bool,
+    /// Whether an fsync has reported the last write-back error. If so, handles that are opened later do not get it.
+    pub(super) is_error_reported: bool,
     /// Pages that a failed sync left clean in the cache though the device does not have them.
     lost: BTreeSet<usize>,
     /// Pages that were evicted. `cache` keeps their content.
@@ -63,7 +65,7 @@ impl Inode {
             arena: Vec::new(),
             arena_start: 0,
             errors: 0,
-            error_told: true,
+            is_error_reported: true,
             lost: BTreeSet::new(),
             cold: BTreeSet::new(),
         }
@@ -88,7 +90,7 @@ impl Inode {
         }
     }
 
-    /// All pages but the dirty ones leave the page cache.
+    /// Evicts all pages but the dirty ones from the page cache.
     pub(super) fn evict(&mut self) {
         self.cold = pages(0, self.cache.len() as usize).collect();
         for change in self.changes.clone() {
@@ -113,17 +115,17 @@ impl Inode {
         }
     }
 
-    /// Stands for all changes made so far.
+    /// The number of changes made so far. An fsync that begins now covers the changes before this mark.
     pub(super) fn mark(&self) -> u64 {
         self.settled + self.changes.len() as u64
     }
 
-    /// Unsynced bytes.
+    /// The number of unsynced bytes.
     pub(super) fn dirty_bytes(&self) -> usize {
         self.arena.len()
     }
 
-    /// Brings all changes before `mark` to the device.
+    /// Makes all changes before `mark` durable.
     pub(super) fn settle(&mut self, mark: u64) {
         self.settle_by(mark, &mut |_| Landing::Right);
     }
@@ -158,7 +160,8 @@ impl Inode {
         self.forget(count);
     }
 
-    /// A sync of all changes before `mark` failed: some sectors reached the device, and the cache takes all for clean.
+    /// Simulates a failed fsync of the changes before `mark`: only some sectors reach the device, but all pages are
+    /// marked clean.
     pub(super) fn fail(&mut self, mark: u64, choose: &mut dyn Choose) {
         let count = (mark.saturating_sub(self.settled) as usize).min(self.changes.len());
         for change in &self.changes[..count] {
@@ -166,13 +169,14 @@ impl Inode {
                 self.lost.extend((at / PAGE as u64) as usize..=((at + len.max(1) as u64 - 1) / PAGE as u64) as usize);
             }
         }
-        // A file system that cannot even write its journal stops; lengths are journaled.
+        // All changes of the length survive: they are journaled, and a file system that cannot write its journal would
+        // stop.
         let lengths = self.lengths(count);
         self.durable = self.image(count, lengths, Style::Each, choose);
         self.forget(count);
     }
 
-    /// As [`Inode::fail`], but the cache has again what the device has.
+    /// As [`Inode::fail`], but the affected pages in the cache revert to the device's content.
     pub(super) fn fail_reverting(&mut self, mark: u64, choose: &mut dyn Choose) {
         self.fail(mark, choose);
         let later = !self.changes.is_empty();
@@ -180,7 +184,7 @@ impl Inode {
             self.cache.copy_page(page, &self.durable);
         }
         if later {
-            // Changes made since are still there.
+            // Reapply the writes that were made after the fsync began.
             let changes = self.changes.clone();
             for change in changes {
                 if let Change::Write { at, start, len } = change {
@@ -195,16 +199,16 @@ impl Inode {
         }
     }
 
-    /// The machine lost its power: what `style` and `choose` pick of the unsynced changes is on the device, and the
-    /// cache is filled from there.
+    /// Simulates a power cut: `style` and `choose` pick the unsynced changes that reach the device, and the page cache
+    /// is reloaded from there.
     pub(super) fn power_cut(&mut self, style: Style, choose: &mut dyn Choose) {
         let lengths = style.lengths(self.lengths(self.changes.len()), choose);
         self.durable = self.image(self.changes.len(), lengths, style, choose);
         self.forget(self.changes.len());
         self.lost.clear();
         self.cache = self.durable.clone();
-        // It was the kernel that knew of a failed write-back.
-        self.error_told = true;
+        // The reboot discards an unreported write-back error, which only the kernel knew of.
+        self.is_error_reported = true;
     }
 
     /// Changes one bit on the device and in the cache.
@@ -232,16 +236,17 @@ impl Inode {
         self.arena_start = keep_from;
     }
 
-    /// How many of the first `count` changes are lengths.
+    /// How many of the first `count` unsynced changes set the file's length.
     fn lengths(&self, count: usize) -> usize {
         self.changes[..count].iter().filter(|change| matches!(change, Change::SetLen(_))).count()
     }
 
-    /// The device's content if the machine stopped within the first `count` changes and `lengths_landed` lengths.
+    /// The device's content if only a part of the first `count` unsynced changes reaches it, among them the first
+    /// `lengths_landed` changes of the length.
     ///
-    /// Lengths land in order. Each sector holds what it held after some number of the writes to it; that number is
-    /// chosen sector by sector, so writes land in any order and tear at sectors. Bytes written behind a cut of the
-    /// length that did not land are not there either.
+    /// Changes of the length reach the device in order. Each sector holds what it held after some number of the writes
+    /// to it. That number is chosen sector by sector, so writes are reordered and torn at sectors. If a truncation is
+    /// lost, later writes beyond its length are lost too.
     fn image(&self, count: usize, lengths_landed: usize, style: Style, choose: &mut dyn Choose) -> Pages {
         let changes = &self.changes[..count];
         let versions = self.choose_versions(changes, style, choose);
@@ -277,7 +282,7 @@ impl Inode {
         image
     }
 
-    /// How many of the writes to each sector land.
+    /// Chooses for each sector how many of the writes to it reach the device.
     fn choose_versions(&self, changes: &[Change], style: Style, choose: &mut dyn Choose) -> BTreeMap<u64, u64> {
         let mut writes: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
         for (index, change) in changes.iter().enumerate() {
@@ -296,7 +301,7 @@ impl Inode {
     }
 }
 
-/// The sectors of a range, each with the part of the range in it.
+/// Splits a byte range by sectors, as (sector, first byte, end).
 fn sectors(at: u64, len: usize) -> impl Iterator<Item = (u64, u64, u64)> {
     let unit = SECTOR as u64;
     let end = at + len as u64;

@@ -1,17 +1,21 @@
 //! The simulated disk.
 //!
-//! What it does as a real one, and a broker must survive: everything written is seen at once by all handles and
-//! mappings, and survives the death of the process. A power cut keeps what was synced, and of the rest a random part:
-//! writes land in any order, torn at 512 bytes, the file's length with them or without them; names land on their own
-//! until their directory is synced, so a rename may be there before the data. A crash of the kernel alone tears no
-//! write. A failed sync leaves the device without some of the bytes and the cache in one of three states
-//! ([`FailedPages`]). Calls fail; space, names and open files run out; everything takes time, and now and then long.
-//! Pages leave the page cache, and then reads take time too.
+//! It behaves like a real disk in these ways, all of which a broker must survive:
 //!
-//! What no broker can survive without a second copy: a device that lies about syncs, loses or misplaces writes, rots, or
-//! is replaced. [`Atlas`] knows what may be destroyed so.
+//! - Everything written is seen at once by all handles and mappings, and survives the death of the process.
+//! - A power cut keeps what was fsynced, and a random part of the rest. Writes reach the device in any order, torn at
+//!   512 bytes, with or without the file's length. A kernel crash tears no write.
+//! - Directory entries are independent of data until their directory is fsynced, so a rename may survive without the
+//!   file's data.
+//! - A failed fsync leaves the device without some of the bytes, and the page cache in one of three states
+//!   ([`FailedPages`]).
+//! - Calls fail, and space, inodes and file descriptors run out.
+//! - Fsyncs and allocations take time, now and then long. Pages leave the page cache, and then reads take time too.
 //!
-//! Handles of a dead incarnation do nothing.
+//! No broker can survive these faults without a second copy: a device that fakes fsyncs, loses or misdirects writes,
+//! corrupts data, or is replaced. [`Atlas`] decides which data they may destroy.
+//!
+//! Handles of a dead process do nothing.
 
 mod atlas;
 mod cache;

@@ -21,7 +21,7 @@ impl Pages {
         self.len
     }
 
-    /// Sets the length. What is cut off reads as zeros when the file grows again.
+    /// Sets the length. Truncated bytes read as zeros when the file grows again.
     pub(super) fn set_len(&mut self, len: u64) {
         let count = len.div_ceil(PAGE as u64) as usize;
         if len < self.len {
@@ -36,7 +36,7 @@ impl Pages {
         self.len = len;
     }
 
-    /// Writes within the length.
+    /// Writes bytes, which must not go beyond the current length.
     pub(super) fn write(&mut self, mut at: u64, mut bytes: &[u8]) {
         assert!(at + bytes.len() as u64 <= self.len, "a write beyond the end of the pages");
         while !bytes.is_empty() {
@@ -69,14 +69,15 @@ impl Pages {
         len
     }
 
-    /// Copies one page from `other`, as far as both reach.
+    /// Copies one page from `other`, if both have a page of this index.
     pub(super) fn copy_page(&mut self, index: usize, other: &Pages) {
         if let (Some(mine), Some(theirs)) = (self.pages.get_mut(index), other.pages.get(index)) {
             mine.clone_from(theirs);
         }
     }
 
-    /// Where `other` differs: in each sector from the first such byte to the last, and the difference in length.
+    /// The byte ranges in which `other` differs: in each sector from the first differing byte to the last, and the
+    /// difference in length.
     pub(super) fn differences(&self, other: &Pages) -> Vec<Range<u64>> {
         const HOLE: &[u8; PAGE] = &[0; PAGE];
         let mut ranges = Vec::new();
@@ -96,12 +97,12 @@ impl Pages {
         ranges
     }
 
-    /// Pages that take space.
+    /// The number of allocated pages.
     pub(super) fn used(&self) -> u64 {
         self.pages.iter().filter(|page| page.is_some()).count() as u64
     }
 
-    /// Pages that a write of `len` bytes at `at` would newly take.
+    /// The number of pages that a write of `len` bytes at `at` would have to allocate.
     pub(super) fn missing(&self, at: u64, len: usize) -> u64 {
         if len == 0 {
             return 0;
@@ -111,7 +112,7 @@ impl Pages {
         (first..=last).filter(|index| !matches!(self.pages.get(*index), Some(Some(_)))).count() as u64
     }
 
-    /// Takes the space for all pages.
+    /// Allocates all pages up to the file's length.
     pub(super) fn fill_holes(&mut self) {
         for page in &mut self.pages {
             page.get_or_insert_with(|| Box::new([0; PAGE]));

@@ -1,4 +1,4 @@
-//! Reads for checkers. They take no time, note no event and meet no fault, so they do not change the run.
+//! Disk reads for checkers. They take no time, leave no trace event and ignore faults, so they do not change the run.
 
 use std::path::Path;
 use std::sync::{MutexGuard, PoisonError};
@@ -20,14 +20,15 @@ impl Drive {
         Some(bytes)
     }
 
-    /// The same after a power cut that keeps only what was synced: of the file, and of the names on its path.
+    /// Up to `len` bytes of a file from `at` on, as they would be after a power cut that loses all unsynced data and
+    /// directory entries.
     pub(crate) fn peek_durable(&self, path: &Path, at: u64, len: usize) -> Option<Vec<u8>> {
         let file = self.lock().tree.durable_file(path)?;
         let bytes = lock(&file).durable.slice(at, len);
         Some(bytes)
     }
 
-    /// True if a power cut cannot take these bytes.
+    /// True if the file durably has these bytes at `at`, so that a power cut cannot lose them.
     pub(crate) fn holds(&self, path: &Path, at: u64, bytes: &[u8]) -> bool {
         self.peek_durable(path, at, bytes.len()).is_some_and(|durable| durable == bytes)
     }
@@ -37,7 +38,7 @@ impl Drive {
         self.lock().tree.file(path).is_ok_and(|file| lock(&file).dirty_bytes() > 0)
     }
 
-    /// What brokers wrote to the commit log on this machine.
+    /// The record of what brokers wrote to the commit log on this machine.
     pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
         self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }

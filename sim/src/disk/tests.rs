@@ -1,4 +1,5 @@
-//! One test for each promise in `env::Disk`, and for each thing it does not promise and the simulated disk must break.
+//! One test for each guarantee of `env::Disk`, and for each thing that it does not guarantee and the simulated disk
+//! must therefore get wrong.
 
 use std::collections::BTreeSet;
 use std::io;

@@ -1,4 +1,4 @@
-//! Names: directories as running programs see them and as the device has them.
+//! The simulated directory tree, both as running processes see it and as the device has it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -13,14 +13,14 @@ use super::inode::Inode;
 /// A file that may have names and open handles.
 pub(super) type FileRef = Arc<Mutex<Inode>>;
 
-/// What a name stands for.
+/// A directory entry: the id of a file or of a subdirectory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Entry {
     File(u64),
     Directory(u64),
 }
 
-/// A change of names that is perhaps not on the device.
+/// A change of a directory's entries that is perhaps not on the device.
 enum Change {
     Set(String, Entry),
     Remove(String),
@@ -60,7 +60,7 @@ struct Directory {
 }
 
 impl Directory {
-    /// Everything it holds or may hold after a power cut.
+    /// All entries that the directory has now, or may have after a power cut.
     fn entries(&self) -> impl Iterator<Item = Entry> + '_ {
         let pending = self.changes.iter().filter_map(|change| match change {
             Change::Set(_, entry) | Change::Rename(_, _, entry) => Some(*entry),
@@ -77,7 +77,7 @@ impl Directory {
         }
     }
 
-    /// A change lands only if all earlier ones of the same names did.
+    /// Loses some of the unsynced changes. A change survives only if all earlier changes of the same names did.
     fn power_cut(&mut self, style: Style, choose: &mut dyn Choose) {
         let mut lost: Vec<String> = Vec::new();
         let total = self.changes.len();
@@ -94,16 +94,16 @@ impl Directory {
     }
 }
 
-/// All names and files of one disk. Directory 0 is the root.
+/// All directories and files of one disk. Directory 0 is the root.
 pub(super) struct Tree {
     directories: BTreeMap<u64, Directory>,
     files: BTreeMap<u64, FileRef>,
     next: u64,
-    /// The device that holds it has ever lied about syncs.
+    /// Whether this disk has ever faked fsyncs.
     pub(super) has_lied: bool,
-    /// Bits have rotted on it, sectors failed, or writes gone astray.
+    /// Whether this disk has had flipped bits, bad sectors, or lost or misdirected writes.
     pub(super) is_spoiled: bool,
-    /// A failed sync has undone writes on it.
+    /// Whether a failed fsync has reverted writes on this disk.
     pub(super) has_undone_writes: bool,
 }
 
@@ -135,7 +135,7 @@ impl Tree {
         }
     }
 
-    /// What a path stands for; the root if it is empty.
+    /// Resolves a path to a file or a directory. An empty path is the root.
     pub(super) fn find(&self, path: &Path) -> io::Result<Entry> {
         let mut entry = Entry::Directory(0);
         for part in parts(path)? {
@@ -159,7 +159,7 @@ impl Tree {
         }
     }
 
-    /// The file that a path names on the device, without changes of names that were not synced.
+    /// Resolves a path to a file by the durable directory entries alone.
     pub(super) fn durable_file(&self, path: &Path) -> Option<FileRef> {
         let mut entry = Entry::Directory(0);
         for part in parts(path).ok()? {
@@ -206,7 +206,8 @@ impl Tree {
         let (from_parent, from_name) = self.parent(from)?;
         let (to_parent, to_name) = self.parent(to)?;
         if from_parent != to_parent {
-            // Each half is durable once its own directory is synced, so a power cut may leave both names, or none.
+            // A move has two halves, each durable once its directory is fsynced. A power cut may thus leave both names,
+            // or none.
             self.change(to_parent, Change::Set(to_name, entry));
             self.change(from_parent, Change::Remove(from_name));
         } else if from_name != to_name {
@@ -221,7 +222,8 @@ impl Tree {
         Ok(())
     }
 
-    /// Stands for all changes of a directory so far.
+    /// A directory's id and the number of its changes so far. An fsync that begins now covers the changes before this
+    /// mark.
     pub(super) fn mark(&self, path: &Path) -> io::Result<(u64, u64)> {
         let id = self.directory(path)?;
         let directory = &self.directories[&id];
@@ -234,7 +236,7 @@ impl Tree {
         }
     }
 
-    /// All files, in the order they were made.
+    /// All files, in the order of their creation.
     pub(super) fn files(&self) -> impl Iterator<Item = &FileRef> {
         self.files.values()
     }
@@ -255,7 +257,7 @@ impl Tree {
         paths
     }
 
-    /// Everything so far is on the device: the state a simulation begins with.
+    /// Makes all changes of all directories and files durable.
     pub(super) fn settle_all(&mut self) {
         for directory in self.directories.values_mut() {
             directory.settle(u64::MAX);
@@ -265,7 +267,7 @@ impl Tree {
         }
     }
 
-    /// The machine lost its power. `style` is asked once for each directory and file.
+    /// Simulates a power cut. `style` is called once for each directory and file, and gives its pattern of loss.
     pub(super) fn power_cut(&mut self, style: &mut dyn FnMut() -> Style, choose: &mut dyn Choose) {
         for directory in self.directories.values_mut() {
             directory.power_cut(style(), choose);
@@ -276,7 +278,8 @@ impl Tree {
         }
     }
 
-    /// Pages in use by files that have a name, now or after a power cut, or a handle; forgets the others.
+    /// The number of pages used by files that have a name, now or after a power cut, or an open handle. Frees all other
+    /// files.
     pub(super) fn used_pages(&mut self) -> u64 {
         self.forget_unreachable();
         self.files.values().map(|file| lock(file).cache.used()).sum()
@@ -334,7 +337,7 @@ impl Tree {
     }
 }
 
-/// Locks a file; a panic elsewhere does not make it unusable.
+/// Locks a file's mutex, even if a panic has poisoned it.
 pub(super) fn lock(file: &Mutex<Inode>) -> std::sync::MutexGuard<'_, Inode> {
     file.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }

@@ -1,4 +1,4 @@
-//! The words that combine a layout with security, workloads and faults that never heal.
+//! The methods of [`Draft`] that add security, workloads and lasting faults to a cluster's layout.
 
 use super::Draft;
 use crate::faults::{kind, role, Draw, Fault, Harm, OutageFault, PAUSED};
@@ -9,24 +9,26 @@ use crate::workload::{Consumes, Filter, Flow, Sends, Via, Work};
 
 /// Faults that heal begin within this time.
 const FAULTS_WITHIN_S: u64 = 8;
-/// They last long enough for an election. Longer ones would only add idle time.
+/// The longest duration of a fault that heals. It is enough for an election, and longer faults would only add idle
+/// time.
 const FAULT_MS_MAX: u64 = 6_000;
 
 impl Draft {
-    /// What all servers enforce.
+    /// Sets the level of access control and TLS that all servers enforce.
     pub fn security(&mut self, security: Security) -> &mut Draft {
         self.plan.security = security;
         self
     }
 
-    /// Adds a workload. Say so before the faults are drawn, so that they also hit its machines.
+    /// Adds a workload. Call this before the faults are drawn, so that they also hit the workload's machines.
     pub fn work(&mut self, work: Work) -> &mut Draft {
         self.plan.workloads.push(work);
         self.own_clients.1 = FAULTS_WITHIN_S * 1_000_000;
         self.rest(FAULTS_WITHIN_S * 1_000)
     }
 
-    /// Adds an application with a topic and a group of its own. Its filter, and whether the topic is resized, are drawn.
+    /// Adds an application that sends to a separate topic and consumes it in a separate group. Its filter, and whether
+    /// the topic is resized, are chosen at random.
     pub fn flow(&mut self, (sends, sends_via): (Sends, Via), (consumes, consumes_via): (Consumes, Via)) -> &mut Draft {
         let topic = format!("flow{}", self.plan.workloads.len());
         let mut random = self.random(&topic);
@@ -35,16 +37,18 @@ impl Draft {
         self.work(Work::Flow(Flow { topic, sends, sends_via, consumes, consumes_via, filter, resized, messages: 24 }))
     }
 
-    /// Adds the generated workload. Its steps are drawn last, when it is known which rows fit the plan.
+    /// Adds the generated workload, a random sequence of the operations that `rows` selects. Its steps are drawn last,
+    /// when it is known which operations fit the plan.
     pub(crate) fn generated(&mut self, rows: Choice, has_spare: bool) -> &mut Draft {
         self.rows = Some(rows);
         let script = Script::without_steps(&mut self.random("script"), has_spare);
         self.work(Work::Generated(script))
     }
 
-    /// So many outages, each of a server that has just changed a file and not yet synced it, or that stands at a pause point.
+    /// Adds a random number of outages. Each hits a server that has just changed a file and not yet fsynced it, or that
+    /// has a task paused at an injection point.
     pub(crate) fn outages_in_windows(&mut self, times: std::ops::RangeInclusive<u64>) -> &mut Draft {
-        /// No fsync is faster.
+        /// A lower bound on the duration of a simulated fsync.
         const SYNC_MIN_US: u64 = 20;
         let first = self.plan.faults.len();
         self.fault(times, "windows", kind("outage").expect("a kind of fault").draw);
@@ -62,7 +66,8 @@ impl Draft {
         self
     }
 
-    /// So many outages of one machine or role, over all the time of the faults. Only one machine of a run may lose synced data.
+    /// Adds a random number of outages that all hit the same machine or role, spread over the whole period of faults.
+    /// Only one machine of a run may lose fsynced data.
     pub(crate) fn outages_of_one(&mut self, times: std::ops::RangeInclusive<u64>) -> &mut Draft {
         let first = self.plan.faults.len();
         self.fault(times, "series", kind("outage").expect("a kind of fault").draw);
@@ -89,12 +94,13 @@ impl Draft {
         }
     }
 
-    /// A fault that strikes once the others have healed, and lasts until all workloads have been judged.
+    /// Adds a fault that is injected once the others have healed, and lasts until all workloads have been checked.
     pub fn never_heals(&mut self, fault: Fault) -> &mut Draft {
         self.lasting(fault.for_good())
     }
 
-    /// Gives the workloads the settings that they need, and takes out the faults that release a broker from its promises.
+    /// Gives the workloads the settings that they need, and removes the faults under which a broker's guarantees do not
+    /// hold.
     pub(super) fn fit_workloads(&mut self) {
         if self.plan.workloads.is_empty() {
             return;
@@ -119,10 +125,10 @@ impl Draft {
         let is_encrypted = self.plan.security == Security::Tls;
         self.retain_faults(|fault| match (fault.kind().name, fault.harm()) {
             _ if has_failover && matches!(fault, Fault::Clock(fault) if fault.is_outvoted()) => true,
-            // The protocol has no checksum, and the checkers of leases and timers count on the clocks.
+            // The protocol has no checksum, and the checkers of leases and timers rely on correct clocks.
             ("damage_frames", _) | (_, Harm::Time | Harm::Data) => false,
             (name, _) if name.ends_with("_requests") || name.ends_with("_responses") => !is_encrypted,
-            // `restart` takes its place there, without a wait of a minute.
+            // With failover, the fault `restart` replaces `clean_stop`, because it does not add a wait of a minute.
             ("clean_stop", _) => !has_failover,
             (_, Harm::Group) => has_failover,
             (_, harm) => has_failover || is_sync_flush || !harm.takes_unsynced(),

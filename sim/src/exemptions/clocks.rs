@@ -1,4 +1,5 @@
-//! A fault of a master's clock excuses the time of what that master delivers afterwards. The error stays when the fault ends.
+//! After a fault of a master's clock, the messages that this master delivers are exempt from timing checks. The
+//! exemption does not end with the fault, because the clock's error stays.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,7 +14,7 @@ pub(crate) fn first_clock_fault(world: &World, node: NodeId) -> Option<Duration>
     world.noted(node, |it| matches!(it.what, "clock shifted" | "clock disturbed").then_some(it.at)).first().copied()
 }
 
-/// By a broker's name: since when its master may go by a wrong clock.
+/// For each broker name, the time from which its master may have used a wrong clock.
 pub(crate) struct MovedClocks(BTreeMap<String, Duration>);
 
 impl MovedClocks {
@@ -32,7 +33,7 @@ impl MovedClocks {
         MovedClocks((0..plan.brokers).filter(|_| plan.moves_clocks()).filter_map(since).collect())
     }
 
-    /// The history without the messages that came from such a master.
+    /// Removes from the history all messages that a master delivered after a clock fault.
     pub fn without_excused(&self, history: &[Timed]) -> Vec<Timed> {
         let excused = BTreeSet::from_iter(history.iter().filter_map(|(at, event)| match event {
             Event::Consumed(_, message, (queue, _)) => (self.0.get(&*queue.broker)? <= at).then_some(*message),

@@ -1,8 +1,9 @@
-//! A disk that has lied about an fsync or corrupted data excuses its replica group, whose members may have copied the damage.
+//! A replica group is exempt from checks of its data once one of its disks has faked an fsync or corrupted data,
+//! because other members may have copied the corruption.
 
 use crate::world::{NodeId, World};
 
-/// Whether that has happened in the replica group of this machine or broker name by now.
+/// Whether a disk has so far faked an fsync or corrupted data in the replica group of `name`, a machine or broker name.
 pub(crate) fn may_be_corrupt(world: &World, name: &str) -> bool {
     let is_source = |(other, node): (String, NodeId)| may_share_log(name, &other) && world.disk(node).is_spoiled();
     world.has_spoiled_data() && world.nodes_by_name().into_iter().any(is_source)

@@ -1,5 +1,5 @@
-//! What elections and failing disks were allowed to lose. A loss excuses only findings about its own records, and about the requests that
-//! they stood for.
+//! The records that elections and failing disks were allowed to lose. Checkers exempt only these records, and the
+//! requests that wrote them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -18,7 +18,7 @@ use crate::world::World;
 pub(crate) struct LostRecord {
     pub message: Message,
     pub topic: String,
-    /// Where a delayed, timed or half message was to go.
+    /// The destination topic of a delayed, timed or half message.
     pub real_topic: Option<String>,
     pub queue: u32,
     pub offset: u64,
@@ -40,22 +40,24 @@ impl From<&Record> for LostRecord {
     }
 }
 
-/// One election that was forced, or before which faults had taken records from every member of the in-sync set.
+/// The records lost in one election that was forced, or before which faults had destroyed records at every member of
+/// the in-sync set.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Loss {
     pub broker: usize,
     pub elected_at: Duration,
     pub records: Vec<LostRecord>,
-    /// When the new master left the in-sync set, if it did. It may lack the later changes of tables.
+    /// When the new master had left the in-sync set, if it had. It may lack later changes of topics, groups and other
+    /// tables.
     pub left_set_at: Option<Duration>,
 }
 
-/// Those of a run so far, the oldest first.
+/// The allowed losses of a run so far, the oldest first.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Losses(pub Vec<Loss>);
 
 impl Losses {
-    /// The unsynced records that failed fsyncs have destroyed by undoing their writes. Pulls pass over them.
+    /// The unsynced records that were destroyed when a failed fsync reverted their writes. Pulls skip these records.
     pub fn of_undone_writes(plan: &Plan, world: &World, history: &[Event]) -> Losses {
         let nodes = world.nodes_by_name();
         let undone = (0..plan.brokers).filter_map(|broker| {
@@ -67,7 +69,7 @@ impl Losses {
         Losses(undone.collect()).never_read(history)
     }
 
-    /// Keeps the records whose message neither a consumer nor the last reading has got.
+    /// Keeps only the records whose message was neither consumed nor found by the final read of all queues.
     fn never_read(mut self, history: &[Event]) -> Losses {
         let read = BTreeSet::from_iter(history.iter().filter_map(|event| match event {
             Event::Found(message, _) | Event::Consumed(_, message, _) => Some(*message),
@@ -81,12 +83,12 @@ impl Losses {
         self.0.is_empty()
     }
 
-    /// Of all replica groups.
+    /// The lost records of all replica groups.
     pub fn records(&self) -> impl Iterator<Item = &LostRecord> {
         self.0.iter().flat_map(|loss| &loss.records)
     }
 
-    /// Whether a record of the message was lost that lay in `topic`, or waited to go there.
+    /// Whether a lost record of the message was in `topic`, or was a delayed, timed or half message destined for it.
     pub fn took(&self, topic: &str, message: Message) -> bool {
         let mut copies = self.records().filter(|it| it.message == message);
         copies.any(|it| it.topic == topic || it.real_topic.as_deref() == Some(topic))
@@ -97,27 +99,28 @@ impl Losses {
         self.records().any(|it| it.message == message)
     }
 
-    /// Whether a lost record had this offset, which is then given out twice.
+    /// Whether a lost record had this queue offset. The broker then assigns the offset a second time.
     pub fn took_offset(&self, broker: usize, topic: &str, queue: u32, offset: u64) -> bool {
         let mut records = self.of(broker).flat_map(|loss| &loss.records);
         records.any(|it| (it.queue, it.offset) == (queue, offset) && it.topic == topic)
     }
 
-    /// Whether a request that writes to the system topic `journal` may be undone. Its record does not name it, so that
-    /// holds for each one between the first lost record of that topic and the election.
+    /// Whether a loss may have undone a request that writes to the system topic `journal`. Records do not identify
+    /// their requests, so this is true of every request between the first lost record of that topic and the election.
     pub fn may_undo(&self, broker: usize, journal: &str, request: Range<Duration>) -> bool {
         let later = self.of(broker).filter(|loss| request.start <= loss.elected_at);
         later.flat_map(|loss| &loss.records).any(|it| it.written_at <= request.end && it.topic == journal)
     }
 
-    /// The same for a request that changes a table.
+    /// Whether a loss may have undone a request that changes a table, such as the topics or locks. That is true between
+    /// the new master's leaving the in-sync set and its election.
     pub fn may_undo_change(&self, broker: usize, request: Range<Duration>) -> bool {
         let mut later = self.of(broker).filter(|loss| request.start <= loss.elected_at);
         later.any(|loss| loss.left_set_at.is_some_and(|left| left <= request.end))
     }
 
-    /// The history for the checkers of consumers, as if the queues had never had the lost offsets. A consumer that was
-    /// beyond such an offset does not get the second message there.
+    /// Rewrites the history for the checkers of consumers, as if the queues had never had the lost offsets. A consumer
+    /// that had passed such an offset does not get the message that reuses it.
     pub fn without_lost_offsets(&self, mut history: Vec<Event>) -> Vec<Event> {
         let mut lost: BTreeMap<Queue, BTreeSet<u64>> = BTreeMap::new();
         for Loss { broker, records, .. } in &self.0 {
@@ -145,7 +148,7 @@ impl Losses {
         history
     }
 
-    /// The history without the grants of locks that a forced master has missed.
+    /// Removes from the history the lock grants that a master elected by force may have missed.
     pub fn without_lost_locks(&self, mut history: Vec<Timed>) -> Vec<Timed> {
         history.retain(|(at, event)| {
             let Event::Locked(_, _, queue, until) = event else { return true };
@@ -155,7 +158,7 @@ impl Losses {
         history
     }
 
-    /// The log position from which a broker has had more than one history.
+    /// The position of the broker's first lost record. From there on, its log has had more than one content.
     pub fn fork(&self, broker: usize) -> Option<u64> {
         self.of(broker).flat_map(|loss| &loss.records).map(|record| record.position).min()
     }
@@ -167,7 +170,7 @@ impl Losses {
 
 #[cfg(test)]
 impl Losses {
-    /// At 10 s the first broker loses one record of queue 0, which it wrote at 5 s.
+    /// A test fixture: at 10 s the first broker loses one record of queue 0, which it wrote at 5 s.
     pub fn of_one(topic: &str, message: Message, offset: u64) -> Losses {
         let written_at = Duration::from_secs(5);
         let record = LostRecord { message, topic: topic.to_owned(), offset, written_at, ..LostRecord::default() };

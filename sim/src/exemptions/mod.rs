@@ -1,4 +1,5 @@
-//! What a fault excuses: at which replica group, for which messages, and when. docs/internals/promises.md lists all kinds.
+//! Exemptions: the violations that checkers tolerate after a fault, limited by replica group, message and time.
+//! docs/internals/promises.md lists all kinds.
 
 mod clocks;
 mod corruption;

@@ -1,4 +1,4 @@
-//! What befalls the bucket. Only plans with the workload `tier` use it.
+//! Faults of the bucket of object storage. Only plans with the workload `tier` use the bucket.
 
 use std::time::Duration;
 
@@ -7,21 +7,20 @@ use serde::{Deserialize, Serialize};
 use super::{Draw, Fault, Harm, Kind};
 use crate::world::World;
 
-/// Each befalls the requests that are sent during `for_us`.
+/// Faults of object storage. Each affects the requests that are sent during `for_us`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-#[allow(missing_docs, reason = "the variants describe their fields")]
 #[allow(clippy::enum_variant_names, reason = "a variant's name is its kind in plans")]
 pub enum BucketFault {
     /// Requests get no response.
     BucketDown { for_us: u64 },
-    /// They are refused, as with a wrong key.
+    /// Requests are refused, as with a wrong access key.
     BucketRefuses { for_us: u64 },
-    /// They take effect, and their senders get an error.
+    /// Requests take effect, but their senders get an error.
     BucketLosesResponses { for_us: u64 },
-    /// They arrive `later_us` late, which may be after their time limit.
+    /// Requests arrive `later_us` late, which may be after their timeout.
     BucketSlow { later_us: u64, for_us: u64 },
-    /// What is read is cut off, or has a flipped bit.
+    /// Objects that are read come truncated, or with a flipped bit.
     BucketCorrupts { for_us: u64 },
     /// Every object that is read is reported as missing.
     BucketForgets { for_us: u64 },
@@ -31,7 +30,6 @@ const fn kind(name: &'static str, draw: fn(&mut Draw<'_>) -> Fault) -> Kind {
     Kind { name, harm: Harm::Site, draw }
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     kind("bucket_down", |d| Fault::Bucket(BucketFault::BucketDown { for_us: seconds(d) })),
     kind("bucket_refuses", |d| Fault::Bucket(BucketFault::BucketRefuses { for_us: seconds(d) })),
@@ -41,7 +39,8 @@ pub(super) const KINDS: &[Kind] = &[
     kind("bucket_forgets", |d| Fault::Bucket(BucketFault::BucketForgets { for_us: seconds(d) })),
 ];
 
-/// Some outlast a request's time limit, and the wait of a segment's deletion for the consume queues.
+/// A random duration in microseconds. Some exceed a request's timeout, and the time that a segment's deletion waits for
+/// the consume queues.
 fn seconds(d: &mut Draw<'_>) -> u64 {
     d.random.between(500_000, 16_000_000)
 }

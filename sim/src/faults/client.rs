@@ -1,4 +1,4 @@
-//! Clients: producers and consumers that die, vanish or stand still.
+//! Faults of clients: producers and consumers that are killed, lose their power or pause.
 
 use std::time::Duration;
 
@@ -8,39 +8,34 @@ use super::{Draw, Fault, Harm, Kind};
 use crate::marks;
 use crate::world::World;
 
-/// Faults of clients.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ClientFault {
-    /// A client's process dies and is started again: it goes on with its next message, or from its committed offsets.
+    /// A client's process is killed and restarted. It goes on with its next message, or from its committed offsets.
     ClientDies {
-        /// Whose.
         machine: String,
-        /// Until it is started again.
+        /// The time until the client is restarted.
         down_us: u64,
     },
     /// A client's machine loses its power: its connections stay half open at the servers.
     ClientVanishes {
-        /// Which.
         machine: String,
-        /// Until it is started again.
+        /// The time until the client is restarted.
         down_us: u64,
     },
-    /// A client's process stands still, with requests under way.
+    /// A client's process is paused, with requests in flight.
     ClientStalls {
-        /// Whose.
         machine: String,
-        /// Until it goes on.
+        /// The length of the pause.
         for_us: u64,
     },
-    /// All clients start anew at one moment and ask for everything at once.
+    /// All clients are killed and restart at the same moment, so that all their initial requests come at once.
     ClientsStampede {
-        /// Until they are started again.
+        /// The time until the clients are restarted.
         down_us: u64,
     },
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     Kind {
         name: "client_dies",

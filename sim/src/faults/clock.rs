@@ -1,4 +1,4 @@
-//! Clocks: jumps, drift, swings, standstill.
+//! Faults of clocks: they jump, drift, oscillate or freeze.
 
 use std::time::Duration;
 
@@ -11,47 +11,41 @@ use crate::world::{NodeId, World};
 
 const DAY_MS: i64 = 86_400_000;
 
-/// Faults of clocks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ClockFault {
-    /// The wall clock is set.
+    /// The wall clock jumps.
     ClockJump {
-        /// Whose.
         machine: String,
-        /// By how much; backwards if negative. It stays so.
+        /// The size of the jump, which is never undone. A negative value sets the clock back.
         by_ms: i64,
     },
-    /// The oscillator is too fast or too slow, and so are all waits.
+    /// The machine's clock runs too fast or too slow, and so do all of its timers.
     ClockDrift {
-        /// Whose.
         machine: String,
-        /// By so many parts per million; too slow if negative.
+        /// The drift in parts per million. A negative value makes the clock slow.
         ppm: i64,
-        /// Until it is right again. What it was wrong by stays.
+        /// The time until the clock's rate is right again. The accumulated error stays.
         for_us: u64,
     },
-    /// The wall clock's error comes and goes.
+    /// The wall clock's error oscillates.
     ClockSwing {
-        /// Whose.
         machine: String,
         /// The largest error.
         most_ms: i64,
-        /// From one largest error to the next.
+        /// The period of the oscillation.
         period_ms: u64,
-        /// Until it is right again.
+        /// The time until the clock is right again.
         for_us: u64,
     },
     /// The wall clock stands still, then jumps to where it should be.
     ClockFreeze {
-        /// Whose.
         machine: String,
-        /// Until it goes on.
+        /// The time until the clock runs again.
         for_us: u64,
     },
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     Kind { name: "clock_jump", harm: Harm::Time, draw: clock_jump },
     Kind { name: "clock_drift", harm: Harm::Time, draw: clock_drift },
@@ -85,7 +79,8 @@ fn clock_jump(d: &mut Draw<'_>) -> Fault {
 }
 
 impl ClockFault {
-    /// Whether the controllers of a cluster with failover outvote it, so that no promise about time is off.
+    /// Whether this is a jump of a day or more. With failover, the controllers' clocks overrule such a jump, so that
+    /// all guarantees about time still hold.
     pub(crate) fn is_outvoted(&self) -> bool {
         matches!(self, ClockFault::ClockJump { by_ms, .. } if by_ms.abs() >= DAY_MS)
     }
@@ -130,8 +125,8 @@ impl ClockFault {
     }
 }
 
-/// Whether the process that ran on a node at `at` had used a clock that faults had set a day or more ahead. A member uses
-/// its own clock until it has heard two controllers agree.
+/// Whether the process that ran on `node` at `at` had used a clock that faults had set a day or more ahead. A member
+/// uses its machine's clock until it has received two controllers' times that agree.
 pub(crate) fn went_days_ahead(world: &World, node: NodeId, at: Duration) -> bool {
     let mut ahead_ms = 0;
     let mut is_checked = false;
@@ -162,7 +157,8 @@ enum ClockEvent {
 }
 
 impl ClockEvent {
-    /// A clock that is moved to let time pass is not wrong.
+    /// The event that a trace entry stands for, if any. A clock that a scenario moves forward to let time pass is not
+    /// wrong, so that is no event.
     fn of(noted: &Noted) -> Option<ClockEvent> {
         match (noted.what, &*noted.words) {
             ("clock shifted", "stepped") => Some(ClockEvent::Step(noted.numbers[0] as i64)),
@@ -173,7 +169,7 @@ impl ClockEvent {
     }
 }
 
-/// Clocks go at the right pace again. What they are wrong by stays: nothing in the product may count on it.
+/// Ends all faults of clocks. The accumulated errors stay, because the product must not rely on their correction.
 pub(super) fn heal(world: &World) {
     for node in world.nodes_by_name().into_values() {
         let oscillator = world.oscillator(node);

@@ -1,5 +1,5 @@
-//! Disks that lose what they were given. The atlas is asked first: what the configuration promises to keep has a copy
-//! elsewhere, or follows from what is left.
+//! Faults that destroy stored data. Each needs the permission of [`crate::disk::Atlas`], so that data that the
+//! configuration promises to keep has a copy elsewhere, or can be rebuilt.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,63 +13,56 @@ use crate::replicas::log_length;
 use crate::rot::flip;
 use crate::world::{NodeId, World};
 
-/// Faults of data.
+/// Faults that destroy or corrupt stored data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum DataFault {
-    /// A machine comes back with an empty disk, if others have what it had.
+    /// A machine restarts with an empty disk, provided that another machine has a copy of its data.
     DiskLost {
-        /// Which.
         machine: String,
-        /// Until it comes back.
+        /// The time until the machine restarts.
         down_us: u64,
     },
-    /// Syncs of a slave's disk say that all is well and do nothing; then the power is cut.
+    /// A slave's fsyncs report success without writing anything; then its power is cut.
     LyingDisk {
-        /// Which.
         machine: String,
-        /// Until the power is cut.
+        /// The time until the power is cut.
         for_us: u64,
-        /// Until it comes back.
+        /// The time from the power cut until the machine restarts.
         down_us: u64,
     },
     /// Two slaves of one master are stopped, and come back with each other's disk.
     DisksSwapped {
-        /// One.
         machine: String,
-        /// The other.
         other: String,
-        /// Until they come back.
+        /// The time until both machines restart.
         down_us: u64,
     },
-    /// While a slave is down bits rot in messages that its master and all other slaves have.
+    /// While a slave is down, bits flip in records that its master and all other slaves have.
     BitRot {
-        /// Which.
         machine: String,
-        /// Until it comes back.
+        /// The time until the machine restarts.
         down_us: u64,
     },
-    /// While the machine is down a file is gone that follows from the log: of a queue or of the index.
+    /// While the machine is down, it loses a file that can be rebuilt from the log, such as one of a consume queue or
+    /// of the index.
     DerivedLost {
-        /// Which.
         machine: String,
-        /// Which of such files, counted round and round.
+        /// Selects the file: an index into the list of rebuildable files, modulo its length.
         number: u64,
-        /// Until it comes back.
+        /// The time until the machine restarts.
         down_us: u64,
     },
-    /// While the machine is down a file that follows from the log loses its second half.
+    /// While the machine is down, a file that can be rebuilt from the log loses its second half.
     DerivedCut {
-        /// Which.
         machine: String,
-        /// Which of such files, counted round and round.
+        /// Selects the file: an index into the list of rebuildable files, modulo its length.
         number: u64,
-        /// Until it comes back.
+        /// The time until the machine restarts.
         down_us: u64,
     },
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     Kind {
         name: "disk_lost",
@@ -109,7 +102,8 @@ pub(super) const KINDS: &[Kind] = &[
     Kind { name: "derived_cut", harm: Harm::Delay, draw: |d| derived(d, true) },
 ];
 
-/// A slave, where there is one: the atlas would refuse most others.
+/// A random slave, or a master if there are no slaves. A master's data is usually the last good copy, which no fault
+/// may destroy.
 fn slave(d: &mut Draw<'_>) -> String {
     let slaves = d.roster.slaves.clone();
     if slaves.is_empty() {
@@ -158,8 +152,8 @@ impl DataFault {
                 return other.is_some_and(|other| swap(world, [node, other], Duration::from_micros(*down_us)));
             }
             DataFault::BitRot { .. } => rot(world, node),
-            DataFault::DerivedLost { number, .. } => damage(world, node, *number, "derived_lost"),
-            DataFault::DerivedCut { number, .. } => damage(world, node, *number, "derived_cut"),
+            DataFault::DerivedLost { number, .. } => lose_derived(world, node, *number, "derived_lost"),
+            DataFault::DerivedCut { number, .. } => lose_derived(world, node, *number, "derived_cut"),
         };
         if happened {
             world.later(Duration::from_micros(self.lasts_us()), move |world| world.boot(node));
@@ -168,13 +162,14 @@ impl DataFault {
     }
 }
 
-/// Whoever finds that a disk has lied puts an empty one in if the broker does not start from what is left.
+/// Makes the disk fake its fsyncs for `lasts`, then cuts the power and restarts the machine after `down`. If the broker
+/// cannot start from what is left, the scenario has to replace the disk.
 fn lie(world: &World, node: NodeId, lasts: Duration, down: Duration) -> bool {
     let allowed = world.with_atlas(|atlas| atlas.may_destroy_all(node));
     if allowed {
         world.disk(node).lie(true);
         world.later(lasts, move |world| {
-            // What a power cut took meanwhile is gone as well.
+            // A power cut during this period has lost the data of the faked fsyncs just as well.
             world.disk(node).lie(false);
             if world.is_alive(node) {
                 world.power_cut(node);
@@ -185,7 +180,7 @@ fn lie(world: &World, node: NodeId, lasts: Duration, down: Duration) -> bool {
     allowed
 }
 
-/// Only disks of one master's slaves: another master's would be no copy.
+/// Swaps two machines' disks, but only within one replica group: the disk of another group would be no copy.
 fn swap(world: &World, nodes: [NodeId; 2], down: Duration) -> bool {
     let [one, other] = nodes;
     let allowed = world.with_atlas(|atlas| {
@@ -193,7 +188,7 @@ fn swap(world: &World, nodes: [NodeId; 2], down: Duration) -> bool {
     });
     if allowed {
         marks::mattered("disks_swapped");
-        // What a kernel knows of a disk does not travel with it: cached pages, and errors that it has yet to tell.
+        // Crash both kernels, because cached pages and unreported errors do not move with a disk.
         nodes.iter().for_each(|node| world.os_crash(*node));
         world.disk(one).swap_with(&world.disk(other));
         world.later(down, move |world| nodes.iter().for_each(|node| world.boot(*node)));
@@ -226,7 +221,7 @@ fn lose_disk(world: &World, node: NodeId) -> bool {
     allowed
 }
 
-/// A file that follows from the log, if the machine has one.
+/// Picks a file that can be rebuilt from the log, if the machine has one.
 pub(super) fn derived_file(world: &World, node: NodeId, number: u64) -> Option<PathBuf> {
     let mut files: Vec<PathBuf> = world.disk(node).paths();
     files.retain(|path| {
@@ -237,8 +232,9 @@ pub(super) fn derived_file(world: &World, node: NodeId, number: u64) -> Option<P
     world.with_atlas(|atlas| atlas.may_destroy(node, path)).then(|| path.clone())
 }
 
-/// Kills the process and takes a file, or half of one. Without such a file nothing happens.
-fn damage(world: &World, node: NodeId, number: u64, kind: &'static str) -> bool {
+/// Kills the process, and removes or truncates a file that can be rebuilt from the log. Without such a file nothing
+/// happens.
+fn lose_derived(world: &World, node: NodeId, number: u64, kind: &'static str) -> bool {
     let disk = world.disk(node);
     let Some(path) = &derived_file(world, node, number) else { return false };
     world.kill(node);

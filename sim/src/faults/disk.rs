@@ -1,4 +1,4 @@
-//! Disks: slow, failing, full.
+//! Faults of disks: slowness, failing calls and a lack of space.
 
 use std::time::Duration;
 
@@ -8,104 +8,93 @@ use super::{Draw, Fault, Harm, Kind};
 use crate::disk::{Drive, DriveSettings, FailedPages};
 use crate::world::{NodeId, World};
 
-/// Faults of disks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum DiskFault {
-    /// Every sync waits until the stall is over.
+    /// Every fsync waits until the stall is over.
     Stall {
-        /// Whose disk.
         machine: String,
-        /// Until it goes on.
+        /// The length of the stall.
         for_us: u64,
     },
-    /// The next syncs fail, then the disk works again. The broker is restarted, since it must not trust its disk again
-    /// by itself.
+    /// The next fsyncs fail, then the disk works again. The broker is restarted afterwards, since a process must not
+    /// trust its disk after a failed fsync.
     FailSyncs {
-        /// Whose disk.
         machine: String,
-        /// How many syncs.
+        /// The number of fsyncs that fail.
         count: u32,
-        /// Until the operator restarts the broker.
+        /// The time until the operator restarts the broker.
         for_us: u64,
     },
     /// As `fail_syncs`, and readers see the writes undone at once.
     FailSyncsReverting {
-        /// Whose disk.
         machine: String,
-        /// How many syncs.
+        /// The number of fsyncs that fail.
         count: u32,
-        /// Until the operator restarts the broker.
+        /// The time until the operator restarts the broker.
         for_us: u64,
     },
-    /// As `fail_syncs`, and the next sync tries again.
+    /// As `fail_syncs`, but the pages stay dirty, so the next fsync retries them.
     FailSyncsKeeping {
-        /// Whose disk.
         machine: String,
-        /// How many syncs.
+        /// The number of fsyncs that fail.
         count: u32,
-        /// Until the operator restarts the broker.
+        /// The time until the operator restarts the broker.
         for_us: u64,
     },
-    /// The kernel fails to write back while nobody syncs.
+    /// The kernel's background write-back of dirty pages fails, outside any fsync.
     WriteBackFails {
-        /// Whose disk.
         machine: String,
-        /// Until the operator restarts the broker.
+        /// The time until the operator restarts the broker.
         for_us: u64,
     },
-    /// The next calls of one sort fail.
+    /// The next reads fail.
     ReadErrors(Calls),
-    /// Writes fail, each perhaps after a part.
+    /// The next writes fail, each perhaps after it has written a part.
     WriteErrors(Calls),
-    /// Renames fail.
+    /// The next renames fail.
     RenameErrors(Calls),
-    /// Syncs of directories fail.
+    /// The next fsyncs of directories fail.
     DirSyncErrors(Calls),
-    /// Everything on the disk takes so many times as long.
+    /// Fsyncs and allocations take `amount` times as long.
     SlowDisk(Limit),
-    /// After so many bytes the disk pauses for a second.
+    /// The disk pauses for a second after every `amount` fsynced bytes.
     ThrottledDisk(Limit),
-    /// Clean pages leave the page cache, and reading one takes so many microseconds.
+    /// Clean pages are evicted from the page cache, and reading one takes `amount` microseconds.
     ColdCache(Limit),
-    /// The process may have so many files open.
+    /// The process may have only `amount` files open.
     FewFiles(Limit),
-    /// There is space, but no new file can be made.
+    /// There is space, but no new file can be created.
     NoInodes(Limit),
-    /// The disk is full but for a little.
+    /// The disk is full except for `free_kib`.
     DiskFull {
-        /// Whose disk.
         machine: String,
-        /// What is free.
         free_kib: u64,
-        /// Until there is space again.
+        /// The time until there is space again.
         for_us: u64,
     },
 }
 
-/// Calls that fail.
+/// The parameters of a fault that fails the next disk calls of one kind.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Calls {
-    /// Whose disk.
     pub machine: String,
-    /// How many.
+    /// The number of calls that fail.
     pub count: u32,
-    /// Until the operator restarts the broker.
+    /// The time until the operator restarts the broker.
     pub for_us: u64,
 }
 
-/// A disk that has less of something.
+/// The parameters of a fault that limits a disk's speed or resources for a while.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limit {
-    /// Whose disk.
     pub machine: String,
-    /// How much.
+    /// The size of the limit. Each variant of [`DiskFault`] explains its unit.
     pub amount: u64,
-    /// Until it is as before.
+    /// The time until the limit is lifted.
     pub for_us: u64,
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     Kind {
         name: "stall",
@@ -252,7 +241,8 @@ impl DiskFault {
             }
             DiskFault::WriteBackFails { .. } => {
                 world.excuse(node);
-                // The excuse lasts: a later life may be the first to sync the file, and hear of it.
+                // The broker stays allowed to fail after the restart, because a later process may be the first to fsync
+                // the file and get the error.
                 disk.fail_write_back();
                 world.later(lasts, move |world| restart(world, node));
             }
@@ -303,7 +293,7 @@ impl DiskFault {
     }
 }
 
-/// What an operator does about a broker that no longer trusts its disk.
+/// Kills and restarts a broker, as an operator does after a disk error.
 fn restart(world: &World, node: NodeId) {
     if world.is_alive(node) {
         world.kill(node);
@@ -311,22 +301,23 @@ fn restart(world: &World, node: NodeId) {
     world.boot(node);
 }
 
-/// Restarts each broker that [`was_told_of_a_failed_write_back`]. Returns whether there was one.
+/// Restarts each broker whose current process got a write-back error from an fsync. Returns whether there was one.
 pub(crate) fn restart_after_failed_write_backs(world: &World) -> bool {
     let nodes = world.nodes_by_name().into_values();
-    let told: Vec<NodeId> = nodes.filter(|node| was_told_of_a_failed_write_back(world, *node)).collect();
-    told.iter().for_each(|node| restart(world, *node));
-    !told.is_empty()
+    let failed: Vec<NodeId> = nodes.filter(|node| got_write_back_error(world, *node)).collect();
+    failed.iter().for_each(|node| restart(world, *node));
+    !failed.is_empty()
 }
 
-/// Whether a fault has failed a write-back, perhaps of an earlier process's pages, and the present process has heard of it.
-fn was_told_of_a_failed_write_back(world: &World, node: NodeId) -> bool {
-    const TOLD: &str = "disk sync tells of a failure";
-    let events = || world.noted(node, |noted| matches!(noted.what, "restarted" | TOLD).then_some(noted.what));
-    world.is_alive(node) && world.is_excused(node) && events().last() == Some(&TOLD)
+/// Whether an fsync has reported an injected write-back error to the current process. The pages may be those of an
+/// earlier process.
+fn got_write_back_error(world: &World, node: NodeId) -> bool {
+    const REPORTED: &str = "disk sync tells of a failure";
+    let events = || world.noted(node, |noted| matches!(noted.what, "restarted" | REPORTED).then_some(noted.what));
+    world.is_alive(node) && world.is_excused(node) && events().last() == Some(&REPORTED)
 }
 
-/// Makes every disk a good one. Brokers whose disk still fails are restarted.
+/// Ends all faults of disks, and restarts each broker whose disk still had a fault that may have failed it.
 pub(super) fn heal(world: &World) {
     for node in world.nodes_by_name().into_values() {
         let disk = world.disk(node);
@@ -348,7 +339,7 @@ mod tests {
         simulate(0, |world| async move {
             let node = world.add_node("broker-0");
             let tell = || world.note(node, "disk sync tells of a failure", &[1], "");
-            let is_restarted = || was_told_of_a_failed_write_back(&world, node);
+            let is_restarted = || got_write_back_error(&world, node);
             tell();
             assert!(!is_restarted(), "no fault excuses it");
             world.excuse(node);

@@ -1,4 +1,5 @@
-//! What an operator does to a group with automatic failover, and damage that only such a group has to survive.
+//! Faults of replica groups with automatic failover: an operator's actions, and data loss that only such a group has to
+//! survive.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,28 +7,27 @@ use super::{DiskFate, Draw, Fault, Harm, Kind};
 use crate::marks;
 use crate::world::{NodeId, World};
 
-/// Knows who has which role, and carries out [`GroupFault`]s.
+/// Resolves roles such as `@master` to machines, and carries out [`GroupFault`]s.
 pub trait Operator: Send + Sync {
-    /// The machine that has one of the [roles](super::role) in the broker of this index.
+    /// The machine that has one of the [roles](super::role) in the replica group of this index.
     fn holder(&self, role: &str, broker: usize) -> Option<NodeId>;
 
     /// Begins the fault; false if it cannot happen now.
     fn begin(&self, fault: &GroupFault) -> bool;
 
-    /// Whether a machine may lose synced data in this way. If so, it counts as damaged from now on.
+    /// Whether a machine may lose fsynced data in this way. If so, the loss is recorded as having happened.
     fn may_damage(&self, _node: NodeId, _fate: DiskFate) -> bool {
         false
     }
 }
 
-/// Faults of groups with automatic failover. `down_us` is the time until a machine is started again.
+/// Faults of replica groups with automatic failover. `down_us` is the time until a machine is started again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-#[allow(missing_docs, reason = "the fields are the same in all variants")]
 pub enum GroupFault {
     /// SIGTERM, and a power cut once the process has ended.
     Restart { machine: String, down_us: u64 },
-    /// Each server in turn is restarted, as soon as all groups are whole.
+    /// Each server in turn is restarted, as soon as all replica groups have recovered.
     RollingRestart { down_us: u64 },
     /// `metaq broker promote --id`, perhaps with `--force`.
     Promote { machine: String, force: bool },
@@ -49,7 +49,6 @@ const fn kind(name: &'static str, draw: fn(&mut Draw<'_>) -> Fault) -> Kind {
     Kind { name, harm: Harm::Group, draw }
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     kind("restart", |d| Fault::Group(GroupFault::Restart { machine: d.server(), down_us: d.us_up_to(3_000) })),
     kind("rolling_restart", |d| Fault::Group(GroupFault::RollingRestart { down_us: d.us_up_to(1_000) })),
@@ -67,7 +66,8 @@ pub(super) const KINDS: &[Kind] = &[
 ];
 
 impl GroupFault {
-    /// Work of many steps counts as 0: the run waits until its operator is through.
+    /// The fault's duration. That of an operation with many steps is 0, because the run waits for the simulated
+    /// operator to finish anyway.
     pub(super) fn lasts_us(&self) -> u64 {
         match self {
             GroupFault::DiskEmptied { down_us, .. }

@@ -1,4 +1,5 @@
-//! Faults inside the product: planted bugs, rare but legal behaviour, small thresholds, and the points that a plan has armed.
+//! Faults inside the product's code: planted bugs, rare but legal behaviour, lowered thresholds, and pauses or refused
+//! appends at injection points.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
@@ -13,16 +14,17 @@ use crate::random::Stream;
 use crate::thresholds::Thresholds;
 use crate::world::{current_machine, NodeId};
 
-/// The mark of a task that stands still at a point. Crashes aim at it.
+/// The coverage mark that is recorded when a task is paused at an injection point. Crashes can be triggered by it.
 pub(crate) const PAUSED: &str = "a task was paused at a point";
 pub(crate) const REFUSED: &str = "an append was refused at a point";
 
-/// Of 1,000 seeds, in how many a site is active.
+/// Of 1,000 seeds, in how many a given buggify site (a place with rare but legal behaviour) is active.
 const ACTIVE_PER_MILLE: u64 = 250;
-/// Of 1,000 visits to an active site, how many misbehave.
+/// Of 1,000 visits to an active buggify site, how many take the rare path.
 const FIRE_PER_MILLE: u64 = 100;
 
-/// Answers the product's questions in one run.
+/// The simulator's implementation of [`Faults`]: it decides which faults are injected inside the product during one
+/// run.
 pub struct SimFaults {
     seed: u64,
     canaries: BTreeSet<Canary>,
@@ -34,13 +36,13 @@ pub struct SimFaults {
 
 struct Points {
     armed: Vec<PointFault>,
-    /// A single pause that a scenario has asked for.
+    /// A single pause that a scenario has requested: the machine, the injection point and the length.
     once: Option<(NodeId, Point, Duration)>,
     random: Stream,
 }
 
 impl SimFaults {
-    /// With these planted bugs on; rare behaviour happens only with `quirks`.
+    /// Switches on the planted bugs in `canaries`. Rare but legal behaviour is injected only with `quirks`.
     pub fn new(seed: u64, canaries: BTreeSet<Canary>, quirks: bool) -> SimFaults {
         let points = Mutex::new(Points { armed: Vec::new(), once: None, random: Stream::new(seed, "points") });
         SimFaults { seed, canaries, quirks, thresholds: Thresholds::new(), sites: Mutex::default(), points }
@@ -54,7 +56,7 @@ impl SimFaults {
         self.points().armed.push(fault);
     }
 
-    /// The next task of this machine that reaches the point stands still.
+    /// Pauses the next task of this machine that reaches the injection point.
     pub(crate) fn pause_once(&self, node: NodeId, point: Point, pause: Duration) {
         self.points().once = Some((node, point, pause));
     }
@@ -122,7 +124,7 @@ impl Faults for SimFaults {
             let mut stream = Stream::new(self.seed, &format!("{site:?}"));
             stream.chance(ACTIVE_PER_MILLE).then_some(stream)
         });
-        // That one is visited once in a process's life.
+        // This site is visited only once per process, so it always fires if it is active.
         let always = site == BuggifySite::FewOpenQueueFiles;
         stream.as_mut().is_some_and(|stream| always || stream.chance(FIRE_PER_MILLE))
     }

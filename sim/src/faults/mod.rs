@@ -1,11 +1,12 @@
-//! What befalls machines, as data: a plan holds faults, and [`Fault::apply`] lets them happen.
+//! Faults as data: a run's plan holds them, and [`Fault::apply`] injects them.
 //!
-//! A fault is a whole episode: what begins also ends, unless the world is healed first. So any fault can be taken out of
-//! a plan and the others stay what they were. Machines are named by text (`broker-0`, `ns-1`); a fault on a machine
-//! that a plan does not have does nothing, which lets a plan lose machines too.
+//! A fault includes its end, such as the restart after a kill, unless [`heal`] ends all faults first. Any fault can
+//! thus be removed from a plan without changing the others. Machines are named by text (`broker-0`, `ns-1`). A fault on
+//! a machine that a plan does not have does nothing, so that shrinking can remove machines too.
 //!
-//! To add a kind: a variant in its family's enum with an arm in `apply`, and a row in the family's `KINDS`. Call
-//! [`crate::marks::mattered`] with its name where it has its effect. Plans, swarm, shrinking and reports need no more.
+//! To add a kind of fault, add a variant to its family's enum, an arm to `apply`, and an entry to the family's `KINDS`.
+//! Call [`crate::marks::mattered`] with its name where it has its effect. Plans, swarm scenarios, shrinking and reports
+//! need no more.
 
 mod bucket;
 mod client;
@@ -57,53 +58,52 @@ use crate::world::{NodeId, World};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Fault {
-    /// To a process or its machine.
+    /// A fault of a process or of its machine.
     Process(ProcessFault),
-    /// To links.
+    /// A cut or clogged network link.
     Net(NetFault),
-    /// To what travels on links: quality, frames, sockets.
+    /// A fault of network traffic: link quality, partitions, frames, sockets.
     Wire(WireFault),
-    /// To a disk.
+    /// A slow, failing or full disk.
     Disk(DiskFault),
-    /// To a clock.
     Clock(ClockFault),
-    /// To a client.
     Client(ClientFault),
-    /// To what is on a disk.
+    /// A loss or corruption of stored data.
     Data(DataFault),
-    /// To a group with automatic failover.
+    /// An operator's action or a data loss in a replica group with automatic failover.
     Group(GroupFault),
-    /// To what lies around the servers: names, firewalls, other users of a disk.
+    /// A fault of the servers' surroundings: DNS, firewalls, other users of a disk.
     Site(SiteFault),
-    /// To the bucket.
+    /// A fault of object storage.
     Bucket(BucketFault),
-    /// To a process and its disk, in parts that are drawn apart.
+    /// The end of a process together with a fault of its disk, both chosen independently.
     Outage(OutageFault),
-    /// Inside the product.
+    /// A pause or a refused append at an injection point inside the product.
     Point(PointFault),
 }
 
-/// Longer than any run.
+/// The duration of a fault that never heals: longer than any run.
 const FOR_GOOD: Duration = Duration::from_secs(10_000_000);
 
-/// What a fault may cost, that is, what a run must not count on.
+/// The worst effect that a fault may have, which the checkers have to tolerate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Harm {
-    /// Time only.
+    /// The fault only delays operations.
     Delay,
-    /// Whatever was not synced: under ASYNC_FLUSH acknowledged messages.
+    /// Unsynced data may be lost. Under ASYNC_FLUSH that includes acknowledged messages.
     Unsynced,
-    /// The process may give up, or refuse to start, and is started again.
+    /// The process may exit, or refuse to start, and is started again.
     Process,
-    /// Unsynced data and the process.
+    /// Unsynced data may be lost, and the process may exit.
     UnsyncedAndProcess,
-    /// A machine's clock: nothing that depends on agreement of clocks holds.
+    /// A machine's clock is wrong, so no guarantee holds that depends on the agreement of clocks.
     Time,
-    /// Synced data of one machine.
+    /// One machine may lose fsynced data.
     Data,
-    /// Whatever an operator of a group with automatic failover risks. Other clusters have no such faults.
+    /// The fault is a [`GroupFault`], which only replica groups with automatic failover have to survive.
     Group,
-    /// Time, and with a full disk the process. Swarms that check routes against fixed bounds leave these out.
+    /// The fault delays operations, and a full disk may end the process. Swarm scenarios that check routes against
+    /// fixed time bounds leave these faults out.
     Site,
 }
 
@@ -116,15 +116,14 @@ impl Harm {
 
 /// A kind of fault.
 pub struct Kind {
-    /// Its name, which is also its tag in plans.
+    /// The kind's name, which is also its tag in the JSON of plans.
     pub name: &'static str,
-    /// What it may cost.
     pub harm: Harm,
-    /// Draws one.
+    /// Generates a fault of this kind with random parameters.
     pub draw: fn(&mut Draw<'_>) -> Fault,
 }
 
-/// All kinds, by family.
+/// All kinds of faults, grouped by their module.
 pub const KINDS: &[&[Kind]] = &[
     process::KINDS,
     net::KINDS,
@@ -140,7 +139,7 @@ pub const KINDS: &[&[Kind]] = &[
     points::KINDS,
 ];
 
-/// All kinds in one row.
+/// All kinds of faults, as a flat list.
 pub fn kinds() -> impl Iterator<Item = &'static Kind> {
     KINDS.iter().flat_map(|family| family.iter())
 }
@@ -150,12 +149,12 @@ pub(crate) fn bucket_kinds() -> Vec<&'static str> {
     bucket::KINDS.iter().map(|kind| kind.name).collect()
 }
 
-/// The kind of a name.
+/// Finds a kind of fault by its name.
 pub fn kind(name: &str) -> Option<&'static Kind> {
     kinds().find(|kind| kind.name == name)
 }
 
-/// What is wrong with the first fault in a plan's JSON that cannot be read, with an example of its kind.
+/// An error message for the first fault in a plan's JSON that cannot be parsed, with an example of its kind.
 pub(crate) fn misspelt(plan: &serde_json::Value) -> Option<String> {
     let mut all = ["faults", "lasting"].into_iter().filter_map(|list| plan[list].as_array()).flatten();
     all.find_map(|entry| {
@@ -172,14 +171,13 @@ pub(crate) fn misspelt(plan: &serde_json::Value) -> Option<String> {
 }
 
 impl Fault {
-    /// The kind of this fault.
     pub fn kind(&self) -> &'static Kind {
         let value = serde_json::to_value(self).expect("faults are plain data");
         let tag = value.as_object().and_then(|fields| fields.keys().next()).expect("a fault has a tag");
         kind(tag).expect("every variant has a row in its family's KINDS")
     }
 
-    /// What it may cost.
+    /// The worst effect that this fault may have.
     pub(crate) fn harm(&self) -> Harm {
         match self {
             Fault::Outage(outage) => outage.harm(),
@@ -187,18 +185,18 @@ impl Fault {
         }
     }
 
-    /// The machine that it befalls, if it names one.
+    /// The machine that the fault hits, if it names one.
     pub fn machine(&self) -> Option<String> {
         let value = serde_json::to_value(self).expect("faults are plain data");
         Some(value.as_object()?.values().next()?.get("machine")?.as_str()?.to_owned())
     }
 
-    /// The loss of a machine that nobody will bring back.
+    /// A kill after which the machine is never restarted.
     pub fn lost_for_good(machine: String) -> Fault {
         Fault::Process(ProcessFault::Kill { machine, down_us: FOR_GOOD.as_micros() as u64 })
     }
 
-    /// The same fault without an end.
+    /// A copy of this fault that never ends.
     pub(crate) fn for_good(&self) -> Fault {
         self.with_values(&mut |field, value| {
             if matches!(field, "for_us" | "down_us") {
@@ -207,7 +205,7 @@ impl Fault {
         })
     }
 
-    /// The same fault with its durations folded into `most_ms`.
+    /// A copy of this fault with its durations reduced modulo `most_ms`.
     pub(crate) fn shortened(&self, most_ms: u64) -> Fault {
         self.with_values(&mut |field, value| {
             let most = match field {
@@ -219,12 +217,13 @@ impl Fault {
         })
     }
 
-    /// Lets it happen, now. Its end is arranged too.
+    /// Injects the fault now, and schedules its end.
     pub fn apply(&self, world: &World) {
         self.apply_at(world, NodeId::WORLD);
     }
 
-    /// The same for a fault whose trigger has fired on the machine `here`.
+    /// Injects a fault whose trigger has fired on the machine `here`. Roles such as `@master` are resolved to machines
+    /// first.
     pub(crate) fn apply_at(&self, world: &World, here: NodeId) {
         match world.operator() {
             Some(operator) => role::cast(self, world, &*operator, here).strike(world),
@@ -255,7 +254,7 @@ impl Fault {
         }
     }
 
-    /// Refuses what could never happen in a plan with so many brokers.
+    /// Rejects a fault that could never happen in a plan with so many `brokers`, such as one with an unknown role.
     pub(crate) fn validate(&self, brokers: usize) -> anyhow::Result<()> {
         match self {
             Fault::Point(fault) => fault.validate(),
@@ -263,7 +262,7 @@ impl Fault {
         }
     }
 
-    /// How long it lasts from its beginning on.
+    /// The time from the fault's injection to its end.
     pub fn lasts(&self) -> Duration {
         Duration::from_micros(match self {
             Fault::Process(fault) => fault.lasts_us(),
@@ -282,7 +281,7 @@ impl Fault {
     }
 }
 
-/// Ends all faults that are still on: links open, disks work, processes run.
+/// Ends all active faults: links are restored, disks and clocks work, and processes run.
 pub fn heal(world: &World) {
     world.bucket().heal();
     world.inside().disarm(|_| true);

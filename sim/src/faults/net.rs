@@ -1,4 +1,4 @@
-//! Links: cuts, one-way cuts, clogs, partitions.
+//! Faults of network links: cuts, one-way cuts, clogs and partitions.
 
 use std::time::Duration;
 
@@ -8,54 +8,49 @@ use super::{Draw, Fault, Harm, Kind};
 use crate::net::LinkState;
 use crate::world::{NodeId, World};
 
-/// Faults of links.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum NetFault {
-    /// Nothing gets from one machine to the other, and nothing back.
+    /// The link between two machines is cut in both directions.
     Cut {
-        /// One machine.
         a: String,
-        /// The other.
         b: String,
-        /// Until the link is whole.
+        /// The time until the link is restored.
         for_us: u64,
     },
-    /// Nothing gets from one machine to the other; what comes back arrives.
+    /// The link between two machines is cut in one direction only.
     CutOneWay {
-        /// Where it is sent.
+        /// The machine whose packets are lost.
         from: String,
-        /// Where it does not arrive.
+        /// The machine that the packets do not reach.
         to: String,
-        /// Until the link is whole.
+        /// The time until the link is restored.
         for_us: u64,
     },
-    /// What is sent is held, and arrives all at once.
+    /// Traffic in one direction is held back, and then arrives all at once.
     Clog {
-        /// Where it is sent.
+        /// The machine whose packets are held back.
         from: String,
-        /// Where it arrives late.
+        /// The machine at which the packets arrive late.
         to: String,
-        /// Until it is let through.
+        /// The time until the packets are delivered.
         for_us: u64,
     },
     /// A machine is cut off from all others.
     Isolate {
-        /// Which.
         machine: String,
-        /// Until it is back.
+        /// The time until the machine's links are restored.
         for_us: u64,
     },
-    /// The machines fall into two parts that do not reach each other.
+    /// The machines are split into two sets that cannot reach each other.
     Partition {
-        /// One part; all others are the other one.
+        /// The machines on one side of the partition. All others are on the other side.
         part: Vec<String>,
-        /// Until they are one again.
+        /// The time until the partition heals.
         for_us: u64,
     },
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     Kind { name: "cut", harm: Harm::Delay, draw: cut },
     Kind { name: "cut_one_way", harm: Harm::Delay, draw: cut_one_way },
@@ -124,7 +119,7 @@ impl NetFault {
     }
 }
 
-/// The direction between two machines, if both exist and differ.
+/// The one-way link between two machines; no link unless both exist and differ.
 fn one(world: &World, from: &str, to: &str) -> Vec<(NodeId, NodeId)> {
     match (world.find(from), world.find(to)) {
         (Some(from), Some(to)) if from != to => vec![(from, to)],
@@ -132,7 +127,7 @@ fn one(world: &World, from: &str, to: &str) -> Vec<(NodeId, NodeId)> {
     }
 }
 
-/// Shuts links and arranges that they open again; false if there are none.
+/// Cuts or clogs these links, and restores them after `for_us`. False if there are none.
 pub(super) fn shut(
     world: &World,
     links: Vec<(NodeId, NodeId)>,
@@ -152,7 +147,7 @@ pub(super) fn shut(
     some
 }
 
-/// Opens all links.
+/// Restores all links.
 pub(super) fn heal(world: &World) {
     world.open_all_links();
 }

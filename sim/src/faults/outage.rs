@@ -1,4 +1,5 @@
-//! An outage has three parts, which are drawn apart: how the process ends, what happens to its disk, and when it returns.
+//! A combined fault with three parts, which are chosen independently: how a process ends, what happens to its disk, and
+//! when it restarts.
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,26 +14,26 @@ use crate::replicas::{disk_of, LOG};
 use crate::world::{NodeId, World};
 use crate::{marks, sometimes};
 
-/// The system topics whose first record may rot. Most logs begin with one of the record of changes.
+/// The system topics whose record a fault may corrupt if it is the log's first. Most logs begin with a record of
+/// `rmq_sys_changes`.
 const REPAIRED: [&str; 3] = [TIMER_TOPIC, SCHEDULE_TOPIC, "rmq_sys_changes"];
 
 /// A process that has not ended so long after SIGTERM is killed, as by a service manager.
 const STOP_GRACE: Duration = Duration::from_secs(3);
 
-/// The one kind of this family.
+/// The end of a process together with a fault of its disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 #[non_exhaustive]
 pub enum OutageFault {
-    /// A process is away for a while.
+    /// A process is down for a while.
     Outage {
-        /// Whose.
         machine: String,
-        /// How it ends.
+        /// How the process ends.
         end: End,
-        /// What happens to its disk then.
+        /// The fault of the machine's disk while the process is down.
         disk: DiskFate,
-        /// Until it is started again.
+        /// The time until the process is restarted.
         down_us: u64,
     },
 }
@@ -46,24 +47,24 @@ pub enum End {
     CleanStop,
     /// SIGKILL: its connections are closed, and the page cache stays.
     Kill,
-    /// Peers hear nothing, and unsynced data is gone.
+    /// A kernel crash: connections go silent without being closed, and unsynced data may be lost.
     OsCrash,
-    /// The same, and writes are torn.
+    /// A power cut: as a kernel crash, and writes may also be torn.
     PowerCut,
 }
 
-/// What happens to a disk while its process is down.
+/// The fault that a disk suffers while its process is down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum DiskFate {
-    /// Nothing more.
+    /// The disk has no fault.
     Kept,
     /// The machine loses its power.
     UnsyncedLost,
     /// A file of a consume queue or of the index is gone.
     DerivedLost,
-    /// The newer half of the records in the last segment is gone, as from a disk that lied about its fsyncs.
+    /// The newer half of the records in the last segment is gone, as from a disk that faked its fsyncs.
     LogTailLost,
     /// The oldest of several segments is gone.
     OldestSegmentLost,
@@ -73,7 +74,8 @@ pub enum DiskFate {
     Emptied,
 }
 
-/// Its harm depends on its parts: see [`Fault::harm`].
+/// The one kind `outage`. Its `harm` is a placeholder, since the effect depends on the outage's parts: see
+/// [`Fault::harm`].
 pub(super) const KINDS: &[Kind] = &[Kind { name: "outage", harm: Harm::Site, draw }];
 
 fn draw(d: &mut Draw<'_>) -> Fault {
@@ -83,9 +85,10 @@ fn draw(d: &mut Draw<'_>) -> Fault {
     outage(machine, end, disk, d.us_up_to(5_000))
 }
 
-/// An outage within what the manual promises.
+/// Builds an outage, and adjusts it so that it stays within the documented guarantees.
 pub(crate) fn outage(machine: String, end: End, disk: DiskFate, down_us: u64) -> Fault {
-    // docs/limits.md: a record that is corrupt and has lost its queue entry may stay without one.
+    // Stop cleanly before corrupting a record, so that its queue entry is durable. A corrupt record that has lost its
+    // queue entry may stay without one (docs/reference/rare-limits.md).
     let end = if disk == DiskFate::FirstRecordRots { End::CleanStop } else { end };
     Fault::Outage(OutageFault::Outage { machine, end, disk, down_us })
 }
@@ -106,7 +109,7 @@ impl OutageFault {
 
     pub(super) fn harm(&self) -> Harm {
         let OutageFault::Outage { end, disk, .. } = self;
-        // Synced data is only taken where the cluster has another copy.
+        // The loss of fsynced data does no harm here, because it is injected only if the cluster has another copy.
         match matches!(end, End::OsCrash | End::PowerCut) || *disk == DiskFate::UnsyncedLost {
             true => Harm::Unsynced,
             false => Harm::Delay,
@@ -117,7 +120,7 @@ impl OutageFault {
         let &OutageFault::Outage { ref machine, end, disk, down_us } = self;
         let Some(node) = world.find(machine).filter(|node| world.is_alive(*node)) else { return false };
         let go_on = move |world: &World| {
-            disk.befall(world, node);
+            disk.apply(world, node);
             world.later(Duration::from_micros(down_us), move |world| world.boot(node));
         };
         match end {
@@ -168,8 +171,9 @@ impl DiskFate {
         DiskFate::Emptied,
     ];
 
-    /// The machine's process is down. Nothing happens if the fate would take the last copy of something.
-    fn befall(self, world: &World, node: NodeId) {
+    /// Applies this fault to the disk of a machine whose process is down. Nothing happens if it would destroy the last
+    /// copy of any data.
+    fn apply(self, world: &World, node: NodeId) {
         match self {
             DiskFate::Kept => {}
             DiskFate::UnsyncedLost => world.power_cut(node),
@@ -184,7 +188,8 @@ impl DiskFate {
         }
     }
 
-    /// Whether this machine's log has the record that the fate takes, and docs/limits.md promises to get it back.
+    /// Whether this machine's log has the record that the disk fault would destroy, and the broker is expected to get
+    /// it back. docs/reference/rare-limits.md lists what is not repaired.
     pub(crate) fn is_repairable(self, world: &World, node: NodeId) -> bool {
         let disk = world.disk(node);
         let names = disk.peek_names(Path::new(LOG));
@@ -215,7 +220,7 @@ impl DiskFate {
         oldest(node) > oldest(other)
     }
 
-    /// Takes synced data.
+    /// Destroys fsynced data as this variant describes, without checking that another copy exists.
     pub(crate) fn damage(self, world: &World, node: NodeId) {
         let disk = world.disk(node);
         let segments = Vec::from_iter(disk.peek_names(Path::new(LOG)).iter().map(|name| Path::new(LOG).join(name)));
@@ -229,7 +234,7 @@ impl DiskFate {
     }
 }
 
-/// `None` if the segment has no record.
+/// Overwrites the newer half of a segment's records with zeros. `None` if the segment has no record.
 fn lose_tail(world: &World, node: NodeId, segment: &Path) -> Option<()> {
     let drive = world.disk(node);
     let bytes = drive.peek_cached(segment, 0, usize::MAX)?;

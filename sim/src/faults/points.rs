@@ -1,4 +1,5 @@
-//! Short windows that are held open, and appends that are refused, at the product's [`Point`]s on all machines.
+//! Faults at the product's injection points ([`Point`]), on all machines: pauses that widen short race windows, and
+//! refused appends.
 
 use std::time::Duration;
 
@@ -8,19 +9,18 @@ use serde::{Deserialize, Serialize};
 use super::{Draw, Fault, Harm, Kind};
 use crate::world::World;
 
-/// Each is armed for `for_us`, and befalls every second visit of its points.
+/// Faults at injection points. Each is active for `for_us`, and hits each visit of its points with a probability of one
+/// half.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-#[allow(missing_docs, reason = "the variants describe their fields")]
 #[non_exhaustive]
 pub enum PointFault {
-    /// A task stands still for up to `pause_us`.
+    /// A task is paused for up to `pause_us`.
     PauseAt { points: Vec<Point>, pause_us: u64, for_us: u64 },
-    /// An append is refused, as when the next segment cannot be made.
+    /// An append is refused, as when the next segment cannot be created.
     RefuseAppends { points: Vec<Point>, for_us: u64 },
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     Kind {
         name: "pause_at",
@@ -41,14 +41,15 @@ pub(super) const KINDS: &[Kind] = &[
     },
 ];
 
-/// A few, since a run reaches only those of its own requests.
+/// Picks one or more injection points at random. A single one would often miss, since a run reaches only the points
+/// that its requests pass.
 fn some(d: &mut Draw<'_>, all: &[Point]) -> Vec<Point> {
     let one = *d.random.pick(all);
     all.iter().copied().filter(|point| d.random.chance(300) || *point == one).collect()
 }
 
 impl PointFault {
-    /// Refuses a point that the product would never ask about for this kind.
+    /// Rejects an empty list of points, and any point at which the product never injects this kind of fault.
     pub(super) fn validate(&self) -> anyhow::Result<()> {
         let (points, all) = match self {
             PointFault::PauseAt { points, .. } => (points, Point::PAUSES),

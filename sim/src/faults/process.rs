@@ -1,4 +1,4 @@
-//! Processes and machines: death, power, pauses, restarts.
+//! Faults of processes and machines: kills, power cuts, pauses and restarts.
 
 use std::time::Duration;
 
@@ -8,78 +8,68 @@ use super::{torn_log, Draw, Fault, Harm, Kind};
 use crate::world::World;
 use crate::{marks, sometimes};
 
-/// Faults of processes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ProcessFault {
     /// The process dies (kill -9) and is started again.
     Kill {
-        /// Whose.
         machine: String,
-        /// Until it is started again.
+        /// The time until the process is restarted.
         down_us: u64,
     },
     /// The machine loses its power and comes back.
     PowerCut {
-        /// Which.
         machine: String,
-        /// Until it is started again.
+        /// The time until the machine restarts.
         down_us: u64,
     },
     /// The machine loses its power, and of all unsynced writes only the last record of the commit log is lost.
     TornLog {
-        /// Which.
         machine: String,
-        /// Until it is started again.
+        /// The time until the machine restarts.
         down_us: u64,
     },
-    /// The kernel stops and the machine starts again; unsynced data is gone, no write is torn.
+    /// The kernel crashes and the machine restarts. Unsynced data may be lost, but no write is torn.
     OsCrash {
-        /// Which.
         machine: String,
-        /// Until it is started again.
+        /// The time until the machine restarts.
         down_us: u64,
     },
     /// All brokers lose their power at one moment.
     PowerCutAll {
-        /// Until they are started again.
+        /// The time until the machines restart.
         down_us: u64,
     },
-    /// The process stands still for short moments, many times: a starved machine.
+    /// The process is paused briefly many times, as on an overloaded machine.
     Stutter {
-        /// Whose.
         machine: String,
-        /// How long each moment is, and the pause after it.
+        /// The length of each pause, and of the time between two pauses.
         step_us: u64,
-        /// How many.
+        /// The number of pauses.
         times: u32,
     },
-    /// The process is asked to stop (SIGTERM), then the power goes, and it comes back.
+    /// The process is stopped by SIGTERM, then the machine loses its power and restarts.
     CleanStop {
-        /// Whose.
         machine: String,
-        /// Until it is started again.
+        /// The time from the power cut until the machine restarts.
         down_us: u64,
     },
-    /// The process stands still (SIGSTOP, a long garbage collection); its kernel goes on.
+    /// The process is paused, as by SIGSTOP or a long garbage collection. Its kernel keeps running.
     Pause {
-        /// Whose.
         machine: String,
-        /// Until it goes on.
+        /// The length of the pause.
         for_us: u64,
     },
     /// The process dies again and again, shortly after each start.
     CrashLoop {
-        /// Whose.
         machine: String,
-        /// How many lives.
+        /// The number of kills.
         times: u32,
-        /// The length of a life, and of the pause after it.
+        /// The time from each start to the next kill, and from each kill to the next start.
         life_us: u64,
     },
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     Kind {
         name: "kill",
@@ -135,7 +125,7 @@ fn crash_loop(d: &mut Draw<'_>) -> Fault {
     Fault::Process(ProcessFault::CrashLoop { machine, times, life_us })
 }
 
-/// After a clean stop the power goes this much later at the latest.
+/// The time within which a process has to exit after SIGTERM.
 const STOP_LIMIT: Duration = Duration::from_secs(60);
 
 impl ProcessFault {
@@ -167,7 +157,7 @@ impl ProcessFault {
                 lived
             }),
             ProcessFault::PowerCut { machine, down_us } => node(machine).is_some_and(|node| {
-                // A dead process has a machine that can still lose its power.
+                // The power is cut even if the process is already dead.
                 let lived = world.is_alive(node);
                 sometimes!(!lived, "a machine was told to die and was dead already");
                 if lived {
@@ -260,7 +250,8 @@ fn boot_later(world: &World, node: crate::world::NodeId, us: u64) {
     world.later(Duration::from_micros(us), move |world| world.boot(node));
 }
 
-/// Waits until the process that was asked to stop has done so, or for too long, and cuts the power.
+/// Waits until a process has exited after SIGTERM, then cuts the power and schedules the restart. A process that takes
+/// too long is a violation.
 async fn stop_and_cut(world: World, node: crate::world::NodeId, down_us: u64) {
     let deadline = world.now() + STOP_LIMIT;
     let incarnation = world.incarnation(node);
@@ -276,7 +267,7 @@ async fn stop_and_cut(world: World, node: crate::world::NodeId, down_us: u64) {
     }
 }
 
-/// Lets paused processes go on and starts dead ones.
+/// Resumes paused processes and starts dead ones.
 pub(super) fn heal(world: &World) {
     for node in world.nodes_by_name().into_values() {
         world.resume_fully(node);

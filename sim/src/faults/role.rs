@@ -1,6 +1,6 @@
-//! Roles that a fault can name in place of a machine, where controllers elect the masters.
+//! Roles that a fault can name in place of a machine, in clusters with automatic failover.
 //!
-//! A role is cast when the fault strikes. A fault on a role that nobody has does nothing.
+//! A role is resolved to a machine when the fault is injected. A fault on a role that no machine has does nothing.
 
 use serde_json::Value;
 
@@ -9,20 +9,21 @@ use crate::world::{NodeId, World};
 
 /// The member that won the last election, also if it has died since.
 pub const MASTER: &str = "@master";
-/// The member that won the election before that.
+/// The member that won the election before the last one.
 pub const FORMER: &str = "@former";
-/// The first of the other members. Trusted ones come first, then the rest of the in-sync set.
+/// The first member other than the master. Trusted members (in sync, and without a crash since they joined) come first,
+/// then the rest of the in-sync set.
 pub const SLAVE: &str = "@slave";
-/// The last of them, a learner excepted.
+/// The last member other than the master or a learner, in the order that [`SLAVE`] describes.
 pub const LAST_SLAVE: &str = "@last-slave";
 /// The controller that was last voted the leader.
 pub const LEADER: &str = "@leader";
-/// Another controller.
+/// A controller other than the leader.
 pub const FOLLOWER: &str = "@follower";
 /// The machine on which the fault's trigger has fired.
 pub const HERE: &str = "@here";
 
-/// A member's role in the broker of this index: `@master` for the first, `@master/1` for the second.
+/// The name of a role in the replica group of this index: `@master` for the first, `@master/1` for the second.
 pub fn of(role: &str, broker: usize) -> String {
     match broker {
         0 => role.to_owned(),
@@ -30,7 +31,7 @@ pub fn of(role: &str, broker: usize) -> String {
     }
 }
 
-/// Refuses a misspelt role, which nobody would ever have.
+/// Rejects a fault that names a misspelt role, which no machine would ever have.
 pub(super) fn validate(fault: &Fault, brokers: usize) -> anyhow::Result<()> {
     const ALL: [&str; 7] = [MASTER, FORMER, SLAVE, LAST_SLAVE, LEADER, FOLLOWER, HERE];
     let mut unknown = None;
@@ -67,7 +68,7 @@ pub(super) fn cast(fault: &Fault, world: &World, operator: &dyn Operator, here: 
 }
 
 impl Fault {
-    /// Whether `struck` is this fault, with any machines in place of its roles.
+    /// Whether `struck` equals this fault once its roles, such as `@master`, are replaced by some machines.
     pub(crate) fn can_strike_as(&self, struck: &Fault) -> bool {
         let mut cast = Vec::new();
         struck.with_values(&mut |_, value| cast.push(value.clone()));
@@ -81,7 +82,8 @@ impl Fault {
         with_machines == *struck
     }
 
-    /// A copy in which `change` has seen each number and text, with the name of its field.
+    /// A copy of the fault in which `change` was applied to each number and string. `change` also gets the name of the
+    /// field.
     pub(crate) fn with_values(&self, change: &mut dyn FnMut(&str, &mut Value)) -> Fault {
         let mut value = serde_json::to_value(self).expect("faults are plain data");
         visit("", &mut value, change);

@@ -1,15 +1,14 @@
-//! Who a fault can befall, and the dice.
+//! The machines that faults can hit, and helpers that pick a fault's parameters at random.
 
 use crate::random::Stream;
 
-/// The machines of a plan by role.
+/// The names of a plan's machines, by role.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Roster {
-    /// NameServers.
     pub nameservers: Vec<String>,
-    /// Brokers: their masters.
+    /// The master of each broker name.
     pub brokers: Vec<String>,
-    /// Slaves of all of them.
+    /// The slaves of all masters.
     pub slaves: Vec<String>,
     /// Producers and consumers.
     pub clients: Vec<String>,
@@ -27,22 +26,20 @@ impl Roster {
     }
 }
 
-/// What a fault draws its parameters from. Every fault has a stream of its own.
+/// The source of a fault's random parameters. Every fault has a separate random stream.
 pub struct Draw<'a> {
-    /// The dice.
     pub random: Stream,
-    /// The machines.
     pub roster: &'a Roster,
 }
 
 impl<'a> Draw<'a> {
-    /// Dice and machines; there must be a broker.
+    /// Panics if `roster` has no broker.
     pub fn new(random: Stream, roster: &'a Roster) -> Draw<'a> {
         assert!(!roster.brokers.is_empty(), "a plan has a broker");
         Draw { random, roster }
     }
 
-    /// Some broker, master or slave.
+    /// A random broker. If there are slaves, it is a slave in half of all cases.
     pub fn broker(&mut self) -> String {
         if self.roster.slaves.is_empty() || self.random.below(2) == 0 {
             return self.random.pick(&self.roster.brokers).clone();
@@ -50,7 +47,7 @@ impl<'a> Draw<'a> {
         self.random.pick(&self.roster.slaves).clone()
     }
 
-    /// A broker, or now and then a NameServer.
+    /// A random broker, or now and then a NameServer.
     pub fn server(&mut self) -> String {
         let nameserver = !self.roster.nameservers.is_empty() && self.random.below(4) == 0;
         if nameserver {
@@ -59,19 +56,19 @@ impl<'a> Draw<'a> {
         self.broker()
     }
 
-    /// Some broker's master or slave.
+    /// A random master or slave, each machine with the same probability.
     pub fn member(&mut self) -> String {
         let members: Vec<String> = self.roster.brokers.iter().chain(&self.roster.slaves).cloned().collect();
         self.random.pick(&members).clone()
     }
 
-    /// Any machine.
+    /// A random server or client.
     pub fn machine(&mut self) -> String {
         let all = self.roster.all();
         self.random.pick(&all).clone()
     }
 
-    /// A machine that calls NameServers.
+    /// A random machine that calls NameServers: a broker or a client.
     pub fn caller(&mut self) -> String {
         let Roster { brokers, slaves, clients, .. } = self.roster;
         let callers: Vec<&String> = brokers.iter().chain(slaves).chain(clients).collect();

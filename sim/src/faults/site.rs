@@ -1,4 +1,4 @@
-//! What lies around the servers: the name service, firewalls, and other users of a disk.
+//! Faults of the servers' surroundings: DNS, firewalls, and other users of a disk.
 
 use std::path::Path;
 use std::time::Duration;
@@ -14,25 +14,25 @@ use crate::net::LinkState;
 use crate::replicas::disk_of;
 use crate::world::{NodeId, World};
 
-/// So large that the log's own growth changes the disk's use little.
+/// The size of the file that fills a disk. It is so large that the log's growth changes the disk's usage little.
 const FOREIGN_BYTES: u64 = 8 << 20;
 /// A machine whose disk was emptied is back, and its controller has joined, after this long.
 const JOINS_WITHIN: Duration = Duration::from_secs(10);
-/// A server has left the addresses of stale names this long after they are right again.
+/// The time within which servers stop using wrong addresses, once stale DNS records are corrected.
 const NAMES_SETTLE_WITHIN: Duration = Duration::from_secs(3);
 
 /// Faults of a cluster's surroundings. Each lasts for `for_us`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-#[allow(missing_docs, reason = "the variants describe their fields")]
 pub enum SiteFault {
-    /// Each look-up of a server takes `later_us`.
+    /// Each DNS look-up of a server takes `later_us`.
     SlowNames { later_us: u64, for_us: u64 },
-    /// The name of each NameServer's machine leads to the next one. With `restart`, all servers are killed and start then.
+    /// The host name of each NameServer resolves to the next NameServer's machine. With `restart`, all servers are
+    /// killed, and restart while the names are wrong.
     StaleNames { restart: bool, for_us: u64 },
     /// A machine reaches clients, but no other server.
     CutFromServers { machine: String, for_us: u64 },
-    /// A foreign file leaves a disk so full.
+    /// Another program's file fills a disk to `percent`.
     DiskFills { machine: String, percent: u64, for_us: u64 },
 }
 
@@ -40,7 +40,6 @@ const fn kind(name: &'static str, draw: fn(&mut Draw<'_>) -> Fault) -> Kind {
     Kind { name, harm: Harm::Site, draw }
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     kind("slow_names", |d| Fault::Site(SiteFault::SlowNames { later_us: seconds(d), for_us: seconds(d) })),
     kind("stale_names", |d| Fault::Site(SiteFault::StaleNames { restart: d.random.chance(600), for_us: seconds(d) })),
@@ -73,7 +72,8 @@ impl SiteFault {
                 world.network().slow_names(Duration::from_micros(*later_us));
                 world.later(lasts, |world| world.network().slow_names(Duration::ZERO));
             }
-            // docs/limits.md: names have to be right when a node joins with an empty folder.
+            // Host names have to resolve correctly when a node joins with an empty folder (docs/limits.md), so the
+            // fault is skipped then.
             SiteFault::StaleNames { .. } if servers().into_iter().any(|node| was_just_emptied(world, node)) => {
                 return false
             }
@@ -119,7 +119,7 @@ fn was_just_emptied(world: &World, node: NodeId) -> bool {
     emptied_at.last().is_some_and(|at| world.now() < *at + JOINS_WITHIN)
 }
 
-/// Whether a name leads to the wrong machine, or did so a moment ago.
+/// Whether a host name resolves to the wrong machine, or did so a moment ago.
 pub(crate) fn has_stale_names(world: &World) -> bool {
     world.nodes_by_name().into_values().any(|node| {
         let changes = world.noted(node, |noted| (noted.what == "name misleads").then(|| (noted.at, noted.numbers[0])));
@@ -131,7 +131,7 @@ fn named(world: &World, prefix: &str) -> Vec<NodeId> {
     world.nodes_by_name().into_iter().filter(|(name, _)| name.starts_with(prefix)).map(|(_, node)| node).collect()
 }
 
-/// Leaves a machine's disk so full, until the world is healed. Another fault of that disk can prevent it.
+/// Fills a machine's disk to `percent`, until all faults are healed. Another fault of that disk can prevent this.
 pub(crate) async fn fill(world: &World, node: NodeId, percent: u64) {
     let disk = disk_of(world, node);
     let path = Path::new("/foreign");

@@ -1,4 +1,4 @@
-//! The power cut that separates the last two records of a commit log, which random tearing seldom does.
+//! A power cut that loses exactly the last record of a commit log, which randomly torn writes seldom do.
 
 use std::path::{Path, PathBuf};
 

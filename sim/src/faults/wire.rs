@@ -1,4 +1,4 @@
-//! What travels on links: quality of links, shapes of partitions, frames, sockets.
+//! Faults of network traffic: link quality, patterns of partitions, remoting frames, and sockets.
 
 use std::time::Duration;
 
@@ -11,118 +11,114 @@ use crate::net::{Barred, FrameFault, FrameRule, Frames, LinkSettings, LinkState,
 use crate::random::Stream;
 use crate::world::{NodeId, World};
 
-/// Faults of what travels.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum WireFault {
-    /// Everything from one machine to another takes long.
+    /// The latency from one machine to another is this many milliseconds, or up to twice that.
     SlowLink(Way, u64),
-    /// Most of it is quick; now and then it takes very long.
+    /// Most packets arrive quickly, but some take very long.
     Jitter(Way),
-    /// So many of 1,000 segments are lost and sent again.
+    /// This many of 1,000 TCP segments are lost and retransmitted.
     Loss(Way, u64),
-    /// So many bytes a second.
+    /// The bandwidth is limited to this many bytes a second.
     Narrow(Way, u64),
-    /// Segments of a few bytes.
+    /// TCP segments have at most this many bytes.
     TinySegments(Way, usize),
-    /// Nobody reaches a machine, which reaches everybody.
+    /// One machine receives no packets, while its own packets arrive.
     Deaf(Shaped),
-    /// A machine reaches nobody, and everybody reaches it.
+    /// One machine's packets are all lost, while it still receives those of the others.
     Mute(Shaped),
-    /// The machines fall into two halves.
+    /// The machines are partitioned into two halves.
     Halves(Shaped),
-    /// Two halves, and one machine sees both.
+    /// The machines are partitioned into two halves, but one machine reaches both.
     Bridge(Shaped),
-    /// Every machine sees its neighbours in a ring.
+    /// The machines form a ring, and each reaches only its neighbours. Each thus sees a different majority.
     MajoritiesRing(Shaped),
-    /// Each direction is cut by the toss of a coin.
+    /// Each direction of each link is cut with a probability of one half.
     OneWayUniform(Shaped),
-    /// A partition that comes and goes; so many times.
+    /// A random partition begins and heals this many times.
     Flapping(Shaped, u32),
-    /// Machines are clogged one after the other, and let go in another order.
+    /// The traffic of some machines is held back, one machine after the other, and released in another order.
     Swizzle(Shaped),
     /// Requests are lost.
     DropRequests(FramesOf),
-    /// Answers are lost: what was asked is done, and nobody knows.
+    /// Responses are lost, so the sender does not know that its request was executed.
     DropResponses(FramesOf),
     /// Requests come late, and later ones overtake them.
     DelayRequests(FramesOf),
-    /// Answers come late.
+    /// Responses come late.
     DelayResponses(FramesOf),
     /// Requests that may be repeated come a second time, later.
     DuplicateRequests(FramesOf),
-    /// The first bytes of a frame are wrong.
+    /// One bit in the first eight bytes of a request's frame flips.
     DamageFrames(FramesOf),
-    /// Something between two machines forgets their connections.
+    /// A middlebox between two machines silently forgets their connections.
     ForgetConnections(Pair),
-    /// Something between two machines resets their connections.
+    /// A middlebox between two machines resets their connections.
     ResetConnections(Pair),
     /// A server's port refuses new connections.
     PortRefuses(Host),
-    /// A server's port does not answer new connections.
+    /// A server's port ignores new connections, so that they time out.
     PortSilent(Host),
     /// A master's HA port refuses connections, and those to its slaves are reset: they get its tables, but not its log.
     HaPortRefuses(Host),
-    /// A machine cannot resolve names.
+    /// A machine cannot resolve host names.
     NamesFail(Host),
-    /// A process has no sockets left but for a few.
+    /// A process is limited to this many sockets.
     FewSockets(Host, usize),
-    /// Hardly any connection may wait to be accepted.
+    /// The accept backlog of a machine's listeners is limited to this many connections.
     ShortBacklog(Host, usize),
-    /// A machine takes few bytes at once.
+    /// A machine's TCP receive window is limited to this many bytes.
     SmallWindow(Host, u64),
 }
 
-/// One direction between two machines.
+/// The target of a fault that degrades one direction of a link.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Way {
-    /// Where it is sent.
+    /// The sending machine.
     pub from: String,
-    /// Where it arrives.
+    /// The receiving machine.
     pub to: String,
-    /// Until it is good again.
+    /// The time until the link is restored.
     pub for_us: u64,
 }
 
-/// Two machines.
+/// The two machines whose connections a fault breaks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pair {
-    /// One.
     pub a: String,
-    /// The other.
     pub b: String,
 }
 
-/// One machine.
+/// The target of a network fault that hits one machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Host {
-    /// Its name.
     pub machine: String,
-    /// Until it is well.
+    /// The time until the fault ends.
     pub for_us: u64,
 }
 
-/// A partition of all machines.
+/// The parameters of a fault that partitions all machines.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shaped {
-    /// Which machine has which place.
+    /// The seed that assigns the machines to their places in the partition.
     pub seed: u64,
-    /// Until they are one again.
+    /// The time until the partition heals.
     pub for_us: u64,
 }
 
-/// Some frames.
+/// Selects the remoting frames that a fault hits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FramesOf {
-    /// Requests of these codes, or their answers; all if there are none.
+    /// The codes of the requests that are hit, or whose responses are hit. An empty list matches all codes.
     pub codes: Vec<i32>,
-    /// Of 1,000, how many.
+    /// Of 1,000 matching frames, how many are hit.
     pub per_mille: u64,
-    /// How many at most.
+    /// The most frames that are hit in all.
     pub count: u32,
-    /// How much later, if they are late.
+    /// The delay of a frame that is delayed or duplicated.
     pub later_us: u64,
-    /// Until all come through.
+    /// The time until the fault ends.
     pub for_us: u64,
 }
 
@@ -136,8 +132,8 @@ pub(crate) const REPEATED: &[i32] = &[
     request::GET_ROUTEINFO_BY_TOPIC,
 ];
 
-/// Requests whose loss or lateness is told apart.
-const TELLING: &[i32] = &[
+/// The request codes that faults select, to drop or delay those requests or their responses.
+const TARGETED: &[i32] = &[
     request::SEND_MESSAGE_V2,
     request::PULL_MESSAGE,
     request::UPDATE_CONSUMER_OFFSET,
@@ -152,7 +148,6 @@ const fn kind(name: &'static str, draw: fn(&mut Draw<'_>) -> Fault) -> Kind {
     Kind { name, harm: Harm::Delay, draw }
 }
 
-/// The kinds.
 pub(super) const KINDS: &[Kind] = &[
     kind("slow_link", |d| {
         let millis = *d.random.pick(&[20, 200, 1_500]);
@@ -182,10 +177,10 @@ pub(super) const KINDS: &[Kind] = &[
         Fault::Wire(WireFault::Flapping(shaped(d), times))
     }),
     kind("swizzle", |d| Fault::Wire(WireFault::Swizzle(shaped(d)))),
-    kind("drop_requests", |d| Fault::Wire(WireFault::DropRequests(frames(d, TELLING)))),
-    kind("drop_responses", |d| Fault::Wire(WireFault::DropResponses(frames(d, TELLING)))),
-    kind("delay_requests", |d| Fault::Wire(WireFault::DelayRequests(frames(d, TELLING)))),
-    kind("delay_responses", |d| Fault::Wire(WireFault::DelayResponses(frames(d, TELLING)))),
+    kind("drop_requests", |d| Fault::Wire(WireFault::DropRequests(frames(d, TARGETED)))),
+    kind("drop_responses", |d| Fault::Wire(WireFault::DropResponses(frames(d, TARGETED)))),
+    kind("delay_requests", |d| Fault::Wire(WireFault::DelayRequests(frames(d, TARGETED)))),
+    kind("delay_responses", |d| Fault::Wire(WireFault::DelayResponses(frames(d, TARGETED)))),
     kind("duplicate_requests", |d| Fault::Wire(WireFault::DuplicateRequests(frames(d, REPEATED)))),
     kind("damage_frames", |d| Fault::Wire(WireFault::DamageFrames(frames(d, &[])))),
     kind("forget_connections", |d| {
@@ -234,7 +229,7 @@ fn host(d: &mut Draw<'_>) -> Host {
     Host { machine, for_us: d.us_up_to(30_000) }
 }
 
-/// Often frames of one code only, so that its loss stands out.
+/// Selects frames at random, often of only one of the `codes`, so that the effect of its loss stands out.
 fn frames(d: &mut Draw<'_>, codes: &[i32]) -> FramesOf {
     let codes = match codes {
         [] => Vec::new(),
@@ -436,7 +431,7 @@ impl Shaped {
         (world.nodes_by_name().into_values().collect(), Stream::new(self.seed, "shape"))
     }
 
-    /// Divides the machines `times` times, with pauses as long as the partitions.
+    /// Partitions the machines `times` times, with pauses as long as the partitions.
     fn divide(&self, world: &World, shape: Shape, kind: &'static str, times: u32) -> bool {
         let (nodes, mut random) = self.nodes(world);
         let turn = Duration::from_micros(self.for_us) / (2 * times - 1).max(1);
@@ -458,7 +453,7 @@ impl Shaped {
         some
     }
 
-    /// Clogs all links of some machines, one machine after the other, and opens them in another order.
+    /// Holds back all traffic of some machines, one machine after the other, and releases them in another order.
     fn swizzle(&self, world: &World) -> bool {
         let (nodes, mut random) = self.nodes(world);
         let chosen: Vec<NodeId> = nodes.iter().filter(|_| random.below(2) == 0).copied().collect();

@@ -1,4 +1,5 @@
-//! Delayed and timed messages as the [ledger](crate::ledger) shows them, where no network or consumer blurs the times.
+//! Checks the deliveries of delayed and timed messages in the [ledger](crate::ledger) of disk writes, whose times
+//! include no delays of the network or of consumers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,20 +15,21 @@ use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
-/// Clusters with slaves are exempt from all three checkers. A clock fault while a message waits excuses an early
-/// delivery. A late one is excused by any earlier clock fault, disk waits and errors, pauses, a full disk, and a move
-/// to the timer.
+/// The checker that delayed and timed messages are delivered neither early nor late. A clock fault while a message
+/// waits excuses an early delivery. A late one is excused by any earlier clock fault, disk waits and errors, pauses, a
+/// full disk, and a move to the timer. Clusters with slaves are exempt from all checkers of this file.
 pub(crate) const PUNCTUAL: &str = "due messages are written on time";
-/// Disk errors and a full disk excuse a wrong order.
+/// The checker that due messages are delivered in order. Disk errors and a full disk excuse a wrong order.
 pub(crate) const IN_ORDER: &str = "due messages keep their order";
-/// A repetition is also excused by disk errors, pauses, and a stop whose last fsync takes over 2 s.
+/// The checker that a delayed or timed message is delivered twice only after a crash. A repetition is also excused by
+/// disk errors, pauses, and a stop whose last fsync takes over 2 s.
 pub(crate) const REPEATED: &str = "a delivery is repeated only after a crash";
 
-/// A delay level that has caught up sleeps for 100 ms.
+/// How late a delivery may be. The task of a delay level that has caught up sleeps for 100 ms.
 const LATE_MAX: Duration = Duration::from_millis(200);
-/// The scheduler tries again this often to save progress that waits for the log's fsync.
+/// The interval at which the scheduler retries saving its progress while it waits for the log's fsync.
 const SAVE_RETRY_MS: u64 = 500;
-/// A stop waits for that fsync for two seconds, by a clock that may drift.
+/// How long a stopping broker surely waits for the fsync of its deliveries: two seconds, by a clock that may drift.
 const STOP_WAITS: Duration = Duration::from_millis(1_900);
 
 /// A master without slaves, and what happened to its machine.
@@ -35,7 +37,7 @@ const STOP_WAITS: Duration = Duration::from_millis(1_900);
 pub(crate) struct Machine<'a> {
     records: &'a [Record],
     processes: &'a [Process],
-    /// When processes began to serve, and when they died or were asked to stop.
+    /// When processes began to serve (`starts`), and when they died or got the signal to stop (`ends`).
     starts: Vec<Duration>,
     ends: Vec<Duration>,
     /// When clean stops were complete.
@@ -46,10 +48,10 @@ pub(crate) struct Machine<'a> {
     small_disk_from: Option<Duration>,
 }
 
-/// Whether a pause or a disk error held a process up between two moments.
+/// A predicate: whether a pause or a disk error delayed a process between two moments.
 type Hindered<'a> = &'a dyn Fn(&Process, Duration, Duration) -> bool;
 
-/// Judges the deliveries of a master that has no slaves.
+/// Checks the deliveries of delayed and timed messages at a master that has no slaves.
 pub(super) fn check(world: &World, node: NodeId) -> Verdict {
     let drive = world.disk(node);
     let ledger = drive.ledger();
@@ -79,7 +81,7 @@ pub(super) fn check(world: &World, node: NodeId) -> Verdict {
 
 impl Machine<'_> {
     fn check(&self, hindered: Hindered<'_>) -> Verdict {
-        // What retention moves to the timer holds up the deliveries behind it.
+        // Delayed messages that retention moves to the timer hold up the deliveries after them.
         let has_moves = self.records.iter().any(|record| record.origin.is_some() && record.topic == TIMER_TOPIC);
         let mut last_copies = BTreeMap::new();
         let mut last_of_series = BTreeMap::new();
@@ -96,7 +98,7 @@ impl Machine<'_> {
             if let Some(first) = last_copies.insert(index, copy) {
                 self.may_repeat(first, copy, hindered)?;
             }
-            // A level is one series, and so is each second of the timer.
+            // Order is required within a series: one delay level, or one second of the timer.
             let series = (copy.process, &origin.topic, origin.queue_id, timer_second(origin));
             let before = last_of_series.insert(series, origin).filter(|before| before.offset > origin.offset);
             if let Some(before) = before.filter(|_| !is_hindered(copy.written_at)) {
@@ -114,8 +116,8 @@ impl Machine<'_> {
         excused: &dyn Fn(Duration) -> bool,
     ) -> Verdict {
         let level_ms = || config.delay_levels().delay_ms(origin.queue_id as i32 + 1);
-        // A store time that is ahead of the clock stems from before the clock was set back. Then the monotonic clock
-        // counts, whose milliseconds begin at other moments.
+        // A store time that is ahead of the clock stems from before the clock was set back. The broker then measures
+        // the delay by the monotonic clock, whose milliseconds begin at other moments, so 1 ms less is allowed.
         let due = timer_second(origin).or_else(|| {
             Some(origin.store_time.0.min(origin.wall.0 - i64::from(origin.store_time > origin.wall)) + level_ms()?)
         });
@@ -147,7 +149,8 @@ impl Machine<'_> {
         copies.all(|copy| copy.durable_at.is_some_and(|at| at <= *asked_at + STOP_WAITS)).then_some(*stopped_at)
     }
 
-    /// A second copy is needless if the process that wrote the first one had the time to save its progress.
+    /// Checks a repeated delivery. It is a violation if the process that wrote the first copy had the time to save its
+    /// progress.
     fn may_repeat(&self, first: &Record, second: &Record, hindered: Hindered<'_>) -> Verdict {
         let process = &self.processes[first.process];
         let (Some(config), Some(_)) = (&process.config, first.durable_at) else { return Ok(()) };
@@ -188,8 +191,8 @@ mod tests {
     use super::*;
     use crate::inspect::judges;
 
-    /// Copies of two messages of the level `1s` that were stored at 0 ms: which one, when, and by which process. The
-    /// first process ends at the given time.
+    /// A test case with two messages of the level `1s` that were stored at 0 ms. Each delivery is (message, time in ms,
+    /// process). The last number is the time at which the first process ends.
     type Sight = (&'static [(usize, u64, usize)], u64);
 
     fn check((copies, end_ms): &Sight) -> Verdict {

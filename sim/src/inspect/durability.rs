@@ -1,4 +1,4 @@
-//! Compares what clients were told with the [ledgers](crate::ledger) of the brokers.
+//! Compares the responses that clients got with the [ledgers](crate::ledger) of the brokers' disk writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,13 +12,14 @@ use crate::history::{Event, Message, Timed};
 use crate::ledger::Record;
 use crate::scenarios::Verdict;
 
-/// The promise of SYNC_FLUSH. With slaves, any member's copy counts.
+/// The checker of the SYNC_FLUSH guarantee. With slaves, a durable copy at any member is enough.
 pub(crate) const DURABLE_FIRST: &str = "nothing is acknowledged or consumed before it is durable";
-/// A crash would hide a message whose topic is not saved. The first save of a name on any machine counts, so a scenario must
-/// not delete a topic while its first send waits. Exempt: system topics, and a store without a broker, which saves no topics.
+/// The checker that a topic is saved before its first message is acknowledged, since a crash would hide that message.
+/// The first save of a name on any machine is enough, so a scenario must not delete a topic while its first send waits.
+/// Exempt: system topics, and a store without a broker, which saves no topics.
 const TOPIC_FIRST: &str = "nothing is acknowledged before its topic is saved";
 
-/// Records by the message that they are about. A recall is about the message that it names.
+/// Commit log records by message number. A recall's record is listed under the message that it recalls.
 pub(crate) struct Records<'a>(BTreeMap<Message, Vec<&'a Record>>);
 
 impl<'a> Records<'a> {
@@ -36,7 +37,7 @@ impl<'a> Records<'a> {
         Records(records)
     }
 
-    /// The records that an event tells a client about.
+    /// The log records that a client's event refers to, such as the record of an acknowledged send.
     fn behind(&self, event: &Event) -> Vec<&'a Record> {
         let about = |message: &Message, fits: &dyn Fn(&Record) -> bool| {
             self.0.get(message).into_iter().flatten().copied().filter(|record| fits(record)).collect()
@@ -56,7 +57,8 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// The topic in which the broker has promised to keep a message, if the event is such a promise and has a record.
+    /// The topic of the message that this event acknowledges; `None` if the event is no acknowledgement or has no
+    /// record.
     fn promised_topic(&self, (at, event): &Timed) -> Option<&'a str> {
         let copies = |message: &Message, topic: String| -> Vec<&'a Record> {
             self.0.get(message).into_iter().flatten().copied().filter(|record| real_topic(record) == topic).collect()
@@ -84,7 +86,7 @@ fn is_recall(record: &Record) -> bool {
     record.property(TIMER_DEL_UNIQKEY).is_some()
 }
 
-/// Under SYNC_FLUSH, a client hears of a record only after the record has reached a device.
+/// Checks that a record is durable before it is acknowledged or consumed, as SYNC_FLUSH requires.
 pub(crate) fn durable_first(history: &[Timed], records: &Records<'_>) -> Verdict {
     for (at, event) in history {
         let behind = records.behind(event);
@@ -101,7 +103,8 @@ pub(crate) fn durable_first(history: &[Timed], records: &Records<'_>) -> Verdict
     Ok(())
 }
 
-/// `saved` has for each broker when it first saved which topic.
+/// Checks that no message is acknowledged before its topic is saved. `saved` has, for each broker, the time of each
+/// topic's first save.
 pub(super) fn topics_first(history: &[Timed], records: &Records<'_>, saved: &[&BTreeMap<String, Duration>]) -> Verdict {
     if saved.is_empty() {
         return Ok(());
@@ -124,14 +127,15 @@ pub(crate) fn at_risk<'a>(records: &'a [Record], crashes: &'a [Duration]) -> imp
     records.iter().filter(move |record| record.durable_at.is_none() && last_crash >= Some(&record.written_at))
 }
 
-/// The history without what clients were told about `lost` records, which are among `all`.
+/// The history without the events that refer to `lost` records, which are among `all`. Their acknowledged sends become
+/// sends with an unknown outcome.
 pub(crate) fn without_lost(history: &[Timed], all: &Records<'_>, lost: &[&Record]) -> Vec<Timed> {
     let lost: BTreeSet<*const Record> = lost.iter().map(|record| std::ptr::from_ref(*record)).collect();
     let is_lost = |record: &&Record| lost.contains(&std::ptr::from_ref(*record));
     let amend = |(at, event): &Timed| {
         let behind = all.behind(event);
         let is_void = match event {
-            // A consumer may have been handed it back more than once.
+            // A message may have been sent back for a retry more than once, and the event does not identify its record.
             Event::HandedBack(..) => behind.iter().any(is_lost),
             _ => !behind.is_empty() && behind.iter().all(is_lost),
         };

@@ -1,4 +1,4 @@
-//! A disk that is too small costs the oldest messages, and no others.
+//! Checks that a broker whose disk is too small deletes its oldest messages, and no others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,11 +6,11 @@ use crate::checkers::Violation;
 use crate::history::{Event, Message};
 use crate::scenarios::Verdict;
 
-/// The promise. Only `disk_too_small` checks it.
+/// The name of the checker [`only_oldest_expire`]. Only the scenario `disk_too_small` applies it.
 pub const OLDEST_GO: &str = "only the oldest messages expire";
 
-/// Of one broker: no acknowledged message is gone while one is kept that was acknowledged before it was sent, and not all
-/// are gone.
+/// Checks the history of one broker: an acknowledged message may be gone only if all messages that were acknowledged
+/// before its send are gone too. At least one message has to remain.
 pub fn only_oldest_expire(history: &[Event]) -> Verdict {
     let found = history.iter().filter(|event| matches!(event, Event::Found(..)));
     let found: BTreeSet<_> = found.map(|event| (event.message(), event.place())).collect();
@@ -42,7 +42,8 @@ mod tests {
     use super::*;
     use crate::history::Queue;
 
-    /// A small letter is sent and its capital acknowledged; the second text is what is found, `!` at the wrong place.
+    /// Each lower-case letter of `story` is a send, and the same letter in upper case its acknowledgement. `found`
+    /// lists the stored messages; `!` is message `b` at a wrong offset.
     fn check((story, found): &(&str, &str)) -> Verdict {
         let place = |letter: u8| (Queue::new("b", "t", u32::from(letter % 2)), u64::from(letter));
         let story = story.bytes().map(|letter| match letter.to_ascii_lowercase() {

@@ -1,24 +1,27 @@
-//! What a server keeps that is of no use to anybody.
+//! Checks that a server leaks neither closed connections nor handles of removed files.
 
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// A reader that was in a file when it was removed finishes undisturbed; few are at one moment.
+/// The most removed files that a server may have open. A read that is in progress when its file is removed may finish,
+/// but such reads are few.
 const REMOVED_FILES_MAX: usize = 2;
-/// A server sees that another one has closed a connection only when it uses it next: one to register, one for each copy.
+/// The most dead sockets that a server may hold for each other server: one for registration, and one for replication. A
+/// server notices that a peer has closed a connection only at its next use.
 const DEAD_SOCKETS_EACH: usize = 2;
 
-/// What a process holds at one moment.
+/// The useless sockets and files that a process holds at one moment.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Holdings {
-    /// Sockets whose other end it could know to be gone.
+    /// The number of sockets that the peer has closed, as the process could have noticed.
     pub dead_sockets: usize,
-    /// Open files that have no name any more: their space does not come free.
+    /// The number of removed files that are still open, so that their space is not freed.
     pub removed_files: usize,
 }
 
 impl Holdings {
-    /// Neither grows with the length of a run; `servers` is the number of brokers and NameServers.
+    /// Checks both counts against bounds that do not grow with the length of a run. `servers` is the number of brokers
+    /// and NameServers.
     pub(super) fn are_bounded(self, machine: &str, servers: usize) -> Verdict {
         let finding = match self {
             Holdings { dead_sockets, .. } if dead_sockets > servers * DEAD_SOCKETS_EACH => {

@@ -1,4 +1,5 @@
-//! A topic that is deleted and made again has nothing of its former lives, and all of the present one.
+//! Checks that a topic that is deleted and created again has no message from before the deletion, and all messages from
+//! after it.
 
 use std::collections::BTreeSet;
 
@@ -6,36 +7,36 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// What was sent to a topic in which of its lives.
+/// The messages sent to a topic before and after its last deletion.
 #[derive(Default)]
 pub struct Lives {
     living: BTreeSet<Message>,
-    /// Accepted for later in the present life, which may end before their time.
+    /// The delayed and timed messages accepted since the last deletion. The topic may be deleted before they are due.
     waiting: BTreeSet<Message>,
     dead: BTreeSet<Message>,
 }
 
 impl Lives {
-    /// A message was acknowledged.
+    /// Records that a message was acknowledged.
     pub fn stored(&mut self, message: Message) {
         self.living.insert(message);
     }
 
-    /// One was accepted that comes after a delay or at a time.
+    /// Records that a delayed or timed message was accepted.
     pub fn scheduled(&mut self, message: Message) {
         self.waiting.insert(message);
     }
 
-    /// The topic is deleted.
+    /// Records that the topic was deleted.
     pub fn deleted(&mut self) {
         self.dead.append(&mut self.living);
         self.dead.append(&mut self.waiting);
     }
 
-    /// The whole topic was read.
+    /// Checks the messages `found` by a read of the whole topic.
     ///
     /// # Errors
-    /// If it has a message of a former life, or lacks one of the present life.
+    /// If the topic has a message from before its last deletion, or lacks one that was acknowledged since.
     pub fn read(&self, found: &BTreeSet<Message>) -> Verdict {
         if let Some(message) = found.intersection(&self.dead).next() {
             let finding = format!("{message} was acknowledged in a topic that was deleted, and is in the new one");
@@ -53,7 +54,8 @@ mod tests {
     use super::super::judges;
     use super::*;
 
-    /// A digit is stored, a letter scheduled, `|` deletes; the second text is what is read.
+    /// In `story`, a digit is an acknowledged message, a letter a delayed one, and `|` deletes the topic. `found` lists
+    /// the messages that are read.
     fn check((story, found): &(&str, &str)) -> Verdict {
         let mut lives = Lives::default();
         for step in story.bytes() {

@@ -1,4 +1,4 @@
-//! A slave's log is its master's, byte for byte.
+//! Checks that a slave's commit log equals its master's, byte for byte.
 
 use std::collections::BTreeMap;
 
@@ -8,14 +8,14 @@ use metaq::proto::message::record::{BodyCrc, Parsed, BLANK_SIZE};
 /// The files of a log by their names.
 pub type Segments = BTreeMap<String, Vec<u8>>;
 
-/// Compares two logs from where both still have files: each deletes old ones on its own. A file that was made ahead of time
-/// holds nothing and may be missing.
+/// Compares two logs from the first segment that both still have, since each broker deletes old segments independently.
+/// A preallocated segment holds nothing and may be missing.
 ///
-/// Records are mended from other brokers; the mark behind a segment's last one is not, and holds no message. So a slave whose
-/// disk `has_lied` may lack it.
+/// Corrupt records are repaired from other brokers. The filler after a segment's last record is not, and holds no
+/// message. A slave whose disk has faked fsyncs (`has_lied`) may therefore lack the filler.
 ///
 /// # Errors
-/// Says where they differ first.
+/// Names the first byte that differs.
 pub fn same_log(master: &Segments, slave: &Segments, has_lied: bool) -> Result<(), String> {
     let oldest = master.keys().next().zip(slave.keys().next()).map(|(theirs, own)| theirs.max(own));
     for name in master.keys().chain(slave.keys()).filter(|name| Some(*name) >= oldest) {
@@ -44,7 +44,8 @@ mod tests {
     use super::super::judges;
     use super::*;
 
-    /// Files are `name:content`; `.` is a zero, `#` the mark that ends a segment and `-` as many zeros.
+    /// Builds a log from files written as `name:content`. `.` is a zero byte, `#` the filler that ends a segment, and
+    /// `-` as many zeros as a filler has bytes.
     fn log(text: &str) -> Segments {
         let bytes = |byte| match byte {
             b'.' => vec![0],

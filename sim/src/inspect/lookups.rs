@@ -1,52 +1,53 @@
-//! What a pull shows can be looked up as well: by key, by id and by time.
+//! Checks that a message that can be pulled can also be looked up by key, by id and by time.
 
 use crate::checkers::Violation;
 
-/// The promise. Disks that a fault has corrupted are exempt.
+/// The name of the lookup checker. Disks that a fault has corrupted are exempt.
 pub const LOOKED_UP: &str = "what is stored can be looked up";
 
-/// A record as a broker has shown it.
+/// A message as a broker has returned it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// Its offset in its queue.
+    /// The queue offset.
     pub offset: u64,
-    /// Where it lies in the log.
+    /// The position in the commit log.
     pub position: u64,
-    /// Its store time in milliseconds.
+    /// The store time in milliseconds.
     pub stored: i64,
-    /// Its unique key and its keys.
+    /// The values of the properties `UNIQ_KEY` and `KEYS`.
     pub keys: Vec<String>,
 }
 
-/// What a broker has said about one record, asked in every way.
+/// The results of looking up one record at a broker: by pull, by key, by id and by time.
 #[derive(Clone, Debug)]
 pub struct Sight {
     /// The record as it was pulled.
     pub record: Record,
-    /// The store time of the record before it in its queue, if that was pulled too.
+    /// The store time of the previous record in the queue, if that was pulled too.
     pub stored_before: Option<i64>,
-    /// The answers to queries for each of its keys.
+    /// The results of a query for each of the record's keys.
     pub by_keys: Vec<Vec<Record>>,
-    /// What is said to lie at its position.
+    /// The result of a lookup by the record's offset message id.
     pub by_id: Option<Record>,
-    /// The first offset at or after its store time.
+    /// The result of a search for the first offset at or after the record's store time.
     pub first_since: u64,
-    /// The last offset before its store time.
+    /// The result of a search for the last offset before the record's store time.
     pub last_before: u64,
 }
 
-/// The sights of one process of one broker.
+/// Checks successive message lookups at one broker process.
 #[derive(Default)]
 pub struct Lookups {
-    /// The last record that was found by all its keys. The index follows the log in its order, and may be far behind.
+    /// The log position of the last record that was found by all its keys. The index is built in log order, and may be
+    /// far behind.
     indexed: Option<u64>,
 }
 
 impl Lookups {
-    /// Judges a sight; false if the index may just not have got to the record yet.
+    /// Checks the lookup results of one record. Returns false if the record may just not be indexed yet.
     ///
     /// # Errors
-    /// If an answer does not agree with the pull, or the index has passed the record over or forgotten it.
+    /// If a result does not agree with the pull, or the index has skipped or lost the record.
     pub fn look(&mut self, sight: &Sight) -> Result<bool, Violation> {
         let wrong = |finding: String| Violation::new(LOOKED_UP, format!("{:?}: {finding}", sight.record));
         let record = &sight.record;
@@ -87,7 +88,8 @@ mod tests {
     use super::super::judges;
     use super::*;
 
-    /// The sight of a right broker at which offset n lies at 100 n and is stored at 10 n, with one change.
+    /// The lookup results of a correct broker, with one `change`. The record at offset n has the log position 100 n and
+    /// the store time 10 n.
     fn sight(offset: u64, change: fn(&mut Sight)) -> Sight {
         let keys = vec![format!("unique-{offset}"), "shared".to_owned()];
         let record = Record { offset, position: offset * 100, stored: offset as i64 * 10, keys };

@@ -1,44 +1,45 @@
-//! A broker has one master: once a promotion is answered, whoever was the master before acknowledges nothing that is sent.
+//! Checks that a broker name has one master: once a promotion has succeeded, the former master acknowledges no new
+//! send.
 
 use crate::world::NodeId;
 
-/// Who may take the messages of one broker, told while it changes.
+/// Tracks which machines may acknowledge the sends of one broker name, across promotions.
 #[derive(Debug)]
 pub struct Masters {
-    /// The first master, then every machine that was asked to become it.
-    asked: Vec<NodeId>,
-    /// Where among them the last one stands that has said yes.
+    /// The first master, then every machine that was sent a promotion request, in order.
+    candidates: Vec<NodeId>,
+    /// The index in `candidates` of the first master or of the last machine whose promotion succeeded.
     present: usize,
 }
 
-/// How far promotions had come when a send began.
+/// Identifies the last successful promotion at the time when a send began.
 #[derive(Clone, Copy, Debug)]
 pub struct Term(usize);
 
 impl Masters {
-    /// Of a broker that begins with this master.
     pub fn new(first: NodeId) -> Masters {
-        Masters { asked: vec![first], present: 0 }
+        Masters { candidates: vec![first], present: 0 }
     }
 
-    /// A machine is asked to become the master. It may be one from now on, whether or not its answer comes.
+    /// Records that a machine is sent a promotion request. It may be the master from now on, whether or not its
+    /// response comes.
     pub fn promoting(&mut self, node: NodeId) {
-        self.asked.push(node);
+        self.candidates.push(node);
     }
 
-    /// The machine that was asked last has said that it is the master.
+    /// Records that the last promotion request has succeeded.
     pub fn promoted(&mut self) {
-        self.present = self.asked.len() - 1;
+        self.present = self.candidates.len() - 1;
     }
 
-    /// A send begins.
+    /// The current term. Take it when a send begins, and pass it to [`Masters::may_acknowledge`].
     pub fn term(&self) -> Term {
         Term(self.present)
     }
 
     /// Whether `node` had the right to acknowledge a send that began in `term`.
     pub fn may_acknowledge(&self, node: NodeId, term: Term) -> bool {
-        self.asked[term.0..].contains(&node)
+        self.candidates[term.0..].contains(&node)
     }
 }
 
@@ -52,7 +53,7 @@ mod tests {
         Promoting(u32),
         Promoted,
         Send,
-        /// Of the last send.
+        /// This machine acknowledges the last send.
         Acknowledged(u32),
     }
     use Step::*;

@@ -1,7 +1,7 @@
-//! Checkers that look at machines, which no history of clients shows, and the last look that every run gets.
+//! Checkers of the servers' state, which the clients' history does not show, and the final checks of every run.
 //!
-//! Each is a plain function or state machine over what was seen, tested with sights that it must reject and sights that it
-//! must accept, like the [`checkers`](crate::checkers) of histories.
+//! Each checker is a plain function or a state machine over observations. Like the [`checkers`](crate::checkers) of
+//! histories, it is tested with inputs that it must reject and inputs that it must accept.
 
 mod deliveries;
 mod durability;
@@ -41,11 +41,12 @@ use crate::scenarios::Verdict;
 use crate::workload::Work;
 use crate::world::{NodeId, World};
 
-/// The event before the brokers are stopped for the checks of their stores.
+/// The trace event that is recorded before the brokers are stopped for the checks of their stores.
 pub(crate) const LAST_STOP: &str = "the run ends";
 
-/// What holds in every run, whatever its story: the reference model explains its history, no server went round in circles or
-/// hoards anything, and brokers that still run stop in order and leave sound stores.
+/// The final checks of every run, whatever its scenario: the history agrees with the reference model, no server
+/// reconnects in a busy loop or leaks sockets or files, and the running brokers stop cleanly and leave consistent
+/// stores.
 pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     let roster = plan.roster();
     let nodes = |names: &[String]| names.iter().filter_map(|name| world.find(name)).collect::<Vec<_>>();
@@ -62,12 +63,13 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     world.note(NodeId::WORLD, LAST_STOP, &[], "");
     let stopped = stores::stop(world, &brokers).await?;
     world.lesser_violation().map_or(Ok(()), Err)?;
-    // What a disk has spoiled may stay damaged, also where it was copied to.
+    // Skip stores that may stay corrupt after a disk fault, including those of the brokers that may have copied the
+    // corruption.
     let mut whole = stopped.into_iter().filter(|node| !may_be_corrupt(world, &world.name(*node)));
     whole.try_for_each(|node| stores::is_sound(world, plan, node))
 }
 
-/// What clients were told, and when due messages came, fits what the brokers wrote and synced.
+/// Checks the responses to clients, and the times of delayed deliveries, against what the brokers wrote and fsynced.
 fn ledgers_agree(world: &World, plan: &Plan, brokers: &[NodeId]) -> Verdict {
     let is_doubted = |node: &NodeId| {
         let name = world.name(*node);
@@ -90,7 +92,7 @@ fn ledgers_agree(world: &World, plan: &Plan, brokers: &[NodeId]) -> Verdict {
     brokers.iter().filter(|_| plan.slaves == 0).try_for_each(|node| deliveries::check(world, *node))
 }
 
-/// Clients heard of their messages only once the topics were saved.
+/// Checks that messages were acknowledged only once their topics were saved.
 fn topics_were_saved(world: &World) -> Verdict {
     let history = world.history().timed();
     let drives: Vec<_> = world.nodes_by_name().into_values().map(|node| world.disk(node)).collect();
@@ -100,8 +102,9 @@ fn topics_were_saved(world: &World) -> Verdict {
     durability::topics_first(&history, &records, &saved)
 }
 
-/// The history for the model. Where the promise allows losses, every end of a broker may be one; where a disk has spoiled a
-/// record, the last reading may pass it over as a consumer may.
+/// Adjusts the history for the reference model. If the configuration allows data loss, each time that a broker goes
+/// down is marked as a possible loss. If a disk has corrupted records, the final read of all queues may skip messages,
+/// as a consumer may.
 fn as_promised(world: &World, plan: &Plan, brokers: &[NodeId]) -> Vec<Event> {
     let mut history = world.history().events();
     let was_cut = |node: &NodeId| {
@@ -121,7 +124,7 @@ fn as_promised(world: &World, plan: &Plan, brokers: &[NodeId]) -> Vec<Event> {
     history
 }
 
-/// Asserts that a checker rejects each of the first sights and accepts each of the second; there are five of each at least.
+/// Asserts that a checker rejects each `bad` input and accepts each `good` one. There have to be at least five of each.
 #[cfg(test)]
 pub(crate) fn judges<T: std::fmt::Debug, E>(
     check: impl Fn(&T) -> Result<(), E>,

@@ -1,4 +1,4 @@
-//! Orderly consumers: one works on a queue at a time, and none leaves a message out.
+//! Checks orderly consumers: only one member consumes a queue at a time, and no message is skipped.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use crate::checkers::Violation;
 use crate::history::{Place, Queue};
 use crate::world::NodeId;
 
-/// The calls of a group's listeners, told while they run.
+/// Checks the listener calls of an orderly consumer group as they begin and end.
 #[derive(Default)]
 pub struct Ownership {
     queues: BTreeMap<Queue, Owned>,
@@ -15,15 +15,15 @@ pub struct Ownership {
 
 #[derive(Default)]
 struct Owned {
-    /// All offsets before it are consumed.
+    /// All offsets of the queue below this one are consumed.
     done: u64,
-    /// The call that runs: its member and its number.
+    /// The listener call in progress: its member and its number.
     call: Option<(NodeId, u64)>,
 }
 
 impl Ownership {
-    /// A call of `member` begins; returns its number. `is_away` tells of a member whether its process is dead or stands still,
-    /// so that its call only seems to run.
+    /// Records that a listener call of `member` begins, and returns the call's number. `is_away` says whether a
+    /// member's process is dead or paused, so that its call only seems to be in progress.
     ///
     /// # Errors
     /// If a call of another member runs, or a message before this one is not consumed.
@@ -43,14 +43,14 @@ impl Ownership {
         Ok(self.calls)
     }
 
-    /// The message at this place is consumed.
+    /// Records that the message at this queue and offset is consumed.
     pub fn done(&mut self, (queue, offset): &Place) {
         if let Some(owned) = self.queues.get_mut(queue) {
             owned.done = owned.done.max(offset + 1);
         }
     }
 
-    /// The call of this number has ended, whatever way.
+    /// Records that the listener call of this number has ended, with any result.
     pub fn end(&mut self, call: u64) {
         self.queues.values_mut().for_each(|owned| owned.call = owned.call.filter(|(_, running)| *running != call));
     }
@@ -61,7 +61,8 @@ mod tests {
     use super::super::judges;
     use super::*;
 
-    /// `begin MEMBER QUEUE OFFSET`, `done CALL`, `fail CALL`; calls count from 1, and member 9 is away.
+    /// Plays the steps `begin MEMBER QUEUE OFFSET`, `done CALL` and `fail CALL`. Calls are numbered from 1, and member
+    /// 9 is dead or paused.
     fn check(story: &&str) -> Result<(), Violation> {
         let mut ownership = Ownership::default();
         let mut places = Vec::new();

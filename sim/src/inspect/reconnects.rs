@@ -1,4 +1,4 @@
-//! No server goes round in circles.
+//! Checks that no server reconnects in a busy loop.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,17 +7,19 @@ use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 
-/// The least mean pause between attempts at one port. Up to three machines listen at a port, and a master tries each one that is
-/// down five times in 2 s: to register, to send heartbeats and to look up routes.
+/// The least mean pause between a server's connection attempts at one port. Up to three machines listen at a port, and
+/// a master tries each one that is down five times in 2 s: to register, to send heartbeats and to look up routes.
 const PAUSE_MIN: Duration = Duration::from_millis(125);
-/// Attempts that may come ahead of their pauses, as at a start or an election.
+/// The number of connection attempts that may come in a burst without pauses, as at a start or an election.
 const BURST_MAX: u32 = 60;
-/// With many clients, a whole burst may come again after this time.
+/// With many clients, a whole burst of connection attempts may come again after this time.
 const BURST_EVERY: Duration = Duration::from_secs(10);
-/// For each client whose requests a member passes on. It has a connection of its own, and its pauses double from 20 ms.
+/// The further connection attempts allowed in a burst, for each client whose requests a member forwards. Each such
+/// client has a separate connection, whose backoff doubles from 20 ms.
 const BURST_PER_CLIENT: u32 = 10;
 
-/// Judges each life of a server's process by itself: a start may ask around at once.
+/// Checks the rate of a server's connection attempts. Each restart resets the allowance, because a starting process may
+/// connect to all of its peers at once.
 pub(super) fn have_pauses(world: &World, server: NodeId, clients: usize) -> Verdict {
     let attempts = world.noted(server, |noted| match noted.what {
         "net connect" | "net refused" | "net no answer" => Some(Some((noted.at, *noted.numbers.last()?))),
@@ -29,7 +31,7 @@ pub(super) fn have_pauses(world: &World, server: NodeId, clients: usize) -> Verd
     lives.try_for_each(|life| are_bounded(&name, &life.iter().flatten().copied().collect::<Vec<_>>(), clients))
 }
 
-/// `attempts` are a process's tries to connect, in their order: when, and to which port.
+/// Checks the rate of one process's connection `attempts`, each a time and a port, in chronological order.
 fn are_bounded(machine: &str, attempts: &[(Duration, u64)], clients: usize) -> Verdict {
     let burst = BURST_MAX + clients as u32 * BURST_PER_CLIENT;
     let pause = PAUSE_MIN.min(BURST_EVERY / burst);
@@ -52,7 +54,7 @@ mod tests {
     use super::super::judges;
     use super::*;
 
-    /// Series of attempts: to which port, from which millisecond on, how many, how many milliseconds apart.
+    /// Checks series of connection attempts, each given as (port, start in ms, count, interval in ms).
     fn check<const CLIENTS: usize>(series: &&[(u64, u64, u64, u64)]) -> Verdict {
         let each =
             |&(port, from, count, gap)| (0..count).map(move |n: u64| (Duration::from_millis(from + n * gap), port));

@@ -1,10 +1,11 @@
-//! Messages that waited are not stored where nobody reads.
+//! Checks that delayed and timed messages are not delivered to queues that were removed from their topic.
 
 use crate::checkers::Violation;
 use crate::history::Event;
 use crate::scenarios::Verdict;
 
-/// No message is found in a queue from number `queues` on. For a topic that lost those queues before any message was due.
+/// Checks that no message is found in a queue whose id is `queues` or higher. For a topic that lost those queues before
+/// any message was due.
 pub fn only_in_read_queues(history: &[Event], queues: u32) -> Verdict {
     history.iter().try_for_each(|event| match event {
         Event::Found(message, (queue, _)) if queue.id >= queues => {

@@ -1,23 +1,25 @@
-//! No consumer offset goes back at a slave.
+//! Checks that no committed consumer offset decreases at a slave.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A slave holds an offset against a lower one of its master for a minute; this is less by the time that a look may take.
+/// How long an offset must not decrease. A slave keeps an offset for a minute even if its master has a lower one; the
+/// other 5 s allow for the time that a query may take.
 const KEPT: Duration = Duration::from_secs(55);
 
-/// A group's offsets at one slave, looked at again and again while one process follows one master.
+/// Checks repeated readings of a group's offsets at one slave, while one process follows one master.
 #[derive(Default)]
 pub struct SlaveOffsets {
-    /// By queue: the offset, and until when it must not go back.
+    /// By queue id: the last offset seen, and until when it must not decrease.
     seen: BTreeMap<i32, (i64, Duration)>,
 }
 
 impl SlaveOffsets {
-    /// The slave says `offset` for `queue` now.
+    /// Records and checks the `offset` that the slave reports for `queue` at `now`.
     ///
     /// # Errors
-    /// If an offset went back that is younger than a minute. What the slave had at the first look may be of any age.
+    /// If an offset has decreased less than a minute after it was set. The offset of the first reading may be of any
+    /// age.
     pub fn look(&mut self, now: Duration, queue: i32, offset: i64) -> Result<(), String> {
         let (was, kept_until) = *self.seen.entry(queue).or_insert((offset, Duration::ZERO));
         if offset != was {
@@ -35,7 +37,7 @@ mod tests {
     use super::super::judges;
     use super::*;
 
-    /// Looks: second, queue, offset.
+    /// Checks a series of readings, each given as (second, queue, offset).
     fn check(looks: &&[(u64, i32, i64)]) -> Result<(), String> {
         let mut offsets = SlaveOffsets::default();
         looks.iter().try_for_each(|(at, queue, offset)| offsets.look(Duration::from_secs(*at), *queue, *offset))

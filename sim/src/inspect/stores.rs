@@ -1,6 +1,7 @@
-//! Consume queues, index and epochs agree with the log: `metaq store check` on what brokers leave when they stop.
+//! Checks that consume queues, index and epochs agree with the log, by running `metaq store check` on the stores of
+//! stopped brokers.
 //!
-//! The check is the product's, and its own tests hold it to stores that are damaged in each way and to sound ones.
+//! The check is the product's. Its unit tests cover each kind of corruption, and consistent stores.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,8 +19,8 @@ use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
-/// Asks the brokers that run to stop, on disks that are well. Returns those that have: one that a fault of its disk had poisoned
-/// ends in another way, and is excused for that.
+/// Ends the disk faults of the running brokers, and stops those brokers. Returns the ones that stopped cleanly. A
+/// broker whose store a disk error had poisoned exits in another way, which is no violation.
 pub(super) async fn stop(world: &World, brokers: &[NodeId]) -> Result<Vec<NodeId>, Violation> {
     let mut stopping: Vec<(NodeId, u64)> = Vec::new();
     for node in brokers.iter().copied().filter(|node| world.is_serving(*node)) {
@@ -41,7 +42,8 @@ pub(super) async fn stop(world: &World, brokers: &[NodeId]) -> Result<Vec<NodeId
     }
 }
 
-/// The check has nothing to say of a stopped broker's store but notes. Disks that a fault has corrupted are exempt.
+/// Checks that `metaq store check` reports nothing worse than notes for a stopped broker's store. Disks that a fault
+/// has corrupted are exempt.
 pub(super) fn is_sound(world: &World, plan: &Plan, node: NodeId) -> Verdict {
     sometimes!("a store was checked at the end of a run");
     let config = plan.config().expect("a plan that was read or drawn has good settings");

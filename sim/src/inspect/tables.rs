@@ -1,31 +1,32 @@
-//! Slaves have their master's tables.
+//! Checks that slaves have their master's topics, consumer groups and offsets.
 
 use std::collections::BTreeMap;
 use std::fmt::{Debug, Display};
 
-/// What a broker says of its tables.
+/// The topics, consumer groups and offsets that a broker reports.
 #[derive(Clone, Debug, Default)]
 pub struct Tables {
     /// Topics and the number of their queues.
     pub topics: BTreeMap<String, i32>,
-    /// Groups and how often a message of theirs is tried again.
+    /// Consumer groups and their `retryMaxTimes`.
     pub groups: BTreeMap<String, i32>,
     /// Offsets of one group in one topic, by queue.
     pub offsets: BTreeMap<i32, i64>,
 }
 
 impl Tables {
-    /// Whether these are a copy of the `master`'s.
+    /// Checks that these tables equal the `master`'s.
     ///
     /// # Errors
-    /// Words for the first difference.
+    /// Describes the first difference.
     pub fn are_those_of(&self, master: &Tables) -> Result<(), String> {
         same("the queues of topic", &self.topics, &master.topics)?;
         same("the retries of group", &self.groups, &master.groups)?;
         same("the offset in queue", &self.offsets, &master.offsets)
     }
 
-    /// The same, but for further topics and groups. A slave keeps those that its master could not save, and lost in a restart.
+    /// As [`Tables::are_those_of`], but allows additional topics and groups. A slave keeps those that its master could
+    /// not save, and lost in a restart.
     pub(crate) fn include_those_of(&self, master: &Tables) -> Result<(), String> {
         let mut shared = self.clone();
         shared.topics.retain(|name, _| master.topics.contains_key(name));
@@ -59,7 +60,7 @@ mod tests {
 
     type Change = fn(&mut Tables);
 
-    /// A master's tables and a copy of them, each after a change of its own.
+    /// A master's tables and a slave's copy of them, each after its given change.
     fn changed((at_master, at_slave): &(Change, Change)) -> (Tables, Tables) {
         let mut master = Tables {
             topics: [("a".into(), 4), ("b".into(), 1)].into(),

@@ -15,7 +15,7 @@ pub fn id_of(number: u64) -> String {
     format!("M{number}")
 }
 
-/// The number of a message that a client got; 0 if it has none.
+/// The number in the body of a received message; 0 if it has none.
 pub fn number_of(message: &Message) -> u64 {
     message.body.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes))
 }
@@ -37,7 +37,8 @@ pub fn send(messages: impl IntoIterator<Item = Message>) -> SendMessageRequest {
     SendMessageRequest { messages: messages.into_iter().collect() }
 }
 
-/// For up to 32 messages of all queues of a broker. A push consumer names no invisible time.
+/// A request for up to 32 messages of all queues of a broker. Without `invisible_ms`, the broker renews the leases, as
+/// for a push consumer.
 pub fn receive(
     group: &str,
     topic: &str,
@@ -63,7 +64,8 @@ pub fn ack<'a>(group: &str, topic: &str, handles: impl IntoIterator<Item = &'a s
     AckMessageRequest { group: Resource::named(group), topic: Resource::named(topic), entries }
 }
 
-/// Hides a message from now on. That is also how a push consumer reports a failure.
+/// Changes a received message's invisible time to `for_ms` from now. That is also how a push consumer reports a
+/// failure.
 pub fn change(group: &str, topic: &str, handle: &str, for_ms: u64) -> ChangeInvisibleDurationRequest {
     ChangeInvisibleDurationRequest {
         group: Resource::named(group),
@@ -104,12 +106,12 @@ pub fn assignment(group: &str, topic: &str) -> QueryAssignmentRequest {
     QueryAssignmentRequest { topic: Resource::named(topic), group: Resource::named(group), endpoints: None }
 }
 
-/// Of a push consumer of this group, or else of a producer.
+/// The heartbeat of a push consumer of `group`, or of a producer if there is no group.
 pub fn heartbeat(group: Option<&str>) -> HeartbeatRequest {
     HeartbeatRequest { group: group.and_then(Resource::named), client_type: type_of(group) }
 }
 
-/// What opens the Telemetry stream of a push consumer of this group, or else of a producer.
+/// The settings that open the Telemetry stream of a push consumer of `group`, or of a producer if there is no group.
 pub fn settings(group: Option<&str>, topic: &str) -> TelemetryCommand {
     let mut settings = Settings { client_type: Some(type_of(group)), ..Settings::default() };
     let topic = Resource::named(topic);

@@ -1,4 +1,4 @@
-//! The record of changes.
+//! Reads a broker's record of changes, which lists the administrative requests that it has executed.
 
 use metaq::proto::remoting::{own_request, Command};
 use serde_json::Value;
@@ -6,28 +6,28 @@ use serde_json::Value;
 /// A response to [`list`].
 pub struct Record(Value);
 
-/// Asks for all of it.
+/// The request for a broker's whole record of changes.
 pub fn list() -> Command {
     Command::request(own_request::GET_CHANGES).with_body(r#"{"limit":100000}"#)
 }
 
-/// What cannot be read lists nothing.
+/// Parses the response to [`list`]. A body that cannot be parsed gives an empty record.
 pub fn read(answer: &Command) -> Record {
     Record(serde_json::from_slice(&answer.body).unwrap_or_default())
 }
 
-/// Whether the response to a change promises that the record has it.
+/// Whether the response to an administrative request says that the request is in the record of changes.
 pub fn is_recorded(answer: &Command) -> bool {
     answer.ext("unrecorded").is_none()
 }
 
 impl Record {
-    /// Whether it has dropped nothing.
+    /// Whether the record of changes is complete: the broker has dropped no entry.
     pub fn is_whole(&self) -> bool {
         self.0["isWhole"] == true
     }
 
-    /// How often a request has succeeded for a name.
+    /// The number of successful changes of the kind `request` to the object called `name`.
     pub fn count(&self, request: &str, name: &str) -> usize {
         let all = self.0["changes"].as_array().into_iter().flatten();
         all.filter(|it| it["request"] == request && it["name"] == name && it["error"].is_null()).count()

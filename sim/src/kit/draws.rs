@@ -1,9 +1,9 @@
-//! Faults that drafts of several subjects draw.
+//! Generators of random faults that the scenarios of several folders share.
 
 use crate::draft::Draft;
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 
-/// Spreads the faults drawn so far evenly over this time.
+/// Moves each fault planned so far to a random time within the first `seconds`.
 pub fn spread(d: &mut Draft, seconds: u64) {
     let mut random = d.random("spread");
     d.each_fault(|timed| timed.at_us = random.below(seconds * 1_000_000));
@@ -13,7 +13,7 @@ pub(crate) fn power_cut(d: &mut Draw<'_>) -> Fault {
     Fault::Process(ProcessFault::PowerCut { machine: d.broker(), down_us: d.us_up_to(1_000) })
 }
 
-/// A broker is killed or loses its power.
+/// A fault in which a broker is killed or loses its power.
 pub(crate) fn crash(d: &mut Draw<'_>) -> Fault {
     match d.random.below(3) {
         0 => Fault::Process(ProcessFault::Kill { machine: d.broker(), down_us: d.us_up_to(3_000) }),
@@ -21,7 +21,8 @@ pub(crate) fn crash(d: &mut Draw<'_>) -> Fault {
     }
 }
 
-/// One of the members dies, or master and slave do not hear each other.
+/// A fault in which a master or slave is killed, loses its power or is paused, or the link from a broker to a slave is
+/// cut.
 pub(crate) fn trouble(d: &mut Draw<'_>) -> Fault {
     let machine = d.member();
     let for_us = d.us_up_to(40_000);

@@ -1,6 +1,7 @@
-//! One broker on a good network, for stories that know the exact response to each request.
+//! One broker on a good network, for scenarios that know the exact response to each request.
 //!
-//! Their faults wait for the step [`CRASH_POINT`], so no request is in flight when the broker goes down.
+//! The faults of these scenarios wait for the step [`CRASH_POINT`], so no request is in flight when the broker goes
+//! down.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,11 +17,11 @@ use crate::stage::{begin_faults, Stage};
 use crate::triggers::{Moment, Trigger};
 use crate::world::{NodeId, World};
 
-/// What a disk without faults may add to anything that waits behind a save: a few slow fsyncs in a row.
+/// The delay that a disk without faults may add to anything that waits for a save: a few slow fsyncs in a row.
 pub(crate) const DISK_SLACK: Duration = Duration::from_secs(3);
 pub(crate) const CRASH_POINT: &str = "crash point";
 
-/// Fires at once when the story reaches `step` for the `nth` time.
+/// A fault's trigger that fires as soon as the scenario reaches `step` for the `nth` time.
 pub(crate) fn at_step(step: &str, nth: u32) -> Option<Trigger> {
     Some(Trigger { event: Moment::Step(step.to_owned()), on: None, nth, delay_us: 0, within_us: 0 })
 }
@@ -42,12 +43,12 @@ pub(crate) fn crashes(draft: &mut Draft, points: u32, per_mille: u64) {
     }
 }
 
-/// The random choices of a story. Kept plans depend on the name of the stream.
+/// The random stream for a scenario's own choices. Saved plans replay only as long as the stream keeps its name.
 pub(crate) fn choices(world: &World) -> Stream {
     world.random("bench")
 }
 
-/// The broker went down and serves again.
+/// A restart of the broker: when it went down, when it served again, and whether it stopped cleanly.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Restart {
     pub down_at: Duration,
@@ -56,7 +57,7 @@ pub(crate) struct Restart {
 }
 
 impl Stage {
-    /// Starts the servers and the plan's faults. The story brings its own clients.
+    /// Starts the servers and the plan's faults, but no clients. The scenario runs those itself.
     pub async fn without_workload(world: &World, plan: &Arc<Plan>) -> Stage {
         let stage = Stage::with_fixed_roles(Cluster::start(world, plan).await, plan);
         begin_faults(world, plan);
@@ -75,12 +76,13 @@ impl Stage {
         self.follower(node, 0)
     }
 
-    /// How long a change of offsets or locks may stay unsaved.
+    /// How long a change of consumer offsets or queue locks may stay unsaved.
     pub fn saved_within(&self) -> Duration {
         Duration::from_millis(self.clients.config.flush_consumer_offset_interval) + DISK_SLACK
     }
 
-    /// Lets the plan take the broker down, and waits until it is back. All connections are dead after a restart.
+    /// Lets a planned fault take the broker down here, and waits until it is back; `None` if no fault came. All
+    /// connections are dead after a restart.
     pub async fn crash_point(&self) -> Result<Option<Restart>, Violation> {
         let world = &self.world;
         let broker = self.clients.brokers[0];

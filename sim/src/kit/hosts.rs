@@ -25,15 +25,15 @@ use crate::world::{NodeId, World};
 
 pub(crate) const GROUPS: usize = 3;
 const RUNS: &str = "a server keeps running";
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// What the machines run of one group.
+/// The desired state of one replica group's members on the three machines.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Wanted {
     pub runs: bool,
-    /// Each time that the name is used again, its members get new folders.
+    /// Increases each time that the broker name is reused, so that its members get new folders.
     pub generation: u32,
-    /// The one machine on which its member does not run.
+    /// The one machine, if any, on which the group's member is stopped.
     pub stopped_at: Option<NodeId>,
     pub service_address: Option<SocketAddr>,
 }
@@ -44,12 +44,12 @@ pub(crate) struct Hosts {
     pub nodes: Vec<NodeId>,
     plan: Arc<Plan>,
     wanted: Arc<Mutex<[Wanted; GROUPS]>>,
-    /// Of the member that each machine has last started for each group.
+    /// By machine and replica group: the health probe of the member that was started last.
     probes: Arc<Mutex<BTreeMap<(NodeId, usize), HealthProbe>>>,
 }
 
 impl Hosts {
-    /// No group runs yet.
+    /// Starts the machines with their NameServers and controllers, but no replica group yet.
     pub fn start(world: &World, plan: &Arc<Plan>) -> Hosts {
         let nodes = (0..3).map(|index| world.add_node(&format!("host-{index}"))).collect();
         let hosts =
@@ -79,7 +79,7 @@ impl Hosts {
         SocketAddr::new(self.world.ip(node).into(), BROKER_PORT + 100 * group as u16)
     }
 
-    /// How the administrator connects.
+    /// The NameServer addresses and client options with which the administrator connects.
     pub fn connection(&self) -> (String, ClientOptions) {
         let credentials = security::credentials("admin").into_iter();
         (self.nameservers(), credentials.fold(security::client_options(), ClientOptions::credentials))
@@ -99,7 +99,7 @@ impl Hosts {
         }
     }
 
-    /// Each server of a machine draws its own numbers.
+    /// The environment of one server on a machine, with a separate random number generator.
     fn env(&self, node: NodeId, server: &str) -> Env {
         let mut env = self.world.env(node);
         let purpose = format!("{server} {} {}", node.0, self.world.incarnation(node));
@@ -124,7 +124,8 @@ impl Hosts {
         std::future::pending().await
     }
 
-    /// Starts and stops the member as it is wanted. One that is retired stops by itself.
+    /// Starts and stops a machine's member of a replica group, to match the desired state. A member of a retired group
+    /// stops by itself.
     async fn keep_member(self, node: NodeId, group: usize) -> anyhow::Result<()> {
         let env = self.env(node, &broker_name(group));
         loop {
@@ -160,7 +161,7 @@ impl Hosts {
             if is_so(wanted) {
                 return wanted;
             }
-            env.clock.sleep(LOOK_EVERY).await;
+            env.clock.sleep(POLL_INTERVAL).await;
         }
     }
 

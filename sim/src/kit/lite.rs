@@ -12,7 +12,7 @@ use crate::client::{body_of, message_of};
 
 const LITE_TOPIC: &str = "__LITE_TOPIC";
 
-/// A member of a lite group.
+/// A member of a lite group: a consumer group that consumes the lite topics of one parent topic.
 #[derive(Clone, Copy)]
 pub(crate) struct Member<'a> {
     pub group: &'a str,
@@ -20,11 +20,11 @@ pub(crate) struct Member<'a> {
     pub id: &'a str,
 }
 
-/// A message of a pull or a receive.
+/// A message of a lite topic, from the response to a pull or a receive.
 #[derive(Debug)]
 pub(crate) struct Delivered {
     pub name: String,
-    /// Within the name.
+    /// The message's offset within its lite topic.
     pub offset: u64,
     pub message: u64,
     pub attempts: i64,
@@ -36,7 +36,7 @@ impl Delivered {
         requests::ack(group, parent, 0, self.offset, &self.handle).with("liteTopic", &self.name)
     }
 
-    /// Hides it for 1 ms, and its delivery does not count.
+    /// A request that hides the message for 1 ms, without counting its delivery as an attempt.
     pub(crate) fn suspend(&self, group: &str, parent: &str) -> Command {
         let change = requests::change_invisible_time(group, parent, 0, self.offset, &self.handle, 1);
         change.with("liteTopic", &self.name).with("suspend", "true")

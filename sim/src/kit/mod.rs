@@ -1,4 +1,5 @@
-//! What scenarios and workloads share. A subject's scenarios import from here, and never from another subject.
+//! Code that scenarios and workloads share. Each folder of scenarios (a *subject*) imports from here, and never from
+//! another folder.
 
 pub(crate) mod calls;
 pub mod changes;

@@ -1,4 +1,4 @@
-//! One client that talks to one broker on a fast disk, for stories that know the exact response to each request.
+//! One client that talks to one broker on a fast disk, for scenarios that know the exact response to each request.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub struct Request {
 }
 
 impl Request {
-    /// A small message for any queue of the usual topic.
+    /// A small message for one of the queues of [`TOPIC`].
     pub fn new(world: &World) -> Request {
         let message = world.next_message();
         Request {
@@ -74,19 +74,19 @@ impl Operator {
         Operator { cluster, broker, remote }
     }
 
-    /// The broker's clock, in milliseconds.
+    /// The broker's wall clock, in milliseconds.
     pub fn wall(&self) -> i64 {
         self.cluster.world.oscillator(self.broker).now().0
     }
 
-    /// The response, whatever its code.
+    /// Sends a request and returns the response, whatever its code.
     pub async fn call(&mut self, command: Command) -> Result<Command, Violation> {
         let code = command.code;
         let response = self.remote.call(command, Duration::from_secs(3)).await;
         response.map_err(|error| Violation::new("a healthy broker responds", format!("request {code}: {error}")))
     }
 
-    /// Kills the broker, stops it, or cuts its power if that takes nothing; then waits until it serves again.
+    /// Kills the broker, stops it, or under SYNC_FLUSH perhaps cuts its power; then waits until it serves again.
     pub async fn restart(&mut self, plan: &Plan, random: &mut Stream) -> Verdict {
         let world = &self.cluster.world;
         let machine = world.name(self.broker);
@@ -106,7 +106,7 @@ impl Operator {
         self.cluster.ask(0, Command::request(request::GET_ALL_DELAY_OFFSET)).await.map(drop)
     }
 
-    /// Shows `each` the records of a queue of the usual topic from `next` on, and moves `next` behind them.
+    /// Calls `each` for the records of a queue of [`TOPIC`] from the offset `next` on, and advances `next` past them.
     pub async fn read(
         &mut self,
         queue: u32,

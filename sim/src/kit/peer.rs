@@ -16,7 +16,7 @@ use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 
 const ANSWERS: &str = "a broker without faults answers";
-/// Longer than any pull of these stories is held.
+/// The default timeout of a request. It is longer than any long poll of the scenarios.
 const CALL_LIMIT: Duration = Duration::from_secs(30);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
@@ -27,7 +27,7 @@ pub(crate) struct Retry {
     pub limit: Duration,
     /// For how long a failed request is repeated, each time over a new connection.
     pub within: Option<Duration>,
-    /// The checker that objects when the last attempt fails.
+    /// The name of the checker under which a failure of the last attempt is reported.
     pub checker: &'static str,
 }
 
@@ -38,7 +38,7 @@ impl Retry {
     }
 }
 
-/// A client of one broker. Its typed requests concern [`TOPIC`].
+/// A client of one broker. Its methods for specific requests use the topic [`TOPIC`].
 pub(crate) struct Peer {
     /// The client id, which is the machine's name.
     pub name: String,
@@ -67,9 +67,9 @@ impl Pulled {
     pub fn of(answer: &Command) -> Result<Pulled, Violation> {
         let mut messages = Vec::new();
         for record in iterate(&answer.body, BodyCrc::Verify) {
-            let damaged = |what: String| Violation::new("messages arrive whole", what);
-            let record = record.map_err(|error| damaged(error.to_string()))?;
-            messages.push((record.queue_offset().0, message_of(&record).map_err(damaged)?));
+            let corrupt = |what: String| Violation::new("messages arrive whole", what);
+            let record = record.map_err(|error| corrupt(error.to_string()))?;
+            messages.push((record.queue_offset().0, message_of(&record).map_err(corrupt)?));
         }
         Ok(Pulled { code: answer.code, next: number(answer, "nextBeginOffset"), messages })
     }
@@ -80,7 +80,7 @@ impl Pulled {
     }
 }
 
-/// One group's part of a heartbeat.
+/// One consumer group's part of a heartbeat.
 pub(crate) fn subscriber(group: &str, topics: &[&str], tags: &str, version: i64) -> ConsumerData {
     let subscribe = |topic: &&str| SubscriptionData::new(topic, ExpressionType::Tag, tags, version).expect("tags");
     ConsumerData {
@@ -96,7 +96,7 @@ impl Peer {
         Peer::following(world, node, move || address.clone())
     }
 
-    /// A client that asks `locate` for the broker's address now and before each retry.
+    /// A client that calls `locate` for the broker's address now and before each retry.
     pub fn following(world: &World, node: NodeId, locate: impl Fn() -> String + Send + Sync + 'static) -> Peer {
         let name = world.name(node);
         let remote = Remote::new(world.env(node), locate());
@@ -107,17 +107,17 @@ impl Peer {
         Peer { retry, ..self }
     }
 
-    /// The response, whatever its code.
+    /// Sends a request and returns the response, whatever its code.
     pub async fn call(&mut self, command: Command) -> Result<Command, Violation> {
         self.call_until(command, |_| true).await
     }
 
-    /// The response, which has to be a success.
+    /// Sends a request and returns the response, which has to be a success.
     pub async fn ask(&mut self, command: Command) -> Result<Command, Violation> {
         self.call_until(command, |answer| answer.code == response::SUCCESS).await
     }
 
-    /// The first response that `is_final` accepts.
+    /// Repeats a request, as the [`Retry`] policy allows, until `is_final` accepts a response.
     pub async fn call_until(&mut self, command: Command, is_final: fn(&Command) -> bool) -> Result<Command, Violation> {
         let deadline = self.retry.within.map(|within| self.world.now() + within);
         loop {
@@ -140,7 +140,7 @@ impl Peer {
         requests::heartbeat(&self.name, data)
     }
 
-    /// Joins these groups, or stays in them, with a subscription to the whole topic.
+    /// Sends a heartbeat that joins these consumer groups, or stays in them, with a subscription to the whole topic.
     pub async fn join(&mut self, groups: &[&str]) -> Verdict {
         let consumer_data_set = groups.iter().map(|group| subscriber(group, &[TOPIC], "*", 1)).collect();
         self.ask(self.heartbeat(HeartbeatData { consumer_data_set, ..HeartbeatData::default() })).await.map(drop)
@@ -165,7 +165,7 @@ impl Peer {
         required(&self.ask(requests::max_offset(TOPIC, queue)).await?, "offset")
     }
 
-    /// True if the response is a success, which it also is for a commit that is ignored.
+    /// Commits an offset. True if the response is a success, which it also is for a commit that the broker ignores.
     pub async fn commit(&mut self, group: &str, queue: u32, offset: u64) -> Result<bool, Violation> {
         Ok(self.call(requests::commit(group, TOPIC, queue, offset)).await?.code == response::SUCCESS)
     }
@@ -179,7 +179,7 @@ impl Peer {
         }
     }
 
-    /// Returns the queues that were granted.
+    /// Locks queues, and returns the ids of those that were granted.
     pub async fn lock(&mut self, group: &str, queues: &[u32]) -> Result<BTreeSet<u32>, Violation> {
         let answer = self.ask(requests::lock(group, &self.name, queues.iter().map(named))).await?;
         let body = from_slice::<LockBatchResponseBody>(&answer.body);

@@ -1,4 +1,5 @@
-//! The generated workload with a few rows, and with faults that come right after its changes.
+//! Scenarios that run the generated workload with only a few kinds of operations, and with faults right after its
+//! changes.
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
@@ -9,7 +10,7 @@ use crate::triggers::Moment;
 use crate::workload::generated::Choice;
 use crate::workload::CHANGED;
 
-/// The mark of a run with the generated workload.
+/// The coverage mark that a run of the generated workload reaches once the model has checked all state.
 pub const MODELLED: &str = "the model has judged all state";
 
 pub const MODEL: Scenario = Scenario::new("model", "plain requests to one broker, which an operator restarts", |d| {

@@ -22,21 +22,20 @@ const PRODUCER_GROUP: &str = "producers";
 pub struct SendMessage<'a> {
     /// The producer group.
     pub group: &'a str,
-    /// The topic.
     pub topic: &'a str,
-    /// A negative number lets the broker choose.
+    /// The queue id. A negative number lets the broker choose.
     pub queue: i32,
-    /// The topic from which the broker creates a missing one.
+    /// The template topic (`defaultTopic`) from which the broker creates `topic` if that is missing.
     pub template: &'a str,
-    /// How many queues such a topic gets.
+    /// The number of queues of a topic that this send creates.
     pub template_queues: i32,
     /// Encoded properties. `TRAN_MSG` among them makes this a half message.
     pub properties: String,
     /// The application's flag.
     pub flag: i32,
-    /// The producer's wall clock.
+    /// The born timestamp, from the producer's wall clock.
     pub born_ms: i64,
-    /// Earlier deliveries of the message.
+    /// The number of earlier deliveries of the message.
     pub reconsume_times: i32,
     /// Whether the body is a batch.
     pub is_batch: bool,
@@ -65,7 +64,7 @@ impl<'a> SendMessage<'a> {
         self
     }
 
-    /// The request with this body.
+    /// Builds the request with this body.
     pub fn command(&self, body: impl Into<Vec<u8>>) -> Command {
         const PREPARED: i32 = 4;
         let is_half = properties::find(&self.properties, properties::TRANSACTION_PREPARED).is_some();
@@ -88,12 +87,11 @@ impl<'a> SendMessage<'a> {
     }
 }
 
-/// A pull.
+/// The parameters of a pull request.
 #[derive(Clone, Copy, Debug)]
 pub struct Pull<'a> {
     /// The consumer group.
     pub group: &'a str,
-    /// The topic.
     pub topic: &'a str,
     /// The queue's id.
     pub queue: u32,
@@ -101,33 +99,33 @@ pub struct Pull<'a> {
     pub from: u64,
     /// The most messages wanted.
     pub most: u32,
-    /// `None` leaves the filter to the member's heartbeat.
+    /// The tag expression. With `None`, the broker uses the subscription from the consumer's heartbeat.
     pub tags: Option<&'a str>,
-    /// Without one, the broker filters by tag.
+    /// The filter's expression type. With `None`, the broker filters by tag.
     pub expression_type: Option<&'a str>,
     /// The version of the subscription.
     pub sub_version: i64,
     /// An offset to commit.
     pub commit: Option<u64>,
-    /// How long the broker may wait for a message.
+    /// How long the broker may hold the request for long polling.
     pub hold: Option<Duration>,
 }
 
 impl<'a> Pull<'a> {
-    /// For up to 32 messages of any tag, without waiting or committing.
+    /// A pull of up to 32 messages of any tag, without long polling or a commit.
     pub fn new(group: &'a str, topic: &'a str, queue: u32, from: u64) -> Self {
         let tags = Some("*");
         let expression_type = None;
         Pull { group, topic, queue, from, most: 32, tags, expression_type, sub_version: 0, commit: None, hold: None }
     }
 
-    /// The request.
+    /// Builds the request.
     pub fn command(&self) -> Command {
         let flags = [self.commit.is_some(), self.hold.is_some(), self.tags.is_some()];
         self.command_with_flags(flags.iter().enumerate().map(|(bit, is_set)| i32::from(*is_set) << bit).sum())
     }
 
-    /// The request as the Java client sends it: it fills in every field, and `sys_flag` says which of them count.
+    /// Builds the request as the Java client does: every field is filled in, and `sys_flag` says which of them apply.
     pub fn command_with_flags(&self, sys_flag: i32) -> Command {
         Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
             consumer_group: self.group.into(),
@@ -212,7 +210,7 @@ pub fn commit(group: &str, topic: &str, queue: u32, offset: u64) -> Command {
     })
 }
 
-/// Asks for a group's offset. With `or_zero`, a group without one may get 0 instead of QUERY_NOT_FOUND.
+/// Queries a group's committed offset. With `or_zero`, a group without one may get 0 instead of QUERY_NOT_FOUND.
 pub fn query_offset(group: &str, topic: &str, queue: u32, or_zero: bool) -> Command {
     Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&QueryConsumerOffset {
         consumer_group: group.into(),
@@ -222,12 +220,12 @@ pub fn query_offset(group: &str, topic: &str, queue: u32, or_zero: bool) -> Comm
     })
 }
 
-/// Asks where a queue begins.
+/// Queries a queue's minimum offset.
 pub fn min_offset(topic: &str, queue: u32) -> Command {
     Command::request(request::GET_MIN_OFFSET).with_ext(&GetMinOffset { topic: topic.into(), queue_id: queue as i32 })
 }
 
-/// Asks where a queue ends for consumers.
+/// Queries a queue's maximum offset, as far as consumers may read.
 pub fn max_offset(topic: &str, queue: u32) -> Command {
     let header = GetMaxOffset { topic: topic.into(), queue_id: queue as i32, committed: true };
     Command::request(request::GET_MAX_OFFSET).with_ext(&header)
@@ -295,12 +293,13 @@ pub fn unregister(client: &str, producer_group: Option<&str>, consumer_group: Op
     })
 }
 
-/// Asks for the client ids of a consumer group.
+/// Queries the client ids of a consumer group.
 pub fn members(group: &str) -> Command {
     Command::request(request::GET_CONSUMER_LIST_BY_GROUP).with("consumerGroup", group)
 }
 
-/// Hands back the message at `position` of the commit log. Without `retries_max`, the group's limit applies.
+/// Sends the message at `position` of the commit log back for a retry. Without `retries_max`, the group's limit
+/// applies.
 pub fn send_back(group: &str, topic: &str, position: u64, delay_level: i32, retries_max: Option<u32>) -> Command {
     Command::request(request::CONSUMER_SEND_MSG_BACK).with_ext(&ConsumerSendMsgBack {
         offset: position as i64,
@@ -343,9 +342,8 @@ pub fn recall(topic: &str, handle: &str) -> Command {
 pub struct Pop<'a> {
     /// The consumer group.
     pub group: &'a str,
-    /// The topic.
     pub topic: &'a str,
-    /// -1 means all queues.
+    /// The queue id; -1 means all queues.
     pub queue: i32,
     /// The most messages wanted.
     pub most: u32,
@@ -362,7 +360,7 @@ pub struct Pop<'a> {
 }
 
 impl<'a> Pop<'a> {
-    /// For up to 32 messages of all queues, unordered and without waiting.
+    /// A POP of up to 32 messages of all queues, unordered and without long polling.
     pub fn new(group: &'a str, topic: &'a str, invisible_ms: u64) -> Self {
         Pop {
             group,
@@ -377,7 +375,7 @@ impl<'a> Pop<'a> {
         }
     }
 
-    /// The request.
+    /// Builds the request.
     pub fn command(&self) -> Command {
         let command = of_queue(request::POP_MESSAGE, self.group, self.topic, self.queue)
             .with("maxMsgNums", &self.most.to_string())
@@ -403,7 +401,7 @@ pub fn change_invisible_time(group: &str, topic: &str, queue: u32, offset: u64, 
     command.with("invisibleTime", &for_ms.to_string())
 }
 
-/// Asks a NameServer for a topic's route.
+/// Queries a topic's route at a NameServer.
 pub fn route(topic: &str) -> Command {
     Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", topic)
 }

@@ -1,7 +1,7 @@
-//! Faults of the plan that a story lets strike at its steps.
+//! Planned faults that are injected when a scenario reaches one of its named steps.
 //!
-//! Which machine is the master changes with each promotion, so such a fault may name a role, like [`MASTER`], instead of a
-//! machine. The story says who has the role when it reaches the step.
+//! Which machine is the master changes with each promotion, so such a fault may name a role, like [`MASTER`], instead
+//! of a machine. The scenario supplies the roles' machines when it reaches the step.
 
 use std::time::Duration;
 
@@ -15,22 +15,22 @@ use crate::stage::begin_faults;
 use crate::triggers::{self, Moment, Trigger};
 use crate::world::{NodeId, World};
 
-/// The role of the present master.
+/// The name that a fault uses for whichever machine is the master when it is injected.
 pub(crate) const MASTER: &str = "master";
-/// The length of a fault that lasts until the story ends it: longer than any of these stories.
+/// The length of a fault that lasts until the scenario ends it: longer than any of these scenarios.
 pub(crate) const HELD_US: u64 = 3_000_000_000;
 
-/// The faults of one run that wait for steps.
+/// The faults of one run that wait for the scenario to reach a named step.
 pub(crate) struct Script {
     world: World,
     faults: Vec<(Trigger, Fault)>,
     steps: Vec<&'static str>,
-    /// When the last fault is over that ends by itself.
+    /// The time at which all faults injected so far are over, except those that the scenario has to end.
     over_at: Duration,
 }
 
 impl Script {
-    /// Begins the plan's other faults.
+    /// Takes the plan's faults that wait for a step of the scenario, and schedules all others.
     pub(crate) fn begin(world: &World, plan: &Plan) -> Script {
         let waits = |timed: &Timed| timed.after.as_ref().is_some_and(|after| matches!(after.event, Moment::Step(_)));
         let (own, faults): (Vec<Timed>, _) = plan.faults.iter().cloned().partition(waits);
@@ -40,7 +40,8 @@ impl Script {
         Script { world: world.clone(), faults, steps: Vec::new(), over_at: Duration::ZERO }
     }
 
-    /// The story has reached a step. Returns when the last of its faults has struck, and says whether there was one.
+    /// Injects the faults that wait for the step `name`, each after its delay. Returns after the last one, with true if
+    /// there was any.
     pub(crate) async fn step(&mut self, name: &'static str, roles: &[(&str, NodeId)]) -> bool {
         let world = &self.world;
         let reached = self.world.now();
@@ -68,7 +69,7 @@ impl Script {
         has_struck
     }
 
-    /// Waits until the faults so far are over, except for those that the story has to end.
+    /// Waits until the faults so far are over, except for those that the scenario has to end.
     pub(crate) async fn over(&self) {
         self.world.sleep(self.over_at.saturating_sub(self.world.now())).await;
     }
@@ -79,18 +80,18 @@ impl Script {
     }
 }
 
-/// Adds a fault that strikes `delay_us` after the story has reached `step` for the `nth` time.
+/// Adds a fault that is injected `delay_us` after the scenario has reached `step` for the `nth` time.
 pub(crate) fn at_step(d: &mut Draft, step: &str, nth: u32, delay_us: u64, fault: Fault) {
     let trigger = Trigger { event: Moment::Step(step.to_owned()), on: None, nth, delay_us, within_us: 0 };
     d.push(0, Some(trigger), fault);
 }
 
-/// The process is killed and stays down.
+/// A fault that kills the machine's process, which stays down.
 pub(crate) fn kill(machine: &str) -> Fault {
     Fault::Process(ProcessFault::Kill { machine: machine.to_owned(), down_us: HELD_US })
 }
 
-/// The machine loses its power.
+/// A fault that cuts the machine's power.
 pub(crate) fn power_cut(machine: &str, down_us: u64) -> Fault {
     Fault::Process(ProcessFault::PowerCut { machine: machine.to_owned(), down_us })
 }
@@ -103,22 +104,24 @@ pub(crate) fn crash(machine: &str, random: &mut Stream) -> Fault {
     }
 }
 
-/// The process hangs.
+/// A fault that pauses the machine's process until the scenario resumes it.
 pub(crate) fn hang(machine: &str) -> Fault {
     Fault::Process(ProcessFault::Pause { machine: machine.to_owned(), for_us: HELD_US })
 }
 
-/// The link between the master and a machine stays cut.
+/// A fault that cuts the link between the master and `machine` until the scenario restores it.
 pub(crate) fn cut_from_master(machine: String) -> Fault {
     Fault::Net(NetFault::Cut { a: MASTER.to_owned(), b: machine, for_us: HELD_US })
 }
 
-/// The master's log reaches no slave any more, while its tables still do.
+/// A fault that blocks the master's HA port: slaves no longer get its log, but still copy its topics, groups and
+/// offsets.
 pub(crate) fn hold_log() -> Fault {
     WireFault::ha_port_refuses(MASTER.to_owned(), HELD_US)
 }
 
-/// The first master dies, hangs, or is cut off from all other servers.
+/// Plans faults by which the first master dies, hangs, or is cut off from all other servers, within `within_us` after
+/// `step`.
 pub(crate) fn master_is_lost(d: &mut Draft, step: &str, within_us: u64) {
     let mut random = d.random("master is lost");
     let roster = d.plan().roster();
@@ -131,7 +134,7 @@ pub(crate) fn master_is_lost(d: &mut Draft, step: &str, within_us: u64) {
     faults.into_iter().for_each(|fault| at_step(d, step, 1, delay_us, fault));
 }
 
-/// An operator ends a process, unless a fault has done so.
+/// Kills a process as an operator would, unless a fault has already done so.
 pub(crate) fn stop(world: &World, node: NodeId) {
     world.resume_fully(node);
     if world.is_alive(node) {
@@ -139,7 +142,7 @@ pub(crate) fn stop(world: &World, node: NodeId) {
     }
 }
 
-/// An operator starts a process anew, with the settings that it is meant to have now.
+/// Kills and restarts a process as an operator would, so that it gets its current settings.
 pub(crate) fn restart(world: &World, node: NodeId) {
     stop(world, node);
     world.boot(node);

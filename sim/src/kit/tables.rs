@@ -1,4 +1,5 @@
-//! Small changes of a broker's tables, and reading them all back.
+//! Requests that change a broker's tables (topics, groups, offsets and delay progress), and a function that reads them
+//! all.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Reads the sources to check who imports whom.
+//! Reads the sources to check that no folder of scenarios (a *subject*) imports from another.
 
 #![expect(clippy::disallowed_methods, reason = "the sources are real files")]
 
@@ -6,7 +6,7 @@ use std::path::Path;
 
 use crate::scenarios::SUBJECTS;
 
-/// The scenarios at the top of `scenarios/` and the subject that each may use.
+/// The files at the top of `scenarios/`, each with the one folder of scenarios that it may import from.
 const OWN_SUBJECTS: [(&str, &str); 4] = [
     ("broker_death.rs", "store"),
     ("heartbeat_timeout.rs", "nameserver"),
@@ -14,7 +14,7 @@ const OWN_SUBJECTS: [(&str, &str); 4] = [
     ("half_message_back_check.rs", "transactions"),
 ];
 
-/// The subjects that a source text names by a path.
+/// The folders of scenarios (subjects) that a source text names in a module path.
 fn subjects_in(text: &str) -> Vec<&str> {
     let is_separator = |c: char| !c.is_alphanumeric() && c != '_';
     let mut names = Vec::new();

@@ -1,6 +1,7 @@
-//! When a process waited for its disk, and what else held it up.
+//! Tracks when a broker process waited for its disk, and what else delayed it.
 //!
-//! Time bounds count idle time only. So they are tight on a fast disk and still hold on one that stalls.
+//! The checkers' time bounds apply only to the time in which the disk was idle. They are thus tight on a fast disk, and
+//! still hold on one that stalls.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -9,11 +10,11 @@ use super::Process;
 use crate::faults::{PAUSED, REFUSED};
 use crate::world::{NodeId, World};
 
-/// The fsyncs and allocations of one process.
+/// When one process had fsyncs or file allocations in progress.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Activity {
     running: usize,
-    /// The periods in which at least one ran. The last one may be open.
+    /// The periods in which at least one fsync or allocation was in progress. The last period may be open.
     busy: Vec<(Duration, Duration)>,
 }
 
@@ -36,7 +37,7 @@ impl Activity {
         self.running > 0
     }
 
-    /// The part of `from..to` in which none ran.
+    /// The time within `from..to` in which no fsync or allocation was in progress.
     pub fn idle(&self, from: Duration, to: Duration) -> Duration {
         let first = self.busy.partition_point(|(_, end)| *end <= from);
         let overlapping = self.busy[first..].iter().take_while(|(begin, _)| *begin < to);
@@ -46,11 +47,13 @@ impl Activity {
 }
 
 impl Process {
-    /// True if it was paused or refused an append within `period`, or if a disk call has failed before the end of that.
+    /// True if the process was paused or had an append refused within `period`, or if one of its disk calls failed
+    /// before the end of `period`.
     pub fn was_hindered(&self, world: &World, node: NodeId, period: RangeInclusive<Duration>) -> bool {
         let hindrances = world.noted(node, |noted| match noted.what {
             "paused" | "resumed" => period.contains(&noted.at).then_some(()),
-            // A refused append is tried again after a pause, and a point holds a task up for a second at most.
+            // These injected faults delay the process for up to 2 s: a refused append is retried after a backoff, and a
+            // task is paused for a second at most.
             "mark" if [PAUSED, REFUSED].contains(&&*noted.words) => {
                 (noted.at <= *period.end() && *period.start() <= noted.at + Duration::from_secs(2)).then_some(())
             }

@@ -6,9 +6,10 @@ use crate::cluster::HA_PORT;
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 
-/// With failover the process opens its store again and may truncate it, so an old session could send a slave another history.
-/// Exempt: a session that may be in its handshake, one that has ever waited for its slave to read, and a machine whose page
-/// cache was cold. Such a session ends when its wait does.
+/// The checker that no replication session outlives its store. With failover the process reopens its store and may
+/// truncate it, so an old session could send a slave a diverged log. Exempt: a session that may be in its handshake,
+/// one that has ever waited for its slave to read, and a machine whose page cache was cold. Such a session ends when
+/// its wait does.
 const NO_SESSIONS: &str = "a closed store has no replication session";
 
 /// A master sends fewer bytes than this for TLS and for its challenge.
@@ -17,8 +18,8 @@ const HANDSHAKE_BYTES: u64 = 4_096;
 const DISPOSABLE: [&str; 2] = ["lock", "unfinished"];
 
 impl Process {
-    /// Every file that the process wrote has an fsync behind its last write. Segments are judged by their records instead.
-    /// Exempt: a process that met a disk error.
+    /// Checks that every file that the process wrote was fsynced after its last write. Segments are checked by their
+    /// records instead. Exempt: a process that met a disk error.
     pub(super) fn has_synced_its_files(&self, world: &World, node: NodeId) -> Verdict {
         let drive = world.disk(node);
         let now = world.now();
@@ -57,7 +58,8 @@ mod tests {
     use crate::ledger::watch;
     use crate::testing::simulate;
 
-    /// A process takes these steps with one file: it writes, syncs, begins an fsync, closes, removes, or meets a disk error.
+    /// Whether the checker accepts a process that has taken these `steps` with the file `name`: it writes, syncs,
+    /// begins an fsync, closes, removes, or meets a disk error.
     fn is_synced_after(name: &str, steps: &str) -> bool {
         simulate(0, |world| async move {
             let node = world.add_node("broker");
@@ -100,8 +102,8 @@ mod tests {
         }
     }
 
-    /// A server has tried to write `bytes` to a peer that reads nothing. It then keeps the connection, closes it, or has its
-    /// page cache evicted.
+    /// Whether the checker accepts a server that has tried to write `bytes` to a peer that reads nothing. The server
+    /// `then` keeps the connection, closes it, or has its page cache evicted.
     fn has_no_session_after(port: u16, bytes: usize, then: &str) -> bool {
         simulate(0, |world| async move {
             let [master, slave] = ["master", "slave"].map(|name| world.add_node(name));

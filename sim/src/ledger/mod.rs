@@ -1,8 +1,9 @@
-//! What each broker wrote to its commit log and when it became durable, as seen from the disk.
+//! The ledger: a record of what each broker wrote to its commit log and when it became durable, as seen from the disk.
 //!
-//! A history shows a missing fsync only if a power cut happens to hit. The ledger shows it at once: [`watch`] puts a tap
-//! between a broker and its disk, which compares every file that vouches for data with what the device holds. The checkers
-//! in [`crate::inspect`] read the ledger after the run.
+//! The clients' history shows a missing fsync only if a power cut happens to hit. The ledger shows it at once:
+//! [`watch`] intercepts a broker's disk calls. Whenever a file such as the checkpoint claims that data is durable, the
+//! ledger compares that claim with what the device holds. The checkers in [`crate::inspect`] read the ledger after the
+//! run.
 
 mod activity;
 mod closed;
@@ -32,7 +33,7 @@ use crate::disk::Drive;
 use crate::history::Message;
 use crate::world::{NodeId, World};
 
-/// The environment of a broker process that starts now, with a tap on its disk.
+/// The environment of a broker process that starts now. Its disk calls are recorded in the machine's [`Ledger`].
 pub(crate) fn watch(world: &World, node: NodeId, config: &BrokerConfig) -> Env {
     let mut env = world.env(node);
     env.disk = tap::on(env.disk, world, node, config);
@@ -46,25 +47,25 @@ pub(crate) struct Record {
     pub topic: String,
     pub queue_id: u32,
     pub offset: u64,
-    /// The first eight bytes of the body.
+    /// The message's number, from the first eight bytes of the body.
     pub message: Message,
     pub properties: String,
     pub store_time: Millis,
-    /// Index of the process that wrote it.
+    /// The index in [`Ledger::processes`] of the process that wrote the record.
     pub process: usize,
     pub written_at: Duration,
-    /// The machine's clock at that moment.
+    /// The machine's wall clock when the record was written.
     pub wall: Millis,
-    /// When it was first seen on the device, with everything before it.
+    /// When the record and all records before it were first seen on the device.
     pub durable_at: Option<Duration>,
-    /// Index of the delayed or timed record that it delivers or moves.
+    /// If this record delivers or moves a delayed or timed message: the index of that message's earlier record.
     pub origin: Option<usize>,
-    /// One of the records that deliver or move this one is durable.
+    /// Whether a later record that delivers or moves this delayed or timed message is durable.
     is_delivered: bool,
     is_entry_checked: bool,
-    /// A fault has removed its file.
+    /// Whether a fault has removed the record's segment file.
     has_lost_segment: bool,
-    /// The file and its first position.
+    /// The path and the first log position of the record's segment.
     segment: Option<(Arc<Path>, u64)>,
     bytes: Vec<u8>,
 }
@@ -82,12 +83,12 @@ impl Record {
         properties::find_number(&self.properties, name)
     }
 
-    /// True if it waits in a delay level or in the timer.
+    /// True if the record is in the system topic of the delay levels or of the timer.
     pub fn waits(&self) -> bool {
         self.topic == SCHEDULE_TOPIC || self.topic == TIMER_TOPIC
     }
 
-    /// Whether retention may have deleted it, by a clock that shows `now`.
+    /// Whether retention may have deleted the record, by a clock that shows `now`.
     pub fn has_expired(&self, now: Millis, config: &BrokerConfig) -> bool {
         now.since(self.wall) > config.file_reserved_time * 3_600_000
     }
@@ -101,7 +102,8 @@ impl Record {
         self.segment.as_ref().and_then(read).is_some_and(|bytes| bytes == self.bytes)
     }
 
-    /// True if a fault has removed its segment, and no repair has brought it back. Then it needs no queue entry.
+    /// True if a fault has removed the record's segment, and no repair has brought it back. The record then needs no
+    /// consume queue entry.
     fn is_lost_with_segment(&self, drive: &Drive) -> bool {
         self.has_lost_segment && !self.is_cached(drive)
     }
@@ -125,35 +127,35 @@ impl std::fmt::Display for Record {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Process {
     pub started_at: Duration,
-    /// Its settings; `None` once a request has changed any.
+    /// The process's settings; `None` once a request has changed any.
     pub config: Option<Arc<BrokerConfig>>,
     pub activity: Activity,
-    /// The files other than segments that it has written since it last began their fsync.
+    /// The files other than segments that the process has written since it last began their fsync.
     pub unsynced_files: BTreeSet<Arc<Path>>,
 }
 
-/// What a record shares with its copies: body checksum, born time, reconsume times and UNIQ_KEY.
+/// The fields that a record shares with its copies: body checksum, born time, reconsume times and UNIQ_KEY.
 type Identity = (u32, Millis, i32, String);
 
 /// The commit log of one machine over a whole run.
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
-    /// All that were ever written, in that order.
+    /// All records that were ever written, in the order of their writes.
     pub records: Vec<Record>,
     pub processes: Vec<Process>,
     pub topics: topics::SavedTopics,
-    /// The disk has lied or spoiled data at some time. It may have been replaced since.
+    /// Whether the disk has ever faked an fsync or corrupted data. The disk may have been replaced since.
     pub is_doubted: bool,
-    /// The records that the files hold now: position and index.
+    /// The records that the log holds now, as a map from log position to index in `records`.
     present: BTreeMap<u64, usize>,
-    /// Positions of those that are not durable.
+    /// The log positions of the records that are not yet durable.
     unsynced: BTreeSet<u64>,
     waiting: BTreeMap<Identity, Vec<usize>>,
     claims: vouched::Claims,
 }
 
 impl Ledger {
-    /// The last record that the files hold and that ends at or before `position`.
+    /// The last record of the current log that ends at or before `position`.
     pub fn last_up_to(&self, position: u64) -> Option<&Record> {
         let before = self.present.range(..position).rev().map(|(_, index)| &self.records[*index]);
         before.take(2).find(|record| record.end() <= position)
@@ -170,7 +172,7 @@ impl Ledger {
         !self.present.contains_key(&position) || self.has_hole_before(position, drive)
     }
 
-    /// A fault has removed this file.
+    /// Records that a fault has removed this file.
     pub fn on_file_lost(&mut self, path: &Path) {
         for record in &mut self.records {
             record.has_lost_segment |= record.segment.as_ref().is_some_and(|(segment, _)| **segment == *path);
@@ -181,7 +183,7 @@ impl Ledger {
         self.unsynced.iter().map(|position| &self.records[self.present[position]])
     }
 
-    /// Enters the records of a write at `position`. `template` has the fields that they share.
+    /// Adds the records of a write at `position` to the ledger. `template` has the fields that they share.
     fn written(&mut self, drive: &Drive, mut position: u64, mut bytes: &[u8], template: &Record) {
         if self.present.range(position..).next().is_some() {
             self.forget_lost(drive);
@@ -194,7 +196,7 @@ impl Ledger {
                 _ => return,
             };
             let (own, rest) = bytes.split_at(view.map_or(BLANK_SIZE, |view| view.bytes().len()));
-            // Recovery writes the end of the log again.
+            // Skip records that are already known: recovery writes the end of the log again.
             if !self.present.contains_key(&position) {
                 self.enter(Record { position, bytes: own.to_vec(), ..template.clone() }, view);
             }
@@ -225,7 +227,8 @@ impl Ledger {
         self.records.push(record);
     }
 
-    /// The waiting record of which `copy` is a copy; `None` also if several could be.
+    /// The index of the delayed or timed record that `copy` delivers or moves; `None` if there is none, or if several
+    /// could be that record.
     fn origin_of(&self, copy: &Record, identity: &Identity) -> Option<usize> {
         let is_moved = copy.topic == TIMER_TOPIC && copy.property(properties::TIMER_ROLL_TIMES).is_some();
         let fits = |index: &usize| {
@@ -241,7 +244,8 @@ impl Ledger {
         timed.or(delayed.first().copied().filter(|_| delayed.len() == 1))
     }
 
-    /// Notes which records have reached the device. One behind a gap has not: recovery stops at the gap.
+    /// Notes which records have reached the device. A record after a gap is not durable, because recovery stops at the
+    /// gap.
     fn synced(&mut self, drive: &Drive, now: Duration) {
         while let Some(index) = self.unsynced.first().map(|position| self.present[position]) {
             if !self.records[index].is_on_device(drive) {
@@ -255,7 +259,7 @@ impl Ledger {
         }
     }
 
-    /// Forgets the end of the log, as far as a crash or a truncation has taken it.
+    /// Forgets the records at the end of the log that a crash or a truncation has removed.
     fn forget_lost(&mut self, drive: &Drive) {
         let mut lost_from = None;
         for record in self.present.values().rev().map(|index| &self.records[*index]) {

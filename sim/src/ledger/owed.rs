@@ -1,4 +1,5 @@
-//! No segment goes while it holds the only record of something that the broker still owes.
+//! Checks that retention deletes no segment with the only record of a pending delayed, timed or half message, or of a
+//! retry.
 
 use std::ops::Range;
 
@@ -10,9 +11,9 @@ use super::{Ledger, Record};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// INV-RET-2. A delayed or timed message, a retry and a half message each need a later record that moves, delivers or ends
-/// them. Exempt: slaves, a process whose disk has refused a write or has no room for a segment, and a broker that
-/// has deleted a topic.
+/// The checker of INV-RET-2. Before its segment is deleted, a delayed or timed message, a retry and a half message each
+/// need a later record that moves, delivers or ends them. Exempt: slaves, a process whose disk has refused a write or
+/// has no room for a segment, and a broker that has deleted a topic.
 pub(crate) const OWED: &str = "nothing that is owed is deleted";
 
 impl Ledger {

@@ -1,4 +1,4 @@
-//! Passes a broker's disk calls on unchanged, and shows them to the ledger.
+//! Passes a broker's disk calls on unchanged, and reports them to the machine's [`Ledger`].
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,20 +17,20 @@ use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
-/// One process on one machine.
+/// Observes the disk calls of one broker process.
 pub(super) struct Tap {
     pub world: World,
     pub node: NodeId,
     pub drive: Arc<Drive>,
     pub clock: Arc<Oscillator>,
-    /// The settings with which it was started.
+    /// The settings with which the process was started.
     pub config: Arc<BrokerConfig>,
     pub root: PathBuf,
     pub process: usize,
     pub disk: Arc<dyn Disk>,
 }
 
-/// `disk` with a tap, for a process that starts now.
+/// Wraps the `disk` of a process that starts now, so that its calls are reported to the machine's [`Ledger`].
 pub(super) fn on(disk: Arc<dyn Disk>, world: &World, node: NodeId, config: &BrokerConfig) -> Arc<dyn Disk> {
     let drive = world.disk(node);
     let config = Arc::new(config.clone());
@@ -54,7 +54,7 @@ pub(super) fn on(disk: Arc<dyn Disk>, world: &World, node: NodeId, config: &Brok
     Arc::new(TappedDisk(Arc::new(Tap { world: world.clone(), node, drive, clock, config, root, process, disk })))
 }
 
-/// What a file is to the store.
+/// The kind of a file in the broker's store.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Role {
     /// A segment of the commit log, with its first position.
@@ -85,7 +85,8 @@ impl Tap {
         }
     }
 
-    /// A disk that has changed or lost what was synced proves nothing about its broker.
+    /// Runs a check on the ledger and reports its violation, unless a disk of the replica group may have corrupted or
+    /// lost fsynced data.
     fn check(&self, check: impl FnOnce(&mut Ledger) -> Verdict) {
         let verdict = check(&mut self.ledger());
         if let Some(mut violation) = verdict.err().filter(|_| !may_be_corrupt(&self.world, &self.world.name(self.node)))
@@ -122,18 +123,18 @@ impl Tap {
     }
 
     /// The process needs no further fsync for what it has written to this file.
-    fn owes_no_sync(&self, path: &Path) {
+    fn forget_unsynced(&self, path: &Path) {
         self.ledger().processes[self.process].unsynced_files.remove(path);
     }
 
-    /// The process has removed the file `abort`.
+    /// Runs the checks for a clean stop. The process has just removed the file `abort`.
     fn closed(&self) {
         self.check(|ledger| ledger.on_closed(self));
         self.check(|ledger| ledger.processes[self.process].has_synced_its_files(&self.world, self.node));
         self.check(|_| closed::serves_no_slave(&self.world, self.node));
     }
 
-    /// The process waits for its disk until `call` ends or is dropped.
+    /// Records that the process waits for its disk until `call` ends or is dropped.
     fn waiting(self: &Arc<Tap>, call: BoxFuture<'static, io::Result<()>>) -> BoxFuture<'static, io::Result<()>> {
         self.check(|ledger| ledger.is_synced_in_time(self));
         self.ledger().processes[self.process].activity.begin(self.world.now());
@@ -233,10 +234,11 @@ struct TappedFile {
 }
 
 impl Drop for TappedFile {
-    /// A master that is fenced gives up its timer log without an fsync. Any prefix of that log is enough (INV-TMR-1).
+    /// A fenced master closes its timer log without an fsync. That is allowed, because any prefix of that log is enough
+    /// (INV-TMR-1).
     fn drop(&mut self) {
         if matches!(self.role, Role::TimerLog(_)) {
-            self.tap.owes_no_sync(&self.path);
+            self.tap.forget_unsynced(&self.path);
         }
     }
 }
@@ -263,7 +265,7 @@ impl File for TappedFile {
         if result.is_ok() {
             self.tap.written(&self.path, self.role, at, bytes);
         } else if matches!(self.role, Role::Segment(_)) {
-            // A write that fails may leave whole records.
+            // A failed write may still have stored some complete records.
             let there = self.tap.drive.peek_cached(&self.path, at, bytes.len()).unwrap_or_default();
             let same = there.iter().zip(bytes).take_while(|(there, given)| there == given).count();
             self.tap.written(&self.path, self.role, at, &bytes[..same]);
@@ -288,7 +290,7 @@ impl File for TappedFile {
     }
 
     fn sync(&self) -> BoxFuture<'static, io::Result<()>> {
-        self.tap.owes_no_sync(&self.path);
+        self.tap.forget_unsynced(&self.path);
         let sync = self.tap.waiting(self.file.sync());
         if self.role != Role::Topics {
             return sync;

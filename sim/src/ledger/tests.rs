@@ -1,4 +1,4 @@
-//! What the exemptions of the checkers cover, and what they do not.
+//! Tests of what the exemptions of the ledger's checkers cover, and what they do not.
 
 use metaq::env::{Metadata, OpenMode, Space};
 

@@ -10,7 +10,7 @@ use crate::disk::Drive;
 #[derive(Debug, Default)]
 pub(crate) struct SavedTopics {
     pub saved_at: BTreeMap<String, Duration>,
-    /// The topics of the save that waits for its fsync.
+    /// The topics that have been written, but not yet fsynced.
     unsynced: Vec<String>,
 }
 
@@ -24,7 +24,7 @@ impl SavedTopics {
         self.on_sync(now);
     }
 
-    /// The file and the blocks of its journal both hold topics as JSON.
+    /// Collects the topic names in a write to `topics.json` or to its journal. Both hold topics as JSON.
     pub(super) fn on_write(&mut self, bytes: &[u8]) {
         let text = String::from_utf8_lossy(bytes);
         let names = text.split("\"topicName\"").skip(1).filter_map(|rest| rest.split('"').nth(1));

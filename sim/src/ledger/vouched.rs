@@ -1,4 +1,4 @@
-//! Invariants that are checked at the moment of a disk call, so that they need no lucky power cut.
+//! Durability invariants that are checked at each disk call, so that a violation shows without a well-timed power cut.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -19,35 +19,41 @@ use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 
-/// Checkpoint, queue table, delay progress, timer log and the removal of `abort` or of a segment all state that
-/// something is on the disk. Recovery believes them. Exempt: the queue entries of a segment that a fault has removed,
-/// and a delivered copy that several waiting records could have. The removal of a segment is not judged at slaves, nor
-/// by its moved messages under forced cleaning.
+/// The checker that files claim only durable data. Checkpoint, queue table, delay progress, timer log and the removal
+/// of `abort` or of a segment all state that something is on the disk, and recovery relies on them. Exempt: the queue
+/// entries of a segment that a fault has removed, and a delivered copy that could stem from several delayed records.
+/// The removal of a segment is not checked at slaves. Under forced cleaning, the copies of its delayed messages need
+/// not be durable.
 pub(crate) const VOUCHED: &str = "what a file vouches for is durable";
-/// Under SYNC_FLUSH at once, under ASYNC_FLUSH within `flushIntervalCommitLog`. Exempt: time spent waiting for the
-/// disk, pauses, and a process that met a disk error or had its settings changed.
+/// The checker that the log is fsynced at once under SYNC_FLUSH, and within `flushIntervalCommitLog` under ASYNC_FLUSH.
+/// Exempt: time spent waiting for the disk, pauses, and a process that met a disk error or had its settings changed.
 pub(crate) const SYNCED_IN_TIME: &str = "the log is synced in time";
-/// INV-RET-1. Slaves are exempt, and so is a broker whose settings were changed.
+/// The checker of INV-RET-1: a segment is deleted only if it has expired, or by forced cleaning. Slaves are exempt, and
+/// so is a broker whose settings were changed.
 pub(crate) const NEEDLESS: &str = "retention deletes nothing needlessly";
 
-/// For group commit and the rounding of timers.
+/// The extra time that an fsync may be late, for group commit and the rounding of timers.
 const SYNC_SLACK: Duration = Duration::from_millis(30);
 const QUEUE_TABLE: Kind = Kind { magic: *b"metaqCQT", version: 1 };
 
-/// The file `queueTable`: five numbers, of which the first is the log's end, and each queue's min, next and last end.
+/// The content of the file `queueTable`: five numbers, of which the first is the log's end, and each queue's minimum
+/// offset, next offset and the end of its last record.
 type QueueTable = ([u64; 5], BTreeMap<(String, u32), [u64; 3]>);
 
-/// What the files have stated so far.
+/// The claims about durable data that files such as the checkpoint have made so far.
 #[derive(Debug, Default)]
 pub(super) struct Claims {
     checkpoint: Checkpoint,
     delay_progress: BTreeMap<i32, i64>,
-    /// For each record of the timer topic: the position of its unit, and its second.
+    /// By queue offset in the timer topic: the position of the message's entry in the timer log, and the second in
+    /// which it is due.
     timer_units: BTreeMap<u64, (u64, i64)>,
-    /// The bytes that forced cleaning may still delete, and the clock, as of the broker's last look at its disk.
+    /// The bytes that forced cleaning may still delete, and the wall clock, as of the broker's last check of its free
+    /// space.
     excess: u64,
     looked_at: Millis,
-    /// At that look, the disk had no room for another segment. The broker then does not try to allocate one.
+    /// Whether the broker's last check of its free space found no room for another segment. The broker then does not
+    /// try to allocate one.
     lacks_room: bool,
     /// The process that last wrote to the log, and the last segment that retention deleted, with its process.
     writer: Option<usize>,
@@ -60,7 +66,8 @@ fn not_durable(claim: impl std::fmt::Display, record: Option<&Record>) -> Verdic
 }
 
 impl Ledger {
-    /// Before each disk call that waits: the oldest unsynced record has not been left alone for too long.
+    /// Checks that the oldest unsynced record has not waited too long for its fsync. Runs before each fsync and each
+    /// allocation.
     pub(super) fn is_synced_in_time(&self, tap: &Tap) -> Verdict {
         let process = &self.processes[tap.process];
         let now = tap.world.now();
@@ -80,7 +87,7 @@ impl Ledger {
         Err(Violation::new(SYNCED_IN_TIME, finding))
     }
 
-    /// `path` has just been replaced by its temporary file.
+    /// Checks a file that has just been replaced by renaming its temporary file to `path`.
     pub(super) fn on_save(&mut self, tap: &Tap, path: &Path) -> Verdict {
         if tap.drive.is_dirty(path) {
             return Err(Violation::new(VOUCHED, format!("{} was renamed into place before its fsync", path.display())));
@@ -120,7 +127,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Deliveries that a power cut would take, with the records that waited for them.
+    /// The delivered copies of delayed or timed messages that a power cut would lose, each with its original record.
     fn unsynced_deliveries(&self) -> impl Iterator<Item = (&Record, &Record)> {
         let with_origin = self.unsynced().filter_map(|copy| Some((copy, &self.records[copy.origin?])));
         with_origin.filter(|(_, origin)| !origin.is_delivered)
@@ -137,7 +144,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Units were written to the timer log at `position`.
+    /// Checks the entries just written to the timer log at `position`: none may mark a message as delivered before its
+    /// copy is durable.
     pub(super) fn on_timer_units(&mut self, position: u64, bytes: &[u8]) -> Verdict {
         for (index, unit) in bytes.chunks_exact(UNIT_SIZE).enumerate() {
             let (done_second, done_below) = match unit.first_chunk().and_then(Unit::decode) {
@@ -160,7 +168,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Only values that have risen are claims of this process.
+    /// Checks that a checkpoint just written covers only durable data. Only values that have risen are claims of this
+    /// process.
     pub(super) fn on_checkpoint(&mut self, tap: &Tap, bytes: &[u8]) -> Verdict {
         let saved = Checkpoint::decode(bytes);
         let before = std::mem::replace(&mut self.claims.checkpoint, saved);
@@ -181,7 +190,8 @@ impl Ledger {
         }
     }
 
-    /// A process has added records. Without `abort` on the device, the next start would trust a torn log.
+    /// Checks that the file `abort` is durable when a process first appends to the log. Without it, the next start
+    /// would trust a torn log.
     pub(super) fn on_append(&mut self, tap: &Tap) -> Verdict {
         let is_first = self.claims.writer.replace(tap.process) != Some(tap.process);
         match is_first && !tap.drive.holds(&tap.root.join("abort"), 0, &[]) {
@@ -193,7 +203,8 @@ impl Ledger {
         }
     }
 
-    /// The file `abort` was removed: the next start reads nothing.
+    /// Checks that the log and the consume queues are durable when the file `abort` is removed, because the next start
+    /// skips recovery.
     pub(super) fn on_closed(&self, tap: &Tap) -> Verdict {
         let claim = "the store is marked as closed";
         not_durable(claim, self.unsynced().next())?;
@@ -203,7 +214,8 @@ impl Ledger {
             .try_for_each(|record| entry_is_durable(tap, record, false, claim))
     }
 
-    /// The broker looks at its disk. While it waits for the disk it may still act on an earlier look.
+    /// Records the free space that the broker has just queried. While a disk call is in progress, the broker may still
+    /// act on an earlier result.
     pub(super) fn on_space(&mut self, tap: &Tap, space: Space) {
         let config = &tap.config;
         let percent = config
@@ -222,7 +234,8 @@ impl Ledger {
         claims.looked_at = claims.looked_at.max(tap.clock.now());
     }
 
-    /// Slaves also remove segments when they truncate their log or start over, so only masters are judged.
+    /// Checks that retention was allowed to delete this segment. Slaves also remove segments when they truncate their
+    /// log or start over, so only masters are checked.
     pub(super) fn on_segment_removed(&mut self, tap: &Tap, path: &Path, base: u64, segment: Metadata) -> Verdict {
         let positions = base..base + segment.len;
         let excess = self.claims.excess;
@@ -276,7 +289,8 @@ fn queue_directory(tap: &Tap, record: &Record) -> PathBuf {
     tap.root.join(format!("consumequeue/{}/{}", record.topic, record.queue_id))
 }
 
-/// The device has the record's consume queue entry if the file has it, and in any case if it `must_exist`.
+/// Checks that the record's consume queue entry is durable. An entry that is not written yet is a violation only if it
+/// `must_exist`.
 fn entry_is_durable(tap: &Tap, record: &Record, must_exist: bool, claim: &str) -> Verdict {
     let at = record.offset * CQ_UNIT_SIZE as u64;
     let size = tap.config.mapped_file_size_consume_queue;
@@ -294,7 +308,7 @@ fn entry_is_durable(tap: &Tap, record: &Record, must_exist: bool, claim: &str) -
     Err(Violation::new(VOUCHED, format!("{claim}, but the consume queue entry of {record} is {state}")))
 }
 
-/// Recovery trusts the index files that end before `time`.
+/// Checks that the index files that end before `time` are fsynced, because recovery trusts them.
 fn index_is_durable(tap: &Tap, time: Millis) -> Verdict {
     /// Where an index file's header has the store time of its last entry.
     const END_TIME_AT: u64 = 8;

@@ -1,5 +1,5 @@
-//! What a group of the client library has to reach once nothing disturbs it: each queue has one owner, each message is
-//! consumed, and each offset is committed. The waits end as soon as it has.
+//! Checks the state that a consumer group of the client library has to reach without faults: each queue has one owner,
+//! each message is consumed, and each offset is committed. Each wait ends as soon as its condition holds.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,13 +15,14 @@ use crate::kit::peer::Peer;
 use crate::scenarios::Verdict;
 use crate::world::World;
 
-/// Members get 5 s, 15 s more with batched notifications, and 31 s more for a dead member's locks. After a storm they
-/// get 180 s. Consistent hashing may be uneven.
+/// The checker of rebalancing. Members get 5 s, 15 s more with batched notifications, and 31 s more for a dead member's
+/// locks. After a series of random faults they get 180 s. Consistent hashing may be uneven.
 const SHARED: &str = "queues are shared evenly, with one owner each";
-/// Members get 6 s, 41 s after a broker's crash, and 180 s after a storm.
+/// The checker that consumed offsets get committed. Members get 6 s, 41 s after a broker's crash, and 180 s after a
+/// series of random faults.
 const COMMITTED: &str = "what is consumed is committed";
 
-/// Repeats `check` until it passes. The last failure counts once `limit` is over.
+/// Repeats `check` until it passes. Once `limit` is over, returns its last failure.
 pub async fn until(world: &World, limit: Duration, mut check: impl AsyncFnMut() -> Verdict) -> Verdict {
     let deadline = world.now() + limit;
     loop {
@@ -41,11 +42,13 @@ pub fn admin_at(cluster: &Cluster, broker: usize) -> Peer {
     Peer::new(&cluster.world, cluster.admin, &format!("{}:{BROKER_PORT}", cluster.world.ip(cluster.brokers[broker])))
 }
 
-/// After the last fault: all three for a group of so many `members`, then the checkers of its history.
+/// Waits until a group of so many `members` has rebalanced, consumed everything and committed its offsets, then checks
+/// its history. Call this after the last fault.
 pub async fn converge(cluster: &Cluster, members: usize) -> Verdict {
     let world = &cluster.world;
     until(world, SETTLE, async || are_shared(cluster, members, true).await).await?;
-    // A former owner may have moved an offset back as the last puller (INV-OFF-1), and the owner commits only a change.
+    // Send a new message to each queue, so that its owner commits again. A former owner may have moved the offset back
+    // as the last puller (INV-OFF-1), and the owner commits only a change.
     for (broker, queue) in queues(cluster) {
         until(world, SETTLE, async || send(cluster, broker, queue).await).await?;
     }
@@ -54,7 +57,7 @@ pub async fn converge(cluster: &Cluster, members: usize) -> Verdict {
     judge_group(world, cluster).await
 }
 
-/// Broker index and id of each queue.
+/// The broker index and the queue id of each queue.
 pub fn queues(cluster: &Cluster) -> impl Iterator<Item = (usize, u32)> {
     (0..cluster.brokers.len()).flat_map(|broker| (0..QUEUES).map(move |queue| (broker, queue)))
 }
@@ -71,12 +74,13 @@ pub async fn send(cluster: &Cluster, broker: usize, queue: u32) -> Verdict {
     sent.map(drop)
 }
 
-/// Asks the members, through each broker, which queues they have.
+/// Queries the members' assigned queues through each broker, and checks that each queue has exactly one owner. With
+/// `evenly`, the shares may differ by one at most.
 pub async fn are_shared(cluster: &Cluster, members: usize, evenly: bool) -> Verdict {
     for broker in 0..cluster.brokers.len() {
         let command = Command::request(request::INVOKE_BROKER_TO_GET_CONSUMER_STATUS).with("topic", TOPIC);
         let answer = admin_at(cluster, broker).call(command.with("group", GROUP)).await?;
-        // A group without members is answered with an error and no body.
+        // For a group without members, the broker responds with an error and no body.
         let status = from_slice::<GetConsumerStatusBody>(&answer.body).unwrap_or_default().consumer_table;
         let shares = status.into_iter().map(|(member, share)| (member, share.keys().map(queue_of).collect()));
         let judged = judge_shares(&shares.collect(), &cluster.queues(), members, evenly);
@@ -109,7 +113,7 @@ fn judge_shares(
     }
 }
 
-/// The group's offset is at the end of each queue.
+/// Checks that the group's committed offset is at the end of each queue.
 pub async fn are_committed(cluster: &Cluster) -> Verdict {
     for broker in 0..cluster.brokers.len() {
         let mut admin = admin_at(cluster, broker);

@@ -1,4 +1,4 @@
-//! Members of groups that run the client library, each on a machine of its own.
+//! Consumers that run the client library, each on a separate machine.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -21,33 +21,34 @@ use crate::inspect::Ownership;
 use crate::random::Stream;
 use crate::world::{NodeId, World};
 
-/// How long a listener that ends in order is waited for.
+/// How long a consumer that stops gracefully waits for its running listener calls.
 const GRACE: Duration = Duration::from_secs(5);
-/// How long it takes until a group has all its queues again: a lock of a dead member lasts a minute, connections that died
-/// unseen half a minute, and shares are computed every 20 s.
+/// The time within which a group consumes from all its queues again after faults. A dead member's lock lasts a minute,
+/// noticing a dead connection takes half a minute, and rebalancing runs every 20 s.
 pub const SETTLE: Duration = Duration::from_secs(180);
 
 const STOP_LIMIT: Duration = Duration::from_secs(60);
-/// The step at which a concurrent listener is about to hand its message back.
+/// The scenario step, usable as a fault's trigger, at which a concurrent listener is about to fail its message.
 pub const LISTENER_FAILS: &str = "a listener fails";
 
-/// The step at which an orderly listener of this member begins a call that may outlive its lock.
+/// The scenario step, usable as a fault's trigger, at which an orderly listener of this member begins a call that may
+/// outlive its queue lock.
 pub fn long_call_of(member: &str) -> String {
     format!("{member} begins a long call")
 }
 
-/// How a message reads in the history.
+/// The number that identifies a message in the history. A corrupt body is a violation.
 pub fn number_of(message: &Received) -> Result<u64, Violation> {
-    let damaged = || Violation::new("messages arrive whole", format!("{:?} at {}", message.queue, message.offset));
-    let number = message.body.first_chunk().map(|bytes| u64::from_be_bytes(*bytes)).ok_or_else(damaged)?;
-    message.body[8..].iter().all(|byte| *byte == number as u8).then_some(number).ok_or_else(damaged)
+    let corrupt = || Violation::new("messages arrive whole", format!("{:?} at {}", message.queue, message.offset));
+    let number = message.body.first_chunk().map(|bytes| u64::from_be_bytes(*bytes)).ok_or_else(corrupt)?;
+    message.body[8..].iter().all(|byte| *byte == number as u8).then_some(number).ok_or_else(corrupt)
 }
 
 pub(crate) fn queue_of(queue: &metaq::client::MessageQueue) -> Queue {
     Queue::new(&queue.broker_name, &queue.topic, queue.queue_id as u32)
 }
 
-/// Where a message came from.
+/// The queue and the offset of a received message.
 pub fn place_of(message: &Received) -> Place {
     (queue_of(&message.queue), message.offset as u64)
 }
@@ -55,32 +56,34 @@ pub fn place_of(message: &Received) -> Place {
 /// How the members of a group consume.
 #[derive(Clone)]
 pub enum Listening {
-    /// Many at a time; so many of 1,000 calls fail.
+    /// A concurrent push consumer; this many of 1,000 listener calls fail.
     Concurrently(u64),
-    /// Many at a time; the history has a message when its call begins, and the call may take long all the same.
+    /// A concurrent push consumer that records a message as consumed when its listener call begins. The call may still
+    /// take long.
     Told,
-    /// In order.
+    /// An orderly push consumer.
     Orderly(Owners),
-    /// With pulls on a schedule; some calls take nothing.
+    /// A pull consumer whose pulls run on a schedule. Some of its calls fail, and get their messages again.
     Scheduled,
-    /// By polls and streams, which are dropped at any moment.
+    /// A pull consumer that uses polls and streams, and cancels them at random moments.
     Polling,
 }
 
-/// A member that runs.
+/// A started consumer of any kind.
 enum Running {
     Push(PushConsumer),
     Scheduled(ScheduledConsumer),
     Polling(PullConsumer),
 }
 
-/// A member on its machine. The machine's program is the member, so the plan's process faults work on it.
+/// A member of a consumer group on its machine. The member is the machine's program, so faults of processes kill and
+/// restart it.
 pub struct Member {
     pub node: NodeId,
 }
 
 impl Member {
-    /// A machine of its own, and a member on it.
+    /// Adds a machine, and starts a member on it.
     pub fn start(world: &World, cluster: &Cluster, name: &str, listening: &Listening) -> Member {
         let mut member = Member { node: world.add_node(name) };
         member.run(world, cluster, listening);
@@ -100,7 +103,7 @@ impl Member {
         world.run_program(node);
     }
 
-    /// Stops the member in order. It must end in time, whatever the brokers do. It gets 60 s.
+    /// Stops the member gracefully. It has to exit within 60 s, whatever the brokers do.
     pub async fn stop(&mut self, world: &World) {
         let deadline = world.now() + STOP_LIMIT;
         let is_asked = world.ask_to_stop(self.node);
@@ -125,20 +128,21 @@ async fn run(
     let client = Client::new(&env, &nameservers).expect("the addresses are fine");
     let seed = env.rng.next_u64();
     let random = Arc::new(Mutex::new(Stream::new(seed, "listener")));
-    let mut patience = Stream::new(seed, "patience");
-    if patience.chance(300) {
-        // Given up while it starts, or dropped while it runs: another one takes its place under the same id.
-        let longest = *patience.pick(&[10, 1_000, 20_000]);
+    let mut timing = Stream::new(seed, "patience");
+    if timing.chance(300) {
+        // Start a first consumer, and drop it while it starts or runs. A second one then takes its place under the same
+        // client id.
+        let longest = *timing.pick(&[10, 1_000, 20_000]);
         let first = async {
             let _running = start(&world, node, &client, Arc::clone(&random), listening.clone()).await;
             pending::<()>().await;
         };
-        select(first.boxed(), world.sleep(Duration::from_millis(patience.below(longest))).boxed()).await;
+        select(first.boxed(), world.sleep(Duration::from_millis(timing.below(longest))).boxed()).await;
     }
     match start(&world, node, &client, random, listening).await {
         Ok(Running::Push(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).await,
         Ok(Running::Scheduled(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).await,
-        Ok(Running::Polling(consumer)) => poll(&world, node, consumer, patience, asked_to_stop).await,
+        Ok(Running::Polling(consumer)) => poll(&world, node, consumer, timing, asked_to_stop).await,
         Err(error) => world.violated(Violation::new("a member starts", error.to_string())),
     }
     client.close().await;
@@ -160,7 +164,7 @@ async fn start(
             builder.max_reconsume_times(i32::MAX).concurrently(listen).await.map(Running::Push)
         }
         Listening::Told => {
-            let listen = move |message| told(world.clone(), node, Arc::clone(&random), message);
+            let listen = move |message| consume_at_start(world.clone(), node, Arc::clone(&random), message);
             builder.concurrently(listen).await.map(Running::Push)
         }
         Listening::Orderly(owners) => {
@@ -179,7 +183,8 @@ async fn start(
     }
 }
 
-/// What it is given is consumed before it asks again, commits or closes.
+/// Consumes with a pull consumer until `stop` fires. All received messages are consumed before the next poll, commit or
+/// close.
 async fn poll(
     world: &World,
     node: NodeId,
@@ -188,18 +193,18 @@ async fn poll(
     mut stop: oneshot::Receiver<()>,
 ) {
     while stop.try_recv() == Ok(None) {
-        let patience = world.sleep(Duration::from_millis(random.below(2_000)));
+        let timeout = world.sleep(Duration::from_millis(random.below(2_000)));
         let asking = match random.chance(500) {
             true => consumer.poll(Duration::from_secs(1)).map(Result::unwrap_or_default).boxed(),
             false => consumer.stream().take(1).collect().boxed(),
         };
-        let Either::Left((messages, _)) = select(asking, patience).await else { continue };
+        let Either::Left((messages, _)) = select(asking, timeout).await else { continue };
         for message in messages {
             world.sleep(pause(&mut random) / 4).await;
             consumed(world, node, &message);
         }
         if random.chance(100) {
-            // One that fails is made good by the next.
+            // A failed commit does no harm, because the next one covers it.
             let _ = consumer.commit().await;
         }
     }
@@ -228,14 +233,14 @@ async fn scheduled(world: World, node: NodeId, random: Arc<Mutex<Stream>>, messa
     NextPull::After(pause)
 }
 
-async fn told(world: World, node: NodeId, random: Arc<Mutex<Stream>>, message: Arc<Received>) -> Action {
+async fn consume_at_start(world: World, node: NodeId, random: Arc<Mutex<Stream>>, message: Arc<Received>) -> Action {
     consumed(&world, node, &message);
     let pause = pause(&mut random.lock().expect("no holder panics"));
     world.sleep(pause).await;
     Action::Done
 }
 
-/// What a call takes: some longer than offsets are committed.
+/// A random duration of a listener call. Some are longer than the interval between two offset commits.
 fn pause(random: &mut Stream) -> Duration {
     Duration::from_millis(if random.chance(50) { random.below(12_000) } else { random.below(30) })
 }
@@ -258,25 +263,25 @@ async fn concurrently(
             world.step(LISTENER_FAILS);
             return Action::RetryAtLevel(1);
         }
-        // Before the library may commit: it has not been told yet.
+        // Record the message before the listener returns, since the library may commit it from then on.
         Ok(number) => world.history().add(node, Event::Consumed(GROUP.into(), number, place_of(&message))),
     }
     Action::Done
 }
 
-/// Who consumes which queue in order, and how far each is.
+/// Tracks which member of an orderly group consumes which queue, and how far each queue is consumed.
 #[derive(Clone, Default)]
 pub struct Owners(Arc<Mutex<Watched>>);
 
 #[derive(Default)]
 struct Watched {
     ownership: Ownership,
-    /// No call takes long any more.
+    /// Once this is set, no further listener call takes long.
     calm: bool,
 }
 
 impl Owners {
-    /// No call takes long from now on.
+    /// Makes all further listener calls short.
     pub fn calm_down(&self) {
         self.table().calm = true;
     }
@@ -291,7 +296,7 @@ impl Owners {
     }
 }
 
-/// Ends a call however it ends.
+/// A guard that records the end of a listener call, even if the call is cancelled.
 struct Call {
     owners: Owners,
     number: u64,
@@ -339,35 +344,36 @@ async fn orderly(
     OrderlyAction::Done
 }
 
-/// Ends the faults of links, waits for [`SETTLE`], and judges the group.
+/// Ends the network faults, waits for [`SETTLE`], and checks the group's history.
 pub async fn settle(world: &World, cluster: &Cluster) -> Result<(), Violation> {
     world.network().heal();
     world.sleep(SETTLE).await;
     judge_group(world, cluster).await
 }
 
-/// What is true of every history of these scenarios once the group has caught up.
+/// Checks what has to hold once the consumer group has caught up: no acknowledged message is lost, offsets have no
+/// gaps, and everything is consumed.
 pub async fn judge_group(world: &World, cluster: &Cluster) -> Result<(), Violation> {
     cluster.find_all().await;
     let events = world.history().events();
     acknowledged_kept(&events)?;
     offsets_dense(&events)?;
-    // Retry queues are not read at the end, so what came from there has nothing to be compared with.
+    // Leave out messages from retry queues: those queues are not read at the end, so there is nothing to compare with.
     let from_topic =
         |event: &&Event| !matches!(event, Event::Consumed(_, _, (queue, _)) if queue.topic.starts_with('%'));
     nothing_read_early(&events.iter().filter(from_topic).cloned().collect::<Vec<_>>())?;
     everything_consumed(&events, GROUP)
 }
 
-/// What the group has committed is consumed: asked now, compared with all that was consumed until the answers came. Queues
-/// whose broker does not answer are passed over.
+/// Checks that the group has committed only consumed messages. The offsets are queried now, and compared with all that
+/// was consumed until the responses came. Queues whose broker does not respond are skipped.
 pub async fn commits_are_consumed(
     world: &World,
     cluster: &Cluster,
     admin: &Client,
     failing: bool,
 ) -> Result<(), Violation> {
-    // A message that failed is in the retry topic, and its offset may be passed.
+    // Skip the check if listeners fail: a failed message is in the retry topic, so the committed offset may pass it.
     if failing {
         return Ok(());
     }

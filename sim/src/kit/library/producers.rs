@@ -1,4 +1,4 @@
-//! Producers that run the client library, each on a machine of its own.
+//! Producers that run the client library, each on a separate machine.
 
 use std::time::Duration;
 
@@ -12,13 +12,14 @@ use crate::cluster::{Cluster, TOPIC};
 use crate::history::Event;
 use crate::world::World;
 
-/// All that a send may take, with its attempts.
+/// The timeout of a send, including its retries.
 const SEND_LIMIT: Duration = Duration::from_secs(3);
-/// What the machine may add to it.
+/// The time by which a send may exceed its timeout.
 const SLACK: Duration = Duration::from_millis(200);
 
-/// Sends `count` messages, at most one per `pace`, and ends with the number of those that are stored. Of an attempt that
-/// failed there may be a second copy, so the history has the message where the library says it is.
+/// Spawns a producer that sends `count` messages, with random pauses of up to `pace`, and yields the number of
+/// successful sends. A failed attempt may leave a second copy, so the history records the queue and offset that the
+/// library reports.
 pub fn produce(
     world: &World,
     cluster: &Cluster,
@@ -29,7 +30,7 @@ pub fn produce(
     produce_partly_in_order(world, cluster, name, (count, 300), pace)
 }
 
-/// The same with every message in the order of its key.
+/// As [`produce`], but every message is an ordered send, keyed by [`key_of`].
 pub fn produce_in_order(
     world: &World,
     cluster: &Cluster,
@@ -45,7 +46,8 @@ pub fn key_of(message: u64) -> u64 {
     message % 7
 }
 
-/// So many of 1,000 messages are sent in the order of their keys. A send may end 200 ms after its timeout.
+/// As [`produce`], with `in_order` of 1,000 messages as ordered sends. A send that ends more than 200 ms after its
+/// timeout is a violation.
 fn produce_partly_in_order(
     world: &World,
     cluster: &Cluster,
@@ -85,7 +87,7 @@ fn produce_partly_in_order(
     })
 }
 
-/// As [`produce`], some messages at a time, which the library gathers into batches.
+/// As [`produce`], but sends several messages concurrently, which the library gathers into batches.
 pub fn produce_gathered(
     world: &World,
     cluster: &Cluster,

@@ -1,4 +1,4 @@
-//! What the stories share that check exact responses and tight deadlines.
+//! Helpers for the replication scenarios that check exact responses and tight deadlines.
 
 use std::fmt::Debug;
 use std::future::Future;
@@ -14,22 +14,24 @@ use crate::plan::Plan;
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 
-/// On a LAN with steady disks, whatever waits for no timer has happened after this long.
+/// On a LAN with fast disks, anything that waits for no timer happens within this time.
 pub(crate) const AT_ONCE: Duration = Duration::from_millis(200);
-/// A slave retries a connection after a second, and asks the NameServers for its master after another.
+/// The time within which a slave follows its master again. It retries a connection after a second, and queries the
+/// NameServers for its master after another.
 pub(crate) const REJOINED: Duration = Duration::from_secs(4);
 
-/// A cluster whose disks are fast, and whose slaves follow their master.
+/// Starts a cluster with fast disks, and waits until its slaves have caught up.
 pub(crate) async fn begin(world: &World, plan: &Plan) -> Result<Cluster, Violation> {
     let cluster = begin_in_sync(world, plan).await?;
     cluster.members().into_iter().for_each(|node| world.disk(node).make_steady());
-    // An fsync that began earlier may be slow, and a slave rests ten times as long as its last copy of the tables took.
+    // Wait out the effects of a slow fsync that began earlier: a slave pauses for ten times as long as its last copy of
+    // the tables took.
     world.sleep(Duration::from_secs(3)).await;
     all_caught_up(&cluster, REJOINED).await?;
     Ok(cluster)
 }
 
-/// Within `limit` every slave has reported the master's whole log. A slave that is back gets 4 s.
+/// Checks that every slave reports the master's whole log within `limit`. Callers give a returning slave 4 s.
 pub(crate) async fn all_caught_up(cluster: &Cluster, limit: Duration) -> Verdict {
     let behind = || async {
         let status = replication_at(cluster, cluster.brokers[0]).await.unwrap_or_default();
@@ -39,7 +41,8 @@ pub(crate) async fn all_caught_up(cluster: &Cluster, limit: Duration) -> Verdict
     becomes(cluster, ("slaves catch up within seconds", what), limit, vec![0; cluster.slaves.len()], behind).await
 }
 
-/// Asks again and again until `look` gives `expected`. After `limit` that is a violation of `checker`, about `what`.
+/// Polls `look` until it gives `expected`. If it does not within `limit`, that is a violation of `checker`, whose
+/// message names `what`.
 pub(crate) async fn becomes<T: PartialEq + Debug, F: Future<Output = T>>(
     cluster: &Cluster,
     (checker, what): (&'static str, &str),

@@ -1,4 +1,4 @@
-//! Plays a plan with slaves, and checks that each ends as its master's copy and can replace it.
+//! Runs a plan with slaves, and checks that each slave ends as its master's copy and can replace it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,7 +41,8 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let all: Vec<usize> = (0..plan.brokers).collect();
     all_take_messages(&cluster, &all, bounds.registered, "a healed broker takes messages").await?;
     deliveries(&cluster, &plan).await;
-    // Corruption is found by a periodic scan, and an operator has to empty a slave whose disk has lied.
+    // Allow more time if a repair is needed: corruption is found by a periodic scan, and an operator has to empty a
+    // slave whose disk has faked fsyncs.
     let needs_repair = world.has_spoiled_data() || cluster.slaves.iter().any(|it| world.disk(it.node).has_lied());
     slaves_are_copies(&cluster, if needs_repair { COPIED_WITHIN + bounds.delivered } else { COPIED }).await?;
     let was_wiped = |node| !world.noted(node, |noted| (noted.what == "disk replaced").then_some(())).is_empty();
@@ -51,22 +52,23 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         cluster.find_all().await;
         return judge(&plan, &world, workload.acknowledged());
     }
-    // A slave hears of its master's topics and groups on another connection, and saves them a moment later.
+    // A slave copies its master's topics and groups over a separate connection, and saves them a moment later.
     world.sleep(SAVED_WITHIN).await;
     for slave in cluster.slaves.clone() {
         if slave.id == 1 {
             cluster.replace_by(slave).await;
         }
     }
-    // A registration of the dead master that is still on its way takes the place once more, until the new one's next.
+    // A registration of the dead master that is still in flight may put it back in the routes, until the new master
+    // registers again.
     world.sleep(GIVING_UP).await;
     routes_are_true(&cluster, bounds.registered).await?;
     cluster.find_all().await;
     judge_replaced(&plan, &world)
 }
 
-/// Waits until the producers are through and the faults are over, then ends all faults. Triggers fire only until then: the
-/// events that these stories aim at come with the workload.
+/// Waits until the producers have finished and the planned faults are over, then ends all faults. Triggers fire only
+/// until then, since the events that they wait for come with the workload.
 pub(crate) async fn heal_after(world: &World, plan: &Plan, workload: &Workload) {
     let end = |timed: &Timed| match timed.after {
         Some(_) => Duration::ZERO,
@@ -81,7 +83,8 @@ pub(crate) async fn heal_after(world: &World, plan: &Plan, workload: &Workload) 
     faults::heal(world);
 }
 
-/// What slaves that took over must have. Consumers began anew there.
+/// Checks the messages at slaves that have replaced their masters. Deliveries are not checked, because consumers began
+/// anew there.
 pub(crate) fn judge_replaced(plan: &Plan, world: &World) -> Verdict {
     let events = world.history().events();
     let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();

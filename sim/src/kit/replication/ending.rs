@@ -1,4 +1,5 @@
-//! How stories of masters and slaves end: groups have consumed everything, and every slave is its master's copy.
+//! The final checks of replication scenarios: consumer groups have consumed everything, and every slave is its master's
+//! copy.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,23 +19,26 @@ use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::{Bounds, GIVING_UP};
 
-/// Between two looks at the history or at a slave.
-const LOOK: Duration = Duration::from_millis(500);
-/// A slave that has the log has saved its epochs. This allows for a request that is lost.
+/// The interval at which the history or a slave is polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The time within which a slave that has the whole log has to report the right epochs. They are saved by then, so this
+/// only allows for a lost request.
 const EPOCHS_WITHIN: Duration = Duration::from_secs(30);
 
-/// Waits until every group has every message, for [`Bounds::delivered`] at most. Checkers report what is missing then.
+/// Waits until every consumer group has got every message, for [`Bounds::delivered`] at most. Later checkers report
+/// what is missing.
 pub(crate) async fn deliveries(cluster: &Cluster, plan: &Plan) {
     let world = &cluster.world;
     let deadline = world.now() + Bounds::of(plan).delivered;
     let is_delayed = plan.clients.iter().flat_map(Client::sends).any(|send| send.delay_level > 0 || send.timer_ms > 0);
     let hands_back = plan.clients.iter().any(|it| matches!(it, Client::Consumer { hands_back_per_mille: 1.., .. }));
-    // The log does not tell when these are due, nor what the clients of a story's own still do.
+    // Wait for the full time, since the log does not show when delayed messages and retries are due, nor what a
+    // scenario's custom clients still do.
     if is_delayed || hands_back || plan.operations() == 0 {
         return world.sleep(deadline - world.now()).await;
     }
     while world.now() < deadline {
-        world.sleep(LOOK).await;
+        world.sleep(POLL_INTERVAL).await;
         if world.history().shown_to(|history| is_all_consumed(cluster, plan, history)) {
             return;
         }
@@ -60,25 +64,25 @@ fn is_all_consumed(cluster: &Cluster, plan: &Plan, history: &[Timed]) -> bool {
         let disk = world.disk(*master);
         let log = log.update(&disk);
         let is_done = |message: &Message| groups.iter().all(|group| consumed.contains(&(*group, *message)));
-        // The index stops at a corrupt record, so it does not know what lies behind one.
+        // The log index stops at a corrupt record, so on a corrupt disk a message that it lacks may still be stored.
         sent.iter().all(|message| is_done(message) || log.of(*message).is_empty() && !disk.is_spoiled())
     })
 }
 
-/// Within `limit` every slave has its master's log, byte for byte, and the epochs of that log. The epochs on a disk
-/// that lied about an fsync are exempt.
+/// Checks that every slave has its master's log within `limit`, byte for byte, and then the epochs of that log. The
+/// epochs on a disk that faked an fsync are exempt.
 pub(crate) async fn slaves_are_copies(cluster: &Cluster, limit: Duration) -> Verdict {
     let world = &cluster.world;
     logs_become_equal(cluster, limit).await?;
     let deadline = world.now() + EPOCHS_WITHIN;
-    // A disk that lied about fsync may have lost any version of the epoch file.
+    // A disk that faked fsyncs may have lost any version of the epoch file.
     for slave in cluster.slaves.iter().filter(|slave| !world.disk(slave.node).has_lied()) {
         while let Err(finding) = compare_epochs(cluster, slave).await {
             if world.now() > deadline {
                 let finding = format!("{} {finding}", world.name(slave.node));
                 return Err(Violation::new("slaves have their master's epochs", finding));
             }
-            world.sleep(LOOK).await;
+            world.sleep(POLL_INTERVAL).await;
         }
     }
     Ok(())

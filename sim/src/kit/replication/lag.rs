@@ -1,4 +1,4 @@
-//! Marks that tell how far slaves were behind their masters.
+//! Coverage marks that record whether a run had a slave that lagged, or that crashed with unsynced records.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::sometimes;
 /// A slave lags if it lacks what its master had this long ago.
 const LAG: Duration = Duration::from_millis(500);
 
-/// Looks at the disks until a slave has lagged.
+/// Compares the logs on the disks until a slave has lagged, and then records that coverage mark.
 pub(crate) async fn mark_lag(cluster: Cluster) {
     let world = &cluster.world;
     let mut logs: Vec<[LogIndex; 2]> = cluster.slaves.iter().map(|_| Default::default()).collect();
@@ -25,7 +25,7 @@ pub(crate) async fn mark_lag(cluster: Cluster) {
     }
 }
 
-/// Looks at the disk of each slave that goes down.
+/// Records a coverage mark whenever a slave goes down with unsynced records.
 pub(crate) fn mark_unsynced(cluster: &Cluster) {
     let world = cluster.world.clone();
     let slaves = cluster.slaves.clone();

@@ -1,4 +1,4 @@
-//! Steps and checks for masters with slaves in fixed roles.
+//! Scenario steps and checks for masters and slaves without automatic failover.
 
 pub(crate) mod calm;
 pub(crate) mod copies;

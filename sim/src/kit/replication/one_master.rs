@@ -1,4 +1,5 @@
-//! Sends to all members of a broker, whatever routes say, while a slave takes its master's place.
+//! Checks that only one master acknowledges sends during a promotion, by sending to the master and all slaves
+//! regardless of routes.
 
 use std::time::Duration;
 
@@ -11,17 +12,18 @@ use crate::cluster::Cluster;
 use crate::sometimes;
 use crate::world::NodeId;
 
-/// Between two sends to a member.
+/// The pause between two sends to the same broker.
 const PAUSE: Duration = Duration::from_millis(700);
 
-/// Sends go on until this is dropped.
+/// A guard that keeps sending to the master and all slaves until it is dropped.
 #[must_use]
 pub(crate) struct OneMaster {
     _sends: RemoteHandle<()>,
 }
 
 impl OneMaster {
-    /// For a cluster of one broker whose old master can be told of a promotion, or waits for slaves.
+    /// Starts the sends. The cluster must have one broker name, whose old master either can learn of a promotion or
+    /// waits for slaves before it acknowledges.
     pub(crate) fn watch(cluster: &Cluster) -> OneMaster {
         let each = cluster.members().into_iter().map(|node| keep_sending(cluster.clone(), node));
         let (sends, handle) = join_all(each).map(drop).remote_handle();
@@ -37,8 +39,9 @@ async fn keep_sending(cluster: Cluster, node: NodeId) {
     }
 }
 
-/// One such send, to the topic that has the broker's name and that no history tells of. A send that began before a
-/// promotion's response is exempt.
+/// Sends one message to `node`, and reports a violation if a broker other than the master acknowledges it. A send that
+/// began before a promotion's response is exempt. The topic is the one named after the broker, which the history does
+/// not cover.
 pub(crate) async fn send_once(cluster: &Cluster, node: NodeId) {
     let term = cluster.masters(0).term();
     let is_acknowledged = send_to(cluster, node, &cluster.broker_name(0)).await == Some(response::SUCCESS);

@@ -1,4 +1,5 @@
-//! The steps of stories with slaves: waiting until they are in sync, promoting one, and asking a member directly.
+//! The steps of scenarios with slaves: waiting until they are in sync, promoting one, and sending requests to a
+//! specific broker.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -29,24 +30,25 @@ use crate::stage::Bounds;
 use crate::workload::all_take_messages;
 use crate::world::{NodeId, World};
 
-/// The step at which clients have begun to work.
+/// The scenario step, usable as a fault's trigger, at which clients have begun to work.
 pub(crate) const WORKING: &str = "clients work";
-/// The step at which a promotion has been answered.
+/// The scenario step, usable as a fault's trigger, at which a promotion has succeeded.
 pub(crate) const PROMOTED: &str = "a slave was promoted";
 
-/// A restart of the slave excuses it, and so does a promoted master.
+/// The checker that no committed offset decreases at a slave. It starts afresh when the slave restarts or follows a
+/// newly promoted master.
 const NEVER_BACK: &str = "no offset goes back at a slave";
-/// Slaves get 60 s for that.
+/// The checker that slaves copy their master's topics, groups and offsets within 60 s.
 const SAME: &str = "slaves have their master's tables";
-/// A slave has written down by then what its master has confirmed, and who else there is.
+/// The time within which a slave saves its master's confirmed position and the list of the other slaves.
 pub(crate) const NOTED: Duration = Duration::from_secs(4);
 /// How long one request may take.
 const LIMIT: Duration = Duration::from_secs(2);
-/// A slave that hears its master has its tables within this time: it notices a dead connection, asks the NameServer, tries
-/// again.
+/// The time within which a slave that can reach its master has copied its tables. That allows for noticing a dead
+/// connection, querying the NameServer, and retrying.
 pub(crate) const COPIED: Duration = Duration::from_secs(60);
 
-/// A cluster whose slaves have their masters' tables.
+/// Starts a cluster, and waits until its slaves have their masters' topics, groups and offsets.
 pub(crate) async fn begin_in_sync(world: &World, plan: &Plan) -> Result<Cluster, Violation> {
     let cluster = Cluster::start(world, plan).await;
     routes_are_true(&cluster, Bounds::of(plan).registered).await?;
@@ -55,15 +57,17 @@ pub(crate) async fn begin_in_sync(world: &World, plan: &Plan) -> Result<Cluster,
     Ok(cluster)
 }
 
-/// In the end broker 0 takes messages, all queues have been read, and every log is the master's.
+/// Ends a scenario as [`end_well`] does, and checks that every slave's log equals its master's.
 pub(crate) async fn end_in_sync(cluster: &Cluster, plan: &Plan) -> Verdict {
     end_well(cluster, plan).await?;
-    // Corruption is found by a periodic scan, and a slave waits a minute at a corrupt record of its master.
+    // Allow more time after corruption: it is found by a periodic scan, and a slave waits a minute at a corrupt record
+    // of its master.
     let repair = if cluster.world.has_spoiled_data() { Bounds::of(plan).delivered } else { Duration::ZERO };
     slaves_are_copies(cluster, COPIED + repair).await
 }
 
-/// The same of a cluster in which a slave may refuse to follow.
+/// Ends all faults, checks that broker 0 takes messages, waits for the consumers, and reads all queues. Slaves are not
+/// checked, so they may refuse to follow.
 pub(crate) async fn end_well(cluster: &Cluster, plan: &Plan) -> Verdict {
     let bounds = Bounds::of(plan);
     crate::faults::heal(&cluster.world);
@@ -74,7 +78,7 @@ pub(crate) async fn end_well(cluster: &Cluster, plan: &Plan) -> Verdict {
     Ok(())
 }
 
-/// Nothing acknowledged, or read, is lost; nothing is stored twice.
+/// Checks that no acknowledged or consumed message is lost, and that none is stored twice.
 pub(crate) fn nothing_lost(events: &[Event]) -> Verdict {
     messages_intact(events)?;
     acknowledged_kept(events)?;
@@ -83,7 +87,7 @@ pub(crate) fn nothing_lost(events: &[Event]) -> Verdict {
     stored_once(events)
 }
 
-/// All follow one master, which has everything.
+/// Ends a scenario, and checks that all slaves have the master's log, and that every message was kept and delivered.
 pub(crate) async fn end_without_loss(cluster: &Cluster, plan: &Plan) -> Verdict {
     end_in_sync(cluster, plan).await?;
     let events = cluster.world.history().events();
@@ -91,7 +95,7 @@ pub(crate) async fn end_without_loss(cluster: &Cluster, plan: &Plan) -> Verdict 
     all_delivered(&events, &[GROUP])
 }
 
-/// What happened to the master.
+/// The way in which a master was lost.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lost {
     Dead,
@@ -100,7 +104,7 @@ pub(crate) enum Lost {
 }
 
 impl Lost {
-    /// What the plan's faults have done to it. One that runs may be cut off.
+    /// Infers how the plan's faults have hit the master. A master that still runs is taken to be cut off.
     pub(crate) fn of(world: &World, master: NodeId) -> Lost {
         match (world.is_alive(master), world.is_up(master)) {
             (false, _) => Lost::Dead,
@@ -110,7 +114,7 @@ impl Lost {
     }
 }
 
-/// Up to `most_ms`, and mostly far less: idle time costs events.
+/// A random duration of up to `most_ms`, and mostly far less, because simulating idle time costs events too.
 pub(crate) fn a_while(random: &mut Stream, most_ms: u64) -> Duration {
     let most_ms = *random.pick(&[most_ms, most_ms / 5, most_ms / 10, most_ms / 20]);
     Duration::from_millis(random.between(100, most_ms))
@@ -133,7 +137,8 @@ pub(crate) async fn promote_newest(cluster: &mut Cluster) -> Verdict {
             }
             logs.push((slave, state.is_some(), Lineage::of(&state.unwrap_or_default())));
         }
-        // Nobody knows yet what such a slave starts as, so no other one is asked meanwhile.
+        // A slave that has not responded to its promotion may restart as the master, so no other one is promoted
+        // meanwhile.
         let is_silent = |(slave, responds, _): &(Slave, bool, Lineage)| !responds && asked.contains(&slave.node);
         if logs.iter().any(is_silent) && world.now() + COPIED / 2 < deadline {
             world.sleep(Duration::from_millis(500)).await;
@@ -150,12 +155,13 @@ pub(crate) async fn promote_newest(cluster: &mut Cluster) -> Verdict {
     }
 }
 
-/// Asks a slave once to become the master; an error says what it answered instead.
+/// Sends a slave one request to become the master. The error describes the response, or its absence.
 pub(crate) async fn promote(cluster: &mut Cluster, slave: Slave) -> Result<(), String> {
     promote_despite(cluster, slave, false).await
 }
 
-/// The same, perhaps although other slaves are away or have more.
+/// As [`promote`]. With `despite_others`, the slave is promoted even if other slaves are unreachable or have a longer
+/// log.
 pub(crate) async fn promote_despite(cluster: &mut Cluster, slave: Slave, despite_others: bool) -> Result<(), String> {
     let world = cluster.world.clone();
     let promote = requests::promote(true, despite_others);
@@ -164,7 +170,7 @@ pub(crate) async fn promote_despite(cluster: &mut Cluster, slave: Slave, despite
     cluster.quorum().set_promoting(true);
     let answer = Remote::new(world.env(cluster.admin), address).call(promote, LIMIT * 10).await;
     if !answer.as_ref().is_ok_and(|answer| answer.code == response::SUCCESS) {
-        // Without a response it may still be under way.
+        // Without a response, the promotion may still be in progress.
         cluster.quorum().set_promoting(answer.is_err());
         return Err(format!("{answer:?}"));
     }
@@ -179,12 +185,13 @@ pub(crate) fn has_been_promoted(cluster: &mut Cluster, slave: Slave) {
     cluster.promoted(slave);
 }
 
-/// How a broker says that its replication stands.
+/// Fetches a broker's HA status.
 pub(crate) async fn replication_at(cluster: &Cluster, node: NodeId) -> Option<HaRuntimeInfo> {
     from_slice(&ask(cluster, node, Command::request(request::GET_BROKER_HA_STATUS)).await?.body).ok()
 }
 
-/// The old master comes back: at once as a slave, or first as what it was.
+/// Brings the old master back after a promotion. A dead one is just restarted. A paused or cut-off one first runs on
+/// for a while, and is then restarted.
 pub(crate) async fn bring_back(cluster: &Cluster, master: NodeId, lost: Lost, random: &mut Stream) {
     let world = &cluster.world;
     match lost {
@@ -205,7 +212,7 @@ pub(crate) async fn make_group(cluster: &Cluster) -> Verdict {
     cluster.ask(0, requests::make_group(GROUP)).await.map(drop)
 }
 
-/// Waits until every slave's topics, groups and offsets are its master's.
+/// Waits until every slave's topics, groups and offsets equal its master's.
 pub(crate) async fn in_sync(cluster: &Cluster) -> Verdict {
     tables_become(cluster, Tables::are_those_of).await
 }
@@ -255,7 +262,8 @@ pub(crate) async fn ask(cluster: &Cluster, node: NodeId, command: Command) -> Op
     call(cluster, node, command).await.filter(|answer| answer.code == response::SUCCESS)
 }
 
-/// Sends a message that no history knows to a broker, whatever routes say; the code of the answer, if one comes.
+/// Sends a message to a specific broker, regardless of routes and without recording it in the history. Returns the
+/// response's code, if one comes.
 pub(crate) async fn send_to(cluster: &Cluster, node: NodeId, topic: &str) -> Option<i32> {
     let send = SendMessage { group: "", template: "", template_queues: 0, ..SendMessage::new(topic, 0) };
     call(cluster, node, send.command(body_of(0, 8))).await.map(|answer| answer.code)
@@ -267,8 +275,8 @@ pub(crate) async fn call(cluster: &Cluster, node: NodeId, command: Command) -> O
     Remote::new(cluster.world.env(cluster.admin), address).call(command, LIMIT).await.ok()
 }
 
-/// Looks at a slave's offsets all the time: within one life of its process no young one goes back, but
-/// when it comes to follow a promoted master.
+/// Polls a slave's committed offsets, and checks that none decreases within a minute of being set. The check starts
+/// afresh when the slave restarts or follows a newly promoted master.
 pub(crate) async fn watch_offsets(cluster: Cluster, node: NodeId) {
     let world = cluster.world.clone();
     let mut life = 0;
@@ -299,7 +307,8 @@ pub(crate) async fn watch_offsets(cluster: Cluster, node: NodeId) {
     }
 }
 
-/// Boots a broker, unless it runs, and waits until it answers: nobody promotes a slave while a member starts.
+/// Boots a broker, unless it runs, and waits until it responds, so that the scenario promotes no slave while a broker
+/// starts.
 pub(crate) async fn started(cluster: &Cluster, node: NodeId) {
     cluster.world.boot(node);
     while ask(cluster, node, Command::request(request::GET_BROKER_HA_STATUS)).await.is_none() {
@@ -307,7 +316,8 @@ pub(crate) async fn started(cluster: &Cluster, node: NodeId) {
     }
 }
 
-/// Waits until the master has all slaves in sync. One that asks to be started again is, as by its operator.
+/// Waits until the master has all slaves in sync. A slave whose status asks for a restart is restarted, as an operator
+/// would do.
 pub(crate) async fn all_follow(cluster: &Cluster) -> Verdict {
     let world = &cluster.world;
     let deadline = world.now() + COPIED;

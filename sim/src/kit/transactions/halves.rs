@@ -10,7 +10,7 @@ use crate::cluster::{AUDITORS, TOPIC};
 use crate::kit::requests::{self, Pull, SendMessage};
 use crate::random::Stream;
 
-/// A half message that is stored.
+/// A stored half message: its number, its queue offset and its position in the commit log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Prepared {
     pub message: u64,
@@ -19,7 +19,7 @@ pub(crate) struct Prepared {
 }
 
 impl Prepared {
-    /// END_TRANSACTION, as a producer sends it by itself.
+    /// END_TRANSACTION as a producer sends it after its local transaction, without a back-check.
     pub fn end(&self, decision: i32) -> Command {
         self.end_as(PRODUCERS, decision, false)
     }
@@ -35,7 +35,7 @@ impl Prepared {
     }
 }
 
-/// A half message, which may ask not to be checked for so many seconds.
+/// The send of a half message. `immunity_s` sets the time before its first back-check.
 pub(crate) fn half(message: u64, queue_id: i32, immunity_s: Option<u64>, random: &mut Stream) -> Command {
     let mut text = String::new();
     let key = key(message);
@@ -46,7 +46,7 @@ pub(crate) fn half(message: u64, queue_id: i32, immunity_s: Option<u64>, random:
         (properties::TAGS, "sale"),
     ];
     pairs.iter().for_each(|(name, value)| properties::append(&mut text, name, value));
-    // None of these may change what becomes of a half message.
+    // Some half messages get these properties, none of which may change how the broker treats them.
     let ignored = [(properties::WAIT, "false"), (properties::DELAY, "3"), (properties::TRANSACTION_CHECK_TIMES, "99")];
     for (name, value) in ignored.into_iter().filter(|_| random.chance(150)) {
         properties::append(&mut text, name, value);
@@ -58,7 +58,7 @@ pub(crate) fn half(message: u64, queue_id: i32, immunity_s: Option<u64>, random:
     SendMessage { group: PRODUCERS, properties: text, ..SendMessage::new(TOPIC, queue_id) }.command(body)
 }
 
-/// Where the response to a half message says that it is stored.
+/// Reads a half message's offset and position from the response to its send; `None` if the send failed.
 pub(crate) fn prepared(message: u64, answer: &Command) -> Option<Prepared> {
     if answer.code != response::SUCCESS {
         return None;
@@ -69,7 +69,7 @@ pub(crate) fn prepared(message: u64, answer: &Command) -> Option<Prepared> {
     Some(Prepared { message, offset: sent.queue_offset, position })
 }
 
-/// A pull of the transactions that were given up.
+/// A pull of the half messages that the broker has given up after too many back-checks.
 pub(crate) fn pull_given_up(queue_offset: i64) -> Command {
     Pull::new(AUDITORS, system::TRANS_CHECK_MAX_TIME_TOPIC, 0, queue_offset as u64).command()
 }
@@ -79,7 +79,8 @@ pub(crate) fn key(message: u64) -> String {
     format!("K{message:08}")
 }
 
-/// A half message that nobody decides about, or one whose time does not come.
+/// The send of a message that stays pending: a half message that is never decided, or a timed message that is due in
+/// ten hours.
 pub(crate) fn waiting(number: u64, is_half: bool, queue_id: i32) -> Command {
     let mut text = String::new();
     let key = format!("waiting-{number}");
@@ -89,7 +90,7 @@ pub(crate) fn waiting(number: u64, is_half: bool, queue_id: i32) -> Command {
             properties::append(&mut text, properties::TRANSACTION_PREPARED, "true");
             properties::append(&mut text, properties::PRODUCER_GROUP, "sellers");
         }
-        // From the arrival on: each attempt asks for another second.
+        // The delay is relative to the arrival, so each attempt to send the message has another due time.
         false => properties::append(&mut text, properties::TIMER_DELAY_MS, "36000000"),
     }
     SendMessage { group: "sellers", properties: text, ..SendMessage::new(TOPIC, queue_id) }.command("waits")

@@ -1,5 +1,6 @@
-//! Producers of transactions that speak in frames, so that they can also say what no good client says: nothing, everything
-//! twice, something late, the opposite. What they decided lies in a database that outlives them.
+//! Transactional producers that build their requests by hand, so that they can misbehave: send no decision, send it
+//! twice or late, or send the opposite one. Their decisions are kept in a simulated database that survives their
+//! crashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -26,28 +27,28 @@ pub const PRODUCERS: &str = "sellers";
 pub const COMMIT: i32 = 8;
 pub const ROLLBACK: i32 = 12;
 const UNKNOWN: i32 = 0;
-/// How long an answer is waited for.
+/// The timeout of a request.
 const LIMIT: Duration = Duration::from_secs(3);
-/// Pause before a broker that did not answer is connected to again.
+/// The pause before reconnecting to a broker that did not respond.
 const PAUSE: Duration = Duration::from_millis(500);
-/// So many pauses lie between two heartbeats.
+/// The interval between two heartbeats, as a multiple of [`PAUSE`].
 const HEARTBEAT_PAUSES: u32 = 10;
 
-/// What the database of the producers says about a local transaction.
+/// The state of a local transaction in the producers' database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Local {
-    /// It runs in this process of this machine.
+    /// The transaction is in progress on this machine, in the process of this incarnation number.
     Runs(NodeId, u64),
-    /// It is committed, or rolled back.
+    /// The transaction is committed (true) or rolled back (false).
     Done(bool),
-    /// It never ends.
+    /// The transaction never ends.
     Never,
 }
 
-/// The back-checks that came for one transaction, and when its decision was first sent.
+/// The number of back-checks that came for one transaction, and when its decision was first sent.
 type Noted = (usize, Option<Duration>);
 
-/// The producers' database.
+/// The database in which all producers keep the states of their local transactions.
 #[derive(Clone, Default)]
 pub struct Database {
     table: Arc<Mutex<BTreeMap<u64, Local>>>,
@@ -55,7 +56,7 @@ pub struct Database {
 }
 
 impl Database {
-    /// What producers and broker said to each other about a transaction; `wall` converts a time to the broker's clock.
+    /// The back-checks and the first decision of a message's transaction. `wall` converts a time to the broker's clock.
     pub(crate) fn talk(&self, message: u64, wall: impl Fn(Duration) -> i64) -> Talk {
         let (asked, told) = self.talks.lock().expect("no holder panics").get(&message).copied().unwrap_or_default();
         Talk { asked, told_at: told.map(wall) }
@@ -68,7 +69,8 @@ impl Database {
         *told = told.or(told_at);
     }
 
-    /// What a producer that is asked finds. What died before it was done is rolled back, for good.
+    /// The decision with which a producer responds to a back-check. A transaction whose process died before it ended is
+    /// rolled back for good.
     fn look(&self, world: &World, message: u64) -> i32 {
         let mut table = self.table.lock().expect("no holder panics");
         let local = table.entry(message).or_insert(Local::Done(false));
@@ -85,7 +87,7 @@ impl Database {
         }
     }
 
-    /// A local transaction ends, unless somebody rolled it back meanwhile.
+    /// Sets a local transaction's state, unless it is already committed or rolled back. Returns the resulting state.
     fn set(&self, message: u64, local: Local) -> Local {
         let mut table = self.table.lock().expect("no holder panics");
         match table.get(&message) {
@@ -98,43 +100,43 @@ impl Database {
     }
 }
 
-/// How producers behave, per mille of their transactions.
+/// The behaviour of transactional producers.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Habits {
-    /// Messages of each producer.
+    /// The number of messages that each producer sends.
     pub count: u64,
-    /// The longest pause between two of them, in milliseconds.
+    /// The longest pause between two messages, in milliseconds.
     pub pace_ms: u64,
-    /// They never decide.
+    /// Of 1,000 local transactions, how many never end.
     pub never: u64,
-    /// They say nothing until they are asked.
+    /// Of 1,000 decisions, how many are sent only in response to a back-check.
     pub silent: u64,
-    /// They say everything twice.
+    /// Of 1,000 decisions, how many are sent twice.
     pub twice: u64,
-    /// They say the opposite too, sooner or later.
+    /// Of 1,000 decisions, how many are later followed by the opposite decision.
     pub contradict: u64,
-    /// They use the client library, which always decides, and says it once at most.
+    /// Whether the producers use the client library, which always decides, and sends each decision once at most.
     pub library: bool,
 }
 
-/// A producer's machine.
+/// A transactional producer and its machine.
 #[derive(Clone)]
 pub struct Seller {
     pub world: World,
     pub node: NodeId,
     pub nameservers: String,
-    /// Addresses, which change with the master.
+    /// The address of each broker name's current master.
     brokers: Arc<Mutex<Vec<String>>>,
     database: Database,
     pub habits: Habits,
-    /// Of 1,000 half messages, so many name their own time before the first back-check.
+    /// Of 1,000 half messages, how many set an immunity time before their first back-check.
     pub(crate) immune_per_mille: u64,
-    /// Messages that are still to be sent, by this process or the next.
+    /// The number of messages still to be sent, by this process or by the next after a restart.
     left: Arc<AtomicU64>,
 }
 
 impl Seller {
-    /// A machine of its own; nothing runs on it yet.
+    /// Adds a machine for the producer, without starting its process.
     pub fn new(cluster: &Cluster, name: &str, database: &Database, habits: Habits) -> Seller {
         let world = cluster.world.clone();
         let seller = Seller {
@@ -151,7 +153,8 @@ impl Seller {
         seller
     }
 
-    /// Goes where the masters are now, once the connections to former ones are over.
+    /// Updates the masters' addresses. The producer moves to them when its old connections end, or at its next
+    /// heartbeat.
     pub fn find_brokers(&self, cluster: &Cluster) {
         let addresses = cluster.brokers.iter().map(|node| format!("{}:10911", self.world.ip(*node)));
         *self.brokers.lock().expect("no holder panics") = addresses.collect();
@@ -161,20 +164,20 @@ impl Seller {
         self.brokers.lock().expect("no holder panics")[broker].clone()
     }
 
-    /// Starts its process: it answers back-checks, and sends `count` messages.
+    /// Starts the producer's process, which sends `count` messages and responds to back-checks.
     pub fn run(&self, count: u64) {
         self.left.store(count, Ordering::Relaxed);
         self.start();
     }
 
-    /// Starts it as the machine's program, which the faults of a plan restart.
+    /// Starts the producer as its machine's program, so that it is restarted after a fault.
     pub(crate) fn install(&self) {
         let seller = self.clone();
         self.world.set_program(self.node, move |_| seller.start());
         self.run(self.habits.count);
     }
 
-    /// True once it has begun its last transaction.
+    /// True once the producer has begun its last transaction.
     pub(crate) fn is_done(&self) -> bool {
         self.left.load(Ordering::Relaxed) == 0
     }
@@ -203,12 +206,12 @@ impl Seller {
 
     async fn stay_connected(&self, broker: usize, connection: Connection) {
         let env = self.world.env(self.node);
-        let service = Arc::new(Answers { seller: self.clone() });
+        let service = Arc::new(BackCheckService { seller: self.clone() });
         loop {
             let address = self.address(broker);
             if let Ok(handle) = connect(&env, &address, Arc::clone(&service), LIMIT).await {
                 let heartbeat = requests::producer_heartbeat(PRODUCERS, &self.world.name(self.node));
-                // One that is not answered is over: the next connection is a new one.
+                // After a heartbeat without a response, the connection is closed and a new one is opened.
                 while handle.call(&*env.clock, heartbeat.clone(), LIMIT).await.is_ok() {
                     if self.address(broker) != address {
                         break;
@@ -236,7 +239,7 @@ impl Seller {
             let immunity_s = random.chance(self.immune_per_mille).then(|| random.between(1, 8));
             let sent = handle.call(&*env.clock, half(message, queue, immunity_s, &mut random), LIMIT).await;
             let Some(prepared) = sent.ok().and_then(|answer| prepared(message, &answer)) else {
-                // It may be stored all the same: whoever is asked says that nothing was done.
+                // The half message may be stored despite the failure, so roll back in case a back-check comes.
                 self.decide(message, false);
                 self.world.history().add(self.node, Event::Unknown(message));
                 continue;
@@ -251,7 +254,7 @@ impl Seller {
         }
     }
 
-    /// Begins a local transaction; gives the number of its message.
+    /// Begins a local transaction, and returns the number of its message.
     pub fn begin(&self) -> u64 {
         let message = self.world.next_message();
         let process = Local::Runs(self.node, self.world.incarnation(self.node));
@@ -260,7 +263,7 @@ impl Seller {
         message
     }
 
-    /// What it says when a broker asks.
+    /// The producer's decision in response to a back-check, which is also recorded in the history.
     pub fn answer(&self, message: u64) -> i32 {
         let decision = self.database.look(&self.world, message);
         self.database.note(message, true, (decision != UNKNOWN).then(|| self.world.now()));
@@ -270,7 +273,8 @@ impl Seller {
         decision
     }
 
-    /// Tells the history before the database: whoever is asked afterwards may say it.
+    /// Commits or rolls back a local transaction. The history records the decision before the database has it, because
+    /// any producer may then send it in response to a back-check.
     pub fn decide(&self, message: u64, commit: bool) -> Local {
         self.world.history().add(self.node, Event::Deciding(message, commit));
         self.database.set(message, Local::Done(commit))
@@ -291,25 +295,25 @@ impl Seller {
         }
         // After its immunity time a transaction is decided only by a back-check.
         self.database.note(message, false, (!is_immune).then(|| self.world.now()));
-        self.tell(&prepared, &connection, commit, random.chance(500)).await;
+        self.send_decision(&prepared, &connection, commit, random.chance(500)).await;
         if random.chance(habits.twice) {
             self.world.sleep(Duration::from_millis(random.below(long))).await;
-            self.tell(&prepared, &connection, commit, random.chance(500)).await;
+            self.send_decision(&prepared, &connection, commit, random.chance(500)).await;
         }
         if random.chance(habits.contradict) {
             self.world.sleep(Duration::from_millis(random.below(20_000))).await;
             self.world.history().add(self.node, Event::Deciding(message, !commit));
-            self.tell(&prepared, &connection, !commit, true).await;
+            self.send_decision(&prepared, &connection, !commit, true).await;
         }
     }
 
-    /// Tells the broker, and waits for the answer if somebody wants to know it.
-    async fn tell(&self, prepared: &Prepared, connection: &Connection, commit: bool, wait: bool) {
+    /// Sends END_TRANSACTION: with `wait` as a request whose response is awaited, and otherwise one-way.
+    async fn send_decision(&self, prepared: &Prepared, connection: &Connection, commit: bool, wait: bool) {
         let Some(handle) = connection.get() else { return };
         let decision = if commit { COMMIT } else { ROLLBACK };
         let end = prepared.end(decision);
         if !wait {
-            // Nobody learns whether it arrives.
+            // The result is ignored, since a one-way request may be lost anyway.
             let _ = handle.send_one_way(end.oneway());
             return;
         }
@@ -334,13 +338,14 @@ impl Connection {
     }
 }
 
-/// Answers the back-checks of one connection.
-struct Answers {
+/// Responds to the back-checks of one connection.
+struct BackCheckService {
     seller: Seller,
 }
 
-impl Answers {
-    /// The back-checks that the library's producer gets are not compared with what was sent.
+impl BackCheckService {
+    /// Checks a back-check's topic and ids against what was sent, and builds the response. Producers that use the
+    /// client library have no such check.
     fn answer(&self, back_check: &Command) -> Option<Command> {
         let ext = back_check.ext_fields().ok()?;
         let header = CheckTransactionState::decode(&ext).ok()?;
@@ -359,7 +364,7 @@ impl Answers {
     }
 }
 
-impl Service for Answers {
+impl Service for BackCheckService {
     type Connection = ConnectionHandle;
 
     fn connected(&self, handle: ConnectionHandle, _: SocketAddr) -> ConnectionHandle {
@@ -376,7 +381,7 @@ impl Service for Answers {
         if head.code == request::CHECK_TRANSACTION_STATE {
             let back_check = Command::decode(frame).map_err(|error| error.to_string())?;
             if let Some(answer) = self.answer(&back_check) {
-                // The broker asks again if it does not arrive.
+                // If this response is lost, the broker repeats its back-check.
                 let _ = connection.send_one_way(answer.oneway());
             }
         }
@@ -388,7 +393,7 @@ impl Service for Answers {
     fn disconnected(&self, _: ConnectionHandle) {}
 }
 
-/// Reads what every broker has given up.
+/// Reads the half messages that each broker has given up after too many back-checks, and records them in the history.
 pub async fn find_given_up(cluster: &Cluster) -> Result<(), Violation> {
     for broker in 0..cluster.brokers.len() {
         let mut offset = 0;
@@ -405,7 +410,7 @@ pub async fn find_given_up(cluster: &Cluster) -> Result<(), Violation> {
     Ok(())
 }
 
-/// What the history says of messages about which anybody decided: the others are no transactions.
+/// Keeps only the history's events about transactional messages: those that were prepared or decided.
 pub(crate) fn of_transactions(events: &[Event]) -> Vec<Event> {
     let decided = |event: &Event| match event {
         Event::Prepared(message) | Event::Deciding(message, _) => Some(*message),
@@ -416,11 +421,11 @@ pub(crate) fn of_transactions(events: &[Event]) -> Vec<Event> {
     events.iter().filter(is_one).cloned().collect()
 }
 
-/// What the producers know of one transaction.
+/// The back-checks and the first decision of one transaction, as the producers saw them.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Talk {
-    /// Back-checks that they received.
+    /// The number of back-checks that the producers received.
     pub asked: usize,
-    /// When they first sent a decision that the broker has to take.
+    /// When a producer first sent a decision that the broker has to accept, by the broker's clock.
     pub told_at: Option<i64>,
 }
