@@ -1,7 +1,8 @@
-//! What is to happen later: the one timer queue of a simulation.
+//! The single timer queue of a simulation.
 //!
-//! madsim's timers cannot be taken back and wait at least a millisecond, so network, disk and clocks keep theirs here:
-//! one ordered queue, emptied by one task. Entries of the same moment run in the order they were made.
+//! madsim's timers cannot be cancelled and wait at least a millisecond. So the simulated network, disks and clocks keep
+//! their timers here, in one ordered queue that one task drains. Entries with the same time run in the order in which
+//! they were added.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::{poll_fn, Future};
@@ -12,13 +13,13 @@ use std::time::Duration;
 
 use madsim::time::TimeHandle;
 
-/// Place in the queue: time since the simulation began, then order of arrival.
+/// An entry's position in the queue: its time since the start of the simulation, then a sequence number.
 type Key = (Duration, u64);
 
 enum Entry {
-    /// A sleeper that was polled at least once.
+    /// Wakes the task of a [`Sleep`] that was polled at least once.
     Wake(Waker),
-    /// Work of the simulated world.
+    /// A callback of the simulated world, such as the arrival of a packet.
     Call(Box<dyn FnOnce() + Send>),
 }
 
@@ -26,19 +27,20 @@ enum Entry {
 struct Inner {
     queue: BTreeMap<Key, Entry>,
     next: u64,
-    /// The task that empties the queue, and the next time at which it will look at it by itself.
+    /// The waker of the task that drains the queue. `armed` is the time at which that task next wakes by itself.
     driver: Option<Waker>,
     armed: Option<Duration>,
 }
 
-/// The timer queue.
+/// The timer queue of a simulation.
 pub struct Agenda {
     time: TimeHandle,
     inner: Mutex<Inner>,
 }
 
 impl Agenda {
-    /// A queue and the task that empties it. Call it once, inside the simulation, on the node that is never killed.
+    /// Creates the queue and spawns the task that drains it. Call it once, inside the simulation, on the node that is
+    /// never killed.
     pub fn start() -> Arc<Agenda> {
         let agenda = Arc::new(Agenda { time: TimeHandle::current(), inner: Mutex::default() });
         madsim::task::spawn_local(drive(agenda.clone()));
@@ -50,7 +52,7 @@ impl Agenda {
         self.time.elapsed()
     }
 
-    /// Simulated wall-clock time without any node's error.
+    /// Simulated wall-clock time, without the clock error of any node.
     pub fn wall(&self) -> std::time::SystemTime {
         self.time.now_time()
     }
@@ -60,7 +62,7 @@ impl Agenda {
         self.push(at, Entry::Call(Box::new(work)));
     }
 
-    /// Completes after `duration`. Dropping it takes it off the queue.
+    /// Returns a future that completes after `duration`. Dropping the future cancels its timer.
     pub fn sleep(self: &Arc<Self>, duration: Duration) -> Sleep {
         Sleep { agenda: self.clone(), deadline: self.now() + duration, key: None }
     }
@@ -85,8 +87,8 @@ impl Agenda {
     }
 }
 
-/// Empties the queue for ever. madsim's timers cannot be taken back, so one that was set for a later time is used when
-/// that time comes, and another one is set only for what is earlier than all of them.
+/// Runs the queue's entries as they become due, for ever. madsim's timers cannot be cancelled, so this tracks the
+/// pending ones, and sets a new one only for an entry that is earlier than all of them.
 fn drive(agenda: Arc<Agenda>) -> impl Future<Output = ()> {
     let mut alarms: BTreeSet<Duration> = BTreeSet::new();
     poll_fn(move |cx| loop {
@@ -110,7 +112,7 @@ fn drive(agenda: Arc<Agenda>) -> impl Future<Output = ()> {
         let Some(at) = missing else { return Poll::Pending };
         let deadline = agenda.time.now_instant() + at.saturating_sub(now);
         let mut alarm = pin!(agenda.time.sleep_until(deadline));
-        // A new sleep is rounded up to a millisecond, a reset one is not.
+        // madsim rounds a new sleep up to a millisecond, but not a sleep that is reset.
         alarm.as_mut().reset(deadline);
         if alarm.poll(cx).is_pending() {
             return Poll::Pending;
@@ -118,7 +120,7 @@ fn drive(agenda: Arc<Agenda>) -> impl Future<Output = ()> {
     })
 }
 
-/// Made by [`Agenda::sleep`].
+/// The future that [`Agenda::sleep`] returns.
 pub struct Sleep {
     agenda: Arc<Agenda>,
     deadline: Duration,

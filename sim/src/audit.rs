@@ -1,4 +1,5 @@
-//! Whether runs repeat themselves: each one is made twice, in two processes, by one or by two builds of the simulator.
+//! Checks that the simulator is deterministic: each run is executed twice, in two processes, by the same build or by
+//! two different builds.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -6,32 +7,32 @@ use std::sync::{Mutex, PoisonError};
 
 use crate::sweep::{child, in_parallel, ChildRun};
 
-/// What to compare.
+/// The settings of a determinism audit, which executes each run twice and compares the results.
 pub struct Audit {
-    /// The simulator.
+    /// The simulator executable for the first execution of each run.
     pub binary: PathBuf,
-    /// The simulator that makes the second run: the same one, or another build of the same sources.
+    /// The simulator executable for the second execution: the same one, or another build of the same sources.
     pub other: PathBuf,
-    /// Scenarios, which take turns.
+    /// The names of the scenarios, which are run round-robin.
     pub scenarios: Vec<&'static str>,
-    /// Numbers of runs; the run of a number has the next scenario, and the next seed after all scenarios.
+    /// The numbers of the runs. Run `n` has the scenario `n % scenarios.len()` and the seed `n / scenarios.len()`.
     pub runs: Range<u64>,
-    /// Pairs of runs at the same time.
+    /// How many runs are compared in parallel.
     pub jobs: usize,
 }
 
-/// What came of it.
+/// The results of a determinism audit.
 #[derive(Clone, Debug, Default)]
 pub struct Summary {
-    /// Runs that were made twice.
+    /// The number of runs that were executed twice.
     pub compared: u64,
-    /// Those that differed: scenario, seed and both lines.
+    /// The runs whose two executions differed, each with its scenario, seed and both result lines.
     pub differed: Vec<String>,
-    /// Those that broke a promise, in both processes alike.
+    /// The runs that failed in the same way in both executions.
     pub failed: Vec<String>,
-    /// Simulated seconds, each run counted once.
+    /// The total simulated time in seconds, with each run counted once.
     pub simulated_s: f64,
-    /// Processor time of both runs of all, in milliseconds.
+    /// The total CPU time of all executions, in milliseconds.
     pub cpu_ms: u64,
 }
 
@@ -48,12 +49,12 @@ impl Summary {
         }
     }
 
-    /// True if every run repeated itself, and none failed.
+    /// True if both executions of every run were identical, and no run failed.
     pub fn is_good(&self) -> bool {
         self.differed.is_empty() && self.failed.is_empty()
     }
 
-    /// One line.
+    /// Formats the summary as one line.
     pub fn text(&self) -> String {
         let hours = self.simulated_s / 3_600.0;
         let cpu = self.cpu_ms as f64 / 1e3;
@@ -67,8 +68,8 @@ impl Summary {
 }
 
 impl Audit {
-    /// Makes all runs; `tell` hears of the state after each.
-    pub fn run(&self, tell: &(dyn Fn(&Summary) + Sync)) -> Summary {
+    /// Executes all runs twice. After each run, `on_progress` is called with the summary so far.
+    pub fn run(&self, on_progress: &(dyn Fn(&Summary) + Sync)) -> Summary {
         let summary = Mutex::new(Summary::default());
         let lock = || summary.lock().unwrap_or_else(PoisonError::into_inner);
         let count = self.runs.end.saturating_sub(self.runs.start);
@@ -80,7 +81,7 @@ impl Audit {
             let runs = [&self.binary, &self.other].map(|binary| child(binary, scenario, seed, &Default::default()));
             let mut summary = lock();
             summary.add(&runs[0], &runs[1]);
-            tell(&summary);
+            on_progress(&summary);
             true
         });
         summary.into_inner().unwrap_or_else(PoisonError::into_inner)

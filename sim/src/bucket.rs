@@ -1,6 +1,6 @@
-//! The one bucket of a world, and what goes wrong with it.
+//! The simulated object storage bucket that all brokers of a run share, with its fault injection.
 //!
-//! A request takes effect when it arrives, also if its sender has died or given up by then.
+//! A request takes effect when it arrives, even if its sender has died or timed out by then.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -21,24 +21,25 @@ use crate::world::{Life, NodeId};
 
 /// Objects on one page of a listing.
 const PAGE: usize = 7;
-/// Of the states right after a DELETE, so many are kept for the checkers.
+/// How many snapshots of the bucket, each taken right after a DELETE, are kept for the checkers.
 const SAMPLES: usize = 2;
 
-/// The objects at one moment.
+/// A snapshot of the bucket's objects.
 #[derive(Clone, Default)]
 pub(crate) struct Content {
     pub at: Duration,
     pub objects: BTreeMap<String, Bytes>,
 }
 
-/// What the checkers get.
+/// The bucket's current content and the observations that the checkers examine.
 #[derive(Clone, Default)]
 pub(crate) struct Seen {
     pub content: Content,
     pub samples: Vec<Content>,
     /// When each object was first deleted.
     pub deleted: BTreeMap<String, Duration>,
-    /// The first upload of something that its sender could still lose, or under a name that had other bytes.
+    /// Describes the first illegal upload: of log data that its sender had not fsynced, or of different bytes under an
+    /// existing name.
     pub wrong_upload: Option<String>,
 }
 
@@ -51,7 +52,7 @@ pub(crate) struct SimBucket {
 struct State {
     seen: Seen,
     random: Stream,
-    /// Each with its end.
+    /// The active faults, each with the time at which it ends.
     faults: Vec<(BucketFault, Duration)>,
     is_unreachable: bool,
 }
@@ -62,16 +63,16 @@ impl SimBucket {
         Arc::new(SimBucket { agenda, trace, state: Mutex::new(state) })
     }
 
-    /// Another bucket with this content, and without faults.
+    /// Creates another bucket with this content and no faults.
     pub(crate) fn copy(&self, content: Content) -> Arc<SimBucket> {
         let copy = SimBucket::new(self.lock().random.clone(), self.agenda.clone(), self.trace.clone());
         copy.lock().seen.content = content;
         copy
     }
 
-    /// The bucket as one process sees it.
+    /// Returns the bucket client for one process.
     pub(crate) fn door(self: &Arc<Self>, node: NodeId, life: Life, drive: Arc<Drive>) -> Arc<dyn Bucket> {
-        Arc::new(Door { bucket: self.clone(), node, life, drive })
+        Arc::new(BucketClient { bucket: self.clone(), node, life, drive })
     }
 
     pub(crate) fn disturb(&self, fault: BucketFault, lasts: Duration) {
@@ -82,7 +83,7 @@ impl SimBucket {
         self.lock().faults.clear();
     }
 
-    /// No request arrives any more, not even after [`SimBucket::heal`].
+    /// Makes all further requests hang, even after [`SimBucket::heal`].
     pub(crate) fn make_unreachable(&self) {
         self.lock().is_unreachable = true;
     }
@@ -97,7 +98,7 @@ impl SimBucket {
 }
 
 impl State {
-    /// The fault that befalls a request.
+    /// Picks one of the active faults for a request, if there is any.
     fn fault(&mut self, now: Duration) -> Option<BucketFault> {
         self.faults.retain(|(_, until)| *until > now);
         (!self.faults.is_empty()).then(|| self.random.pick(&self.faults).0)
@@ -142,7 +143,7 @@ impl State {
         Ok(bytes.into())
     }
 
-    /// The pages go backwards.
+    /// Returns one page of a listing and the continuation token. Names are in descending order.
     fn list(&self, prefix: &str, before: Option<String>) -> (Vec<Listed>, Option<String>) {
         let is_due = |name: &String| name.starts_with(prefix) && before.as_ref().is_none_or(|before| name < before);
         let page = self.seen.content.objects.iter().rev().filter(|(name, _)| is_due(name)).take(PAGE);
@@ -154,14 +155,14 @@ impl State {
     }
 }
 
-struct Door {
+struct BucketClient {
     bucket: Arc<SimBucket>,
     node: NodeId,
     life: Life,
     drive: Arc<Drive>,
 }
 
-impl Door {
+impl BucketClient {
     fn call<T: Send + 'static>(
         &self,
         (what, name): (&'static str, &str),
@@ -205,17 +206,18 @@ fn lost() -> BucketError {
     BucketError::Unavailable("the connection was reset".to_owned())
 }
 
-/// A log position up to which an object of this name holds the log, as far as the name says.
-fn reach_of(name: &str) -> Option<u64> {
+/// Parses from an object's name a commit log position up to which the object holds the log. Backups and retention
+/// policies have none.
+fn log_end_of(name: &str) -> Option<u64> {
     let mut parts = name.rsplit('/');
     let mut numbers = parts.next()?.split('-');
     let kind = parts.next()?;
     numbers.nth(usize::from(kind == "tail")).filter(|_| !["backup", "charter"].contains(&kind))?.parse().ok()
 }
 
-impl Bucket for Door {
+impl Bucket for BucketClient {
     fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BucketCall<'a, ()> {
-        if reach_of(name).is_some_and(|end| self.drive.ledger().has_hole_before(end, &self.drive)) {
+        if log_end_of(name).is_some_and(|end| self.drive.ledger().has_hole_before(end, &self.drive)) {
             self.bucket.lock().seen.wrong_upload.get_or_insert(format!("{name} was sent before its log was fsynced"));
         }
         let own = name.to_owned();

@@ -1,7 +1,8 @@
-//! Planted bugs, the scenarios that must find them, and the checkers that must name them.
+//! Planted bugs (canaries): deliberately wrong code in the product, behind a switch. This module lists the scenario
+//! that must find each one, and the checkers that must report it.
 //!
-//! Two of them prove the simulator rather than a checker: the pipeline canary is a run that fails by design and must be
-//! reported as failed, the determinism canary lets a run draw real entropy, which a second run must show.
+//! Two of them test the simulator and not a checker. `FailOnPurpose` makes a run fail, and the failure must be
+//! reported. `RealEntropy` makes a run nondeterministic, and a second execution must reveal that.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -31,17 +32,17 @@ use crate::workload::pop::checkers as pop;
 use crate::workload::rights::{GRANTED, RIGHTS};
 use crate::workload::tier;
 
-/// Seeds within which a planted bug has to be found.
+/// The number of seeds within which a planted bug has to be found.
 pub const SEEDS_MAX: u64 = 50;
 
-/// One planted bug.
+/// A deliberately planted bug, with the scenario and the checkers that must find it.
 #[derive(Clone, Copy, Debug)]
 pub struct Planted {
-    /// The switch.
+    /// The switch that enables the bug in the product.
     pub canary: Canary,
-    /// The scenario that finds it.
+    /// The name of the scenario that must find the bug.
     pub scenario: &'static str,
-    /// The checkers that may report it.
+    /// The checkers that may report the bug. A failure from any other checker does not count as finding it.
     pub checkers: &'static [&'static str],
 }
 
@@ -61,7 +62,7 @@ const FREED: &str = "a freed disk takes messages again";
 const AS_DECIDED: &str = "a transaction takes effect exactly as first decided";
 const ENDS_ONCE: &str = "a transaction ends once in the log";
 const COUNTED: &str = "back-checks are counted";
-const HEARD: &str = "only back-checks that are sent count";
+const CHECK_SENT: &str = "only back-checks that are sent count";
 const PROGRESS: &str = "transaction progress is behind the durable log";
 const ROUTES_MATCH: &str = "routes match the brokers' topics";
 const MATCHES: &str = "a filtered group gets exactly what matches";
@@ -79,7 +80,7 @@ const fn row(canary: Canary, scenario: &'static str, checkers: &'static [&'stati
 const COMMITTED: &str = "only what is consumed is committed";
 const CONSUMED: &str = "a group consumes everything";
 
-/// All planted bugs. One that two scenarios must find has two rows.
+/// All planted bugs. A bug that two scenarios must find is listed twice.
 pub const ALL: &[Planted] = &[
     row(Canary::AcknowledgeBeforeSync, "store_power_cut", &[KEPT, DURABLE_FIRST]),
     row(Canary::AcknowledgeBeforeSync, "broker_power_cut", &[KEPT, DURABLE_FIRST]),
@@ -105,7 +106,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::WaitingPullKeepsRight, "revocation", &[RIGHTS]),
     row(Canary::MessageOfAnyTopic, "revocation", &[RIGHTS]),
     row(Canary::ReplicationForAll, "revocation", &[RIGHTS]),
-    // The last look that every run gets.
+    // Bugs for the final checks that every run gets.
     row(Canary::AnswerNamesFirstQueue, "slave_topics_again", &["the reference model explains the history"]),
     row(Canary::RebuiltWithoutTag, "broker_kill", &[SOUND]),
     row(Canary::ExpiredSegmentsHeld, "replication_expired", &["nothing piles up"]),
@@ -115,7 +116,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::NoBallast, "disk_too_small", &["a broker makes room for itself", "a broker starts", COPIED]),
     row(Canary::DueKeepsDiskFull, "disk_too_small_due", &["a broker makes room for itself"]),
     row(Canary::QueueFileExpiresEarly, "disk_too_small", &[OLDEST_GO]),
-    // Damage, promotion, and what slaves keep.
+    // Bugs in the handling of corruption, in promotions, and in the data that slaves keep.
     row(Canary::TornPropertiesKept, "store_torn", &[WHOLE]),
     row(Canary::CutOffMasterLocks, "ordered_promotion", &[HOLDER, "a queue has one owner"]),
     row(Canary::OldMasterNotTold, "superseded_master", &[KEPT]),
@@ -136,7 +137,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::KeptOffsetsForgotten, "slave_reads", &["what is committed at a slave stays"]),
     row(Canary::TimerTooEarly, "clock_jumps", &["timed messages are not early by their broker's clock"]),
     row(Canary::TimerForgetsCopies, "promotion_waiting", &["timed messages come once"]),
-    // The product's own assertions may see it first.
+    // The product's own assertions may catch this bug before a checker does.
     row(Canary::QueuesAheadOfLog, "store_stalled", &[AGREE, WHOLE, KEPT, DENSE, PANIC]),
     row(Canary::ShowUnsynced, "stalled_power_cut", &[EARLY, DENSE, DURABLE_FIRST]),
     row(Canary::AcknowledgeOnTimeOut, "stalled_power_cut", &[KEPT, DENSE, DURABLE_FIRST]),
@@ -145,7 +146,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::FullForEver, "freed_disk", &[FREED]),
     row(Canary::LostWakeUp, "long_poll", &["who waits is told"]),
     row(Canary::LateCommitCounts, "members", &[OFFSETS]),
-    // Filters.
+    // Bugs in message filtering.
     row(Canary::UnmatchedSkipsAhead, "filters", &[MATCHES]),
     row(Canary::WokenUnfiltered, "filters", &[MATCHES]),
     row(Canary::ReplyGoesBack, "requests", &["requests are answered"]),
@@ -186,7 +187,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::LockForEver, "locks", &["locks come free"]),
     row(Canary::AnybodyUnlocks, "locks", &[HOLDER]),
     row(Canary::LockEndsWithConnection, "locks", &[HOLDER]),
-    // Order.
+    // Bugs that break the order of messages.
     row(Canary::LocksNotSaved, "locks", &[HOLDER]),
     row(Canary::LocksNotSaved, "client_ordered", &["a queue has one owner"]),
     row(Canary::PromotedLocksAtOnce, "ordered_promotion", &["a queue has one owner", HOLDER]),
@@ -229,7 +230,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::HalvesApart, "transactions", &[AS_DECIDED, ENDS_ONCE, COUNTED, PROGRESS]),
     row(Canary::NoGivenUpTopic, "transactions", &[AS_DECIDED]),
     row(Canary::ProgressBeforeSync, "transactions_async", &[PROGRESS]),
-    row(Canary::BackCheckNotSent, "half_message_back_check", &[HEARD]),
+    row(Canary::BackCheckNotSent, "half_message_back_check", &[CHECK_SENT]),
     row(Canary::ChangedQueuesIgnored, "route_changes", &[ROUTES_MATCH]),
     row(Canary::ChangedQueuesIgnored, "nameserver_model", &["a NameServer answers as its reference model"]),
     row(Canary::UnaskedCounts, "transactions_group_gone", &[AS_DECIDED]),
@@ -375,36 +376,37 @@ pub const ALL: &[Planted] = &[
     row(Canary::LeaveNotNotified, "member_heartbeats", &["members are notified of each change and of nothing else"]),
 ];
 
-/// Whether an assertion of the product may be what finds a planted bug. The others have to reach their checkers.
+/// Whether a planted bug may be found by an assertion of the product. For all other bugs the assertions are muted, so
+/// that a checker has to find them.
 pub(crate) fn may_panic(canary: Canary) -> bool {
     ALL.iter().any(|planted| planted.canary == canary && planted.checkers.contains(&PANIC))
 }
 
-/// What reports a run that differs from itself.
+/// The checker name under which a nondeterministic run is reported.
 pub const REPLAY: &str = "a run repeats itself";
 
-/// What became of the hunt for a planted bug.
+/// The result of a hunt: running seed after seed with a planted bug enabled, until a checker reports it.
 #[derive(Clone, Debug, Serialize)]
 pub struct Hunt {
-    /// The planted bug.
+    /// The name of the planted bug.
     pub canary: String,
-    /// The scenario.
     pub scenario: &'static str,
-    /// Whether the right checker reported it.
+    /// Whether one of the expected checkers reported the bug.
     pub found: bool,
     /// The last seed that was run, plus one.
     pub seeds: u64,
-    /// Processor time of all of them, in milliseconds.
+    /// The CPU time of all runs of the hunt, in milliseconds.
     pub cpu_ms: u64,
-    /// The checker that reported it, or what another one said.
+    /// The checker that reported the bug. If only an unexpected checker failed, this is that run's result line.
     pub by: String,
 }
 
-/// The last [`table`] of all hunts. One that is out of date only makes hunts longer. `sim select` writes it anew.
+/// The checked-in [`table`] of the seeds that last found each planted bug. A stale table only makes the search longer.
+/// `sim select` rewrites it.
 pub const KEPT_TABLE: &str = include_str!("../canaries.txt");
 
 impl Planted {
-    /// The seed that found it, by an earlier [`table`].
+    /// Looks up the seed that found this bug in an earlier [`table`].
     fn seed_in(&self, table: &str) -> Option<u64> {
         let name = format!("{:?}", self.canary);
         let mut rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
@@ -412,8 +414,8 @@ impl Planted {
         row.get(2)?.parse::<u64>().ok()?.checked_sub(1)
     }
 
-    /// Runs `first` and then the seeds below [`SEEDS_MAX`] with the bug on, until one of its checkers reports it. A bug that has
-    /// needed many seeds gets twice as many. `binary` is the simulator.
+    /// Runs seeds with the bug enabled until one of its checkers reports it: `first`, and then those below
+    /// [`SEEDS_MAX`], or below twice `first` if that is more. `binary` is the simulator executable.
     pub fn hunt(&self, binary: &Path, first: u64) -> Hunt {
         let on = BTreeSet::from([self.canary]);
         let mut hunt = Hunt {
@@ -452,41 +454,42 @@ fn reported(run: &ChildRun) -> Option<String> {
     (!run.passed).then(|| run.checker().unwrap_or("no checker").to_owned())
 }
 
-/// Hunts all planted bugs, or those whose names contain `only`, `jobs` at a time. `tell` hears of each as it ends; they
-/// are returned in the order of [`ALL`]. A hunt begins with the seed that an `earlier` [`table`] names, else with 0.
-pub fn hunt_all(binary: &Path, only: &str, earlier: &str, jobs: usize, tell: &(dyn Fn(&Hunt) + Sync)) -> Vec<Hunt> {
-    let wanted: Vec<&Planted> = ALL.iter().filter(|planted| format!("{:?}", planted.canary).contains(only)).collect();
-    let hunts = Mutex::new(vec![None; wanted.len()]);
-    in_parallel(jobs, wanted.len(), &|index| {
-        let hunt = wanted[index].hunt(binary, wanted[index].seed_in(earlier).unwrap_or(0));
-        tell(&hunt);
+/// Searches for each planted bug whose name contains `only`, `jobs` at a time, and returns the results in the order of
+/// [`ALL`]. `on_hunt` is called as each search ends. A search begins with the seed that the `earlier` [`table`] lists,
+/// or else with 0.
+pub fn hunt_all(binary: &Path, only: &str, earlier: &str, jobs: usize, on_hunt: &(dyn Fn(&Hunt) + Sync)) -> Vec<Hunt> {
+    let selected: Vec<&Planted> = ALL.iter().filter(|planted| format!("{:?}", planted.canary).contains(only)).collect();
+    let hunts = Mutex::new(vec![None; selected.len()]);
+    in_parallel(jobs, selected.len(), &|index| {
+        let hunt = selected[index].hunt(binary, selected[index].seed_in(earlier).unwrap_or(0));
+        on_hunt(&hunt);
         hunts.lock().unwrap_or_else(std::sync::PoisonError::into_inner)[index] = Some(hunt);
         true
     });
     hunts.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner).into_iter().flatten().collect()
 }
 
-/// What was made of the plan in which a planted bug was found.
+/// The result of shrinking the plan in which a planted bug was found.
 #[derive(Clone, Debug, Serialize)]
 pub struct Small {
-    /// The planted bug.
+    /// The name of the planted bug.
     pub canary: String,
-    /// The scenario.
     pub scenario: &'static str,
-    /// Faults in the small plan, and in the one that the seed gave.
+    /// The number of faults in the shrunk plan, and in the original one.
     pub faults: [usize; 2],
-    /// Operations of clients that the plan holds, before and after as well.
+    /// The number of client operations in the shrunk plan, and in the original one.
     pub operations: [usize; 2],
-    /// Runs it took.
+    /// The number of runs that shrinking took.
     pub runs: usize,
-    /// Processor time of them, in milliseconds.
+    /// The CPU time that shrinking took, in milliseconds.
     pub cpu_ms: u64,
 }
 
-/// Processor time for one plan, in milliseconds.
+/// The CPU time budget for shrinking one plan, in milliseconds.
 const SHRINK_CPU_MS: u64 = 60_000;
 
-/// Makes the plan small in which `hunt` found its bug; `None` if it found nothing, or its plan does not fail by itself.
+/// Shrinks the plan in which `hunt` found its bug. Returns `None` if it found nothing, or if a single run of the plan
+/// does not fail.
 pub fn make_small(binary: &Path, hunt: &Hunt) -> Option<Small> {
     let planted = ALL.iter().find(|planted| {
         hunt.found && planted.scenario == hunt.scenario && format!("{:?}", planted.canary) == hunt.canary
@@ -503,7 +506,7 @@ pub fn make_small(binary: &Path, hunt: &Hunt) -> Option<Small> {
     Some(Small { canary: hunt.canary.clone(), scenario: hunt.scenario, faults, operations, runs, cpu_ms })
 }
 
-/// The table of all small plans, with a line of medians below it.
+/// Formats the shrunk plans as a table, with a last line of medians.
 pub fn table_of_small(all: &[Small]) -> String {
     let mut text = format!(
         "{:<24} {:<24} {:>9} {:>14} {:>6} {:>8}\n",
@@ -528,7 +531,7 @@ pub fn table_of_small(all: &[Small]) -> String {
     )
 }
 
-/// The table of all hunts, with a line of sums below it.
+/// Formats the results of the searches for planted bugs as a table, with a last line of totals.
 pub fn table(hunts: &[Hunt]) -> String {
     let mut text = format!("{:<24} {:<24} {:>5} {:>8}  found by\n", "planted bug", "scenario", "seeds", "cpu ms");
     for Hunt { canary, scenario, found, seeds, cpu_ms, by } in hunts {

@@ -1,4 +1,4 @@
-//! Time of one node: simulated time plus the node's own error.
+//! The clock of a simulated machine: simulated time plus the machine's clock error.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -11,28 +11,28 @@ use metaq::env::{Clock, Millis};
 use crate::agenda::Agenda;
 use crate::marks;
 
-/// The clock of a machine; it outlives processes. The wall clock can be set, swing and stand still; the oscillator, which
-/// both the wall clock and waits count on, can be too fast or too slow.
+/// The hardware clock of a simulated machine, which outlives its processes. Faults can make the wall clock jump, swing
+/// or freeze. Drift affects both the wall clock and timers.
 pub struct Oscillator {
     agenda: Arc<Agenda>,
     state: Mutex<State>,
 }
 
 struct State {
-    /// What the wall clock was set to be wrong by, in milliseconds.
+    /// The offset of the wall clock from the true time, in milliseconds.
     error_ms: i64,
-    /// The part of that which stands for time that has passed, as in a machine's sleep.
+    /// The part of `error_ms` that represents time that has really passed, as while a machine is suspended.
     passed_ms: i64,
-    /// Parts per million by which it is too fast.
+    /// How much too fast the clock runs, in parts per million.
     drift_ppm: i64,
-    /// Simulated and own monotonic time when the drift was set.
+    /// The simulated time and the machine's monotonic time at which the drift was set.
     since: (Duration, Duration),
     swing: Option<Swing>,
-    /// The wall-clock time at which it stands still.
+    /// The time that the wall clock shows while it is frozen.
     frozen: Option<Millis>,
 }
 
-/// An error that comes and goes.
+/// A periodic error of the wall clock.
 #[derive(Clone, Copy)]
 struct Swing {
     most_ms: i64,
@@ -41,7 +41,7 @@ struct Swing {
 }
 
 impl Swing {
-    /// A triangle: 0, up to the most, through 0 down to the opposite, and back.
+    /// The error follows a triangle wave: from 0 up to `most_ms`, down to `-most_ms`, and back to 0.
     fn error_ms(&self, now: Duration) -> i64 {
         let period = self.period.as_millis().max(4) as i64;
         let at = now.saturating_sub(self.since).as_millis() as i64 % period;
@@ -56,7 +56,7 @@ impl Swing {
 }
 
 impl Oscillator {
-    /// A good one whose wall clock is wrong by `error_ms`.
+    /// Creates a clock without drift, whose wall time is off by `error_ms`.
     pub fn new(agenda: Arc<Agenda>, error_ms: i64) -> Oscillator {
         let since = (agenda.now(), agenda.now());
         let state = State { error_ms, passed_ms: 0, drift_ppm: 0, since, swing: None, frozen: None };
@@ -72,14 +72,14 @@ impl Oscillator {
         }
     }
 
-    /// Lets time pass that no wait notices.
+    /// Advances the wall clock and the steady clock but no timer, as when a machine was suspended.
     pub fn pass(&self, millis: i64) {
         self.shift(millis);
         let mut state = self.lock();
         state.passed_ms = state.passed_ms.saturating_add(millis);
     }
 
-    /// From now on it is too fast by so many parts per million, or too slow.
+    /// Makes the clock run too fast by `ppm` parts per million from now on, or too slow if `ppm` is negative.
     pub fn drift(&self, ppm: i64) {
         let now = self.agenda.now();
         let mut state = self.lock();
@@ -87,19 +87,20 @@ impl Oscillator {
         state.drift_ppm = ppm;
     }
 
-    /// The wall clock's error swings between plus and minus `most_ms`, once in every `period`; 0 ends that.
+    /// Makes the wall clock's error swing between plus and minus `most_ms`, once per `period`. A `most_ms` of 0 ends
+    /// the swing.
     pub fn swing(&self, most_ms: i64, period: Duration) {
         let since = self.agenda.now();
         self.lock().swing = (most_ms != 0).then_some(Swing { most_ms, period, since });
     }
 
-    /// The wall clock stands still, or goes on again where it would be by now.
+    /// Freezes or unfreezes the wall clock. When unfrozen, it jumps to the time that it would have reached.
     pub fn freeze(&self, frozen: bool) {
         let now = self.now();
         self.lock().frozen = frozen.then_some(now);
     }
 
-    /// Wall-clock time as this machine believes it.
+    /// The time that this machine's wall clock shows, with all its errors.
     pub fn now(&self) -> Millis {
         let now = self.agenda.now();
         let state = self.lock();
@@ -120,7 +121,7 @@ impl Oscillator {
         self.lock().monotonic(self.agenda.now())
     }
 
-    /// How much simulated time passes while this machine counts `duration`.
+    /// How much simulated time passes while this machine's drifting clock advances by `duration`.
     fn wait_for(&self, duration: Duration) -> Duration {
         let ppm = self.lock().drift_ppm;
         if ppm == 0 {
@@ -128,7 +129,7 @@ impl Oscillator {
         }
         marks::mattered("clock_drift");
         let nanos = duration.as_nanos() as i128 * 1_000_000 / (1_000_000 + i128::from(ppm)).max(1);
-        // One more, so that the machine itself finds the time passed.
+        // Round up, so that the full duration has passed by the machine's own clock.
         Duration::from_nanos(nanos as u64 + 1)
     }
 
@@ -149,11 +150,11 @@ impl State {
 }
 
 thread_local! {
-    /// The clocks of all machines, for timers that know only on which machine they run.
+    /// The clock of each machine. ractor's timers look theirs up here, since they know only which machine they run on.
     static MACHINES: RefCell<BTreeMap<madsim::task::NodeId, Arc<Oscillator>>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-/// Lets ractor's timers on `machine` go as fast as its clock does.
+/// Makes ractor's timers on `machine` drift with its clock.
 pub fn pace_timers(machine: madsim::task::NodeId, oscillator: Arc<Oscillator>) {
     async_std::set_pace(paced);
     MACHINES.with_borrow_mut(|machines| machines.insert(machine, oscillator));
@@ -164,13 +165,12 @@ fn paced(duration: Duration) -> Duration {
     oscillator.map_or(duration, |oscillator| oscillator.wait_for(duration))
 }
 
-/// The clock that a process sees.
+/// The [`Clock`] that a simulated process uses.
 pub struct SimClock {
     oscillator: Arc<Oscillator>,
 }
 
 impl SimClock {
-    /// The clock of the machine that has this oscillator.
     pub fn new(oscillator: Arc<Oscillator>) -> SimClock {
         SimClock { oscillator }
     }

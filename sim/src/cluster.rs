@@ -1,4 +1,4 @@
-//! NameServers and brokers as the product has them, on simulated machines.
+//! Runs the product's NameServers and brokers on simulated machines.
 
 use std::collections::BTreeMap;
 use std::future::pending;
@@ -29,80 +29,77 @@ use crate::replicas::quorum::QuorumWatch;
 use crate::world::{NodeId, World};
 use crate::{security, sometimes};
 
-/// Where NameServers listen.
 pub const NAMESERVER_PORT: u16 = 9876;
-/// Where brokers listen.
 pub const BROKER_PORT: u16 = 10_911;
-/// Where masters serve slaves.
+/// The port at which masters accept replication connections from slaves.
 pub const HA_PORT: u16 = 10_912;
-/// Where brokers serve gRPC, in plans that need it.
+/// The brokers' gRPC port, which is open only in plans with workloads.
 pub const GRPC_PORT: u16 = 8081;
-/// The id of the first master that lost its place.
+/// The broker id that the first demoted master gets when it returns as a slave.
 const OLD_MASTER_ID: u64 = 9;
-/// How long a broker that was just started may take until it serves.
+/// The time within which a broker must serve requests after its start.
 pub const START_LIMIT: Duration = Duration::from_secs(30);
-/// How long a broker that is asked to stop may take.
+/// The time within which a broker must finish a clean shutdown.
 pub const STOP_LIMIT: Duration = Duration::from_secs(30);
-/// A process that ended by itself is started again after this long, as a service manager does.
+/// The delay after which a process that exited by itself is restarted, as a service manager would do.
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
-/// Where brokers have their stores.
+/// The root folder of each broker's store.
 pub const STORE: &str = "/data/store";
-/// The topic of all scenarios.
+/// The topic that scenarios use by default.
 pub const TOPIC: &str = "orders";
-/// Its queues at each broker.
+/// The number of queues of [`TOPIC`] at each broker.
 pub const QUEUES: u32 = 4;
 /// The consumer group of most scenarios.
 pub const GROUP: &str = "billing";
-/// The group of those who read to judge.
+/// The consumer group under which the checkers read the queues back.
 pub const AUDITORS: &str = "auditors";
 
 /// A slave of one of the brokers.
 #[derive(Clone, Copy, Debug)]
 pub struct Slave {
-    /// Its machine.
+    /// The slave's machine.
     pub node: NodeId,
-    /// Whose slave: the broker's index.
+    /// The index of the slave's master in [`Cluster::brokers`].
     pub broker: usize,
-    /// Its broker id.
+    /// The slave's `brokerId`.
     pub id: u64,
 }
 
-/// A cluster. Everything runs from its start on.
+/// A running simulated cluster of NameServers, masters and slaves.
 #[derive(Clone)]
 pub struct Cluster {
-    /// Where it runs.
     pub world: World,
     /// The administrator's machine.
     pub admin: NodeId,
     /// Machines of the NameServers.
     pub nameservers: Vec<NodeId>,
-    /// Machines of the brokers: of their masters.
+    /// The machine of each broker's master.
     pub brokers: Vec<NodeId>,
     /// Machines of all slaves.
     pub slaves: Vec<Slave>,
     /// The settings all brokers share.
     pub config: BrokerConfig,
     groups: Vec<String>,
-    /// Whether NameServers are called by name.
+    /// Whether NameServers are addressed by host name instead of IP address.
     named: bool,
     /// Whether the plan has workloads, which need gRPC.
     has_workloads: bool,
-    /// The settings of the bucket, if the plan has one.
+    /// The brokers' object storage settings, if the plan uses a bucket.
     tiering: String,
     record_hours: Option<String>,
-    /// By broker; shared with all clones.
+    /// For each broker, the machines that may be acting as its master. All clones of the cluster share this.
     masters: Arc<[Mutex<Masters>]>,
     quorum: Arc<Mutex<QuorumWatch>>,
 }
 
 impl Cluster {
-    /// The plan's machines with NameServers and brokers, all started, and the topic made on every broker.
+    /// Creates the plan's machines, starts their NameServers and brokers, and creates the topic on every broker.
     pub async fn start(world: &World, plan: &Plan) -> Cluster {
         Cluster::start_with(world, plan, &[]).await
     }
 
-    /// The same on machines that have these files in `/data`: path and content.
+    /// Like [`Cluster::start`], but first writes `files` (path and content) to each machine's disk.
     pub async fn start_with(world: &World, plan: &Plan, files: &[(&str, &[u8])]) -> Cluster {
         let roster = plan.roster();
         let machine = |name: &String| {
@@ -179,7 +176,8 @@ impl Cluster {
         cluster
     }
 
-    /// What clients need of a cluster whose machines somebody else runs. `brokers` are the present masters.
+    /// Describes a cluster whose servers the caller starts, so that clients can use it. `brokers` are the current
+    /// masters.
     pub(crate) fn seen(world: &World, plan: &Plan, nameservers: Vec<NodeId>, brokers: Vec<NodeId>) -> Cluster {
         Cluster {
             world: world.clone(),
@@ -198,13 +196,13 @@ impl Cluster {
         }
     }
 
-    /// The machines of all brokers, slaves among them.
+    /// The machines of all masters and slaves.
     pub fn members(&self) -> Vec<NodeId> {
         let slaves = self.slaves.iter().map(|slave| slave.node).filter(|slave| !self.brokers.contains(slave));
         self.brokers.iter().copied().chain(slaves).collect()
     }
 
-    /// The master's machine is lost for good, and a slave goes on in its place.
+    /// Kills the master for good and wipes its disk, then restarts `slave` as the new master.
     pub async fn replace_by(&mut self, slave: Slave) {
         let lost = self.brokers[slave.broker];
         let node = slave.node;
@@ -226,17 +224,19 @@ impl Cluster {
         self.make_topic(slave.broker).await;
     }
 
-    /// Who may take the messages of broker `index`, as far as promotions have told.
+    /// The machines that may be acting as the master of broker `index`, according to the promotions so far.
     pub fn masters(&self, index: usize) -> MutexGuard<'_, Masters> {
         self.masters[index].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The checker of replicas. A story tells it of promotions, and when it changes `inSyncReplicas`.
+    /// The checker that acknowledged messages are on enough replicas. A scenario must report promotions and changes of
+    /// `inSyncReplicas` to it.
     pub(crate) fn quorum(&self) -> MutexGuard<'_, QuorumWatch> {
         self.quorum.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A slave has become the master while it ran, and is from its next start on. The old master comes back as a slave.
+    /// Records that a running slave was promoted. From their next starts on, it runs as the master and the old master
+    /// as a slave.
     pub fn promoted(&mut self, slave: Slave) {
         let id = self.slaves.iter().map(|other| other.id + 1).fold(OLD_MASTER_ID, u64::max);
         let old = Slave { node: self.brokers[slave.broker], broker: slave.broker, id };
@@ -250,26 +250,27 @@ impl Cluster {
         self.slaves.push(old);
     }
 
-    /// A master that does not wait for its slaves takes with it what they do not have.
+    /// Records in the history that messages may be lost, unless the master is a SYNC_MASTER, whose slaves have all
+    /// acknowledged ones.
     fn master_changes(&self) {
         if self.config.broker_role != BrokerRole::SyncMaster {
             self.world.history().add(NodeId::WORLD, Event::MayLose);
         }
     }
 
-    /// Starts a dead machine as the master of broker `index`, whatever it is meant to be and will be at its next start.
+    /// Starts a dead machine as the master of broker `index`. Later starts use its configured role again.
     pub fn boot_once_as_master(&self, node: NodeId, index: usize) {
         self.world.restart(node);
         run_broker(&self.world, node, self.settings_of(index));
     }
 
-    /// Starts a dead machine with the settings of this slave, whatever it is meant to be and will be at its next start.
+    /// Starts a dead machine with the settings of this slave. Later starts use its configured role again.
     pub fn boot_once_as_slave(&self, slave: Slave) {
         self.world.restart(slave.node);
         run_broker(&self.world, slave.node, self.settings_of_slave(&slave));
     }
 
-    /// Addresses of the NameServers, by name or by number.
+    /// The addresses of the NameServers, with host names or IP addresses as the plan chooses.
     pub fn nameserver_addresses(&self) -> Vec<String> {
         let host = |node: &NodeId| match self.named {
             true => self.world.name(*node),
@@ -278,7 +279,6 @@ impl Cluster {
         self.nameservers.iter().map(|node| format!("{}:{NAMESERVER_PORT}", host(node))).collect()
     }
 
-    /// A broker's name.
     pub fn broker_name(&self, index: usize) -> String {
         broker_name(index)
     }
@@ -290,11 +290,11 @@ impl Cluster {
         settings
     }
 
-    /// Those of a master.
+    /// The settings of the master of broker `index`.
     pub(crate) fn settings_of(&self, index: usize) -> BrokerSettings {
         let mut settings = BrokerSettings::from(self.config_of(index));
         if self.has_workloads {
-            // Short leases keep runs short.
+            // A short minimum invisible time keeps runs short.
             let lines = format!("grpcServerPort={GRPC_PORT}\nminInvisibleTimeMillsForRecv=1000\n{}", self.tiering);
             settings.apply(&lines).expect("these are good settings");
         }
@@ -312,7 +312,7 @@ impl Cluster {
         config
     }
 
-    /// Makes the topic on a broker, as an administrator would.
+    /// Creates the topic on a broker with an admin request.
     pub async fn make_topic(&self, index: usize) {
         let request = Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&UpdateAndCreateTopic {
             topic: TOPIC.into(),
@@ -331,7 +331,7 @@ impl Cluster {
         }
     }
 
-    /// Asks a broker as an administrator does, again until it answers; it has to agree.
+    /// Sends an admin request to a broker's master, and retries until it responds. An error response is a violation.
     pub async fn ask(&self, index: usize, command: Command) -> Result<Command, Violation> {
         let address = format!("{}:{BROKER_PORT}", self.world.ip(self.brokers[index]));
         let mut remote = Remote::new(self.world.env(self.admin), address);
@@ -339,7 +339,8 @@ impl Cluster {
         while self.world.now() < deadline {
             match remote.call(command.clone(), Duration::from_secs(3)).await {
                 Ok(answer) if answer.code == response::SUCCESS => return Ok(answer),
-                // The first master of a new group asks the others for their users before it accepts any.
+                // The first master of a new replica group rejects new users until it has fetched those of the other
+                // groups.
                 Ok(answer) if answer.remark.as_ref().is_some_and(|remark| remark.contains("has yet to learn")) => {
                     self.world.sleep(Duration::from_millis(50)).await;
                 }
@@ -353,7 +354,8 @@ impl Cluster {
         Err(Violation::new("a broker starts", "it does not answer"))
     }
 
-    /// A pull as an administrator does it, again until it is answered; `None` if there is nothing more, or no such topic.
+    /// Sends a pull from the admin machine, and retries on errors. Returns `None` if there are no further messages, or
+    /// the topic does not exist.
     pub async fn read(&self, index: usize, pull: Command) -> Result<Option<Command>, Violation> {
         let address = format!("{}:{BROKER_PORT}", self.world.ip(self.brokers[index]));
         let mut remote = Remote::new(self.world.env(self.admin), address);
@@ -375,18 +377,19 @@ impl Cluster {
         (0..self.brokers.len()).flat_map(|index| self.queues_of(index)).collect()
     }
 
-    /// Those at one broker.
+    /// The topic's queues at one broker.
     pub fn queues_of(&self, index: usize) -> Vec<Queue> {
         (0..QUEUES).map(|id| Queue::new(&self.broker_name(index), TOPIC, id)).collect()
     }
 
-    /// The queues of a group for messages that were handed back.
+    /// The queues of a consumer group's retry topic, one per broker.
     pub fn retry_queues(&self, group: &str) -> Vec<Queue> {
         let topic = format!("%RETRY%{group}");
         (0..self.brokers.len()).map(|index| Queue::new(&self.broker_name(index), &topic, 0)).collect()
     }
 
-    /// The machines of brokers, slaves among them, that a NameServer names for the topic; `None` if it does not answer.
+    /// The machine names of the masters and slaves in one NameServer's route for the topic. Returns `None` if the
+    /// request fails.
     pub async fn brokers_known_to(&self, nameserver: usize) -> Option<Vec<String>> {
         let address = self.nameserver_addresses()[nameserver].clone();
         let at = |node: &NodeId| (format!("{}:{BROKER_PORT}", self.world.ip(*node)), self.world.name(*node));
@@ -406,7 +409,7 @@ impl Cluster {
         known
     }
 
-    /// Reads all queues from their beginning, as the last word on what is stored.
+    /// Reads all queues from their beginning, so that the history records which messages are finally stored.
     pub async fn find_all(&self) {
         for queue in self.queues() {
             if let Err(error) = self.find(queue.clone()).await {
@@ -415,7 +418,8 @@ impl Cluster {
         }
         for queue in self.groups.iter().flat_map(|group| self.retry_queues(group)) {
             match self.find(queue.clone()).await {
-                // Nothing was handed back there, or it is lost, which a checker sees.
+                // Without a route, no message was sent back to this retry topic, or the topic is lost, which a checker
+                // reports.
                 Ok(()) | Err(ClientError::NoRoute) => {}
                 Err(error) => {
                     self.world.violated(Violation::new("queues can be read", format!("{queue}: {error:?}")));
@@ -427,7 +431,7 @@ impl Cluster {
         }
     }
 
-    /// Some messages of each queue are found by key, id and time too.
+    /// Checks that some messages of each queue can also be found by key, id and time.
     async fn look_up(&self) -> Result<(), Violation> {
         let mut random = self.world.random("look up");
         for (index, broker) in self.brokers.iter().enumerate() {
@@ -467,7 +471,8 @@ fn run_nameserver(world: &World, node: NodeId, settings: NameServerSettings) {
     });
 }
 
-/// Runs a broker. It must start, whatever happened to its store before, and keep running until it is asked to stop.
+/// Runs a broker. The broker must start, whatever happened to its store before, and keep running until it is asked to
+/// stop.
 fn run_broker(world: &World, node: NodeId, settings: BrokerSettings) {
     let env = crate::ledger::watch(world, node, &settings.config);
     let world = world.clone();
@@ -499,8 +504,8 @@ fn run_broker(world: &World, node: NodeId, settings: BrokerSettings) {
     });
 }
 
-/// With what requests changed while the broker last ran, as the command takes it. What it is to its group is said by
-/// whoever starts it.
+/// Applies the settings that admin requests saved during the broker's earlier runs, as `metaq` does at a start. The
+/// caller's role and broker id are kept.
 fn with_changes(world: &World, node: NodeId, env: &Env, mut changed: BrokerSettings) -> anyhow::Result<BrokerSettings> {
     let config = &changed.config;
     let text = SettingsFile::read_if_there(&*env.disk, &config.settings_path())?;
@@ -513,7 +518,7 @@ fn with_changes(world: &World, node: NodeId, env: &Env, mut changed: BrokerSetti
     Ok(changed)
 }
 
-/// Why a broker failed; `None` once it is asked to stop.
+/// Waits until the broker fails or is asked to stop. Returns the reason of the failure, or `None` for a stop.
 pub(crate) async fn failure_before_stop(
     running: &BrokerHandle,
     asked_to_stop: oneshot::Receiver<()>,
@@ -524,8 +529,8 @@ pub(crate) async fn failure_before_stop(
     }
 }
 
-/// A process has ended by itself: a broken promise, unless its disk is to blame. A disk that may have lost anything is
-/// replaced then.
+/// Handles a process that exited by itself. The exit is a violation unless a disk fault excuses it, in which case the
+/// process is restarted. A disk that has ignored fsyncs is wiped first.
 pub(crate) fn ended(world: &World, node: NodeId, violation: Violation) {
     let doubted = world.disk(node).has_lied();
     if !doubted && !world.is_excused(node) {

@@ -1,4 +1,5 @@
-//! Every image that a power cut can leave, for short sequences of operations of the store: not some of them, all.
+//! Tests recovery exhaustively: for short sequences of store operations, on every disk image that a power cut can
+//! leave.
 
 use std::cell::Cell;
 use std::future::{poll_fn, Future};
@@ -18,54 +19,54 @@ use crate::small_store::{append, by_key, maintain, options, KEY};
 use crate::testing::simulate;
 use crate::world::{NodeId, World};
 
-/// More images than this are too many for a test: make the sequence shorter.
+/// The limit of disk images per test. If a test exceeds it, shorten its sequence of steps.
 const IMAGES_MAX: usize = 3_000;
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
     /// Appends a message whose body has this many bytes.
     Append(usize),
-    /// Appends a message with a body of 8 bytes whose properties have this many.
+    /// Appends a message with a body of 8 bytes and this many bytes of properties.
     Properties(usize),
-    /// Syncs the log and so acknowledges everything.
+    /// Fsyncs the log, which acknowledges all messages so far.
     Sync,
     /// Writes queue entries to their files.
     Upkeep,
-    /// Brings everything to the device.
+    /// Makes all writes so far durable.
     Settle,
     /// Writes index entries.
     Index,
-    /// Waits until the queue table and the checkpoint are due, and saves them.
+    /// Waits until the queue table and the checkpoint are due to be saved, and saves them.
     Table,
-    /// Closes the store; nothing comes behind it.
+    /// Closes the store. This must be the last step.
     Close,
-    /// Takes a message with a body of this many bytes from a master.
+    /// Replicates a message with a body of this many bytes from a master.
     Follow(usize),
-    /// Deletes so many of the oldest segments.
+    /// Deletes this many of the oldest segments.
     Expire(usize),
-    /// Cuts the log behind so many messages.
+    /// Truncates the log to this many messages.
     Truncate(u64),
     /// Kills the process and recovers.
     Reopen,
-    /// From here on the power may also go wherever a step waits for the disk.
+    /// From this step on, the power may also be cut wherever a step waits for the disk.
     Anytime,
 }
 use Step::{Anytime, Append, Close, Expire, Follow, Index, Properties, Reopen, Settle, Sync, Table, Truncate, Upkeep};
 
-/// How far the steps have come.
+/// The bounds on the messages that recovery may find, given the steps so far.
 #[derive(Default)]
 struct Promised {
-    /// No more messages than these can be there.
+    /// The number of messages appended. Recovery cannot find more.
     appended: Cell<u64>,
-    /// These must be, but for those that have expired.
+    /// The number of messages acknowledged. Recovery must find all of them, except expired ones.
     acknowledged: Cell<u64>,
     /// The first message that cannot have expired.
-    living: Cell<u64>,
+    first_unexpired: Cell<u64>,
     anytime: Cell<bool>,
 }
 
 async fn carry_out(world: &World, node: NodeId, steps: &[Step], promised: &Promised) {
-    let Promised { appended, acknowledged, living, anytime } = promised;
+    let Promised { appended, acknowledged, first_unexpired, anytime } = promised;
     let mut env = world.env(node);
     let mut opened = open(&env, options()).await.unwrap();
     let mut master = None;
@@ -93,7 +94,7 @@ async fn carry_out(world: &World, node: NodeId, steps: &[Step], promised: &Promi
             Settle => world.disk(node).settle(),
             Index => {
                 dispatcher.drain(env.clock.now()).unwrap();
-                // Entries wait for a second before they go to the file.
+                // Index entries are buffered for a second before they are written to the file.
                 world.sleep(Duration::from_millis(1_100)).await;
                 dispatcher.drain(env.clock.now()).unwrap();
             }
@@ -104,7 +105,7 @@ async fn carry_out(world: &World, node: NodeId, steps: &[Step], promised: &Promi
             }
             Expire(count) => {
                 let min = PhysicalOffset(count as u64 * options().segment_size);
-                living.set(ends.partition_point(|end| *end <= min) as u64);
+                first_unexpired.set(ends.partition_point(|end| *end <= min) as u64);
                 assert_eq!(store.delete_oldest_segments(count).await.unwrap(), min);
             }
             Truncate(left) => {
@@ -130,7 +131,7 @@ async fn carry_out(world: &World, node: NodeId, steps: &[Step], promised: &Promi
     }
 }
 
-/// Appends a message on another machine, and gives what its log has grown by.
+/// Appends a message to a master's store on another machine, and returns the new bytes of its log.
 async fn from_master(world: &World, master: &mut Option<Opened>, message: u64, len: usize) -> Vec<u8> {
     let env = world.env(world.find("master").unwrap_or_else(|| world.add_node("master")));
     if master.is_none() {
@@ -140,7 +141,7 @@ async fn from_master(world: &World, master: &mut Option<Opened>, message: u64, l
     let from = writer.end().0;
     let mut bytes = Vec::new();
     append(&env, writer, message, len, KEY).await.unwrap();
-    // Byte by byte, since a segment may end on the way.
+    // Copy byte by byte, since the range may cross the end of a segment.
     (from..writer.end().0).for_each(|at| assert!(store.transfer(PhysicalOffset(at), 1, &mut bytes).unwrap()));
     bytes
 }
@@ -157,13 +158,13 @@ async fn run(world: &World, node: NodeId, steps: &[Step], promised: &Promised, o
     world.restart(node);
 }
 
-/// Opens what is left: all acknowledged messages are there, those behind them are the next ones without a gap, the index finds
-/// just these, and the store takes another.
+/// Recovers the store and checks it: it has all acknowledged messages, any later ones follow without a gap, the index
+/// finds exactly these, and another append succeeds.
 async fn check(world: &World, node: NodeId, promised: &Promised) {
     let env = world.env(node);
     let Opened { store, mut writer, mut dispatcher, .. } = open(&env, options()).await.unwrap();
     let first = store.queue(TOPIC, 0).map_or(0, |queue| queue.min().0);
-    assert!(first <= promised.living.get(), "the queue begins at {first}");
+    assert!(first <= promised.first_unexpired.get(), "the queue begins at {first}");
     let mut next = first;
     while let Some((offset, message)) = read_one(&store, 0, next).unwrap() {
         assert_eq!((offset, message), (next, next), "a gap or a message in a foreign place");
@@ -176,7 +177,7 @@ async fn check(world: &World, node: NodeId, promised: &Promised) {
     assert_eq!(append(&env, &mut writer, next, 8, KEY).await.unwrap().queue_offset.0, next);
 }
 
-/// The number of images, all of which were recovered.
+/// Checks recovery on every disk image that a power cut after `steps` can leave, and returns the number of images.
 fn images(steps: &[Step]) -> usize {
     let mut odometer = Odometer::default();
     for count in 1.. {
@@ -201,12 +202,12 @@ fn unsynced_messages_come_whole_and_in_a_row_or_not_at_all() {
     assert!(images(&[&[Append(8), Sync, Settle], &sizes[..]].concat()) >= 200);
 }
 
-/// No checksum covers properties.
+/// A record's checksum does not cover its properties, so torn properties need a test of their own.
 #[test]
 fn properties_come_whole_or_not_at_all() {
     let sizes = [Properties(400), Properties(330), Append(8), Properties(390), Properties(100), Append(100)];
     assert!(images(&[&[Append(8), Sync, Settle], &sizes[..]].concat()) >= 50);
-    // Two sectors of one record with nothing but properties in them.
+    // Here one record has two sectors that contain only properties.
     let alone = [Append(8), Settle, Properties(1_100), Append(8)];
     assert!(images(&alone) >= 8);
 }
@@ -278,7 +279,8 @@ fn a_slave_has_what_it_synced() {
     assert!(images(&[Follow(900), Sync, Settle, Follow(400), Follow(600), Follow(8)]) >= 20);
 }
 
-/// A config file is a complete version at every moment of a save, and after it the new one.
+/// After a power cut at any moment of a save, a config file holds a complete version. Once the save has returned, that
+/// is the new version.
 #[test]
 fn config_files_are_complete_at_every_moment() {
     const PATH: &str = "/data/topics.json";

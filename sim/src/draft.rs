@@ -1,4 +1,5 @@
-//! How a scenario makes a plan of a seed: it names ranges, the draft draws from them.
+//! Builds the plan of a run from a seed. A scenario gives ranges and choices, and [`Draft`] draws random values from
+//! them.
 
 mod combinations;
 
@@ -15,40 +16,42 @@ use crate::settings::DRAWN;
 use crate::triggers::{Moment, Trigger};
 use crate::workload::generated::Choice;
 
-/// A plan in the making. A scenario first says who is there, then what clients do, then what goes wrong.
+/// A builder for a [`Plan`]. A scenario first declares the machines, then the clients' work, then the faults.
 pub struct Draft {
     plan: Plan,
     seed: u64,
-    /// Machines of clients that the scenario starts itself, and for how long they work.
+    /// The machines of the clients that the scenario starts itself, and how long they work, in microseconds.
     own_clients: (Vec<String>, u64),
-    /// Nothing is drawn that the scenario has not asked for.
+    /// If set, the plan gets no random extras that the scenario has not requested, such as bursts of sends.
     is_usual: bool,
-    /// Which rows the generated workload draws its steps from.
+    /// The kinds of operations from which the generated workload draws its steps.
     rows: Option<Choice>,
 }
 
-/// Limits of the time between an event and a fault that is aimed at it: at once, within an fsync, within a flush interval.
+/// Upper bounds for the delay between a trigger event and its fault: from at once, through the length of an fsync, to a
+/// flush interval.
 const AIM_US: [u64; 6] = [1, 300, 3_000, 20_000, 500_000, 2_000_000];
-/// How long a run waits for the event that a fault is aimed at: longer than the intervals of saves.
+/// How long a run waits for a fault's trigger event. This is longer than the intervals at which brokers save their
+/// tables.
 const AIM_WITHIN_US: u64 = 30_000_000;
 
-/// Limits of bodies' sizes.
+/// Upper bounds for the size of a message body.
 const BYTES: [u64; 3] = [20, 200, 2_000];
 
-/// Whether a setting is one of those that every plan draws. Others are part of a scenario's story.
+/// Whether every plan picks a random value for this setting. Other settings are set by the scenario on purpose.
 pub fn is_drawn(key: &str) -> bool {
     DRAWN.iter().any(|(drawn, _)| *drawn == key)
 }
 
-/// What brokers are set to unless a plan says otherwise.
+/// The broker settings that apply unless a plan overrides them.
 pub fn usual_settings() -> impl Iterator<Item = (&'static str, String)> {
-    // A full disk must not cost messages that are not old.
+    // A full disk must not make the broker delete unexpired messages.
     let fixed = [("cleanFileForciblyEnable", "false".to_owned())];
     fixed.into_iter().chain(DRAWN.iter().map(|(key, values)| (*key, values[0].to_owned())))
 }
 
 impl Draft {
-    /// One NameServer and one broker with SYNC_FLUSH and drawn settings; nobody does anything, nothing goes wrong.
+    /// Starts a plan with one NameServer and one broker with SYNC_FLUSH and random settings, without clients or faults.
     pub fn new(scenario: &str, seed: u64) -> Draft {
         let mut random = Stream::new(seed, "plan");
         let plan = Plan {
@@ -80,7 +83,7 @@ impl Draft {
         draft.flush(&[FlushDiskType::SyncFlush]);
         for (key, values) in DRAWN {
             let mut random = draft.random(key);
-            // Half of all settings are the usual ones, so that unusual ones also meet a usual neighbourhood.
+            // Half of the settings keep their usual value, so that an unusual value is also tested among usual ones.
             if random.below(2) == 0 {
                 draft.set(key, *random.pick(values));
             }
@@ -88,7 +91,8 @@ impl Draft {
         draft
     }
 
-    /// The finished plan. In some, producers send in bursts, and somebody looks their messages up.
+    /// Returns the finished plan. In some plans, this makes producers send in bursts, or adds a client that looks
+    /// messages up.
     pub fn finish(mut self) -> Plan {
         self.fit_workloads();
         self.draw_steps();
@@ -100,16 +104,17 @@ impl Draft {
             self.bursts(self.random("bursts"));
         }
         if seeks && !self.is_usual && self.plan.failover.is_none() && self.plan.operations() > 0 {
-            // Some hundred looks.
+            // The pause allows for some hundred look-ups during the workload.
             let pause_ms = (self.plan.workload_us() / 100_000).max(10);
             self.plan.clients.push(Client::Seeker { name: "seeker".to_owned(), pause_ms });
         }
         self.plan
     }
 
-    /// Lets sends follow each other in batches, or without waiting for answers. Their pauses go to the first of each burst.
+    /// Merges random sequences of sends into bursts: batched, pipelined or one-way. The pauses within a burst move to
+    /// its first send.
     fn bursts(&mut self, mut random: Stream) {
-        // Where acknowledgements are counted all ask for one, and no batch is too large.
+        // A plan with expectations may count acknowledgements, so it gets no one-way sends and no oversized batches.
         let is_counted = !self.plan.expect.is_empty();
         let manners = [Manner::Batched, Manner::Batched, Manner::Pipelined, Manner::Oneway];
         let (manners, bytes_max) = if is_counted { (&manners[..3], 3_000) } else { (&manners[..], 5_000) };
@@ -137,25 +142,26 @@ impl Draft {
         Stream::new(self.seed, &format!("{} {purpose}", self.plan.scenario))
     }
 
-    /// How many NameServers.
+    /// Draws the number of NameServers from `count`.
     pub fn nameservers(&mut self, count: RangeInclusive<u64>) -> &mut Draft {
         self.plan.nameservers = self.between("nameservers", count) as usize;
         self
     }
 
-    /// How many brokers.
+    /// Draws the number of brokers from `count`.
     pub fn brokers(&mut self, count: RangeInclusive<u64>) -> &mut Draft {
         self.plan.brokers = self.between("brokers", count) as usize;
         self
     }
 
-    /// How many slaves each broker has.
+    /// Draws the number of slaves per broker from `count`.
     pub fn slaves(&mut self, count: RangeInclusive<u64>) -> &mut Draft {
         self.plan.slaves = self.between("slaves", count) as usize;
         self
     }
 
-    /// Three controllers elect the master among three members of each broker. Returns the layout, to be changed.
+    /// Enables automatic failover, with three controllers and three members per replica group. Returns the layout for
+    /// further changes.
     pub fn failover(&mut self) -> &mut Layout {
         if self.plan.failover.is_none() {
             self.plan.nameservers = 3;
@@ -164,7 +170,7 @@ impl Draft {
         self.plan.failover.get_or_insert_default()
     }
 
-    /// In some plans with failover, a master may be alone in its in-sync set.
+    /// Sets `minInSyncReplicas` to 1 in one of five plans with failover.
     pub(crate) fn sometimes_one_copy(&mut self) -> &mut Draft {
         let is_drawn = self.random("one copy").chance(200);
         if let Some(layout) = self.plan.failover.as_mut().filter(|_| is_drawn) {
@@ -179,7 +185,7 @@ impl Draft {
         self
     }
 
-    /// One of these modes.
+    /// Draws `flushDiskType` from `modes`.
     pub fn flush(&mut self, modes: &[FlushDiskType]) -> &mut Draft {
         let mode = match self.random("flush").pick(modes) {
             FlushDiskType::SyncFlush => "SYNC_FLUSH",
@@ -188,50 +194,53 @@ impl Draft {
         self.set("flushDiskType", mode)
     }
 
-    /// All links are good, until a fault says otherwise.
+    /// Gives all network links the quality of a LAN, until a fault degrades them.
     pub fn lan(&mut self) -> &mut Draft {
         self.plan.network = Quality::Lan;
         self
     }
 
-    /// NameServers are known by their names, not by their IP addresses.
+    /// Addresses NameServers by host name instead of IP address.
     pub fn named(&mut self) -> &mut Draft {
         self.plan.named = true;
         self
     }
 
-    /// Takes back the settings that were drawn: intervals are RocketMQ's, files still small, and clients have no habits.
+    /// Resets the randomly drawn settings to their usual values (RocketMQ's intervals, but small files), and turns off
+    /// random bursts and look-ups.
     pub fn usual(&mut self) -> &mut Draft {
         self.is_usual = true;
         self.plan.settings.retain(|set, _| !is_drawn(set));
         self
     }
 
-    /// The whole log counts as being in memory. Else a group without an offset is told "not found", as by RocketMQ, and not 0.
+    /// Makes brokers treat the whole log as being in memory. Otherwise an offset query of a new group gets "not found",
+    /// as in RocketMQ, instead of 0.
     pub fn in_memory(&mut self) -> &mut Draft {
         self.set("accessMessageInMemoryMaxRatio", 40)
     }
 
-    /// A setting of all brokers.
+    /// Sets a setting on all brokers.
     pub fn set(&mut self, key: &str, value: impl ToString) -> &mut Draft {
         self.plan.settings.insert(key.to_owned(), value.to_string());
         self
     }
 
-    /// A setting of all brokers, drawn from these values.
+    /// Sets a setting on all brokers to a random one of `values`.
     pub fn draw(&mut self, key: &str, values: &[impl ToString]) -> &mut Draft {
         let value = self.random(&format!("draw {key}")).pick(values).to_string();
         self.set(key, value)
     }
 
-    /// A setting of all NameServers, drawn from these values.
+    /// Sets a setting on all NameServers to a random one of `values`.
     pub fn draw_for_nameservers(&mut self, key: &str, values: &[impl ToString]) -> &mut Draft {
         let value = self.random(&format!("draw {key}")).pick(values).to_string();
         self.plan.nameserver_settings.insert(key.to_owned(), value);
         self
     }
 
-    /// So many producers that send so many messages together, each at most one in one of these times.
+    /// Adds `count` producers that send `sends` messages in total. Each producer draws its longest pause between sends
+    /// from `pace_ms`.
     pub fn producers(&mut self, count: RangeInclusive<u64>, sends: RangeInclusive<u64>, pace_ms: &[u64]) -> &mut Draft {
         let producers = self.between("producers", count);
         let each = self.between("sends", sends).div_ceil(producers);
@@ -257,7 +266,7 @@ impl Draft {
         self.plan.clients.push(Client::Producer { name, sends });
     }
 
-    /// Of 1,000 messages, so many are delayed, by one of the first levels.
+    /// Gives `per_mille` of 1,000 messages a delay level from 1 to 4.
     pub fn delayed(&mut self, per_mille: u64) -> &mut Draft {
         let mut random = self.random("delays");
         for client in &mut self.plan.clients {
@@ -270,14 +279,14 @@ impl Draft {
         self
     }
 
-    /// Of 1,000 messages, so many wait for a time of their own, between these milliseconds.
+    /// Makes `per_mille` of 1,000 messages timed messages, with a delay drawn from `wait_ms`.
     pub fn timed(&mut self, per_mille: u64, wait_ms: RangeInclusive<u64>) -> &mut Draft {
         let mut random = self.random("times");
         for client in &mut self.plan.clients {
             if let Client::Producer { sends, .. } = client {
                 for send in sends.iter_mut() {
                     let is_timed = random.chance(per_mille);
-                    // Many wait for the same second, and some to the very millisecond.
+                    // Many messages become due in the same second, and some in the same millisecond.
                     let wait = random.between(*wait_ms.start(), *wait_ms.end()) as u32;
                     send.timer_ms = if is_timed { wait } else { 0 };
                 }
@@ -286,7 +295,7 @@ impl Draft {
         self
     }
 
-    /// Of 1,000 messages that wait, so many are taken back, at any time until they are due and a little later.
+    /// Recalls `per_mille` of 1,000 timed messages, each at a random time up to a second after it is due.
     pub fn recalled(&mut self, per_mille: u64) -> &mut Draft {
         let mut random = self.random("recalls");
         for client in &mut self.plan.clients {
@@ -313,20 +322,20 @@ impl Draft {
         self
     }
 
-    /// Time that passes before the run is judged, whatever clients do.
+    /// Sets the minimum duration of the run, even if its clients finish earlier.
     pub fn rest(&mut self, millis: u64) -> &mut Draft {
         self.plan.rest_ms = millis;
         self
     }
 
-    /// A consumer group, which hands back so many of 1,000 messages.
+    /// Adds a consumer group that sends `hands_back_per_mille` of 1,000 messages back for a retry.
     pub fn consumer(&mut self, group: &str, hands_back_per_mille: u64) -> &mut Draft {
         let name = format!("consumer-{group}");
         self.plan.clients.push(Client::Consumer { name, group: group.to_owned(), hands_back_per_mille, at_us: 0 });
         self
     }
 
-    /// So many faults of these kinds, at any time of the workload.
+    /// Adds `times` faults of the named kinds, at random times during the workload.
     pub fn faults(&mut self, times: RangeInclusive<u64>, names: &[&str]) -> &mut Draft {
         let purpose = format!("faults {names:?}");
         for index in 0..self.between(&purpose, times) {
@@ -338,7 +347,7 @@ impl Draft {
         self
     }
 
-    /// So many faults that the scenario draws itself.
+    /// Adds `times` faults that `draw` generates, at random times during the workload.
     pub fn fault(&mut self, times: RangeInclusive<u64>, purpose: &str, draw: fn(&mut Draw<'_>) -> Fault) -> &mut Draft {
         for index in 0..self.between(purpose, times) {
             self.add(self.random(&format!("{purpose} {index}")), draw);
@@ -346,7 +355,7 @@ impl Draft {
         self
     }
 
-    /// So many faults of these kinds, each shortly after one of these events.
+    /// Adds `times` faults of the named kinds, each triggered shortly after one of the events in `moments`.
     pub fn aimed(&mut self, times: RangeInclusive<u64>, names: &[&str], moments: &[Moment]) -> &mut Draft {
         let first = self.plan.faults.len();
         let purpose = format!("aimed {names:?} {moments:?}");
@@ -358,7 +367,7 @@ impl Draft {
         self.aim_from(first, moments)
     }
 
-    /// So many faults that the scenario draws itself, each shortly after one of these events.
+    /// Adds `times` faults that `draw` generates, each triggered shortly after one of the events in `moments`.
     pub fn aimed_fault(
         &mut self,
         times: RangeInclusive<u64>,
@@ -370,9 +379,9 @@ impl Draft {
         self.fault(times, purpose, draw).aim_from(first, moments)
     }
 
-    /// So many faults of these kinds, each between a write to the commit log and the end of its fsync.
+    /// Adds `times` faults of the named kinds, each between a write to the commit log and the end of its fsync.
     pub(crate) fn before_sync(&mut self, times: RangeInclusive<u64>, names: &[&str]) -> &mut Draft {
-        /// No fsync is faster.
+        /// The shortest duration of a simulated fsync.
         const SYNC_MIN_US: u64 = 20;
         let first = self.plan.faults.len();
         self.aimed(times, names, &[Moment::LogWrite]);
@@ -383,7 +392,8 @@ impl Draft {
         self
     }
 
-    /// Of 1,000 faults of brokers drawn so far, so many wait for one of these events, until the other faults have ended.
+    /// Makes `per_mille` of 1,000 broker faults so far wait for one of the events in `moments`. They are dropped if
+    /// none occurs before the other faults end.
     pub(crate) fn aim_some(&mut self, per_mille: u64, moments: &[Moment]) -> &mut Draft {
         let mut random = self.random("aim some");
         let mut is_aimed = |timed: &Timed| {
@@ -401,7 +411,8 @@ impl Draft {
         self
     }
 
-    /// Gives triggers to the faults from `first` on. A fault of a broker waits for an event at that same broker.
+    /// Gives triggers to the faults from index `first` on. For a broker's fault, a server-side event must occur at that
+    /// same broker.
     fn aim_from(&mut self, first: usize, moments: &[Moment]) -> &mut Draft {
         for index in first..self.plan.faults.len() {
             let mut random = self.random(&format!("aim {index}"));
@@ -415,19 +426,20 @@ impl Draft {
         self
     }
 
-    /// One fault, exactly as given.
+    /// Adds one fault exactly as given.
     pub fn push(&mut self, at_us: u64, after: Option<Trigger>, fault: Fault) -> &mut Draft {
         self.plan.faults.push(Timed { at_us, after, fault });
         self
     }
 
-    /// The scenario starts clients on these machines itself, and they work for so long. Faults are drawn within that time.
+    /// Declares that the scenario runs clients of its own on `machines` for `seconds`. Faults are drawn within that
+    /// time.
     pub fn own_clients(&mut self, machines: &[&str], seconds: u64) -> &mut Draft {
         self.own_clients = (machines.iter().map(ToString::to_string).collect(), seconds * 1_000_000);
         self
     }
 
-    /// The commands to interrupt.
+    /// Sets the CLI commands that the run interrupts.
     pub(crate) fn interrupt(&mut self, interruptions: Interruptions) -> &mut Draft {
         self.plan.interruptions = Some(interruptions);
         self
@@ -443,7 +455,7 @@ impl Draft {
             0 => self.own_clients.1,
             workload => workload,
         };
-        // Many early ones, at every scale, since beginnings are where little is settled yet.
+        // Favour early times, at several scales, since a cluster's state is least settled at the beginning.
         let within = *random.pick(&[window, window, window / 10, window / 100]);
         let at_us = random.below(within.max(1));
         let mut roster = self.plan.targets();
@@ -452,8 +464,8 @@ impl Draft {
         self.plan.faults.push(Timed { at_us, after: None, fault });
     }
 
-    /// Noise: every kind of fault is on or off; how many are on is drawn first, from nearly none to nearly half. Kinds
-    /// of more harm than allowed are left out.
+    /// Swarm testing: enables a random subset of the fault kinds whose harm is `allowed`. The subset has about 3, 12 or
+    /// 40 % of them.
     pub fn swarm(&mut self, allowed: &[Harm]) -> &mut Draft {
         let heat = *self.random("heat").pick(&[30, 120, 400]);
         for kind in kinds().filter(|kind| allowed.contains(&kind.harm)) {
@@ -467,8 +479,8 @@ impl Draft {
         self
     }
 
-    /// A swarm of what SYNC_FLUSH promises to survive, for `seconds`, around clients that the scenario starts itself on these
-    /// machines. Their links suffer, their processes do not.
+    /// Adds a random mix of the faults that SYNC_FLUSH must survive, for `seconds`, while the scenario runs its own
+    /// clients on `machines`. Faults hit the clients' links, but not their processes.
     pub fn swarm_around(&mut self, machines: &[&str], seconds: u64) -> &mut Draft {
         self.own_clients(machines, seconds).swarm(&[
             Harm::Delay,
@@ -476,13 +488,13 @@ impl Draft {
             Harm::Process,
             Harm::UnsyncedAndProcess,
         ]);
-        // The protocol has no checksum: what a damaged send stores is nothing that a library could answer for.
+        // The protocol has no checksum, so a client library is not responsible for what a corrupt send stores.
         let unfit = |fault: &Fault| matches!(fault, Fault::Client(_) | Fault::Wire(WireFault::DamageFrames(_)));
         self.plan.faults.retain(|timed| !unfit(&timed.fault));
         self
     }
 
-    /// In some runs, one of several brokers or NameServers does not come back, and the others must go on without it.
+    /// In some runs, loses one of several brokers or NameServers for good. The others must keep working without it.
     pub fn minority_lost(&mut self) -> &mut Draft {
         let mut random = self.random("minority");
         let roster = self.plan.roster();
@@ -497,13 +509,13 @@ impl Draft {
         self
     }
 
-    /// A fault that begins when the others have ended, and that the rest of the cluster must go on with.
+    /// Adds a fault that begins when the others have ended. The rest of the cluster must keep working while it lasts.
     pub(crate) fn lasting(&mut self, fault: Fault) -> &mut Draft {
         self.plan.lasting.push(fault);
         self
     }
 
-    /// So many pairs of faults, the second one at most `within_us` after the first.
+    /// Adds `times` pairs of faults, in which the second comes at most `within_us` after the first.
     pub fn chained(
         &mut self,
         times: RangeInclusive<u64>,
@@ -521,7 +533,7 @@ impl Draft {
         self
     }
 
-    /// All bodies have a size in this range.
+    /// Redraws the size of every message body from `bytes`.
     pub fn sizes(&mut self, bytes: RangeInclusive<u64>) -> &mut Draft {
         let mut random = self.random("sizes");
         self.each_send(|send| send.bytes = random.between(*bytes.start(), *bytes.end()) as u32)
@@ -533,7 +545,7 @@ impl Draft {
         self
     }
 
-    /// What must hold besides.
+    /// Adds a condition that the run must meet, besides the usual checkers.
     pub fn expect(&mut self, expect: Expect) -> &mut Draft {
         self.plan.expect.push(expect);
         self
@@ -544,7 +556,7 @@ impl Draft {
     }
 }
 
-/// Most bodies are small.
+/// Draws the size of a message body. Most bodies are small.
 fn size(random: &mut Stream) -> u32 {
     let most = *random.pick(&BYTES);
     (8 + random.below(most)) as u32

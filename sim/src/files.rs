@@ -1,4 +1,4 @@
-//! The simulator's own files and its own time. Simulated machines have others.
+//! Access to real files and real time for the simulator itself, as opposed to its simulated machines.
 #![expect(clippy::disallowed_methods, reason = "the tool's files lie on the real disk, its user waits in real time")]
 
 use std::path::{Path, PathBuf};
@@ -9,42 +9,42 @@ use anyhow::Context;
 use crate::plan::Plan;
 use crate::report::sources;
 
-/// Where kept plans lie.
+/// The folder of the kept plans: checked-in plans that run as regression tests.
 pub fn plans() -> PathBuf {
     sources().join("plans")
 }
 
-/// The name of a kept plan, which is also that of its test.
+/// The name of a checked-in plan, which is also the name of its test.
 pub fn plan_name(path: &Path) -> String {
     path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
 }
 
-/// The list of the runs that the tests make.
+/// The file that lists the runs that the tests execute.
 pub fn selected_runs() -> PathBuf {
     sources().join("runs.txt")
 }
 
-/// The table of the mutants that each run kills.
+/// The file that lists how many mutants each run kills.
 pub fn kills() -> PathBuf {
     sources().join("kills.txt")
 }
 
-/// The measurements behind the list of runs.
+/// The file with the measurements from which the tests' runs were selected.
 pub fn measured_runs() -> PathBuf {
     pages().join("measured.json")
 }
 
-/// The table of the seeds that find the planted bugs.
+/// The file that lists the seed that finds each planted bug.
 pub fn hunts() -> PathBuf {
     sources().join("canaries.txt")
 }
 
-/// The table of what reaches each mark.
+/// The file that lists which scenario or test reaches each coverage mark.
 pub fn reach() -> PathBuf {
     sources().join("marks.txt")
 }
 
-/// Where pages of runs are written.
+/// The folder to which the HTML pages of runs are written.
 pub fn pages() -> PathBuf {
     sources().with_file_name("target").join("sim")
 }
@@ -55,7 +55,7 @@ pub fn read_plan(path: &Path) -> anyhow::Result<Plan> {
     Plan::parse(&text).with_context(|| path.display().to_string())
 }
 
-/// Writes a file of the tool.
+/// Writes a file on the real disk, and creates its folder if needed.
 pub fn write(path: &Path, text: &str) -> anyhow::Result<()> {
     if let Some(parent) = path.parent() {
         std::fs::create_dir_all(parent)?;
@@ -63,17 +63,17 @@ pub fn write(path: &Path, text: &str) -> anyhow::Result<()> {
     std::fs::write(path, text).with_context(|| path.display().to_string())
 }
 
-/// Reads a file of the tool.
+/// Reads a file on the real disk.
 pub fn read(path: &Path) -> anyhow::Result<String> {
     std::fs::read_to_string(path).with_context(|| path.display().to_string())
 }
 
-/// Removes a file of the tool, if it is there.
+/// Removes a file on the real disk, and ignores errors.
 pub fn remove(path: &Path) {
     let _ = std::fs::remove_file(path);
 }
 
-/// All kept plans, in the order of their names.
+/// The paths of all checked-in plans, sorted by name.
 pub fn kept_plans() -> anyhow::Result<Vec<PathBuf>> {
     let Ok(entries) = std::fs::read_dir(plans()) else { return Ok(Vec::new()) };
     let mut paths = Vec::new();
@@ -87,26 +87,24 @@ pub fn kept_plans() -> anyhow::Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-/// Processor time of this process so far, in milliseconds; 0 where the system does not tell.
+/// The CPU time of this process so far, in milliseconds, or 0 if `/proc` is not available.
 pub fn cpu_ms() -> u64 {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    // The name before may hold anything but a closing bracket behind it; user and system time are the 12th and 13th
-    // number then, in hundredths of a second.
+    // The command name may contain anything, so skip to its last closing bracket. User and system time are the 12th and
+    // 13th fields after it, in hundredths of a second.
     let numbers = stat.rsplit_once(") ").map_or("", |(_, rest)| rest).split(' ');
     numbers.skip(11).take(2).filter_map(|ticks| ticks.parse::<u64>().ok()).sum::<u64>() * 10
 }
 
-/// Real time since its start.
+/// Measures real time, not simulated time.
 #[derive(Clone, Copy, Debug)]
 pub struct Stopwatch(Instant);
 
 impl Stopwatch {
-    /// Starts it.
     pub fn start() -> Stopwatch {
         Stopwatch(Instant::now())
     }
 
-    /// How long it runs.
     pub fn elapsed(&self) -> Duration {
         self.0.elapsed()
     }

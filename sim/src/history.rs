@@ -8,11 +8,12 @@ pub use metaq::audit::history::{Event, Message, Place, Queue, Timed};
 use crate::trace::Trace;
 use crate::world::NodeId;
 
-/// The history of one run.
+/// The client-visible events of one run, which the checkers examine.
 pub struct History {
     trace: Arc<Trace>,
     events: Mutex<Vec<Timed>>,
-    /// The queues so far, with their words in the trace. They share their names, which makes comparing them cheap.
+    /// The queues seen so far, each with its text for the trace. Events share these queues' name strings, which makes
+    /// comparisons cheap.
     queues: Mutex<BTreeMap<Queue, String>>,
     watchers: Mutex<Vec<Watcher>>,
 }
@@ -20,17 +21,17 @@ pub struct History {
 type Watcher = Box<dyn FnMut(&Event) + Send>;
 
 impl History {
-    /// An empty history; what is added goes to `trace` too.
+    /// Creates an empty history. Each event that is added also goes to `trace`.
     pub fn new(trace: Arc<Trace>) -> History {
         History { trace, events: Mutex::default(), queues: Mutex::default(), watchers: Mutex::default() }
     }
 
-    /// Shows each further event to `watcher` as it is added. It may use the world, but must not add an event.
+    /// Calls `watcher` for each further event. The watcher may use the world, but must not add an event.
     pub(crate) fn watch(&self, watcher: impl FnMut(&Event) + Send + 'static) {
         self.watchers.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(watcher));
     }
 
-    /// Adds what `client` did or saw.
+    /// Records an event of `client`.
     pub fn add(&self, client: NodeId, mut event: Event) {
         match &mut event {
             Event::Sending(message) => self.trace.note(client, "sending", &[*message], ""),
@@ -59,17 +60,18 @@ impl History {
         self.events.lock().unwrap_or_else(PoisonError::into_inner).push((self.trace.now(), event));
     }
 
-    /// Everything so far.
+    /// Returns a copy of all events so far.
     pub fn events(&self) -> Vec<Event> {
         self.events.lock().unwrap_or_else(PoisonError::into_inner).iter().map(|(_, event)| event.clone()).collect()
     }
 
-    /// Everything so far with its times.
+    /// Returns a copy of all events so far, with their times.
     pub fn timed(&self) -> Vec<Timed> {
         self.events.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// What `judge` says of everything so far, which is not copied for it. It must not ask the history itself.
+    /// Calls `judge` with all events so far, without copying them. `judge` must not use the history, which is locked
+    /// meanwhile.
     pub fn shown_to<T>(&self, judge: impl FnOnce(&[Timed]) -> T) -> T {
         judge(&self.events.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -91,7 +93,7 @@ impl History {
     }
 }
 
-/// An event as the trace words it. Messages are written as `#10017`, which is how filters and reports find them.
+/// Formats an event for the trace. Messages are written as `#10017`, which is how filters and reports find them.
 fn words(event: &Event) -> String {
     let value = |value: &Option<u64>| value.map_or("none".to_owned(), |value| value.to_string());
     let list = |names: &[Arc<str>]| if names.is_empty() { "none".to_owned() } else { names.join(", ") };

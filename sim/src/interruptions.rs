@@ -1,22 +1,24 @@
-//! The part of a plan that says which commands are interrupted, where and how. `scenarios/commands/` plays it.
+//! The part of a plan that says which CLI commands are interrupted, where and how. `scenarios/commands/` executes it.
 
 use serde::{Deserialize, Serialize};
 
 use crate::plan::is_default;
 
-/// Each case meets each mishap at each of the points, all on one cluster.
+/// The interruptions of CLI commands in a plan. Each command is run once per mishap and interruption point, all on one
+/// cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Interruptions {
-    /// The commands.
+    /// The commands to interrupt.
     pub cases: Vec<Case>,
-    /// What happens to them.
+    /// The ways in which the commands are interrupted.
     pub mishaps: Vec<Mishap>,
-    /// Where it happens.
+    /// The requests at which the commands are interrupted.
     pub points: Points,
 }
 
-/// What happens when a command has sent the request of a point, or just before its first one.
+/// A way to interrupt a CLI command. It strikes when the command has sent a chosen request, or just before its first
+/// one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Mishap {
@@ -26,63 +28,68 @@ pub enum Mishap {
     LostResponse,
     /// The host that gets the request is killed.
     LostHost,
-    /// The host of a master is killed just before the command begins. Its points are the replica groups.
+    /// The host of a master is killed just before the command begins. For this mishap, a point selects a replica group
+    /// and not a request.
     LostMaster,
-    /// The command stands still, and a producer with an old route sends to the case's [`Case::removes`].
+    /// The command is paused while a producer with a stale route sends to the queue in [`Case::removes`].
     StaleSend,
 }
 
-/// A choice among the points of a command's undisturbed run.
+/// Selects the points at which a command is interrupted. A point is a request of its undisturbed run, or a stretch of
+/// read-only requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Points {
-    /// Every one.
+    /// The command is interrupted at every point, one per execution.
     All,
-    /// The one that has so many percent of them before it. A stale send comes at the first point too.
+    /// The point at this percentage of the command's points. A stale send is also tried at the first point.
     Percent(usize),
-    /// These, counted from 0.
+    /// The points with these indexes, counted from 0.
     Numbers(Vec<usize>),
 }
 
-/// A command line, the state that it starts from, and how to see what it has done.
+/// A CLI command to interrupt, with the state that it starts from and the way to observe its effect.
 ///
-/// In a line, `{n}` stands for a number that is new at each point, and `{host}` for the address of the first host.
+/// In a command line, `{n}` is replaced by a number that is new for each interruption, and `{host}` by the address of
+/// the first host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Case {
-    /// The line, without `metaq`.
+    /// The command line, without the leading `metaq`.
     pub line: String,
-    /// Leads to the same state from a new cluster, and from the end of an earlier run.
+    /// The steps that set up the command's initial state. They must work both on a new cluster and after an earlier
+    /// execution of the command.
     pub prepare: Vec<Step>,
     /// The state that the command changes.
     pub views: Vec<View>,
-    /// What a finding of `cluster health` has to mention while the command is unfinished.
+    /// The text that a finding of `cluster health` must contain while the command is unfinished.
     #[serde(default, skip_serializing_if = "is_default")]
     pub health_names: String,
-    /// Each `USER:SECRET` with which the operator tries the line. Without any, the administrator runs it.
+    /// Each `USER:SECRET` with which the operator tries the command. If this is empty, the administrator runs it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub logins: Vec<String>,
-    /// It may say "already exists" or "not found" once nothing is left to do.
+    /// Whether the command may fail with "already exists" or "not found" when it is repeated after it has finished.
     #[serde(default, skip_serializing_if = "is_default")]
     pub refuses_when_done: bool,
-    /// A second run undoes a finished one, so the operator repeats it only if something is left to do.
+    /// Whether repeating the finished command undoes it. If so, the operator repeats it only while it is unfinished.
     #[serde(default, skip_serializing_if = "is_default")]
     pub toggles: bool,
-    /// It places masters, which an election or a restart undoes.
+    /// Whether the command chooses masters. An election or a restart undoes that effect.
     #[serde(default, skip_serializing_if = "is_default")]
     pub places_masters: bool,
-    /// The broker name and id of a queue of `Plain` that it takes away after checking that it is consumed.
+    /// The broker name and queue id of a queue of the topic `Plain` that the command removes, after checking that it is
+    /// fully consumed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub removes: Option<(String, u32)>,
 }
 
-/// One step of a preparation.
+/// One step in setting up the state from which an interrupted command starts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Step {
     /// A command line that has to succeed.
     Run(String),
-    /// One that may find nothing to do.
+    /// A command line that may fail because there is nothing to do.
     Try(String),
     /// Writes the operator's file with this path and text.
     File(String, String),
@@ -96,18 +103,19 @@ pub enum Step {
     Restart(usize),
 }
 
-/// A part of the cluster's state.
+/// A part of the cluster's state that is read to observe the effect of a command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct View {
-    /// Where it is read.
+    /// Where the state is read from.
     #[serde(flatten)]
     pub source: Source,
-    /// The keys that count, of each response or row. Without any, the whole body does.
+    /// The keys that are compared, of each response or output row. If this is empty, the whole body is compared.
     #[serde(default, skip_serializing_if = "is_default")]
     pub keys: Vec<String>,
 }
 
-/// Where a view is read. A request is written as its name and its fields: `GET_TOPIC_CONFIG topic=Fifo`.
+/// Where a part of the cluster's state is read from. A request is written as its name and its fields: `GET_TOPIC_CONFIG
+/// topic=Fifo`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Source {
@@ -119,6 +127,6 @@ pub enum Source {
     Nameservers(String),
     /// Whether each master accepts this `USER:SECRET`.
     Login(String),
-    /// A command that changes nothing.
+    /// The output of a read-only CLI command.
     Command(String),
 }

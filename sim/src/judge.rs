@@ -1,4 +1,4 @@
-//! What a plan's history must satisfy in the end.
+//! Runs the checkers on the clients' history at the end of a run.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,10 +18,12 @@ use crate::random::Stream;
 use crate::scenarios::Verdict;
 use crate::world::World;
 
-/// The fsync that runs when a message is written and the next one may each cover several segments on a slow disk.
+/// The time for two fsyncs: the one in progress when a message is written, and the next. Each may cover several
+/// segments on a slow disk.
 const SYNCS_TAKE: Duration = Duration::from_secs(4);
 
-/// For how long after its answer a crash of its broker may take a message. [`judge`] is exact instead: it asks the disk.
+/// An upper bound on how long after its acknowledgement a message may still be lost in a crash of its broker. [`judge`]
+/// does not use this bound: it inspects the simulated disk.
 pub fn unsafe_for(plan: &Plan) -> Duration {
     let interval = Duration::from_millis(plan.config().unwrap_or_default().flush_interval_commit_log);
     match plan.may_lose() {
@@ -30,8 +32,8 @@ pub fn unsafe_for(plan: &Plan) -> Duration {
     }
 }
 
-/// Runs every checker on what the configuration promises. A moved clock exempts the times of its broker's later deliveries;
-/// the last look still judges those by the broker's own clock.
+/// Checks the history against the guarantees of the plan's configuration. After a broker's clock was moved, the times
+/// of its deliveries are exempt here. The final checks of the run still compare them with the broker's own clock.
 pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     if plan.canaries.contains(&Canary::FailOnPurpose) && Stream::new(plan.seed, "on purpose").chance(100) {
         return Err(Violation::new("the pipeline canary", "this run fails on purpose"));
@@ -39,7 +41,8 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     judge_promised(plan, world, &world.history().events(), promised(plan, world), acknowledged)
 }
 
-/// `timed` is the history without what may be lost. Consumers are judged by `all`.
+/// Runs the checkers of the history. `timed` lacks the events whose loss is allowed. `all` has every event, and is used
+/// to check the consumers.
 pub(crate) fn judge_promised(
     plan: &Plan,
     world: &World,
@@ -65,15 +68,16 @@ pub(crate) fn judge_promised(
     plan.expect.iter().try_for_each(|expect| expected(*expect, plan, &timed, &events, acknowledged))
 }
 
-/// The history without what ASYNC_FLUSH may lose: the records that were not on a master's device when its power was cut or
-/// its fsync failed. That they were not left unsynced for too long is checked while the run goes on.
+/// Returns the history without the messages that ASYNC_FLUSH may lose: those that were not durable on a master when its
+/// power was cut or its fsync failed. Another checker verifies during the run that no record stays unsynced for too
+/// long.
 pub(crate) fn promised(plan: &Plan, world: &World) -> Vec<Timed> {
     let mut history = world.history().timed();
     if plan.is_sync_flush() {
         return history;
     }
     for node in plan.roster().brokers.iter().filter_map(|name| world.find(name)) {
-        // What is written behind a failed fsync is at risk until its process has ended.
+        // Data that is written after a failed fsync is at risk until the process has ended.
         let mut has_failed = false;
         let crashes = world.noted(node, |noted| match noted.what {
             "power cut" | "os crash" => Some(noted.at),
@@ -94,15 +98,15 @@ pub(crate) fn promised(plan: &Plan, world: &World) -> Vec<Timed> {
     history
 }
 
-/// Messages with a delay level, whose delivery is repeated after a crash, whatever their senders were told.
+/// The messages with a delay level. A broker may deliver these again after a crash.
 fn delayed(plan: &Plan) -> BTreeSet<Message> {
     let sends = plan.clients.iter().flat_map(Client::sends);
     sends.filter(|send| send.delay_level > 0).map(|send| send.message).collect()
 }
 
-/// What is found of messages where they were sent to; each copy of a delayed one counts as a message of its own. One that was
-/// handed back lies in its group's retry queue as well, also if its consumer was told of an error: a failed sync says
-/// nothing about what it was to cover.
+/// Returns the `Found` events for the check that each message is stored once. Each copy of a delayed message is
+/// renumbered as a separate message. Retry queues are left out: a message that was sent back is stored there too, even
+/// if its consumer got an error, since the data of a failed fsync may survive.
 pub fn as_sent(events: &[Event], plan: &Plan) -> Vec<Event> {
     let delayed = delayed(plan);
     let found = |event: &Event| match event {

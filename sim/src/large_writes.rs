@@ -1,5 +1,5 @@
-//! Large and small writes in turn, which make their pages in pieces of different sizes. The scenarios' logs are too short
-//! for that.
+//! Tests alternating large and small writes, for which the store prepares the log's pages in chunks of different sizes.
+//! The scenarios' logs are too short to cover this.
 
 use metaq::store::{open, FlushMode, Opened, StoreOptions};
 
@@ -15,12 +15,13 @@ fn options() -> StoreOptions {
     options
 }
 
-/// Large and small bodies in turn.
+/// The body length of a message. Large and small bodies alternate.
 fn len(message: u64) -> usize {
     [256 << 10, 100][message as usize % 2]
 }
 
-/// The disk also asserts that no pages of zeros are made over a record, or beyond the file.
+/// The simulated disk also asserts that the store never prepares zeroed pages over a record, or beyond the end of the
+/// file.
 #[test]
 fn synced_messages_survive_a_truncation_and_a_power_cut() {
     simulate(1, |world| async move {

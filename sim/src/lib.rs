@@ -1,10 +1,15 @@
-//! Deterministic simulation of metaq: one number fixes a whole run with its faults, and gives the same run again.
+//! Deterministic simulation of metaq. A seed determines a whole run with its faults, so every run can be replayed.
 //!
-//! Reading order: [`plan`] is a run as data, [`draft`] makes one of a seed for one of the [`scenarios`], [`stage`] plays
-//! it: a [`cluster`] and a [`workload`] in a [`world`] of [`agenda`] (time), [`net`], [`disk`] and [`clock`], with
-//! [`faults`] at their times or [`triggers`]. [`history`] records what clients did and saw, [`checkers`] judge it, [`inspect`] looks at
-//! the machines. [`runner`] runs one plan, a [`campaign`] many, each in a process of its own ([`sweep`]), [`audit`] each one twice;
-//! [`shrink`], [`why`] and [`show`] explain a failure. [`selection`] picks the runs that the tests make.
+//! The modules, in reading order:
+//!
+//! - A [`plan`] describes a run as data. [`draft`] builds a plan from a seed, for one of the [`scenarios`].
+//! - [`stage`] executes a plan: a [`cluster`] and a [`workload`] in a simulated [`world`], which consists of [`agenda`]
+//!   (timers), [`net`], [`disk`] and [`clock`]. [`faults`] strike at fixed times or on [`triggers`].
+//! - [`history`] records what clients did and saw, and [`checkers`] verify it. [`inspect`] examines the machines.
+//! - [`runner`] runs one plan. A [`campaign`] runs many, each in a child process ([`sweep`]). [`audit`] runs each
+//!   twice, to check determinism.
+//! - [`shrink`], [`why`] and [`show`] help to explain a failure.
+//! - [`selection`] picks the runs that the tests execute.
 
 pub mod agenda;
 pub mod audit;

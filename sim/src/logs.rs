@@ -1,6 +1,7 @@
-//! What the product logs, between the events of a replay. The lines are no events: they do not enter the hash.
+//! Shows the product's log lines between the events of a replay. Log lines are not part of the trace's hash.
 //!
-//! The usual subscribers make hash maps, which shifts the order of all later ones: a replay would be another run.
+//! The usual `tracing` subscribers create hash maps, which changes the iteration order of all later ones. With such a
+//! subscriber, a replay would differ from the original run.
 
 use std::fmt::{Debug, Write as _};
 
@@ -12,9 +13,9 @@ use tracing::{Event, Level, Metadata, Subscriber};
 use crate::trace::tap::{self, Observed};
 use crate::world::current_machine;
 
-/// Passes what is logged from now on, down to `info`, to the reader of the run.
+/// Installs a subscriber that passes the product's log lines, at `info` and above, to the thread that prints the trace.
 pub fn print() {
-    // A process makes one run.
+    // A process executes only one run, so a global subscriber is enough.
     let _ = tracing::subscriber::set_global_default(Printer);
 }
 
@@ -22,7 +23,7 @@ struct Printer;
 
 impl Subscriber for Printer {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        // The trace has no other way to show what a record of the catalog says.
+        // Show the object storage catalog's logs at every level: the trace has no other way to show its records.
         let is_shown = *metadata.level() <= Level::INFO || metadata.target() == "metaq::catalog";
         metadata.is_event() && is_shown && metadata.target().starts_with("metaq")
     }
@@ -38,7 +39,7 @@ impl Subscriber for Printer {
         if let (Some(file), Some(number)) = (metadata.file(), metadata.line()) {
             let _ = write!(line, " ({file}:{number})");
         }
-        tap::send(|| Observed::Said { at: time.elapsed(), node: current_machine().0, what: "log", text: line });
+        tap::send(|| Observed::Logged { at: time.elapsed(), node: current_machine().0, what: "log", text: line });
     }
 
     fn new_span(&self, _: &Attributes<'_>) -> Id {

@@ -134,7 +134,7 @@ enum Action {
     Rows,
 }
 
-/// A run: a scenario and a seed, or a plan.
+/// Selects a run: by scenario and seed, or by a plan file.
 #[derive(clap::Args)]
 struct Which {
     /// A scenario's name, a plan file, or `-` for a plan on standard input.
@@ -162,7 +162,7 @@ impl Which {
         Ok(plan)
     }
 
-    /// As it stands on the command line.
+    /// The scenario and seed, or the plan's path, as written on the command line.
     fn words(&self) -> String {
         self.seed.map_or(self.plan.clone(), |seed| format!("{} {seed}", self.plan))
     }
@@ -266,7 +266,7 @@ fn verdict(which: &Which, plan: &Plan, outcome: &Outcome, json: bool) -> anyhow:
     Ok(if outcome.violation.is_none() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Hunts planted bugs and prints the table.
+/// Searches for the planted bugs, and prints a table of the results.
 fn hunt_canaries(only: &str, jobs: usize, json: bool, shrink: bool, quick: bool) -> anyhow::Result<ExitCode> {
     let binary = std::env::current_exe()?;
     let small = Mutex::new(Vec::new());

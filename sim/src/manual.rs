@@ -1,27 +1,32 @@
-//! What the simulator takes from the manual: its commands, and the bounds that it promises. To change a bound, change it here
-//! and on its page.
+//! The CLI commands and the time bounds that the manual documents, for the simulator to check. To change a bound,
+//! change it both here and on its page.
 
 use std::time::Duration;
 
 /// INV-FO-10: sends succeed, and elections stop, this long after the last fault.
 pub(crate) const RECOVERY: Duration = Duration::from_secs(15);
-/// A remoting client with Java's habits sends again: the recovery, two route polls, and 10 s for the calls that time out.
+/// The time after the last fault within which a remoting client that behaves like Java's sends again: [`RECOVERY`], two
+/// route polls, and 10 s for calls that time out.
 pub(crate) const REMOTING_GOES_ON: Duration = Duration::from_secs(85);
-/// A connection from the time of wrong names can lead to the silent NameServer a second time, which costs a third poll.
+/// Like [`REMOTING_GOES_ON`], after host names resolved to wrong machines. A connection from that time can lead to the
+/// unresponsive NameServer a second time, which costs a third route poll.
 pub(crate) const REMOTING_GOES_ON_AFTER_WRONG_NAMES: Duration = Duration::from_secs(115);
-/// The same for a gRPC client, which has its keep-alive of 30 s in place of the polls.
+/// The time after the last fault within which a gRPC client sends again. Its keep-alive of 30 s takes the place of a
+/// remoting client's route polls.
 pub(crate) const GRPC_GOES_ON: Duration = Duration::from_secs(55);
-/// The pause of sends while a full master hands over. The controllers may have to elect a leader first, in several rounds, and
-/// the master waits longer after each hand-over that fails meanwhile.
+/// The longest pause of sends while a master with a full disk hands over. The controllers may need several rounds to
+/// elect their leader first, and the master backs off after each failed hand-over.
 pub(crate) const HAND_OVER: Duration = Duration::from_secs(9);
-/// Several replica groups give an ordered topic the key queues that it lacks.
+/// The time within which a cluster of several replica groups stores the missing key queues (`orderTopicConf`) of an
+/// ordered topic.
 pub(crate) const KEY_QUEUES_STORED: Duration = Duration::from_secs(20);
-/// A record that nobody could repair is asked for again after a minute, when scrubbing next meets it.
+/// The time within which a broker retries the repair of a corrupt record: after a minute, when scrubbing next reaches
+/// it.
 pub(crate) const REPAIR_AGAIN: Duration = Duration::from_secs(70);
-/// Without failover, slaves hear how many replicas their master waits for.
+/// Without failover, the time within which slaves learn how many replicas their master waits for.
 pub(crate) const QUORUM_COPIED: Duration = Duration::from_secs(3);
 
-/// The commands of the CLI. A test of the product keeps their reference up to date.
+/// The commands of the CLI, parsed from docs/reference/commands.md. A test of the product keeps that page up to date.
 pub(crate) fn commands() -> Vec<&'static str> {
     let reference = include_str!("../../docs/reference/commands.md");
     let headings =

@@ -1,13 +1,16 @@
-//! Marks: rare states that a sweep must have reached. A green sweep that never got there proves nothing about it.
+//! Coverage marks: named rare states that the simulator's runs must reach. Passing runs prove nothing about a state
+//! that none of them reached.
 //!
-//! A mark is global to the process, and a process is one run. The product's marks are also events of the trace.
+//! The counters are global to the process, which executes only one run. The product's marks also appear as events in
+//! the trace.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use crate::scenarios::MARKS;
 
-/// The marks of any scenario; each subject lists its own. `sometimes!` takes no others, which the compiler checks, so a sweep also knows those it never reached.
+/// The coverage marks that all scenarios share. Each folder of scenarios lists further ones in its `MARKS`.
+/// `sometimes!` does not compile with an unlisted name, so the marks that were never reached are known too.
 pub const ALL: &[&str] = &[
     "a group commits at a slave",
     "a store was checked at the end of a run",
@@ -71,8 +74,8 @@ static REACHED: Mutex<BTreeMap<&'static str, u64>> = Mutex::new(BTreeMap::new())
 static MATTERED: Mutex<BTreeMap<&'static str, u64>> = Mutex::new(BTreeMap::new());
 static FIRED: Mutex<BTreeMap<&'static str, u64>> = Mutex::new(BTreeMap::new());
 
-/// Notes that a rare state was reached, if the condition holds: `sometimes!("a send was refused")` or
-/// `sometimes!(waiting > 100, "…")`. Names stand in [`ALL`] or in a subject's `MARKS`.
+/// Records that a rare state was reached, optionally under a condition: `sometimes!("a send was refused")` or
+/// `sometimes!(waiting > 100, "…")`. The name must be listed in [`ALL`], or in the `MARKS` of a folder of scenarios.
 #[macro_export]
 macro_rules! sometimes {
     ($name:literal) => {{
@@ -104,7 +107,7 @@ pub const fn is_listed(name: &str) -> bool {
     metaq::env::is_listed(ALL, name)
 }
 
-/// What `sometimes!` calls.
+/// Counts one hit of a mark. Use it through `sometimes!`.
 pub fn reach(name: &'static str) {
     count(&REACHED, name);
 }
@@ -114,8 +117,8 @@ pub fn fired(kind: &'static str) {
     count(&FIRED, kind);
 }
 
-/// Notes that a fault of this kind had an effect: a segment was held, a sync failed, a process was running that died.
-/// A kind that fires in every seed and never matters is no fault.
+/// Records that a fault of this kind had an effect, for example that it delayed a packet, failed an fsync or killed a
+/// running process. This reveals kinds of faults that are injected but test nothing.
 pub fn mattered(kind: &'static str) {
     count(&MATTERED, kind);
 }
@@ -124,7 +127,7 @@ fn count(marks: &Mutex<BTreeMap<&'static str, u64>>, name: &'static str) {
     *marks.lock().unwrap_or_else(PoisonError::into_inner).entry(name).or_default() += 1;
 }
 
-/// Marks of this process so far and how often each was reached.
+/// The marks that this process has reached so far, each with its number of hits.
 pub fn reached() -> BTreeMap<&'static str, u64> {
     REACHED.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }

@@ -1,4 +1,4 @@
-//! Which features and faults have met in one run, and which could have met and never did.
+//! Pairwise coverage: which features and faults have occurred together in a run, and which possible pairs never have.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,17 +7,17 @@ use crate::plan::Plan;
 use crate::scenarios;
 use crate::workload::Work;
 
-/// The features of so many plans of `production` are taken for all that there are.
+/// How many plans of the scenario `production` are sampled to list all features.
 const SAMPLES: u64 = 400;
-/// What a feature or fault has missed that was in no run.
+/// Replaces the list of missed features for a feature or fault that occurred in no run at all.
 pub(crate) const ANYTHING: &str = "anything";
 
-/// What the runs with workloads of a sweep have combined.
+/// For each feature and kind of fault, the features that it has occurred with. Only runs with workloads are recorded.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Pairs(BTreeMap<String, BTreeSet<String>>);
 
 impl Pairs {
-    /// `fired`: the kinds of faults that struck in the plan's run.
+    /// Records the combinations of one run. `fired` lists the kinds of faults that were applied in it.
     pub(crate) fn add<'a>(&mut self, plan: &Plan, fired: impl Iterator<Item = &'a String>) {
         if plan.workloads.is_empty() {
             return;
@@ -28,7 +28,8 @@ impl Pairs {
         }
     }
 
-    /// For each feature and each kind of fault, the features that it never met. Empty without any run with workloads.
+    /// For each feature and each kind of fault, the features that it never occurred with. The result is empty if no run
+    /// had workloads.
     pub(crate) fn never_met(&self) -> BTreeMap<String, Vec<String>> {
         self.never_met_among(SAMPLES)
     }
@@ -41,7 +42,7 @@ impl Pairs {
         let faults = faults::kinds().map(|kind| format!("fault {}", kind.name));
         let row = |one: String| {
             let Some(met) = self.0.get(&one) else { return (one, vec![ANYTHING.to_owned()]) };
-            // Two features stand in the row of the first.
+            // A pair of features is listed only once, under the one that sorts first.
             let is_due = |other: &&String| (one.starts_with("fault ") || one < **other) && can_meet(&one, other);
             let missed = all.difference(met).filter(is_due).cloned().collect();
             (one, missed)
@@ -50,7 +51,7 @@ impl Pairs {
     }
 }
 
-/// The first word of each is its dimension.
+/// The features of a plan. The first word of each names its dimension, as in `layout failover`.
 fn features(plan: &Plan) -> Vec<String> {
     let layout = match (&plan.failover, plan.slaves) {
         (Some(_), _) => "failover",
@@ -77,7 +78,7 @@ fn can_meet(one: &str, other: &str) -> bool {
     let is_exclusive =
         ["layout", "groups", "security", "lasting"].iter().any(|it| one.starts_with(it) && other.starts_with(it));
     let is_of_groups = one.strip_prefix("fault ").and_then(faults::kind).is_some_and(|kind| kind.harm == Harm::Group);
-    // Without an election, the loss of a master's disk or peers leaves no healthy majority.
+    // Without failover, a master that loses its disk or its peers cannot be replaced, so these faults need failover.
     let needs_failover =
         is_of_groups || matches!(one, "lasting cut_from_servers" | "lasting disk_fills" | "lasting stall");
     let lacks_failover = matches!(other, "layout single" | "layout slaves");

@@ -1,9 +1,10 @@
-//! A run as data: what a scenario and a seed expand into, and what a failure is kept as.
+//! A plan describes a simulated run as data. A scenario and a seed expand into a plan, and a failing run is saved as
+//! one.
 //!
-//! Everything random that a person may want to take out or change stands here: machines, settings, what clients do, what
-//! goes wrong and when. Each part was drawn from a stream of its own and is absolute, so taking one out leaves the
-//! others as they were. What is left to the seed while the plan runs (latencies, how a write tears, the order of tasks)
-//! also comes from streams by purpose.
+//! A plan holds every random choice that a person may want to remove or change: machines, settings, client operations,
+//! and faults with their times. Each part is drawn from its own random stream and does not refer to other parts, so
+//! removing one leaves the others unchanged. The choices that are made during the run (latencies, torn writes, the
+//! order of tasks) also come from one stream per purpose.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,23 +30,23 @@ use crate::workload::Work;
 
 /// The one key of [`Plan::settings`] that [`BrokerConfig`] lacks.
 pub(crate) const RECORD_HOURS: &str = "changesReservedTime";
-/// A key of [`Layout::members`].
+/// The setting for the minimum size of the in-sync set, as a key of [`Layout::members`].
 pub(crate) const MIN_IN_SYNC: &str = "minInSyncReplicas";
 
-/// A run as data.
+/// The description of one simulated run: its machines, settings, client operations and faults.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Plan {
-    /// The scenario that plays it.
+    /// The name of the scenario that executes the plan.
     pub scenario: String,
-    /// Fixes latencies, torn writes and what programs draw.
+    /// The seed for latencies, torn writes and the random numbers of the simulated processes.
     pub seed: u64,
-    /// Fixes the order of tasks.
+    /// The seed for the order in which tasks run.
     pub schedule: u64,
-    /// Whether this plan must fail, and by which checker: for a planted bug. A kept plan without it must pass.
+    /// For a plan with a planted bug, the checker that must fail. A checked-in plan without this field must pass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub violates: Option<String>,
-    /// Planted bugs that are on.
+    /// The planted bugs that are enabled.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub canaries: BTreeSet<Canary>,
     /// Number of NameServers: `ns-0` and so on.
@@ -55,59 +56,60 @@ pub struct Plan {
     /// Number of slaves of each broker: `broker-0-slave-1` and so on.
     #[serde(default, skip_serializing_if = "is_default")]
     pub slaves: usize,
-    /// Controllers elect the masters. Each broker then has `1 + slaves` equal members: `broker-0-a` and so on.
+    /// If set, controllers elect the masters. Each replica group then has `1 + slaves` equal members: `broker-0-a` and
+    /// so on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failover: Option<Layout>,
-    /// What all servers enforce.
+    /// The authentication and TLS that all servers enforce.
     #[serde(default, skip_serializing_if = "is_default")]
     pub security: Security,
-    /// How links are.
+    /// The quality of the network links.
     pub network: Quality,
     /// Whether rare but legal behaviour inside the product is forced (`Env::buggify`).
     pub quirks: bool,
     /// Page sizes, round sizes and other thresholds of the product that are smaller than in the shipped build.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub thresholds: Thresholds,
-    /// Whether NameServers are called by their machines' names, not by addresses.
+    /// Whether NameServers are addressed by host name instead of IP address.
     #[serde(default, skip_serializing_if = "is_default")]
     pub named: bool,
-    /// Settings of all brokers, by RocketMQ's keys, where they are not the usual ones of simulations.
+    /// The settings of all brokers that differ from the simulator's usual ones, by RocketMQ's keys.
     pub settings: BTreeMap<String, String>,
     /// Settings of all NameServers, where they are not the defaults.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub nameserver_settings: BTreeMap<String, String>,
     /// Producers and consumers.
     pub clients: Vec<Client>,
-    /// Applications and operators, each with its own topics and checkers.
+    /// Simulated applications and operators, each with its own topics and checkers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub workloads: Vec<Work>,
-    /// Commands, and where they are interrupted.
+    /// The CLI commands that the run interrupts, and where.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interruptions: Option<Interruptions>,
-    /// What goes wrong, and when.
+    /// The faults to inject, with their times.
     pub faults: Vec<Timed>,
-    /// What stays broken while the rest must go on: it begins when the faults above have ended.
+    /// Faults that begin after those in `faults` have ended. The rest of the cluster must keep working while they last.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lasting: Vec<Fault>,
-    /// How long the run goes on at least, from the workload's begin.
+    /// The minimum duration of the run, from the start of the workload.
     #[serde(default, skip_serializing_if = "is_default")]
     pub rest_ms: u64,
-    /// What must hold besides the promises of every run.
+    /// Conditions that this run must meet, besides the checkers of every run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expect: Vec<Expect>,
 }
 
-/// A cluster with automatic failover.
+/// The layout of a cluster with automatic failover.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Layout {
-    /// NameServers have machines of their own. Otherwise they run in the processes of the first members.
+    /// Whether NameServers run on separate machines. Otherwise they run in the processes of the first members.
     #[serde(skip_serializing_if = "is_default")]
     pub apart: bool,
     /// The last member of the first broker is an `asyncLearner`.
     #[serde(skip_serializing_if = "is_default")]
     pub learner: bool,
-    /// Everything starts without the flags for failover, and the first member is a SYNC_MASTER.
+    /// Whether all servers start without the flags for failover, with the first member as a SYNC_MASTER.
     #[serde(skip_serializing_if = "is_default")]
     pub by_hand: bool,
     /// Further settings of all members.
@@ -119,64 +121,62 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// The least size of an in-sync set.
+    /// The value of `minInSyncReplicas`.
     pub(crate) fn min_in_sync(&self) -> usize {
         self.members.get(MIN_IN_SYNC).and_then(|value| value.parse().ok()).unwrap_or(2)
     }
 }
 
-/// How links are.
+/// The quality of a run's network links.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Quality {
-    /// All as in a good data centre.
+    /// All links behave as in a good data centre.
     Lan,
-    /// Each as the seed gives it, from good to poor.
+    /// Each link gets a random quality, from good to poor.
     Mixed,
 }
 
-/// A fault and its time after the workload's begin, in microseconds.
+/// A fault and its time, in microseconds after the start of the workload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timed {
-    /// When it happens, or begins to wait for its trigger.
+    /// The time at which the fault strikes, or begins to wait for its trigger.
     pub at_us: u64,
-    /// The event that it waits for.
+    /// The event that triggers the fault, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<Trigger>,
-    /// What happens.
     #[serde(flatten)]
     pub fault: Fault,
 }
 
-/// A client machine and what it does.
+/// A simulated client machine and its work.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Client {
     /// Sends messages, one after the other.
     Producer {
-        /// The machine.
+        /// The name of the producer's machine.
         name: String,
-        /// What it sends.
+        /// The messages to send, in order.
         sends: Vec<Send>,
     },
     /// A consumer group on one machine.
     Consumer {
-        /// The machine.
+        /// The name of the consumer's machine.
         name: String,
-        /// The group.
         group: String,
-        /// Of 1,000 messages, how many it hands back once.
+        /// How many of 1,000 messages the consumer sends back once for a retry.
         #[serde(default, skip_serializing_if = "is_default")]
         hands_back_per_mille: u64,
-        /// When it starts.
+        /// The time at which the consumer starts.
         #[serde(default, skip_serializing_if = "is_default")]
         at_us: u64,
     },
     /// Looks messages up at every broker and slave while producers send.
     Seeker {
-        /// The machine.
+        /// The name of the client's machine.
         name: String,
-        /// The longest pause between two looks at one of them.
+        /// The longest pause between two look-ups at one broker.
         pause_ms: u64,
     },
 }
@@ -185,44 +185,45 @@ pub enum Client {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Send {
-    /// Pause before it.
+    /// The pause before this send.
     pub after_us: u64,
-    /// The message's number, which no other of the plan has.
+    /// The number that identifies the message, unique within the plan.
     pub message: u64,
-    /// Size of its body.
+    /// The size of the message's body.
     pub bytes: u32,
-    /// Which queue, counted through the queues the client knows.
+    /// Selects the queue, as an index into the queues that the client knows.
     pub queue: u32,
-    /// The delay level, from 1 on.
+    /// RocketMQ's delay level, or 0 for no delay.
     #[serde(default, skip_serializing_if = "is_default")]
     pub delay_level: u32,
-    /// Milliseconds that it waits in the timer; 0 is no time of its own.
+    /// The delay of a timed message in milliseconds, or 0 if the message is not timed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub timer_ms: u32,
-    /// Milliseconds after its answer at which it is taken back; 0 is never.
+    /// How long after the send's response the timed message is recalled, or 0 for never.
     #[serde(default, skip_serializing_if = "is_default")]
     pub recall_ms: u32,
-    /// How it follows the one before.
+    /// Whether this send waits for the previous one, or is batched or pipelined with it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub manner: Manner,
 }
 
-/// How a send follows the one before it. All but the first have no pause, and go to the same broker in the same write.
+/// How a send follows the previous one. Except with `Alone`, it has no pause, and goes to the same broker in the same
+/// socket write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Manner {
-    /// When that has ended.
+    /// The message is sent after the previous send has completed.
     #[default]
     Alone,
-    /// In one batch with it.
+    /// The message is sent in one batch with the previous one.
     Batched,
-    /// In a request of its own.
+    /// The message is sent in a separate request, without waiting for the previous response.
     Pipelined,
-    /// In a request of its own that gets no answer.
+    /// The message is sent in a separate one-way request, which gets no response.
     Oneway,
 }
 
-/// What must hold in a run besides the promises of every run.
+/// A condition that a run must meet, besides the checkers of every run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Expect {
@@ -230,20 +231,20 @@ pub enum Expect {
     NoFailures,
     /// Nothing is delivered twice.
     NoDuplicates,
-    /// Timed messages come within so many milliseconds of their time.
+    /// Timed messages are delivered within this many milliseconds of their due time.
     TimedWithin(u64),
-    /// Of 1,000 sends, at least so many are acknowledged.
+    /// At least this many of 1,000 sends are acknowledged.
     AcknowledgedPerMille(u64),
-    /// The first master stays.
+    /// No election replaces the first master.
     NoElection,
 }
 
-/// A broker's name, which is also its master's machine.
+/// The name of a broker, which is also the name of its master's machine.
 pub fn broker_name(index: usize) -> String {
     format!("broker-{index}")
 }
 
-/// The machine of a broker's slave.
+/// The name of the machine of a broker's slave.
 pub fn slave_name(broker: &str, id: u64) -> String {
     format!("{broker}-slave-{id}")
 }
@@ -252,11 +253,11 @@ pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// A line of the text form is broken up when it would be longer.
+/// A JSON array or object in a plan's text is split over several lines if it is longer than this.
 const LINE_MAX: usize = 110;
 
 impl Plan {
-    /// Reads the text form.
+    /// Parses and validates a plan in JSON.
     pub fn parse(text: &str) -> anyhow::Result<Plan> {
         let plan: Plan = serde_json::from_str(text)
             .map_err(|error| {
@@ -277,7 +278,7 @@ impl Plan {
         Ok(plan)
     }
 
-    /// The text form: JSON, one fault, client operation or setting a line.
+    /// Formats the plan as JSON, with one fault, client operation or setting per line.
     pub fn text(&self) -> String {
         let mut text = String::new();
         lay_out(&serde_json::to_value(self).expect("a plan is plain data"), 0, &mut text);
@@ -285,7 +286,7 @@ impl Plan {
         text
     }
 
-    /// The scenario that plays it.
+    /// Looks up the scenario that executes the plan.
     pub fn scenario(&self) -> anyhow::Result<&'static Scenario> {
         scenarios::find(&self.scenario)
             .with_context(|| format!("no scenario `{}`; `sim list` names them", self.scenario))
@@ -294,7 +295,8 @@ impl Plan {
     /// The brokers' settings.
     pub fn config(&self) -> anyhow::Result<BrokerConfig> {
         thread_local! {
-            /// The last answer. A run asks a dozen times, which took a quarter of a short one's time.
+            /// Caches the last result. A run calls this function a dozen times, which would otherwise take a quarter of
+            /// a short run's time.
             static LAST: RefCell<Option<(BTreeMap<String, String>, BrokerConfig)>> = const { RefCell::new(None) };
         }
         if let Some((_, config)) = LAST.with_borrow(Clone::clone).filter(|(settings, _)| *settings == self.settings) {
@@ -322,12 +324,12 @@ impl Plan {
         Ok(settings)
     }
 
-    /// True if a send is answered only after a sync.
+    /// True if brokers acknowledge a send only after an fsync.
     pub fn is_sync_flush(&self) -> bool {
         self.config().is_ok_and(|config| config.flush_disk_type == FlushDiskType::SyncFlush)
     }
 
-    /// Its machines by role.
+    /// The names of the plan's machines, by role.
     pub fn roster(&self) -> Roster {
         let mut roster = self.roster_by_hand();
         if let Some(layout) = &self.failover {
@@ -340,13 +342,14 @@ impl Plan {
         roster
     }
 
-    /// The machines of one broker with failover.
+    /// The machine names of one replica group's members, in a plan with failover.
     pub fn members_of(&self, broker: usize) -> Vec<String> {
         let learners = usize::from(broker == 0 && self.failover.as_ref().is_some_and(|layout| layout.learner));
         ('a'..='z').take(1 + self.slaves + learners).map(|letter| format!("{}-{letter}", broker_name(broker))).collect()
     }
 
-    /// What faults are drawn for: machines, or with failover the roles that they have when the fault strikes.
+    /// The possible targets of faults. These are machine names, or with failover roles such as `@master`, which are
+    /// resolved when the fault strikes.
     pub fn targets(&self) -> Roster {
         let roster = self.roster_by_hand();
         if self.failover.is_none() {
@@ -377,12 +380,12 @@ impl Plan {
         }
     }
 
-    /// How long clients take if nothing hinders them.
+    /// How long the producers take if nothing delays them: the largest sum of one producer's pauses.
     pub fn workload_us(&self) -> u64 {
         self.clients.iter().map(|client| client.sends().iter().map(|send| send.after_us).sum()).max().unwrap_or(0)
     }
 
-    /// When the last fault with a fixed time has ended, and the last trigger has had its time.
+    /// The time by which all faults with a fixed time have ended, and the waits for all triggers are over.
     pub fn faults_end(&self) -> Duration {
         let lasts = |timed: &Timed| match &timed.after {
             Some(trigger) => Duration::from_micros(trigger.within_us),
@@ -392,7 +395,7 @@ impl Plan {
         self.faults.iter().map(end).max().unwrap_or_default()
     }
 
-    /// The groups of its consumers.
+    /// The consumer groups of the plan's clients.
     pub fn groups(&self) -> Vec<&str> {
         let groups = self.clients.iter().filter_map(|client| match client {
             Client::Consumer { group, .. } => Some(group.as_str()),
@@ -401,12 +404,12 @@ impl Plan {
         groups.collect()
     }
 
-    /// Number of messages to be sent, and of steps to be taken.
+    /// The number of messages to send, plus the number of steps of the generated workload.
     pub fn operations(&self) -> usize {
         self.clients.iter().map(|client| client.sends().len()).sum::<usize>() + self.steps().len()
     }
 
-    /// That of its generated workload.
+    /// The script of the plan's generated workload, if it has one.
     pub(crate) fn script(&self) -> Option<&Script> {
         self.workloads.iter().find_map(|work| if let Work::Generated(script) = work { Some(script) } else { None })
     }
@@ -415,7 +418,8 @@ impl Plan {
         self.script().map_or(&[], |script| &script.steps)
     }
 
-    /// A copy with the steps that `keep` accepts, given each with its index.
+    /// Returns a copy of the plan with only those steps of the generated workload that `keep` accepts. `keep` also gets
+    /// each step's index.
     pub(crate) fn with_steps(&self, keep: impl Fn(usize, &Step) -> bool) -> Plan {
         let mut plan = self.clone();
         for work in &mut plan.workloads {
@@ -431,12 +435,13 @@ impl Plan {
         self.faults.iter().any(|timed| timed.fault.kind().name == kind)
     }
 
-    /// True if a fault may take what was not synced, from a broker that acknowledged it.
+    /// True if the plan may lose acknowledged messages: it has ASYNC_FLUSH, and a fault that destroys a master's
+    /// unsynced data.
     pub fn may_lose(&self) -> bool {
         !self.is_sync_flush() && self.harms().any(Harm::takes_unsynced)
     }
 
-    /// For how long, at most, faults keep a master that runs from its syncs.
+    /// An upper bound on how long the plan's faults delay the fsyncs of a running master.
     pub fn syncs_held_up(&self) -> Duration {
         let holds_up = |fault: &&Fault| match fault {
             Fault::Process(fault) => matches!(fault, ProcessFault::Pause { .. } | ProcessFault::Stutter { .. }),
@@ -447,12 +452,12 @@ impl Plan {
         self.of_masters().filter(holds_up).map(Fault::lasts).sum()
     }
 
-    /// True if a master's disk misbehaves, so that a change of its tables may stay unsaved.
+    /// True if a fault hits a master's disk, so that a change of its topics, groups or offsets may not be saved.
     pub(crate) fn has_disk_faults(&self) -> bool {
         self.of_masters().any(|fault| matches!(fault, Fault::Disk(_)))
     }
 
-    /// True if a master goes by a clock that is set or goes wrong.
+    /// True if a fault may make a master use a wrong clock.
     pub fn moves_clocks(&self) -> bool {
         self.of_masters().any(|fault| fault.harm() == Harm::Time && !self.outvotes(fault))
     }
@@ -465,7 +470,7 @@ impl Plan {
         self.of_masters().map(Fault::harm)
     }
 
-    /// The faults that may hit a master. What befalls another machine releases it from no promise.
+    /// The faults that may hit a master. Faults of other machines do not weaken a master's guarantees.
     fn of_masters(&self) -> impl Iterator<Item = &Fault> {
         let masters = self.roster().brokers;
         let all = self.faults.iter().map(|timed| &timed.fault).chain(&self.lasting);
@@ -474,14 +479,14 @@ impl Plan {
 }
 
 impl Client {
-    /// Its machine.
+    /// The name of the client's machine.
     pub fn name(&self) -> &str {
         match self {
             Client::Producer { name, .. } | Client::Consumer { name, .. } | Client::Seeker { name, .. } => name,
         }
     }
 
-    /// What it sends.
+    /// The messages that the client sends. Only a producer has any.
     pub fn sends(&self) -> &[Send] {
         match self {
             Client::Producer { sends, .. } => sends,
@@ -490,7 +495,7 @@ impl Client {
     }
 }
 
-/// Writes JSON so that what belongs together stands on one line.
+/// Pretty-prints JSON, but keeps each nested array or object on one line if it fits.
 fn lay_out(value: &Value, depth: usize, out: &mut String) {
     let compact = spaced(value);
     let parts: Vec<String> = match value {
@@ -518,7 +523,7 @@ fn nested(value: &Value, depth: usize) -> String {
     out
 }
 
-/// JSON on one line with a space behind each comma and colon.
+/// Formats JSON on one line, with a space after each comma and colon.
 fn spaced(value: &Value) -> String {
     match value {
         Value::Array(items) => format!("[{}]", items.iter().map(spaced).collect::<Vec<_>>().join(", ")),
@@ -538,7 +543,8 @@ mod tests {
     #[test]
     fn every_plan_survives_its_text_form() {
         for scenario in scenarios::ALL {
-            // Swarms draw every kind of fault; the plans of other scenarios differ in numbers.
+            // Swarm scenarios draw every kind of fault, so they get more seeds. The plans of another scenario differ
+            // only in numbers.
             let is_swarm = scenario.name.starts_with("swarm") || ["everything", "production"].contains(&scenario.name);
             for seed in 0..if is_swarm { short_or_long(5, 20) } else { short_or_long(1, 2) } {
                 let plan = scenario.plan(seed);

@@ -1,4 +1,5 @@
-//! Random streams: one per purpose, so that what one part draws never moves what another part gets.
+//! Seeded random streams, one per purpose, so that the draws of one part of the simulator never change those of
+//! another.
 
 use std::sync::Mutex;
 
@@ -13,7 +14,7 @@ use crate::trace::Fnv;
 pub struct Stream(ChaCha8Rng);
 
 impl Stream {
-    /// The stream of `seed` for `purpose`.
+    /// Creates the stream that `seed` and `purpose` determine.
     pub fn new(seed: u64, purpose: &str) -> Stream {
         let mut hash = Fnv::EMPTY;
         hash.number(seed);
@@ -26,17 +27,17 @@ impl Stream {
         Stream(ChaCha8Rng::from_seed(key))
     }
 
-    /// Any number.
+    /// Returns a uniformly random number.
     pub fn draw(&mut self) -> u64 {
         self.0.next_u64()
     }
 
-    /// A number in `0..bound`; 0 if `bound` is 0.
+    /// Returns a random number in `0..bound`, or 0 if `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         ((u128::from(self.draw()) * u128::from(bound)) >> 64) as u64
     }
 
-    /// A number in `low..=high`.
+    /// Returns a random number in `low..=high`.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         assert!(low <= high, "an empty range");
         low + self.below(high - low + 1)
@@ -47,17 +48,16 @@ impl Stream {
         self.below(1_000) < per_mille
     }
 
-    /// One of `choices`, which must not be empty.
+    /// Returns a random element of `choices`, which must not be empty.
     pub fn pick<'a, T>(&mut self, choices: &'a [T]) -> &'a T {
         &choices[self.below(choices.len() as u64) as usize]
     }
 }
 
-/// The product's random numbers on one node.
+/// The [`Rng`] that the product uses on a simulated node.
 pub struct SimRng(Mutex<Stream>);
 
 impl SimRng {
-    /// A source over `stream`.
     pub fn new(stream: Stream) -> SimRng {
         SimRng(Mutex::new(stream))
     }

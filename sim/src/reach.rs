@@ -1,4 +1,4 @@
-//! Which rare states a run went through, read from its events afterwards.
+//! Derives coverage marks (rare states that a run went through) from the run's events, after it has ended.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,7 +8,7 @@ use crate::trace::{Noted, Recording};
 use crate::world::NodeId;
 use crate::{marks, sometimes};
 
-/// What is known while the events go by.
+/// The state that is tracked while scanning a run's events.
 #[derive(Default)]
 struct Reader<'a> {
     names: &'a [String],
@@ -18,11 +18,11 @@ struct Reader<'a> {
     served: BTreeSet<NodeId>,
     /// Producers and consumers that have opened a connection.
     connected: BTreeSet<NodeId>,
-    /// The faults are over. A story may still restart brokers to look at their stores.
+    /// Whether the faults have ended. A scenario may still restart brokers afterwards, to check their stores.
     is_healed: bool,
     /// When the last of the faults so far ends.
     faults_until: Duration,
-    /// Messages under way, acknowledged, of unclear fate, and handed back, with the number of restarts before.
+    /// The sends in flight, each with the number of broker deaths before it and its start time.
     sending: BTreeMap<u64, (usize, Duration)>,
     stored: BTreeMap<u64, usize>,
     scheduled: BTreeMap<u64, usize>,
@@ -30,12 +30,12 @@ struct Reader<'a> {
     handed_back: BTreeSet<u64>,
     consumed: BTreeSet<(NodeId, u64)>,
     seen: BTreeSet<u64>,
-    /// Deaths and starts of brokers so far.
+    /// The number of broker deaths so far.
     deaths: usize,
     restarts: usize,
 }
 
-/// Reaches the marks of a run.
+/// Scans a run's events, and records the coverage marks that they show.
 pub fn reach(recording: &Recording) {
     let mut reader = Reader { names: &recording.names, ..Reader::default() };
     reader.starting =
@@ -66,7 +66,7 @@ impl Reader<'_> {
         self.names.iter().filter(|name| name.starts_with(role)).count()
     }
 
-    /// Deaths and lives of machines.
+    /// Handles the events of machines: crashes, restarts and connects.
     fn machine(&mut self, event: &Noted) {
         let node = event.node;
         let is_broker = self.is(event.node, "broker-");
@@ -104,7 +104,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Faults, network and disks.
+    /// Handles the events of faults, the network and disks.
     fn world(&mut self, event: &Noted) {
         match event.what {
             "fault" => {
@@ -127,7 +127,7 @@ impl Reader<'_> {
         }
     }
 
-    /// What became of messages.
+    /// Handles the events of clients, which show the outcome of each message.
     fn client(&mut self, event: &Noted) {
         let Some(message) = event.numbers.first().copied() else { return };
         match event.what {
@@ -149,7 +149,7 @@ impl Reader<'_> {
                     }
                     "scheduled" => drop(self.scheduled.insert(message, self.restarts)),
                     "unknown" => {
-                        // A one-way send is unclear at once.
+                        // A one-way send has an unknown outcome at once, which is not a timeout.
                         let has_waited = began.is_some_and(|(_, at)| event.at >= at + Duration::from_secs(1));
                         sometimes!(has_waited && event.at < self.faults_until, "a send timed out while a fault was on");
                         self.unclear.insert(message);

@@ -1,4 +1,4 @@
-//! Whether slaves have what their masters have, read from their disks.
+//! Checks that slaves have the same log as their masters, by reading their simulated disks.
 
 pub(crate) mod log_index;
 pub(crate) mod quorum;
@@ -26,14 +26,14 @@ use crate::inspect::{same_log, Segments};
 use crate::world::{Life, NodeId, World};
 
 pub(crate) const LOG: &str = "/data/store/commitlog";
-/// How often an operator looks at slaves.
+/// How often the simulated operator checks the slaves.
 const OPERATOR_ROUND: Duration = Duration::from_secs(10);
 
-/// Every slave's log becomes its master's, byte for byte, within `limit`. Nothing may be sent meanwhile. Slaves get
-/// 60 s after the faults, 3 minutes after corruption, and 30 s with failover. Expired files are exempt.
+/// Waits up to `limit` until every slave's log equals its master's, byte for byte. Nothing may be sent meanwhile.
+/// Slaves get 60 s after the faults, 3 minutes after corruption, and 30 s with failover. Expired files are exempt.
 ///
 /// # Errors
-/// The first slave of which it does not.
+/// Names the first slave whose log still differs.
 pub async fn logs_become_equal(cluster: &Cluster, limit: Duration) -> Result<(), Violation> {
     let world = &cluster.world;
     let deadline = world.now() + limit;
@@ -49,8 +49,9 @@ pub async fn logs_become_equal(cluster: &Cluster, limit: Duration) -> Result<(),
     Ok(())
 }
 
-/// What an operator does after the faults: a slave whose disk lied gets an empty store if it asks for one, as it does when it has
-/// lost its epochs, or if its oldest file is gone, which it takes for expired.
+/// Acts as an operator after the faults, and wipes the store of a slave whose disk has ignored fsyncs in two cases. The
+/// slave refuses to follow its master, as it does when it has lost its epochs. Or it lacks the master's oldest segment,
+/// which it mistakes for expired.
 pub async fn empty_spoiled_slaves(cluster: Cluster) {
     let world = &cluster.world;
     loop {
@@ -67,7 +68,7 @@ pub async fn empty_spoiled_slaves(cluster: Cluster) {
     }
 }
 
-/// Whether a slave says that it will not follow its master.
+/// Whether a slave's HA status reports that it refuses to follow its master.
 async fn refuses(cluster: &Cluster, node: NodeId) -> bool {
     let world = &cluster.world;
     let mut slave = Remote::new(world.env(cluster.admin), format!("{}:{BROKER_PORT}", world.ip(node)));
@@ -76,7 +77,7 @@ async fn refuses(cluster: &Cluster, node: NodeId) -> bool {
     status.is_some_and(|status| status.ha_client_runtime_info.refusal.is_some())
 }
 
-/// The files of both, as running processes see them.
+/// Compares the commit log files of a slave and its master, including unsynced data.
 fn compare(cluster: &Cluster, slave: &Slave) -> Result<(), String> {
     let world = &cluster.world;
     let theirs = files(world, cluster.brokers[slave.broker])?;
@@ -100,12 +101,12 @@ fn files_on(disk: &dyn Disk) -> io::Result<Segments> {
     Ok(files)
 }
 
-/// A machine's disk as whoever looks at it from outside sees it, whether the machine runs or not.
+/// Returns a handle to a machine's disk that works whether or not its process is alive.
 pub fn disk_of(world: &World, node: NodeId) -> SimDisk {
     SimDisk::new(world.disk(node), Life::default())
 }
 
-/// Where the records of a machine's log end, whether it runs or not.
+/// The physical offset at which the records of a machine's commit log end. The machine need not be running.
 pub fn log_length(world: &World, node: NodeId) -> u64 {
     let Ok(files) = files_on(&disk_of(world, node)) else { return 0 };
     let mut end = 0;
@@ -124,7 +125,7 @@ pub fn log_length(world: &World, node: NodeId) -> u64 {
     end
 }
 
-/// The messages that a machine has cut off its log.
+/// The messages that a machine has truncated from its log and kept in the quarantine folder `parked/`.
 pub fn parked_on(world: &World, node: NodeId) -> Vec<Message> {
     let disk = disk_of(world, node);
     let mut messages = Vec::new();
@@ -135,7 +136,7 @@ pub fn parked_on(world: &World, node: NodeId) -> Vec<Message> {
     messages
 }
 
-/// Somebody who is no slave connects to a master's HA port every now and then and says something.
+/// Connects to a master's HA port again and again, without being a slave, and sends junk.
 pub async fn send_junk(cluster: Cluster, broker: usize) {
     let world = &cluster.world;
     let mut random = world.random("junk");
@@ -144,11 +145,12 @@ pub async fn send_junk(cluster: Cluster, broker: usize) {
     loop {
         world.sleep(Duration::from_millis(random.between(10, 300))).await;
         let Ok(mut stream) = env.net.connect(&address).await else { continue };
-        let said = match random.below(4) {
-            // A position that no slave can have, twice, since the first one counts for nothing.
+        let junk = match random.below(4) {
+            // Report an offset that no slave can have. Do so twice, since the first report does not count as an
+            // acknowledgement.
             0 => [i64::MAX.to_be_bytes(); 2].concat(),
             1 => vec![0; 8],
-            // A slave of another kind, with a position of its own.
+            // Send the handshake of an unknown slave, and report an offset far beyond the master's log.
             2 => [
                 &SlaveHandshake { sync_from_last_file: false, async_learner: false, broker_id: 99 }.encode()[..],
                 &switch::report(PhysicalOffset(1 << 40)),
@@ -157,8 +159,8 @@ pub async fn send_junk(cluster: Cluster, broker: usize) {
             _ => (0..random.between(1, 64)).map(|_| random.below(256) as u8).collect(),
         };
         let mut written = 0;
-        while written < said.len() {
-            match poll_fn(|cx| stream.poll_write(cx, &said[written..])).await {
+        while written < junk.len() {
+            match poll_fn(|cx| stream.poll_write(cx, &junk[written..])).await {
                 Ok(more) if more > 0 => written += more,
                 _ => break,
             }

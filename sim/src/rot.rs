@@ -1,4 +1,4 @@
-//! Bits that rot in a machine's log: in places where a checksum, or another copy, can tell.
+//! Corrupts records in a machine's commit log, at bytes where a checksum or another copy can detect it.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -15,15 +15,16 @@ use crate::world::{NodeId, World};
 
 const LOG: &str = "/data/store/commitlog";
 
-/// Flips bits of some records in a part of a machine's log, which are in the queues of slaves already, or not. Returns their
-/// messages.
+/// Flips one bit in each of a few records within `part` of a machine's commit log, and returns the numbers of their
+/// messages. `in_queues` says that the slaves already have these records in their consume queues, so the size field may
+/// be corrupted too.
 pub fn flip(
     world: &World,
     victim: NodeId,
     (part, in_queues): (Range<u64>, bool),
     random: &mut Stream,
 ) -> BTreeSet<u64> {
-    // The door of a machine that is down shows nothing.
+    // The disk handle in `World::env` fails while the machine is down, so use one that does not.
     let disk = disk_of(world, victim);
     let mut records = Vec::new();
     for entry in disk.read_dir(Path::new(LOG)).unwrap_or_default() {
@@ -56,7 +57,8 @@ pub fn flip(
         if !hit.insert(message) {
             continue;
         }
-        // What a checksum tells of, and who has the record already also its size: other fields nobody can check.
+        // Pick a byte whose corruption can be detected: in the magic, the checksum, the physical offset or the body, or
+        // with `in_queues` in the size.
         let byte = match random.below(if in_queues { 7 } else { 6 }) {
             0 => MAGIC_AT,
             1 => BODY_CRC_AT + random.below(4) as usize,

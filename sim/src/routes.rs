@@ -1,4 +1,4 @@
-//! Whether NameServers know the truth about brokers, watched all the time.
+//! Checks throughout a run that the NameServers' routes list the reachable brokers, and drop the unreachable ones.
 
 use std::time::Duration;
 
@@ -9,34 +9,36 @@ use crate::sometimes;
 use crate::stage::Bounds;
 use crate::world::NodeId;
 
-/// A connection that TCP gave up excuses a missing route.
+/// The checker that a NameServer keeps the route of a reachable broker. A TCP connection that timed out excuses a
+/// missing route.
 pub(crate) const STAYS: &str = "a route stays while its broker registers";
 
-/// How often it is looked.
+/// How often the routes are checked.
 const PERIOD: Duration = Duration::from_secs(5);
 
-/// What is known of one broker at one NameServer.
+/// The connectivity between one broker and one NameServer, and since when it has held.
 #[derive(Clone, Copy)]
 struct Pair {
-    /// Since when it is as it is.
+    /// When `state` last changed.
     since: Duration,
     state: State,
 }
 
-/// Whether the NameServer can hear the broker, and which lives of the two these are: a NameServer that was restarted
-/// knows nothing, however quickly it came back. Nor of a broker whose connection broke, until that registers again.
+/// Whether a broker can reach a NameServer, with the incarnations of both and the number of broken connections between
+/// them. A change of these numbers excuses a missing route until the broker registers again, however short the outage
+/// was.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct State {
-    hears: bool,
-    lives: (u64, u64),
+    is_reachable: bool,
+    incarnations: (u64, u64),
     breaks: u64,
 }
 
-/// Compares, all the time, what NameServers say with what they can know: a broker they have heard for long must be
-/// named, one that was silent for long must not.
+/// Checks each NameServer's route periodically, for ever. The route must list a broker that has long been reachable,
+/// and must not list one that has long been unreachable.
 pub async fn watch_routes(cluster: Cluster, bounds: Bounds) {
     let world = cluster.world.clone();
-    let start = Pair { since: world.now(), state: State { hears: true, lives: (1, 1), breaks: 0 } };
+    let start = Pair { since: world.now(), state: State { is_reachable: true, incarnations: (1, 1), breaks: 0 } };
     let mut pairs = vec![vec![start; cluster.members().len()]; cluster.nameservers.len()];
     loop {
         world.sleep(PERIOD).await;
@@ -47,7 +49,7 @@ pub async fn watch_routes(cluster: Cluster, bounds: Bounds) {
                 if state != pair.state {
                     *pair = Pair { since: world.now(), state };
                 }
-                let is_apart = !state.hears && world.now() - pair.since > bounds.expired - PERIOD * 2;
+                let is_apart = !state.is_reachable && world.now() - pair.since > bounds.expired - PERIOD * 2;
                 sometimes!(is_apart, "a broker and a NameServer were apart for longer than the expiry");
             }
             if world.is_up(cluster.nameservers[nameserver]) {
@@ -58,24 +60,25 @@ pub async fn watch_routes(cluster: Cluster, bounds: Bounds) {
     }
 }
 
-/// Asks one NameServer and returns whom it names. A change while it answers makes the answer worthless, and it is asked again next time.
+/// Fetches and checks one NameServer's route, and returns the brokers in it. A broker whose connectivity changed
+/// meanwhile is skipped until the next check.
 async fn look(cluster: &Cluster, bounds: Bounds, nameserver: usize, pairs: &[Pair]) -> Option<Vec<String>> {
     let world = &cluster.world;
-    let asked = world.now();
+    let requested_at = world.now();
     let known = cluster.brokers_known_to(nameserver).await?;
     for (broker, pair) in pairs.iter().enumerate() {
         if state(cluster, nameserver, broker) != pair.state {
             continue;
         }
         let name = world.name(cluster.members()[broker]);
-        let lasts = asked.saturating_sub(pair.since);
+        let lasts = requested_at.saturating_sub(pair.since);
         let named = known.contains(&name);
-        if pair.state.hears && !named && lasts > bounds.registered + START_LIMIT {
+        if pair.state.is_reachable && !named && lasts > bounds.registered + START_LIMIT {
             let finding =
                 format!("NameServer {nameserver} does not name {name}, which it has heard for {} s", lasts.as_secs());
             world.violated(Violation::new(STAYS, finding));
         }
-        if !pair.state.hears && named && lasts > bounds.expired {
+        if !pair.state.is_reachable && named && lasts > bounds.expired {
             let finding = format!("NameServer {nameserver} names {name} after {} s of silence", lasts.as_secs());
             world.violated(Violation::new("a silent broker expires", finding));
         }
@@ -83,18 +86,19 @@ async fn look(cluster: &Cluster, bounds: Bounds, nameserver: usize, pairs: &[Pai
     Some(known)
 }
 
-/// A NameServer hears a broker if both run and packets pass both ways.
+/// The current connectivity of a broker and a NameServer. The broker is reachable if both run and packets pass both
+/// ways.
 fn state(cluster: &Cluster, nameserver: usize, broker: usize) -> State {
     let nameserver = cluster.nameservers[nameserver];
     let broker = cluster.members()[broker];
     let world = &cluster.world;
-    let hears = world.is_up(nameserver) && world.is_serving(broker) && world.is_linked(nameserver, broker);
-    let lives = (world.incarnation(nameserver), world.incarnation(broker));
-    State { hears, lives, breaks: world.breaks(nameserver, broker) }
+    let is_reachable = world.is_up(nameserver) && world.is_serving(broker) && world.is_linked(nameserver, broker);
+    let incarnations = (world.incarnation(nameserver), world.incarnation(broker));
+    State { is_reachable, incarnations, breaks: world.breaks(nameserver, broker) }
 }
 
-/// Waits until the topic's route names the first broker's present master, unless the topic is deleted.
-/// A promoted slave responds before it has registered.
+/// Waits until the topic's route lists the first broker's current master, unless the topic is deleted. This is needed
+/// because a slave acknowledges its promotion before it has registered.
 pub(crate) async fn master_is_routed(cluster: &Cluster) -> Result<(), Violation> {
     let world = &cluster.world;
     let address = format!("{}:{BROKER_PORT}", world.ip(cluster.brokers[0]));
@@ -115,7 +119,7 @@ pub(crate) async fn master_is_routed(cluster: &Cluster) -> Result<(), Violation>
     }
 }
 
-/// Every NameServer names every broker within `limit`.
+/// Waits up to `limit` until every NameServer's route lists every master and slave.
 pub async fn routes_are_true(cluster: &Cluster, limit: Duration) -> Result<(), Violation> {
     let world = &cluster.world;
     let mut truth: Vec<String> = cluster.members().into_iter().map(|node| world.name(node)).collect();

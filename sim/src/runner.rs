@@ -1,7 +1,7 @@
-//! One run: a plan, in this process, which must have run none before.
+//! Executes one plan in the current process, which must not have executed another.
 //!
-//! ractor's registries and actor ids, hash keys and more are global to a process, so a second run in the same process
-//! would differ from the first.
+//! ractor's registries and actor ids, the keys of hash maps and other state are global to a process, so a second run in
+//! the same process would differ from the first.
 
 use std::fmt;
 use std::io::Write as _;
@@ -28,30 +28,30 @@ use crate::world::{current_machine, NodeId, Options, World};
 
 /// A run that takes longer in simulated time has failed.
 const TIME_LIMIT: Duration = Duration::from_secs(3_600);
-/// A run that takes more processor time hangs: something goes round without letting time pass. Real time says little on a
-/// machine that is busy, or was stopped for a while. The longest kept plans take over a minute in a debug build at 2 GHz.
+/// A run that uses more CPU time is taken to spin without advancing simulated time. Real time would be unreliable on a
+/// busy or suspended machine. The longest checked-in plans take over a minute in a debug build at 2 GHz.
 const CPU_LIMIT: Duration = Duration::from_secs(180);
-/// A run that takes longer in real time hangs as well: it waits for something outside of the simulation.
+/// A run that takes more real time is taken to be blocked on something outside the simulation.
 const REAL_TIME_LIMIT: Duration = Duration::from_secs(480);
-/// How often the two are looked at.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Actors nest futures deeply in debug builds.
+/// How often a run is checked against its limits of CPU time and real time.
+const LIMIT_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The stack size of the simulation's thread. Actors nest futures deeply in debug builds.
 const STACK_BYTES: usize = 64 << 20;
 
 /// How a run ended.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// The broken promise, if any.
+    /// The checker's failure, or `None` if the run passed.
     pub violation: Option<Violation>,
     /// Hash of all events.
     pub hash: u64,
     /// Number of events.
     pub events: u64,
-    /// Simulated time.
+    /// The simulated duration of the run.
     pub simulated: Duration,
-    /// When the workload began: the times of the plan count from here.
+    /// When the workload began. The times in the plan are relative to this.
     pub began: Duration,
-    /// What was noted.
+    /// The events of the run.
     pub recording: Recording,
 }
 
@@ -67,12 +67,12 @@ impl fmt::Display for Outcome {
     }
 }
 
-/// How a run is watched, and whether it leaves its path.
+/// Options for observing a run: whether its trace is printed, and whether it branches off the original run.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Watch {
     /// Prints every event.
     pub print: bool,
-    /// From this time on all that is random comes from other streams, of this number.
+    /// A time and a branch number. From that time on, the run uses other random streams, which the number selects.
     pub branch: Option<(Duration, u64)>,
 }
 
@@ -86,11 +86,11 @@ fn first_panic() -> &'static Mutex<Option<String>> {
 fn latch_panics() {
     first_panic();
     std::panic::set_hook(Box::new(move |info| {
-        // Outside a simulation the time is unknown, inside it every panic is one of some task.
+        // A panic outside the simulation has no simulated time or machine. Inside it, every panic belongs to some task.
         let place = TimeHandle::try_current().map_or(String::new(), |time| {
             let at = time.elapsed();
             let (node, name) = current_machine();
-            tap::send(|| Observed::Said { at, node, what: "panic", text: format!("PANIC {info}") });
+            tap::send(|| Observed::Logged { at, node, what: "panic", text: format!("PANIC {info}") });
             format!("at {:.6} s on {name}: ", at.as_secs_f64())
         });
         first_panic().lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(format!("{place}{info}"));
@@ -100,7 +100,7 @@ fn latch_panics() {
 /// Runs a plan to its end.
 ///
 /// # Panics
-/// If the plan names no scenario; a plan that was read or drawn does.
+/// If the plan's scenario does not exist. A plan that was parsed or drawn from a seed always has a valid one.
 pub fn run(plan: &Plan, watch: Watch) -> Outcome {
     if !watch.print {
         return run_observed(plan, watch, None);
@@ -108,7 +108,7 @@ pub fn run(plan: &Plan, watch: Watch) -> Outcome {
     replay_watched(plan, watch, &Filter::default(), &mut |line| drop(writeln!(std::io::stdout(), "{line}")))
 }
 
-/// Runs a plan on a thread of its own. This thread hands what happens there to `reader`, if there is one.
+/// Runs a plan on a new thread. The calling thread passes the run's observations to `reader`, if there is one.
 pub(crate) fn run_observed(plan: &Plan, watch: Watch, mut reader: Option<&mut dyn FnMut(Observed)>) -> Outcome {
     let watch = Watch { print: reader.is_some(), ..watch };
     latch_panics();
@@ -118,8 +118,9 @@ pub(crate) fn run_observed(plan: &Plan, watch: Watch, mut reader: Option<&mut dy
     if watch.print {
         crate::logs::print();
     }
-    // Each hash map changes the keys of the next one on its thread, and so the order in which ractor stops children.
-    // Whether a run builds these tables would otherwise depend on how its plan was made.
+    // Creating a hash map changes the keys of the next one on its thread, and so the order in which ractor stops
+    // children. Build the settings tables here, or else whether the run builds them would depend on how its plan was
+    // made.
     metaq::config::build_tables();
     let scenario = plan.scenario().expect("a plan of a scenario");
     let plan = plan.clone();
@@ -137,20 +138,20 @@ pub(crate) fn run_observed(plan: &Plan, watch: Watch, mut reader: Option<&mut dy
     let mut looked = Duration::ZERO;
     let violation = loop {
         match &mut reader {
-            Some(read) => match observed.recv_timeout(LOOK_EVERY) {
+            Some(read) => match observed.recv_timeout(LIMIT_CHECK_INTERVAL) {
                 Ok(observed) => read(observed),
                 Err(RecvTimeoutError::Disconnected) => reader = None,
                 Err(RecvTimeoutError::Timeout) => {}
             },
-            None => match outcome.recv_timeout(LOOK_EVERY) {
+            None => match outcome.recv_timeout(LIMIT_CHECK_INTERVAL) {
                 Ok(outcome) => return outcome,
                 Err(RecvTimeoutError::Disconnected) => break judge(None),
                 Err(RecvTimeoutError::Timeout) => {}
             },
         }
-        // A reader may take any time once the simulation has ended.
+        // The time limits apply only while the simulation runs. The reader may take any time afterwards.
         let real = stopwatch.elapsed();
-        if real < looked + LOOK_EVERY || thread.is_finished() {
+        if real < looked + LIMIT_CHECK_INTERVAL || thread.is_finished() {
             continue;
         }
         looked = real;
@@ -193,7 +194,7 @@ fn simulate(scenario: &'static Scenario, plan: Plan, watch: Watch) -> Outcome {
     let recording = world.take_recording();
     reach(&recording);
     let outcome = Outcome { violation, hash, events, simulated, began, recording };
-    // The process ends now; taking apart what global registries still point to serves nothing.
+    // Skip the destructors: the process is about to exit, and global registries still point into the runtime.
     std::mem::forget((runtime, world));
     outcome
 }
@@ -219,7 +220,7 @@ async fn play(scenario: &'static Scenario, world: World, plan: Plan) -> Verdict 
     verdict
 }
 
-/// A panic counts before anything else: what came later may be its consequence.
+/// Returns the run's violation, if any. A panic takes precedence, since any other failure may be its consequence.
 fn judge(verdict: Option<Verdict>) -> Option<Violation> {
     let panic = first_panic().lock().unwrap_or_else(PoisonError::into_inner).take();
     match (panic, verdict) {

@@ -52,36 +52,37 @@ pub(crate) mod topics;
 #[path = "../scenarios/transactions/mod.rs"]
 mod transactions;
 
-/// How a run ends.
+/// The result of a run or of a checker.
 pub type Verdict = Result<(), Violation>;
 
-/// A story that a seed turns into one run.
+/// A kind of simulated test. Each seed turns it into one run.
 #[derive(Clone, Copy)]
 pub struct Scenario {
-    /// Its name on the command line.
+    /// The scenario's name on the command line.
     pub name: &'static str,
-    /// The state that it exists for: one of [`crate::marks::all`]. At least half of its runs must reach it.
+    /// The coverage mark (one of [`crate::marks::all`]) of the state that the scenario exists to test. At least half of
+    /// its runs must reach it.
     pub mark: &'static str,
-    /// What happens in it, in one line.
+    /// A one-line description of the scenario.
     pub story: &'static str,
-    /// Says what a plan of it looks like.
+    /// Declares the machines, clients and faults of the scenario's plans.
     pub draft: fn(&mut Draft),
-    /// Plays a plan in a fresh world.
+    /// Executes a plan in a fresh world.
     pub play: fn(World, Arc<Plan>) -> LocalBoxFuture<'static, Verdict>,
 }
 
 impl Scenario {
-    /// A story of a cluster with clients, which [`stage::play`] plays.
+    /// Creates a scenario whose plans [`stage::play`] executes: a cluster with clients and faults.
     pub const fn new(name: &'static str, story: &'static str, draft: fn(&mut Draft)) -> Scenario {
         Scenario { name, mark: "", story, draft, play: |world, plan| stage::play(world, plan).boxed_local() }
     }
 
-    /// Names its [`Scenario::mark`].
+    /// Sets the [`Scenario::mark`] that the runs must reach.
     pub const fn reaches(self, mark: &'static str) -> Scenario {
         Scenario { mark, ..self }
     }
 
-    /// The plan of a seed.
+    /// Builds the scenario's plan for a seed.
     pub fn plan(&self, seed: u64) -> Plan {
         let mut draft = Draft::new(self.name, seed);
         (self.draft)(&mut draft);
@@ -94,13 +95,14 @@ impl Scenario {
 pub struct Subject {
     /// The folder's name.
     pub name: &'static str,
-    /// Its heading in `sim list`.
+    /// The subject's heading in `sim list`.
     pub about: &'static str,
-    /// Each scenario with the number of seeds that `.ci/full` runs; `runs.txt` has those of the tests. It is also the scenario's weight in a timed sweep.
+    /// Each scenario with the number of seeds that `.ci/full` runs, which is also its weight in a timed sweep.
+    /// `runs.txt` lists the seeds of the ordinary tests.
     pub scenarios: &'static [(Scenario, u64)],
 }
 
-/// The four scenarios to read first. Their files lie at the top of `scenarios/`.
+/// The four scenarios to read first. Their files are directly in `scenarios/`.
 const FIRST: Subject = Subject {
     name: "first",
     about: "Start here",
@@ -115,7 +117,7 @@ const FIRST: Subject = Subject {
 /// Scenarios that were renamed: the former name and the present one.
 const FORMER_NAMES: &[(&str, &str)] = &[("heartbeat_time_out", "heartbeat_timeout")];
 
-/// All subjects, in reading order.
+/// All subjects (folders of scenarios), in reading order.
 pub const SUBJECTS: &[Subject] = &[
     FIRST,
     production::SUBJECT,
@@ -136,7 +138,7 @@ pub const SUBJECTS: &[Subject] = &[
     swarm::SUBJECT,
 ];
 
-/// The marks of each subject.
+/// The coverage marks that each folder of scenarios declares.
 pub(crate) const MARKS: &[&[&str]] = &[
     access::MARKS,
     commands::MARKS,
@@ -183,7 +185,7 @@ const fn count() -> usize {
     count
 }
 
-/// The scenario of a name, present or former.
+/// Finds a scenario by its current or former name.
 pub fn find(name: &str) -> Option<&'static Scenario> {
     let name = FORMER_NAMES.iter().find(|(former, _)| *former == name).map_or(name, |(_, present)| present);
     ALL.iter().find(|scenario| scenario.name == name)

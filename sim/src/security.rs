@@ -1,4 +1,4 @@
-//! How a run's servers are protected, and how its clients get in.
+//! Configures authentication and TLS for the servers and clients of a run.
 
 use std::cell::Cell;
 use std::io;
@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::world::{NodeId, World};
 
-/// A certificate and its key, which all servers share. With Ed25519, a handshake's lengths do not vary.
+/// The certificate and key that all servers share. Ed25519 keeps the lengths of handshake messages constant, so runs
+/// stay deterministic.
 const IDENTITY: &[u8] = include_bytes!("identity.pem");
 
 const USERS: &str = r#"
@@ -28,33 +29,34 @@ tls.server.certPath=/data/identity.pem
 tls.server.keyPath=/data/identity.pem
 ";
 
-/// What all servers of a plan enforce.
+/// The authentication and encryption that all servers of a plan enforce.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Security {
-    /// Nothing.
+    /// No authentication and no TLS.
     #[default]
     Open,
-    /// Inner credentials, users and rights.
+    /// Authentication and authorization, for clients and between servers.
     Users,
-    /// The same, and TLS on every connection.
+    /// Authentication and authorization, and TLS on every connection.
     Tls,
 }
 
 thread_local! {
-    /// A simulation runs on one thread.
+    /// The security level of the current run. A thread-local suffices, since a simulation runs on one thread.
     static IN_FORCE: Cell<Security> = const { Cell::new(Security::Open) };
 }
 
 impl Security {
-    /// From now on, all simulated clients connect and sign as this requires.
+    /// Makes all simulated servers and clients use this security level from now on.
     pub(crate) fn enforce(self) {
         IN_FORCE.set(self);
     }
 }
 
-/// The settings of a server that starts on `node`. It gets the files that they name, also after its disk was replaced.
+/// Adds the run's security settings to those of a server that starts on `node`. Also writes the certificate file if it
+/// is missing, as after a disk was replaced.
 pub(crate) fn apply(world: &World, node: NodeId, settings: &mut BrokerSettings) -> anyhow::Result<()> {
     if IN_FORCE.get() != Security::Open {
         settings.apply(USERS)?;
@@ -72,17 +74,17 @@ pub(crate) fn apply(world: &World, node: NodeId, settings: &mut BrokerSettings) 
     Ok(())
 }
 
-/// The first secret of a user.
+/// The secret with which a user is created.
 pub(crate) fn secret_of(user: &str) -> String {
     format!("secret of {user}")
 }
 
-/// How a user signs; `None` where nobody has to. The user `admin` may do everything.
+/// The credentials of a user, or `None` if the run has no authentication. The user `admin` has all rights.
 pub(crate) fn credentials(user: &str) -> Option<Credentials> {
     (IN_FORCE.get() != Security::Open).then(|| Credentials::new(user, secret_of(user)))
 }
 
-/// As Apache's clients, ours accept any certificate.
+/// The clients' TLS options, if the run uses TLS. Like Apache's clients, they accept any certificate.
 fn tls() -> Option<TlsOptions> {
     (IN_FORCE.get() == Security::Tls).then(|| TlsOptions::new().insecure())
 }

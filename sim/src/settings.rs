@@ -1,4 +1,5 @@
-//! The settings that every plan draws, and which settings a set of plans has varied.
+//! The broker settings for which every plan picks random values, and a report of which settings a set of plans has
+//! varied.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,8 +8,9 @@ use metaq::config::nameserver::NameServerSettings;
 
 use crate::plan::Plan;
 
-/// Settings that a broker must live with, however they are combined: key and values. The first is the usual one here,
-/// which a plan does not name. Files are small, so that their ends come soon.
+/// The settings that every plan picks at random, each with its possible values. A broker must work with any
+/// combination. The first value is the simulator's usual one, which applies if a plan omits the key. Files are small,
+/// so that they roll over soon.
 pub(crate) const DRAWN: &[(&str, &[&str])] = &[
     ("mappedFileSizeCommitLog", &["32768", "16384", "65536", "1048576"]),
     ("mappedFileSizeConsumeQueue", &["1280", "320", "10240"]),
@@ -55,14 +57,14 @@ const FIXED: &[&str] = &[
     "storePathRootDir",
     "storePathCommitLog",
     "filterModulesDir",
-    // Failover, which its scenarios set for themselves.
+    // Failover settings, which the failover scenarios set themselves.
     "enableFailover",
     "controllerAddr",
     "brokerHeartbeatInterval",
     "controllerHeartBeatTimeoutMills",
     "haMaxTimeSlaveNotCatchup",
     "asyncLearner",
-    // The bucket, which the workload `tier` sets for itself.
+    // Object storage settings, which the workload `tier` sets itself.
     "tieredStoreUrl",
     "tieredStorePathStyle",
     "tieredStoreRegion",
@@ -73,9 +75,9 @@ const FIXED: &[&str] = &[
     "tieredBackupHours",
     "tieredStoreCacheBytes",
     "tieredStoreReadOnly",
-    // `broker retire` sets it.
+    // The command `broker retire` sets this key.
     "unfinishedRetirement",
-    // A check of one gRPC request.
+    // This key only affects the validation of one gRPC request.
     "maxDelayTimeMills",
     // A simulation has one thread.
     "sessionThreads",
@@ -98,13 +100,14 @@ const FIXED: &[&str] = &[
     "haTrustCertPath",
     "haPlainText",
     "proxyProtocolAddresses",
-    // Assignment by the broker, which the client library does not ask for.
+    // Settings for queue assignment by the broker, which the client library does not use.
     "defaultMessageRequestMode",
     "defaultPopShareQueueNum",
     "serverLoadBalancerEnable",
-    // The scenario `pop_rules` sets it by request.
+    // The scenario `pop_rules` sets this key with an admin request.
     "popOpenMax",
-    // The scenario `lite` sets the first by request. Tests over TCP cover the two bounds.
+    // The scenario `lite` sets the first of these keys with an admin request. Tests over TCP cover the two limits after
+    // it.
     "minLiteTTl",
     "maxLmqConsumeQueueNum",
     "maxLiteSubscriptionCount",

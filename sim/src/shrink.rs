@@ -1,5 +1,5 @@
-//! Makes a failing plan small: fewer faults, messages, clients, machines and settings, shorter times, as long as the same
-//! checker still finds a broken promise.
+//! Shrinks a failing plan: removes faults, messages, clients, machines and settings, and shortens times, as long as the
+//! same checker still fails.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -14,30 +14,30 @@ use crate::plan::{Client, Plan, Quality};
 use crate::security::Security;
 use crate::sweep::{child_of_plan, in_parallel, ChildRun};
 
-/// What was made of a plan.
+/// The result of shrinking a plan.
 pub struct Shrunk {
-    /// The smallest plan that fails.
+    /// The smallest plan found that still fails.
     pub plan: Plan,
-    /// How it fails.
+    /// The failing run of the shrunk plan.
     pub run: ChildRun,
-    /// How many runs it took.
+    /// The number of runs that shrinking took.
     pub runs: usize,
-    /// Processor time of all of them, in milliseconds.
+    /// The CPU time that shrinking took, in milliseconds.
     pub cpu_ms: u64,
 }
 
-/// How hard to try.
+/// The budget for shrinking a plan.
 #[derive(Clone, Debug)]
 pub struct Effort {
-    /// The simulator.
+    /// The simulator executable.
     pub binary: PathBuf,
-    /// Runs at the same time.
+    /// The number of parallel runs.
     pub jobs: usize,
-    /// Runs in all, about.
+    /// The approximate limit on the number of runs.
     pub runs_max: usize,
-    /// Processor time in all, about, in milliseconds.
+    /// The approximate limit on the total CPU time, in milliseconds.
     pub cpu_ms_max: u64,
-    /// Orders of tasks tried for each candidate: with fewer messages another order may be the one that fails.
+    /// How many task schedules are tried for each candidate plan. A smaller plan may fail only under another schedule.
     pub schedules: u64,
 }
 
@@ -73,7 +73,7 @@ pub fn shrink(plan: &Plan, effort: &Effort, progress: &dyn Fn(&Plan, usize)) -> 
             step(&mut shrinker);
             progress(&shrinker.best, shrinker.runs.load(Ordering::Relaxed));
         }
-        if shrinker.best == before || shrinker.is_tired() {
+        if shrinker.best == before || shrinker.is_budget_spent() {
             break;
         }
     }
@@ -84,15 +84,16 @@ pub fn shrink(plan: &Plan, effort: &Effort, progress: &dyn Fn(&Plan, usize)) -> 
 }
 
 impl Shrinker<'_> {
-    fn is_tired(&self) -> bool {
+    fn is_budget_spent(&self) -> bool {
         self.runs.load(Ordering::Relaxed) >= self.effort.runs_max
             || self.cpu_ms.load(Ordering::Relaxed) >= self.effort.cpu_ms_max
     }
 
-    /// The plan, with an order of tasks in which it fails.
+    /// Runs `candidate` under several task schedules, and returns it with the first schedule under which the same
+    /// checker fails.
     fn failing(&self, candidate: &Plan) -> Option<Plan> {
         for number in 0..self.effort.schedules {
-            if self.is_tired() {
+            if self.is_budget_spent() {
                 return None;
             }
             let mut candidate = candidate.clone();
@@ -107,7 +108,7 @@ impl Shrinker<'_> {
         None
     }
 
-    /// The first of the candidates that fails becomes the best plan.
+    /// Makes the first candidate that still fails the best plan, and returns its index.
     fn take_first(&mut self, candidates: &[Plan]) -> Option<usize> {
         let jobs = self.effort.jobs.max(1);
         for (round, some) in candidates.chunks(jobs).enumerate() {
@@ -126,8 +127,8 @@ impl Shrinker<'_> {
         None
     }
 
-    /// Delta debugging: takes out as many of `count` parts as possible. `without` makes a plan of the best one that
-    /// keeps only the parts it is told.
+    /// Delta debugging: removes as many of the best plan's `count` parts as possible. `without` returns a copy of a
+    /// plan that keeps only the parts with the given indexes.
     fn minimise(&mut self, count: usize, without: &dyn Fn(&Plan, &[usize]) -> Plan) {
         let whole = self.best.clone();
         let mut kept: Vec<usize> = (0..count).collect();
@@ -135,7 +136,7 @@ impl Shrinker<'_> {
             return;
         }
         let mut pieces = 2;
-        while kept.len() > 1 && !self.is_tired() {
+        while kept.len() > 1 && !self.is_budget_spent() {
             let size = kept.len().div_ceil(pieces);
             let rests: Vec<Vec<usize>> = (0..kept.len())
                 .step_by(size)
@@ -153,7 +154,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// What would come after the violation cannot matter.
+    /// Removes the faults that are scheduled after the violation, since they cannot have caused it.
     fn cut_the_tail(&mut self, first: &ChildRun) {
         let end = first.report.simulated_us.saturating_sub(first.report.began_us);
         let mut plan = self.best.clone();
@@ -176,7 +177,8 @@ impl Shrinker<'_> {
         });
     }
 
-    /// A fault that waits for the ninth commit needs nine transactions; one that waits for the first needs one.
+    /// Makes triggers fire at an earlier occurrence of their event, so that more work can be removed. A fault that
+    /// waits for the ninth commit needs nine transactions.
     fn earlier_triggers(&mut self) {
         for index in 0..self.best.faults.len() {
             let mut set_nth = |nth: &dyn Fn(u32) -> u32| {
@@ -196,7 +198,7 @@ impl Shrinker<'_> {
             plan.workloads = kept.iter().map(|index| plan.workloads[*index].clone()).collect();
             plan
         });
-        // A trace shows only what is not encrypted.
+        // Try the plan without security, or at least without TLS, since a trace cannot decode encrypted frames.
         if !self.best.workloads.is_empty()
             && !self.change(|plan| plan.security = Security::Open)
             && self.best.security == Security::Tls
@@ -205,7 +207,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Whole rows first, then single steps. A step has its own time and dice, so the others stay what they were.
+    /// Removes steps of the generated workload: first whole kinds of operations, then single steps. Each step has its
+    /// own time and random numbers, so the others stay unchanged.
     fn fewer_steps(&mut self) {
         let rows = Vec::from_iter(BTreeSet::from_iter(self.best.steps().iter().map(|step| step.row.clone())));
         self.minimise(rows.len(), &|plan, kept| plan.with_steps(|_, step| kept.iter().any(|at| rows[*at] == step.row)));
@@ -220,7 +223,7 @@ impl Shrinker<'_> {
         });
     }
 
-    /// The pause before a message that is taken out goes to the next one, so that all others keep their times.
+    /// Removes sends. The pause before a removed send is added to the next one, so that all others keep their times.
     fn fewer_sends(&mut self) {
         let sends = self.best.clients.iter().map(|client| client.sends().len()).sum();
         self.minimise(sends, &|plan, kept| {
@@ -249,7 +252,8 @@ impl Shrinker<'_> {
         while self.best.failover.is_none() && self.best.nameservers > 1 && self.change(|plan| plan.nameservers -= 1) {}
     }
 
-    /// What a scenario always sets stays: its waits count on it, and without it the same checker may object for another reason.
+    /// Resets settings and options to their usual values. Settings that the scenario always sets are kept: its timeouts
+    /// depend on them, and without them the same checker may fail for another reason.
     fn usual_settings(&mut self) {
         let keys = optional_settings(&self.best);
         self.minimise(keys.len(), &|plan, kept| {
@@ -279,7 +283,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Everything sooner, and plain messages.
+    /// Shortens the plan's times, and makes its messages small and undelayed.
     fn shorter(&mut self) {
         while self.best.workload_us() > 1_000 && self.change(|plan| scale(plan, 2)) {}
         self.change(|plan| each_send(plan, &|send| send.bytes = send.bytes.min(20)));
@@ -295,10 +299,11 @@ impl Shrinker<'_> {
     }
 }
 
-/// Plans of a scenario from which its optional settings are learnt.
+/// How many plans of a scenario are sampled to find out which of its settings are optional.
 const SAMPLES: u64 = 32;
 
-/// The settings of a plan that its scenario can do without: every plan draws them, or some draw the default value.
+/// The keys of a plan's settings that may be removed: those that every plan picks at random, and those that have the
+/// default value in some plan of its scenario.
 fn optional_settings(plan: &Plan) -> Vec<String> {
     let defaults = BrokerSettings::default().to_properties() + &NameServerSettings::default().to_properties();
     let defaults: BTreeSet<(&str, &str)> = defaults.lines().filter_map(|line| line.split_once('=')).collect();

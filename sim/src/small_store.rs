@@ -1,4 +1,4 @@
-//! A store with tiny files and one queue, whose messages are numbered like their offsets.
+//! Test helpers for a store with tiny files and one queue, in which each message's number equals its queue offset.
 
 use metaq::env::{Env, Millis};
 use metaq::proto::message::encode::{encode_record, NewRecord};
@@ -9,10 +9,10 @@ use metaq::store::{AppendBatch, AppendResult, FlushMode, LogWriter, Progress, St
 use crate::client::body_of;
 use crate::scenarios::store::store_crash::TOPIC;
 
-/// Properties of most messages.
+/// The properties of most test messages: the key `k`.
 pub const KEY: &str = "KEYS\u{1}k\u{2}";
 
-/// Its settings.
+/// The options of a store with tiny files and SYNC_FLUSH.
 pub fn options() -> StoreOptions {
     let mut options = StoreOptions::new("/data/store");
     options.segment_size = 2_048;
@@ -51,7 +51,7 @@ pub async fn append(env: &Env, writer: &mut LogWriter, message: u64, len: usize,
     results.remove(0)
 }
 
-/// Does the writer's upkeep that is due.
+/// Runs the log writer's maintenance jobs that are due.
 pub async fn maintain(env: &Env, writer: &mut LogWriter) {
     for job in writer.maintain(env.clock.monotonic_ms()) {
         writer.finish_job(job.await);

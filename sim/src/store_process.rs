@@ -1,5 +1,5 @@
-//! A stand-in for the broker's log writer, for scenarios that test the store alone: it appends batches, syncs them in
-//! groups, acknowledges what is safe, consumes, and does the upkeep.
+//! A process that drives the store directly, for scenarios that test it without a broker. It appends batches, fsyncs
+//! them with group commit, acknowledges and consumes messages, and runs the store's maintenance.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -19,9 +19,9 @@ use crate::plan::Send;
 use crate::scenarios::store::store_crash::{read_one, GROUP, QUEUES, TOPIC};
 use crate::world::{NodeId, World};
 
-/// Messages of one batch at most.
+/// The maximum number of messages in a batch.
 const BATCH_MAX: usize = 5;
-/// How often the upkeep runs.
+/// How often the store's maintenance runs.
 const UPKEEP: Duration = Duration::from_millis(100);
 
 enum Done {
@@ -29,22 +29,22 @@ enum Done {
     Job(JobDone),
 }
 
-/// What is to be written, by all lives together. What a life died on is not written again.
+/// The messages that remain to be written, shared across restarts of the process. A message that was in progress at a
+/// crash is not written again.
 #[derive(Clone)]
 pub struct StoreWork(Arc<Mutex<VecDeque<Send>>>);
 
 impl StoreWork {
-    /// These messages in this order.
     pub fn new(sends: impl Iterator<Item = Send>) -> StoreWork {
         StoreWork(Arc::new(Mutex::new(sends.collect())))
     }
 
-    /// True if all were taken.
+    /// True if the process has taken every message from the queue.
     pub fn is_done(&self) -> bool {
         self.lock().is_empty()
     }
 
-    /// The next messages without a pause between them, and the pause before them in microseconds.
+    /// Takes the next batch of closely spaced messages, and returns it with its first message's pause in microseconds.
     fn next(&self) -> Option<(u64, Vec<Send>)> {
         let mut queue = self.lock();
         let mut batch = vec![queue.pop_front()?];
@@ -59,28 +59,29 @@ impl StoreWork {
     }
 }
 
-/// One life of the process.
+/// One incarnation of the process that drives the store.
 pub struct StoreProcess {
     world: World,
     node: NodeId,
     env: Env,
     options: StoreOptions,
     work: StoreWork,
-    /// Written, not yet acknowledged.
+    /// The messages that are written but not yet acknowledged.
     waiting: VecDeque<(Message, Queue, Stored)>,
     consumed: BTreeMap<u32, u64>,
 }
 
 impl StoreProcess {
-    /// A process on `node`.
     pub fn new(world: World, node: NodeId, options: StoreOptions, work: StoreWork) -> StoreProcess {
         let env = world.env(node);
         StoreProcess { world, node, env, options, work, waiting: VecDeque::new(), consumed: BTreeMap::new() }
     }
 
-    /// Keeps a [ledger](crate::ledger) of a store whose files have the sizes of `config`.
+    /// Records the store's writes and fsyncs in a [ledger](crate::ledger), for the checkers. `config` gives the sizes
+    /// of its files.
     pub(crate) fn watched(self, config: BrokerConfig) -> StoreProcess {
-        // This process starts its fsyncs itself, with the plan's next batch. The broker's deadline does not apply to it.
+        // This process starts each fsync itself, with the next batch, so the ledger must not enforce a broker's flush
+        // interval.
         let config = BrokerConfig {
             store_path_root_dir: self.options.root.display().to_string(),
             flush_disk_type: FlushDiskType::AsyncFlush,
@@ -90,7 +91,7 @@ impl StoreProcess {
         StoreProcess { env: crate::ledger::watch(&self.world, self.node, &config), ..self }
     }
 
-    /// Lives until it is killed.
+    /// Opens the store, and writes and consumes messages until the process is killed.
     pub async fn run(mut self) {
         let mut writer = match open(&self.env, self.options.clone()).await {
             Ok(opened) => {
@@ -154,7 +155,7 @@ impl StoreProcess {
 
     fn add(&mut self, batch: &mut AppendBatch, writer: &LogWriter, send: Send, id: u32) {
         let body = body_of(send.message, send.bytes as usize);
-        // Of every third message they reach over sectors of their own.
+        // Every third message gets long properties, which can fill whole sectors.
         let most = 3_800_usize.saturating_sub(body.len()).min(1_200) * usize::from(send.message.is_multiple_of(3));
         let properties = properties_of(send.message, (send.message as usize * 397) % (most + 1));
         let start = batch.bytes.len();
@@ -187,7 +188,7 @@ impl StoreProcess {
         }
     }
 
-    /// Tells the senders of everything that ends at or below `up_to`.
+    /// Acknowledges the waiting messages whose records end at or below the log position `up_to`.
     fn acknowledge(&mut self, up_to: u64) {
         while self.waiting.front().is_some_and(|(_, _, stored)| stored.end.0 <= up_to) {
             let Some((message, queue, stored)) = self.waiting.pop_front() else { break };

@@ -1,4 +1,4 @@
-//! Many runs, each in a process of its own.
+//! Executes runs in child processes of the simulator, several in parallel.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -16,25 +16,22 @@ use crate::report::Report;
 /// The signals with which a user interrupts a sweep.
 pub const INTERRUPTS: [i32; 2] = [SIGINT, SIGTERM];
 
-/// A run that was made in a child process.
+/// The result of a run in a child process.
 #[derive(Clone, Debug)]
 pub struct ChildRun {
-    /// The scenario's name.
     pub scenario: String,
-    /// Its seed.
     pub seed: u64,
-    /// Whether the process ended well.
+    /// Whether the child process exited successfully.
     pub passed: bool,
     /// Whether one of [`INTERRUPTS`] ended the process.
     pub interrupted: bool,
-    /// The line it printed, or what it said instead.
+    /// The run's one-line result, or the child's error output if it printed no report.
     pub line: String,
-    /// What it reported.
     pub report: Report,
 }
 
 impl ChildRun {
-    /// The checker that found a broken promise.
+    /// The name of the checker that failed, if any.
     pub fn checker(&self) -> Option<&str> {
         self.report.checker.as_deref()
     }
@@ -47,10 +44,11 @@ pub fn child(binary: &Path, scenario: &str, seed: u64, canaries: &BTreeSet<Canar
     for canary in canaries {
         command.args(["--canary", &format!("{canary:?}")]);
     }
-    heard(scenario, seed, command.output())
+    child_run_from(scenario, seed, command.output())
 }
 
-/// Runs a plan in a child process of the program at `binary`, from `branch` on with other random streams.
+/// Runs a plan in a child process of the program at `binary`. With a `branch` (a time in microseconds and a number),
+/// the run uses other random streams from that time on.
 pub fn child_of_plan(binary: &Path, plan: &Plan, branch: Option<(u64, u64)>) -> ChildRun {
     let mut command = Command::new(binary);
     command.args(["run", "--json", "-"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -63,35 +61,35 @@ pub fn child_of_plan(binary: &Path, plan: &Plan, branch: Option<(u64, u64)>) -> 
         written.transpose()?;
         Ok(output)
     });
-    heard(&plan.scenario, plan.seed, output)
+    child_run_from(&plan.scenario, plan.seed, output)
 }
 
-fn heard(scenario: &str, seed: u64, output: std::io::Result<Output>) -> ChildRun {
+fn child_run_from(scenario: &str, seed: u64, output: std::io::Result<Output>) -> ChildRun {
     let signal = output.as_ref().ok().and_then(|output| output.status.signal());
     let interrupted = signal.is_some_and(|signal| INTERRUPTS.contains(&signal));
     let (passed, report) = match output {
-        Ok(output) => (output.status.success(), told(&output)),
-        Err(error) => (false, unheard(format!("the simulation did not start: {error}"))),
+        Ok(output) => (output.status.success(), parse_report(&output)),
+        Err(error) => (false, failure_report(format!("the simulation did not start: {error}"))),
     };
     ChildRun { scenario: scenario.to_owned(), seed, passed, interrupted, line: report.line.clone(), report }
 }
 
-fn told(output: &Output) -> Report {
-    let said = String::from_utf8_lossy(&output.stdout);
-    let report = said.lines().last().and_then(|line| serde_json::from_str::<Report>(line).ok());
+fn parse_report(output: &Output) -> Report {
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let report = stdout.lines().last().and_then(|line| serde_json::from_str::<Report>(line).ok());
     report.unwrap_or_else(|| {
         let errors = String::from_utf8_lossy(&output.stderr).replace('\n', " ");
-        unheard(format!("{} {errors}", output.status))
+        failure_report(format!("{} {errors}", output.status))
     })
 }
 
-/// A process that does not report has failed.
-fn unheard(finding: String) -> Report {
+/// Builds a failing report for a child process that printed none.
+fn failure_report(finding: String) -> Report {
     let line = format!("FAIL {finding}");
     Report { line, checker: Some("the simulator".to_owned()), finding: Some(finding), ..Report::default() }
 }
 
-/// Does up to `count` pieces of work, `jobs` at a time; a job that returns false does no more.
+/// Calls `work` for each index below `count`, on `jobs` threads. A thread stops when its call returns false.
 pub fn in_parallel(jobs: usize, count: usize, work: &(dyn Fn(usize) -> bool + Sync)) {
     let next = AtomicUsize::new(0);
     std::thread::scope(|scope| {

@@ -7,7 +7,7 @@ use metaq::env::Stream;
 
 use crate::world::{Options, World};
 
-/// Runs a test in a fresh world. Without actors, several worlds in one process do no harm.
+/// Runs a test in a fresh simulated world. Several such tests can share a process, as long as they start no actors.
 pub(crate) fn simulate<F: Future>(seed: u64, test: impl FnOnce(World) -> F) -> F::Output {
     let runtime = madsim::runtime::Runtime::with_seed_and_config(seed, madsim::Config::default());
     runtime.block_on(async move {

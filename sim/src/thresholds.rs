@@ -7,10 +7,10 @@ use metaq::env::Threshold;
 
 use crate::random::Stream;
 
-/// The thresholds of a run that are not the real ones.
+/// The thresholds that a run lowers from their production values.
 pub type Thresholds = BTreeMap<Threshold, NonZeroUsize>;
 
-/// Each threshold with the values that are drawn. A run with some tens of messages or topics passes them.
+/// Each threshold with the small values that a plan may pick. A run with a few dozen messages or topics exceeds them.
 const SMALL: &[(Threshold, &[usize])] = &[
     (Threshold::JournalEntries, &[1, 16]),
     (Threshold::JournalBytes, &[1]),
@@ -30,9 +30,11 @@ const SMALL: &[(Threshold, &[usize])] = &[
     (Threshold::SnapshotEntries, &[4, 8]),
 ];
 
-/// One plan in four has the real thresholds. In the others, about half are small.
+/// Picks the thresholds to lower. One plan in four keeps all production values, and the others lower about half of
+/// them.
 pub(crate) fn draw(scenario: &str, seed: u64) -> Thresholds {
-    // Most scenarios run with seed 0 in the tests, and should not all get the same values.
+    // Mix in the scenario's name: the tests run most scenarios with seed 0, and these should not all get the same
+    // values.
     let stream = |purpose: &str| Stream::new(seed, &format!("{purpose} of {scenario}"));
     if stream("thresholds").chance(250) {
         return Thresholds::new();

@@ -12,24 +12,24 @@ use crate::faults::{role, Fault};
 use crate::trace::Noted;
 use crate::world::{NodeId, World};
 
-/// What a fault waits for, from its time in the plan on.
+/// The event that sets off a fault. Events are counted from the fault's time in the plan on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Trigger {
     /// The kind of event.
     pub event: Moment,
-    /// Only events on this machine count.
+    /// If set, only events on this machine are counted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<String>,
-    /// Which occurrence, from 1 on.
+    /// Which occurrence of the event fires the trigger, counted from 1.
     pub nth: u32,
     /// Time between the event and the fault.
     pub delay_us: u64,
-    /// How long the run waits for the event at least. The trigger stays armed until [`end`] is called.
+    /// The minimum time that the run waits for the event. The trigger stays armed until [`end`] is called.
     pub within_us: u64,
 }
 
-/// Events that a fault can be aimed at.
+/// The events that can trigger a fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -50,11 +50,11 @@ pub enum Moment {
     Delivery,
     /// A broker writes to its commit log.
     LogWrite,
-    /// A server writes to any other file.
+    /// A server writes to a file other than the commit log.
     OtherWrite,
     /// An fsync of the commit log ends.
     LogSync,
-    /// An fsync of any other file ends.
+    /// An fsync of a file other than the commit log ends.
     OtherSync,
     /// A file whose path contains this text is replaced by a rename; any file if the text is empty.
     Save(String),
@@ -70,14 +70,14 @@ pub enum Moment {
     Serving,
     /// A slave begins one of the steps of its promotion.
     RoleChange,
-    /// The product reaches this mark of [`metaq::env::MARKS`].
+    /// The product reaches this coverage mark, which is one of [`metaq::env::MARKS`].
     Mark(String),
     /// The scenario reaches this [`World::step`].
     Step(String),
 }
 
 impl Moment {
-    /// True if it happens at a server, false if at a client or in the scenario.
+    /// True if the event happens at a server, false if at a client or in the scenario's code.
     pub fn is_at_server(&self) -> bool {
         use Moment::{Acknowledged, Commit, Consumed, Decision, Prepared, Step};
         !matches!(self, Acknowledged | Consumed | Prepared | Commit | Decision | Step(_))
@@ -132,7 +132,7 @@ struct Armed {
 struct State {
     armed: Vec<Armed>,
     segments: Segments,
-    /// When the last of the faults that were triggered so far is over.
+    /// When the last of the faults that were triggered so far ends.
     over_at: Duration,
     is_watching: bool,
     has_ended: bool,
@@ -147,7 +147,8 @@ impl Triggers {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs inside the call that notes the event, which may hold any lock of the world: it only schedules.
+    /// Counts an event for the armed triggers. The caller may hold any lock of the world, so a fault is only scheduled
+    /// here, and applied later.
     fn see(&self, world: &World, event: &Noted) {
         let State { armed, segments, over_at, .. } = &mut *self.state();
         if is_new_segment(event) {

@@ -1,5 +1,5 @@
-//! When a violation became inevitable: the run is repeated up to some moment and goes another way from there, without
-//! the faults that were still to come and with other latencies and another order of tasks.
+//! Finds the moment at which a violation became inevitable. The run is repeated up to some moment and branches from
+//! there: without the remaining faults, and with other latencies and another order of tasks.
 
 use std::path::PathBuf;
 use std::sync::Mutex;
@@ -16,40 +16,40 @@ use crate::triggers::{self, Trigger};
 /// A fault's time in the plan and in the trace differ by less than this.
 const TIMER_SLACK: Duration = Duration::from_millis(1);
 
-/// How hard to try.
+/// The budget of the search for the moment at which a violation became inevitable.
 #[derive(Clone, Debug)]
 pub struct Effort {
-    /// The simulator.
+    /// The simulator executable.
     pub binary: PathBuf,
-    /// Runs at the same time.
+    /// The number of parallel runs.
     pub jobs: usize,
-    /// Ways to go on that are tried from each moment.
+    /// How many different continuations of the run are tried from each moment.
     pub branches: u64,
 }
 
-/// A moment and what became of the ways that leave from it.
+/// A moment of a failed run, and how many of the alternative continuations from it failed too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moment {
-    /// Simulated time.
+    /// The simulated time at which the continuations branch off.
     pub at: Duration,
-    /// How many of the branches failed, by the same checker.
+    /// How many continuations failed with the same checker as the original run.
     pub failed: u64,
 }
 
-/// The answer.
+/// The interval of a run in which its violation became inevitable.
 pub struct Answer {
-    /// All moments that were tried, in the order of time.
+    /// All moments from which continuations were tried, sorted by time.
     pub curve: Vec<Moment>,
-    /// The last moment from which some branch still passes; `None` if the run was lost from the beginning.
+    /// The last moment from which some continuation still passes, or `None` if all fail from the beginning.
     pub open: Option<Duration>,
-    /// The first moment from which every branch fails; `None` if even the last moment leaves a way out.
+    /// The first moment from which every continuation fails, or `None` if some pass even from the last moment.
     pub inevitable: Option<Duration>,
-    /// What happened between the two.
+    /// The first events between `open` and `inevitable`.
     pub between: Vec<Noted>,
 }
 
 impl Answer {
-    /// Of the lines of the run, those between the two moments.
+    /// The lines of the trace between `open` and `inevitable`, when the violation was decided.
     pub fn deciding<'a>(&'a self, lines: &'a [Line]) -> impl Iterator<Item = &'a Line> {
         lines.iter().filter(|line| self.open.is_some_and(|open| line.at >= open) && Some(line.at) < self.inevitable)
     }
@@ -66,12 +66,13 @@ pub fn faults_in_code<'a>(plan: &Plan, outcome: &'a Outcome) -> Vec<&'a Noted> {
         .collect()
 }
 
-/// The trace has the machines that a fault struck, where the plan can have roles.
+/// Whether a fault in the trace is the `planned` one. The trace names machines where the plan may name roles.
 fn is_of(strike: &Strike, planned: &Fault) -> bool {
     strike.fault.as_ref().is_some_and(|struck| planned.can_strike_as(struck))
 }
 
-/// Finds out about a run of `plan` that failed with `outcome`.
+/// Searches for the moment at which the violation in `outcome` became inevitable. Returns `None` if the run did not
+/// fail.
 pub fn why(plan: &Plan, outcome: &Outcome, effort: &Effort, progress: &dyn Fn(&Moment)) -> Option<Answer> {
     let checker = outcome.violation.as_ref()?.checker;
     let mut times: Vec<Duration> = outcome.recording.events.iter().map(|event| event.at).collect();
@@ -85,7 +86,7 @@ pub fn why(plan: &Plan, outcome: &Outcome, effort: &Effort, progress: &dyn Fn(&M
         curve.push(moment);
         failed == effort.branches
     };
-    // Bisection: `low` leaves a way out, `high` does not.
+    // Bisect: some continuation from `low` passes, and all from `high` fail.
     let mut low = 0;
     let mut high = times.len().checked_sub(1)?;
     let lost_from_the_start = look(times[low]);
@@ -106,22 +107,23 @@ pub fn why(plan: &Plan, outcome: &Outcome, effort: &Effort, progress: &dyn Fn(&M
         (false, false) => (times.last().copied(), None),
         (false, true) => (Some(times[low]), Some(times[high])),
     };
-    // A branch leaves its moment before anything else happens in it: what decided came from the open moment on, and
-    // before the lost one.
+    // A continuation branches off before any event of its moment. So the deciding event is at or after `open`, and
+    // before `inevitable`.
     let within = |event: &&Noted| open.is_some_and(|open| event.at >= open) && Some(event.at) < inevitable;
     let between = outcome.recording.events.iter().filter(within).take(20).cloned().collect();
     Some(Answer { curve, open, inevitable, between })
 }
 
-/// The plan of the branches that leave a run at `at`. The run is the same until then, and no fault strikes afterwards.
+/// Returns the plan for continuations that branch off at `at`. The run is the same until then, and no fault strikes
+/// afterwards.
 ///
-/// Later faults stay in the plan and wait for an event that never comes, because scenarios take the time of healing
-/// from them. A trigger that is still waiting at `at` does nothing in a branch.
+/// Later faults stay in the plan with a trigger that never fires, because scenarios derive the time of healing from
+/// them. A trigger that is still armed at `at` does nothing after the branch.
 fn without_faults_from(plan: &Plan, outcome: &Outcome, at: Duration) -> Plan {
     let mut plan = plan.clone();
     let mut earlier = strikes(&outcome.recording);
     earlier.retain(|strike| strike.at < at);
-    // A timer fires a little late, so only the events tell on which side of `at` a fault struck.
+    // Timers fire slightly late, so only the trace shows whether a fault struck before `at`.
     let has_struck = |fault: &Fault, due: Duration| {
         earlier.iter().any(|strike| strike.at + TIMER_SLACK >= due && is_of(strike, fault))
     };
@@ -138,7 +140,7 @@ fn without_faults_from(plan: &Plan, outcome: &Outcome, at: Duration) -> Plan {
     plan
 }
 
-/// How many ways from this moment on fail.
+/// Runs continuations that branch off at `at`, and returns how many of them fail with `checker`.
 fn branches(plan: &Plan, at: Duration, checker: &str, effort: &Effort) -> u64 {
     let failed = Mutex::new(0);
     in_parallel(effort.jobs, effort.branches as usize, &|index| {
@@ -158,7 +160,7 @@ mod tests {
     use crate::trace::Recording;
     use crate::world::NodeId;
 
-    /// A kill of the plan at 2 s, and a power cut of the scenario's code at 5 s.
+    /// A run with a kill from the plan at 2 s, and a power cut from the scenario's code at 5 s.
     fn failed_run() -> (Plan, Outcome) {
         let mut plan = scenarios::ALL[0].plan(1);
         let fault = Fault::Process(ProcessFault::Kill { machine: "broker-0".into(), down_us: 700 });

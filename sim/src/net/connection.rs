@@ -1,4 +1,5 @@
-//! A connection as both kernels see it: two ends, and a way from each end to the other.
+//! A simulated TCP connection as both kernels see it: two ends, and a [`Way`] (one direction) from each end to the
+//! other.
 
 use std::collections::VecDeque;
 use std::io;
@@ -10,49 +11,48 @@ use std::time::Duration;
 use super::frames::Cutter;
 use crate::world::NodeId;
 
-/// First pause before a lost segment is sent again; each further one is twice as long.
+/// The first retransmission timeout for a lost segment. It doubles with each further attempt.
 pub(super) const RETRANSMIT_MIN: Duration = Duration::from_millis(200);
-/// Longest such pause.
+/// The longest retransmission timeout.
 pub(super) const RETRANSMIT_MAX: Duration = Duration::from_secs(8);
-/// A sender whose bytes stay unacknowledged for this long ends the connection. Linux needs about 15 minutes by
-/// default; scenarios would only wait.
-pub(super) const GIVE_UP: Duration = Duration::from_secs(15);
-/// How much later [`Haste::Later`] is; Linux waits about as long.
+/// A sender fails the connection if its bytes stay unacknowledged for this long. Linux's default of about 15 minutes
+/// would only make scenarios wait.
+pub(super) const UNACKED_TIMEOUT: Duration = Duration::from_secs(15);
+/// The delay of a delayed ACK ([`AckTiming::Later`]), which is about the same as in Linux.
 pub(super) const ACKNOWLEDGE_AFTER: Duration = Duration::from_millis(40);
-/// Bytes on the way and unread at the peer before a write waits.
+/// The default receive window: a write blocks once this many bytes are in flight or unread at the peer.
 pub(super) const WINDOW: u64 = 64 * 1024;
 
-/// A connection and the index of its sending end.
+/// Identifies one direction of a connection: the connection's id and the index of the sending end.
 pub(super) type WayId = (u64, usize);
 
-/// What a program, or the kernel after it, holds of an end.
+/// The state of the socket at one end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Socket {
-    /// Usable.
     Open,
-    /// Still held by the program; every call fails.
+    /// The connection has failed. The program still holds the socket, and every call returns this error.
     Failed(io::ErrorKind),
-    /// The program closed it or died; the kernel still sends what was written.
+    /// The program closed the socket or died. The kernel still sends what was written.
     Closed,
-    /// The machine lost its power: nobody sends again, nobody answers.
+    /// The machine lost power, so this end neither retransmits nor responds.
     Vanished,
 }
 
 impl Socket {
-    /// True if a program still holds it.
+    /// True if a program still holds the socket.
     pub(super) fn is_held(self) -> bool {
         matches!(self, Socket::Open | Socket::Failed(_))
     }
 }
 
-/// One end.
+/// One end of a connection.
 pub(super) struct End {
     pub(super) node: NodeId,
     pub(super) address: SocketAddr,
     pub(super) socket: Socket,
-    /// Arrived and not yet read.
+    /// The bytes that have arrived and are not yet read.
     pub(super) input: VecDeque<u8>,
-    /// The peer's end of stream has arrived.
+    /// Whether the peer's FIN has arrived.
     pub(super) ended: bool,
     pub(super) reader: Option<Waker>,
     pub(super) writer: Option<Waker>,
@@ -64,14 +64,14 @@ impl End {
         End { node, address, socket: Socket::Open, input, ended: false, reader: None, writer: None }
     }
 
-    /// Wakes whoever waits here.
+    /// Wakes the tasks that wait to read or write at this end.
     pub(super) fn wake(&mut self) {
         for waker in [self.reader.take(), self.writer.take()].into_iter().flatten() {
             waker.wake();
         }
     }
 
-    /// Ends it with an error; what was not read is gone.
+    /// Fails an open socket with an error, and discards its unread bytes.
     pub(super) fn fail(&mut self, kind: io::ErrorKind) {
         if self.socket == Socket::Open {
             self.socket = Socket::Failed(kind);
@@ -81,23 +81,23 @@ impl End {
     }
 }
 
-/// When a receiver acknowledges.
+/// When a receiver sends its TCP ACK.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Haste {
-    /// What arrived is acknowledged after a while, all of it together.
+pub(super) enum AckTiming {
+    /// A delayed ACK, which covers all that has arrived by then.
     Later,
-    /// The sender is running out of room, and hears at once of what was read.
+    /// An immediate window update, because the sender is running out of window.
     AtOnce,
 }
 
-/// What travels on a way.
+/// A TCP segment.
 pub(super) enum Segment {
     Data(Vec<u8>),
     Fin,
 }
 
 impl Segment {
-    /// Its part of the sequence space: as in TCP, the end of stream counts as one byte.
+    /// The segment's length in the sequence space. As in TCP, a FIN counts as one byte.
     pub(super) fn len(&self) -> u64 {
         match self {
             Segment::Data(bytes) => bytes.len() as u64,
@@ -106,42 +106,42 @@ impl Segment {
     }
 }
 
-/// Bytes from one end to the other. All counters are positions in its sequence space.
+/// One direction of a connection. All counters are positions in its TCP sequence space.
 #[derive(Default)]
 pub(super) struct Way {
-    /// Sent, not arrived, with the time of arrival if the link is open then.
+    /// The segments in flight, each with the time at which it arrives if the link is open then.
     pub(super) segments: VecDeque<(Duration, Segment)>,
-    /// An agenda entry for the first segment exists.
+    /// Whether a timer is set for the arrival of the first segment.
     pub(super) scheduled: bool,
-    /// No more bytes follow: the end of stream was sent.
+    /// Whether the FIN was sent, so that no more bytes follow.
     pub(super) shut: bool,
     pub(super) sent: u64,
     pub(super) arrived: u64,
     pub(super) consumed: u64,
-    /// `arrived` and `consumed` as the sender knows them.
+    /// The value of `arrived` as of the last ACK that reached the sender. `known_consumed` is the same for `consumed`.
     pub(super) known_arrived: u64,
     pub(super) known_consumed: u64,
-    /// An acknowledgement is on its way back, or soon will be.
-    pub(super) acknowledging: Option<Haste>,
-    /// A check for [`GIVE_UP`] exists.
+    /// Set while an ACK is scheduled or in flight.
+    pub(super) acknowledging: Option<AckTiming>,
+    /// Whether a timer is set to check for [`UNACKED_TIMEOUT`].
     pub(super) watched: bool,
-    /// Pause before the next attempt over a cut link.
+    /// The current retransmission timeout.
     pub(super) pause: Duration,
-    /// Bytes that the receiver takes beyond what it has read; [`WINDOW`] if it is 0.
+    /// The receive window in bytes, or 0 for the default [`WINDOW`].
     pub(super) window: u64,
-    /// A write has ever had to wait for room.
+    /// Whether a write has ever blocked on a full window.
     pub(super) was_full: bool,
-    /// Where frames begin and end.
+    /// Tracks the boundaries of remoting frames in the byte stream.
     pub(super) cutter: Cutter,
 }
 
 impl Way {
-    /// Bytes that may be sent now.
+    /// How many more bytes the receive window allows to be sent now.
     pub(super) fn room(&self) -> u64 {
         self.window().saturating_sub(self.sent - self.known_consumed)
     }
 
-    /// Bytes on the way and unread at the receiver before a write waits.
+    /// The receive window: a write blocks once this many bytes are in flight or unread at the receiver.
     pub(super) fn window(&self) -> u64 {
         if self.window == 0 {
             WINDOW
@@ -150,7 +150,7 @@ impl Way {
         }
     }
 
-    /// Adds a segment behind the ones already on the way.
+    /// Queues a segment, which arrives no earlier than those already in flight.
     pub(super) fn push(&mut self, arrival: Duration, segment: Segment) {
         let after = self.segments.back().map_or(Duration::ZERO, |(at, _)| *at);
         self.sent += segment.len();
@@ -158,12 +158,12 @@ impl Way {
     }
 }
 
-/// A connection.
+/// A simulated TCP connection. End 0 is the client, and end 1 the server.
 pub(super) struct Connection {
     pub(super) ends: [End; 2],
     /// `ways[i]` leads from `ends[i]` to the other end.
     pub(super) ways: [Way; 2],
-    /// Something between the machines has forgotten it: nothing comes through any more, and nobody is told.
+    /// Whether a middlebox has dropped the connection's state. No packet passes any more, and neither end is notified.
     pub(super) forgotten: bool,
 }
 
@@ -172,19 +172,20 @@ impl Connection {
         Connection { ends, ways: Default::default(), forgotten: false }
     }
 
-    /// True if no program holds it and nothing of it travels.
+    /// True if no program holds either end, and no segment is in flight.
     pub(super) fn is_over(&self) -> bool {
         let idle = |i: usize| self.ways[i].segments.is_empty() || self.ends[i].socket == Socket::Vanished;
         !self.ends[0].socket.is_held() && !self.ends[1].socket.is_held() && idle(0) && idle(1)
     }
 }
 
-/// All connections, by their numbers, which begin with 1 and are given out once. A packet asks for its own a dozen times.
+/// All connections, indexed by id. Ids begin at 1 and are never reused. This is a vector because each packet looks its
+/// connection up a dozen times.
 #[derive(Default)]
 pub(super) struct Connections(Vec<Option<Box<Connection>>>);
 
 impl Connections {
-    /// Adds one and returns its number.
+    /// Adds a connection and returns its id.
     pub(super) fn add(&mut self, connection: Connection) -> u64 {
         self.0.push(Some(Box::new(connection)));
         self.0.len() as u64
@@ -198,17 +199,17 @@ impl Connections {
         self.0[id as usize - 1].as_deref_mut()
     }
 
-    /// Forgets a connection if it is over.
+    /// Removes a connection if both ends are closed and no segment is in flight.
     pub(super) fn reap(&mut self, id: u64) {
         self.0[id as usize - 1].take_if(|connection| connection.is_over());
     }
 
-    /// The numbers given out so far.
+    /// All ids that were assigned so far, including those of removed connections.
     pub(super) fn ids(&self) -> RangeInclusive<u64> {
         1..=self.0.len() as u64
     }
 
-    /// Both ends of each.
+    /// Iterates over both ends of every connection.
     pub(super) fn ends(&self) -> impl Iterator<Item = &End> {
         self.0.iter().flatten().flat_map(|connection| &connection.ends)
     }

@@ -1,4 +1,4 @@
-//! The product's view: listeners, connections, streams.
+//! Implements the product's [`Net`], [`Listener`] and [`Stream`] traits on the simulated network.
 
 use std::future::poll_fn;
 use std::io;
@@ -17,12 +17,12 @@ use crate::marks;
 use crate::trace::tap::{self, Observed};
 use crate::world::{Life, NodeId};
 
-/// First pause before a connection attempt is repeated; each further one is twice as long.
+/// The first delay before a SYN is retransmitted. It doubles with each further attempt.
 const CONNECT_RETRY: Duration = Duration::from_secs(1);
-/// A connection attempt nobody answers fails after this time.
+/// A connect that gets no response fails after this time.
 const CONNECT_TIME_OUT: Duration = Duration::from_secs(31);
 
-/// The network of one incarnation of a node.
+/// The [`Net`] of one simulated process.
 pub struct SimNet {
     network: Arc<Network>,
     node: NodeId,
@@ -30,7 +30,7 @@ pub struct SimNet {
 }
 
 impl SimNet {
-    /// The network as `node` sees it for as long as `life` lasts.
+    /// Creates the network handle of a process on `node`. The handle stops working when `life` ends.
     pub fn new(network: Arc<Network>, node: NodeId, life: Life) -> SimNet {
         SimNet { network, node, life }
     }
@@ -68,7 +68,7 @@ impl SimNet {
         }
     }
 
-    /// One exchange of SYN and its answer.
+    /// Sends one SYN, and waits for the response.
     async fn attempt(&self, peer: NodeId, address: SocketAddr) -> Attempt {
         let network = &self.network;
         let there = network.packet(self.node, peer);
@@ -134,11 +134,11 @@ impl SimNet {
 }
 
 enum Attempt {
-    /// Nobody answered.
+    /// The SYN or its response was lost.
     Silence,
-    /// The machine has no such port.
+    /// The peer responded with a reset, because the port is closed or blocked.
     Refused,
-    /// This machine has no socket left.
+    /// The connecting process has reached its limit of sockets.
     TooMany,
     Open(SimStream),
 }
@@ -150,7 +150,8 @@ fn too_many_files() -> io::Error {
 }
 
 impl Network {
-    /// The handshake ended on the server: the connection waits to be accepted. If nobody listens any more it is reset.
+    /// Completes the TCP handshake at the server, and queues the connection for `accept`. If the listener is gone, the
+    /// connection is reset.
     fn established(&self, id: u64, server: NodeId, address: SocketAddr) {
         let mut inner = self.lock();
         if !inner.is_powered(server) {
@@ -195,8 +196,8 @@ impl Net for SimNet {
             }
             host.ports.insert(address.port(), Port { address, queue: Default::default(), waker: None });
             self.network.trace.note(self.node, "net listen", &[u64::from(address.port())], "");
-            let door = SimNet::new(self.network.clone(), self.node, self.life.clone());
-            Ok(Box::new(SimListener { door, address }) as Box<dyn Listener>)
+            let net = SimNet::new(self.network.clone(), self.node, self.life.clone());
+            Ok(Box::new(SimListener { net, address }) as Box<dyn Listener>)
         })
     }
 
@@ -227,21 +228,21 @@ impl Net for SimNet {
 }
 
 struct SimListener {
-    door: SimNet,
+    net: SimNet,
     address: SocketAddr,
 }
 
 impl SimListener {
     fn poll_accept(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<(Box<dyn Stream>, SocketAddr)>> {
-        self.door.life.check()?;
-        let mut inner = self.door.network.lock();
-        let waits = inner.port(self.door.node, self.address).is_some_and(|port| !port.queue.is_empty());
-        if waits && inner.lacks_sockets(self.door.node, 0) {
-            self.door.network.trace.note(self.door.node, "net no socket", &[], "");
+        self.net.life.check()?;
+        let mut inner = self.net.network.lock();
+        let waits = inner.port(self.net.node, self.address).is_some_and(|port| !port.queue.is_empty());
+        if waits && inner.lacks_sockets(self.net.node, 0) {
+            self.net.network.trace.note(self.net.node, "net no socket", &[], "");
             return Poll::Ready(Err(too_many_files()));
         }
         loop {
-            let Some(port) = inner.port(self.door.node, self.address) else {
+            let Some(port) = inner.port(self.net.node, self.address) else {
                 return Poll::Ready(Err(io::ErrorKind::NotConnected.into()));
             };
             let Some(id) = port.queue.pop_front() else {
@@ -250,8 +251,8 @@ impl SimListener {
             };
             if let Some(connection) = inner.connections.get(id) {
                 let [client, server] = [connection.ends[0].address, connection.ends[1].address];
-                self.door.network.trace.note(self.door.node, "net accept", &[id], "");
-                let stream = self.door.stream(id, 1, [server, client]);
+                self.net.network.trace.note(self.net.node, "net accept", &[id], "");
+                let stream = self.net.stream(id, 1, [server, client]);
                 return Poll::Ready(Ok((Box::new(stream), client)));
             }
         }
@@ -270,14 +271,14 @@ impl Listener for SimListener {
 
 impl Drop for SimListener {
     fn drop(&mut self) {
-        if !self.door.life.is_alive() {
+        if !self.net.life.is_alive() {
             return;
         }
-        let mut inner = self.door.network.lock();
-        let Some(host) = inner.hosts.get_mut(&self.door.node) else { return };
+        let mut inner = self.net.network.lock();
+        let Some(host) = inner.hosts.get_mut(&self.net.node) else { return };
         let Some(port) = host.ports.remove(&self.address.port()) else { return };
         for id in port.queue {
-            self.door.network.close(&mut inner, id, 1);
+            self.net.network.close(&mut inner, id, 1);
         }
     }
 }
@@ -288,7 +289,7 @@ struct SimStream {
     life: Life,
     id: u64,
     end: usize,
-    /// This side's and the peer's.
+    /// The local address and the peer's address.
     addresses: [SocketAddr; 2],
 }
 

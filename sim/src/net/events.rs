@@ -1,9 +1,9 @@
-//! What happens to segments: arrival, acknowledgement, reset, giving up.
+//! The timed events of simulated TCP: arrival of segments, retransmission, ACKs, resets and timeouts.
 
 use std::io;
 use std::time::Duration;
 
-use super::connection::{Haste, Segment, Socket, WayId, ACKNOWLEDGE_AFTER, GIVE_UP, RETRANSMIT_MAX, RETRANSMIT_MIN};
+use super::connection::{AckTiming, Segment, Socket, WayId, ACKNOWLEDGE_AFTER, UNACKED_TIMEOUT, RETRANSMIT_MAX, RETRANSMIT_MIN};
 use super::link::LinkState;
 use super::network::{Inner, Network};
 use crate::marks;
@@ -21,7 +21,7 @@ impl Network {
         });
     }
 
-    /// Segments were added to a way: sees to their arrival and to giving up on them.
+    /// Schedules the arrival of newly queued segments, and the check that they are acknowledged in time.
     pub(super) fn started(&self, inner: &mut Inner, id: WayId) {
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
@@ -30,12 +30,12 @@ impl Network {
         if !way.watched {
             way.watched = true;
             let mark = way.sent;
-            self.later(self.agenda.now() + GIVE_UP, move |network, inner| network.check_progress(inner, id, mark));
+            self.later(self.agenda.now() + UNACKED_TIMEOUT, move |network, inner| network.check_progress(inner, id, mark));
         }
         self.schedule_first(inner, id, first);
     }
 
-    /// Makes the agenda entry for the first segment of a way, unless there is one.
+    /// Sets a timer for the arrival of the first segment in flight, unless one is set.
     pub(super) fn schedule_first(&self, inner: &mut Inner, id: WayId, at: Duration) {
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
@@ -85,7 +85,7 @@ impl Network {
                     self.trace.note(to, "net data", &numbers, "");
                     receiver.input.extend(bytes);
                 }
-                // Nobody holds this end any more: the kernel answers with a reset.
+                // The receiving socket is no longer open, so its kernel responds with a reset.
                 Segment::Data(_) => {
                     self.trace.note(to, "net unwanted", &numbers, "");
                     connection.ways[id.1].segments.clear();
@@ -106,11 +106,12 @@ impl Network {
         if let Some(at) = next {
             self.schedule_first(inner, id, at);
         }
-        self.acknowledge(inner, id, Haste::Later);
+        self.acknowledge(inner, id, AckTiming::Later);
         inner.connections.reap(id.0);
     }
 
-    /// The first segment was lost: it comes again after a pause, if its sender is still there to send it.
+    /// Retransmits the first segment after a backoff. If the sender's machine is `gone`, its segments are dropped
+    /// instead.
     fn retransmit(&self, inner: &mut Inner, id: WayId, gone: bool) {
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
@@ -124,16 +125,16 @@ impl Network {
         self.schedule_first(inner, id, again);
     }
 
-    /// Tells the sender of a way what has arrived and what was read.
-    pub(super) fn acknowledge(&self, inner: &mut Inner, id: WayId, haste: Haste) {
+    /// Schedules an ACK, which reports to the sender how many bytes have arrived and how many were read.
+    pub(super) fn acknowledge(&self, inner: &mut Inner, id: WayId, timing: AckTiming) {
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
-        if connection.ways[id.1].acknowledging >= Some(haste) {
+        if connection.ways[id.1].acknowledging >= Some(timing) {
             return;
         }
-        connection.ways[id.1].acknowledging = Some(haste);
+        connection.ways[id.1].acknowledging = Some(timing);
         let sender = connection.ends[id.1].node;
         let receiver = connection.ends[1 - id.1].node;
-        let wait = if haste == Haste::Later { ACKNOWLEDGE_AFTER } else { Duration::ZERO };
+        let wait = if timing == AckTiming::Later { ACKNOWLEDGE_AFTER } else { Duration::ZERO };
         let at = self.agenda.now() + wait + self.link(inner, receiver, sender).latency();
         self.later(at, move |network, inner| network.acknowledged(inner, id));
     }
@@ -142,7 +143,7 @@ impl Network {
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let sender = connection.ends[id.1].node;
         let receiver = connection.ends[1 - id.1].node;
-        // Who lost its power acknowledges nothing any more.
+        // A receiver that lost power sends no ACK, and none passes a middlebox that dropped the connection.
         if connection.ends[1 - id.1].socket == Socket::Vanished || connection.forgotten {
             return;
         }
@@ -162,17 +163,18 @@ impl Network {
         }
     }
 
-    /// The reader took bytes: a sender that is, or will soon be, out of room hears of it.
+    /// Records that the receiver has read bytes. A sender that has used over half of the window gets a window update at
+    /// once.
     pub(super) fn consumed(&self, inner: &mut Inner, id: WayId, bytes: u64) {
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
         way.consumed += bytes;
         if way.sent - way.known_consumed > way.window() / 2 {
-            self.acknowledge(inner, id, Haste::AtOnce);
+            self.acknowledge(inner, id, AckTiming::AtOnce);
         }
     }
 
-    /// Sends a reset from an end to its peer. It is not sent again if it is lost.
+    /// Sends a reset from one end to its peer. A lost reset is not retransmitted.
     pub(super) fn send_reset(&self, inner: &mut Inner, id: u64, end: usize) {
         let Some(connection) = inner.connections.get(id) else { return };
         if connection.forgotten {
@@ -193,7 +195,7 @@ impl Network {
         });
     }
 
-    /// Ends a connection whose bytes up to `mark` were not acknowledged in time.
+    /// Fails the connection with a timeout if its bytes up to the position `mark` are still unacknowledged.
     fn check_progress(&self, inner: &mut Inner, id: WayId, mark: u64) {
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
@@ -205,7 +207,7 @@ impl Network {
         if way.known_arrived >= mark {
             way.watched = true;
             let mark = way.sent;
-            self.later(self.agenda.now() + GIVE_UP, move |network, inner| network.check_progress(inner, id, mark));
+            self.later(self.agenda.now() + UNACKED_TIMEOUT, move |network, inner| network.check_progress(inner, id, mark));
             return;
         }
         self.trace.note(sender.node, "net gave up", &[id.0, id.1 as u64], "");

@@ -1,4 +1,4 @@
-//! What each fault of the network does, and that healing ends it.
+//! Tests the effect of each network fault, and that healing ends it.
 
 use std::io;
 use std::time::Duration;
@@ -23,7 +23,7 @@ fn rule(frames: Frames, codes: &[i32], fault: FrameFault) -> FrameRule {
     FrameRule { from: None, to: None, frames, codes: codes.to_vec(), fault, per_mille: 1_000, left: 1, kind: "test" }
 }
 
-/// The numbers of the frames that arrive.
+/// Reads frames until none has arrived for 5 s, and returns their `opaque` values.
 async fn arrivals(stream: &mut Box<dyn Stream>, world: &crate::world::World) -> Vec<i32> {
     let mut bytes = Vec::new();
     let mut numbers = Vec::new();

@@ -1,4 +1,4 @@
-//! Faults one can set on hosts, links, connections and frames, and their end.
+//! Injects and heals faults of hosts, links, connections and frames.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -12,39 +12,40 @@ use crate::marks;
 use crate::trace::tap;
 use crate::world::NodeId;
 
-/// Connections that wait for `accept` at one port; more are not answered.
+/// The default accept backlog of a port. Further SYNs are dropped.
 const BACKLOG: usize = 128;
 
-/// What a firewall does with connections to a port.
+/// How a firewall blocks new connections to a port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Barred {
-    /// It answers with a reset.
+    /// The firewall responds with a reset.
     Refused,
-    /// It says nothing.
+    /// The firewall drops the SYN.
     Silent,
 }
 
-/// A firewall that drops one direction of the connections from one machine to one port of another, open ones too.
+/// A firewall rule that drops one direction of the connections from one machine to one port of another, including
+/// established ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PortFilter {
     pub client: NodeId,
     pub server: NodeId,
     pub port: u16,
-    /// Otherwise it drops the client's packets.
+    /// Whether the server's packets are dropped. Otherwise the client's are.
     pub drops_responses: bool,
 }
 
-/// What is wrong with one machine's network.
+/// The active network faults of one machine.
 pub(super) struct HostFaults {
-    /// Ports that take no new connections.
+    /// The ports at which a firewall blocks new connections.
     pub(super) barred: BTreeMap<u16, Barred>,
-    /// Names cannot be resolved.
+    /// Whether name resolution fails on this machine.
     pub(super) no_names: bool,
-    /// Most connections of its process.
+    /// The limit of open connections for the machine's process.
     pub(super) sockets_max: usize,
-    /// Most connections that wait to be accepted.
+    /// The accept backlog of each port.
     pub(super) backlog: usize,
-    /// Bytes it takes beyond what its programs have read.
+    /// The receive window of the machine's connections, in bytes.
     pub(super) window: u64,
 }
 
@@ -61,8 +62,7 @@ impl Default for HostFaults {
 }
 
 impl Network {
-    /// Ends all faults: links are open and as good as they were made, ports take connections, frames come through,
-    /// names are right. Connections that broke stay broken.
+    /// Ends all network faults: of links, ports, frames and name resolution. Connections that broke stay broken.
     pub fn heal(&self) {
         let nodes: BTreeSet<NodeId> = self.lock().hosts.keys().copied().collect();
         self.lock().rules.clear();
@@ -71,8 +71,8 @@ impl Network {
         self.heal_among(&nodes);
     }
 
-    /// As [`Network::heal`] for the machines in `core` and the links between them; everything else stays as it is.
-    /// Rules for frames stay too.
+    /// Like [`Network::heal`], but only for the machines in `core` and the links between them. Rules for frames stay in
+    /// force.
     pub fn heal_among(&self, core: &BTreeSet<NodeId>) {
         let links: Vec<_> = {
             let mut inner = self.lock();
@@ -101,24 +101,26 @@ impl Network {
         }
     }
 
-    /// Lets frames be dropped, delayed, doubled or damaged, until [`Network::heal`].
+    /// Adds a rule that drops, delays, duplicates or corrupts frames, until [`Network::heal`].
     pub fn add_frame_rule(&self, rule: FrameRule) {
         let node = rule.from.or(rule.to).unwrap_or(NodeId::WORLD);
         self.trace.note(node, "frame rule", &[u64::from(rule.left)], &rule.to_string());
         self.lock().rules.add(rule);
     }
 
-    /// Keeps rules from holding up connections to this port, whose bytes are no remoting frames.
+    /// Exempts the connections to this port from frame rules. Their bytes are not remoting frames, so a rule would
+    /// stall them.
     pub(crate) fn exempt_from_frame_rules(&self, port: u16) {
         self.lock().unframed_ports.push(port);
     }
 
-    /// Takes back what [`Network::add_frame_rule`] added.
+    /// Removes a rule that [`Network::add_frame_rule`] added.
     pub fn remove_frame_rule(&self, rule: &FrameRule) {
         self.lock().rules.remove(rule);
     }
 
-    /// Changes how one direction behaves for a fault of this kind; `None` makes it as good as it was made.
+    /// Degrades one direction of a link with these settings, on behalf of the named kind of fault. `None` restores its
+    /// original settings.
     pub fn degrade(&self, from: NodeId, to: NodeId, change: Option<(LinkSettings, &'static str)>) {
         let mut inner = self.lock();
         let link = self.link(&mut inner, from, to);
@@ -129,13 +131,13 @@ impl Network {
         self.trace.note(from, "link quality", &[u64::from(to.0)], link.degraded.unwrap_or("healthy"));
     }
 
-    /// How one direction was made.
+    /// The original settings of one direction of a link, without any fault.
     pub fn healthy_link(&self, from: NodeId, to: NodeId) -> LinkSettings {
         let mut inner = self.lock();
         self.link(&mut inner, from, to).healthy
     }
 
-    /// A firewall bars a port for new connections; `None` ends that.
+    /// Blocks new connections to a port, as a firewall does. `None` unblocks it.
     pub fn bar_port(&self, node: NodeId, port: u16, barred: Option<Barred>) {
         let state = match barred {
             Some(Barred::Refused) => "refuses connections",
@@ -149,14 +151,14 @@ impl Network {
         }
     }
 
-    /// It lasts until [`Network::heal`].
+    /// Adds a firewall rule, which lasts until [`Network::heal`].
     pub(crate) fn add_filter(&self, filter: PortFilter) {
         let direction = if filter.drops_responses { "responses" } else { "requests" };
         self.trace.note(filter.client, "port filtered", &[filter.server.0.into(), filter.port.into()], direction);
         self.lock().filters.insert(filter);
     }
 
-    /// Names cannot be resolved on `node`; addresses still can be used.
+    /// Makes name resolution fail on `node`, or work again. IP addresses are not affected.
     pub fn fail_names(&self, node: NodeId, failing: bool) {
         self.trace.note(node, "names fail", &[u64::from(failing)], "");
         if let Some(host) = self.lock().hosts.get_mut(&node) {
@@ -164,7 +166,7 @@ impl Network {
         }
     }
 
-    /// The process on `node` has at most so many connections; further ones fail with "too many open files".
+    /// Limits the process on `node` to `most` connections. Further ones fail with "too many open files".
     pub fn limit_sockets(&self, node: NodeId, most: usize) {
         self.trace.note(node, "sockets limited", &[most as u64], "");
         if let Some(host) = self.lock().hosts.get_mut(&node) {
@@ -172,7 +174,7 @@ impl Network {
         }
     }
 
-    /// At most so many connections wait to be accepted on `node`, further ones are not answered; `None` ends that.
+    /// Limits the accept backlog on `node`, beyond which SYNs are dropped. `None` restores the default.
     pub fn limit_backlog(&self, node: NodeId, most: Option<usize>) {
         let most = most.unwrap_or(BACKLOG);
         self.trace.note(node, "backlog limited", &[most as u64], "");
@@ -181,7 +183,7 @@ impl Network {
         }
     }
 
-    /// `node` takes at most so many bytes beyond what its programs have read: writers to it wait early. `None` ends that.
+    /// Limits the receive window of `node`, so that writes to it block early. `None` restores the default.
     pub fn limit_window(&self, node: NodeId, bytes: Option<u64>) {
         let bytes = bytes.unwrap_or(WINDOW).max(1);
         self.trace.note(node, "window limited", &[bytes], "");
@@ -201,8 +203,8 @@ impl Network {
         }
     }
 
-    /// Something between two machines (a NAT, say) forgets their connections: nothing comes through any more, and
-    /// neither side is told. Returns how many connections there were.
+    /// Silently drops the connections between two machines, as a NAT that loses its state does. No packet passes any
+    /// more, and neither side is notified. Returns the number of connections.
     pub fn forget_connections(&self, a: NodeId, b: NodeId) -> usize {
         let mut inner = self.lock();
         let mut count = 0;
@@ -214,7 +216,7 @@ impl Network {
         count
     }
 
-    /// Something between two machines resets their connections at both ends. Returns how many there were.
+    /// Resets the connections between two machines at both ends, as a middlebox may. Returns the number of connections.
     pub fn reset_connections(&self, a: NodeId, b: NodeId) -> usize {
         let mut inner = self.lock();
         let mut ids = Vec::new();
@@ -233,7 +235,8 @@ impl Network {
         ids.len()
     }
 
-    /// Takes bytes that a program wrote: cuts them into frames where rules ask for it, and sends what comes through.
+    /// Sends the bytes that a program wrote. While frame rules exist, the bytes are first split into frames and the
+    /// rules are applied.
     pub(super) fn written(&self, inner: &mut Inner, id: WayId, bytes: &[u8]) {
         let hold = !inner.rules.is_empty();
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
@@ -274,7 +277,7 @@ impl Network {
             }
             FrameFault::Damage => {
                 self.trace.note(nodes.0, "frame damaged", &numbers, "");
-                rules.damage(&mut frame);
+                rules.corrupt(&mut frame);
                 self.send(inner, id, &frame);
             }
         }
@@ -284,7 +287,7 @@ impl Network {
         self.later(self.agenda.now() + wait, move |network, inner| network.send(inner, id, &frame));
     }
 
-    /// Puts bytes on a way, behind those that are there.
+    /// Splits bytes into segments, and queues them behind those in flight.
     pub(super) fn send(&self, inner: &mut Inner, id: WayId, bytes: &[u8]) {
         let Some(connection) = inner.connections.get(id.0) else { return };
         if connection.ways[id.1].shut || connection.ends[id.1].socket != Socket::Open {
@@ -307,15 +310,15 @@ impl Network {
 }
 
 impl Inner {
-    /// Whether a [`PortFilter`] drops what travels on this way.
+    /// Whether a [`PortFilter`] drops the packets in this direction of a connection.
     pub(super) fn is_filtered(&self, (id, way): WayId) -> bool {
         let Some([client, server]) = self.connections.get(id).map(|connection| &connection.ends) else { return false };
         let port = server.address.port();
         self.filters.contains(&PortFilter { client: client.node, server: server.node, port, drops_responses: way == 1 })
     }
 
-    /// True if the process on `node` has more connections than it may once it gets `more`. Those that wait to be
-    /// accepted count.
+    /// True if `more` further connections would put the process on `node` over its limit of sockets. Connections that
+    /// wait for `accept` are included.
     pub(super) fn lacks_sockets(&self, node: NodeId, more: usize) -> bool {
         let Some(most) = self.hosts.get(&node).map(|host| host.faults.sockets_max) else { return false };
         if most == usize::MAX {
@@ -325,7 +328,7 @@ impl Inner {
         ends.filter(|end| end.node == node && end.socket.is_held()).count() + more > most
     }
 
-    /// The window of a host's new connections.
+    /// The receive window for a host's new connections.
     pub(super) fn window(&self, node: NodeId) -> u64 {
         self.hosts.get(&node).map_or(WINDOW, |host| host.faults.window)
     }

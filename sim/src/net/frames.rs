@@ -1,8 +1,8 @@
-//! Faults of single frames: a rule picks requests or their answers by request code and drops, delays, doubles or
-//! damages them.
+//! Faults of single remoting frames. A rule selects requests or responses by request code, and drops, delays,
+//! duplicates or corrupts them.
 //!
-//! The bytes of a way are cut at frame boundaries all the time, so that a rule may begin in the middle of a frame;
-//! frames are held together only while rules exist. TLS and HTTP/2 have no such frames, so they are kept from rules.
+//! Frame boundaries are tracked all the time, so that a rule can be added in the middle of a frame. Whole frames are
+//! buffered only while rules exist. TLS and HTTP/2 connections have no such frames, and are exempt from rules.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,51 +14,49 @@ use crate::random::Stream;
 use crate::trace::transcript::request_name;
 use crate::world::NodeId;
 
-/// Requests whose answers have not passed yet, of one connection; older ones are forgotten.
-const ASKED_MAX: usize = 1024;
-/// Bytes of the length field.
+/// How many requests without a response are remembered per connection. Older ones are forgotten.
+const OPEN_REQUESTS_MAX: usize = 1024;
+/// The size of a frame's length field, in bytes.
 const LENGTH: usize = 4;
 
-/// What befalls a frame.
+/// The fault that a rule applies to a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FrameFault {
-    /// It never comes; the connection stays.
+    /// The frame is lost, and the connection stays open.
     Drop,
-    /// It comes later, and later ones overtake it.
+    /// The frame is delayed by this time, so later frames overtake it.
     Delay(Duration),
-    /// It comes, and once more after this time.
+    /// The frame is delivered, and delivered again after this time.
     Duplicate(Duration),
-    /// One bit of its first eight bytes is wrong: length, serialization, header length.
+    /// One bit is flipped in the frame's first eight bytes, which hold its length, serialization type and header
+    /// length.
     Damage,
 }
 
-/// Which frames of the chosen codes a rule means.
+/// Whether a rule applies to requests or to responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Frames {
-    /// Those that ask.
     Requests,
-    /// Those that answer.
     Responses,
 }
 
-/// Picks frames and says what befalls them.
+/// A rule that selects remoting frames and applies a fault to them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FrameRule {
-    /// Only frames from this node.
+    /// If set, the rule matches only frames from this node.
     pub from: Option<NodeId>,
-    /// Only frames to this node.
+    /// If set, the rule matches only frames to this node.
     pub to: Option<NodeId>,
-    /// Requests or answers.
+    /// Whether the rule matches requests or responses.
     pub frames: Frames,
-    /// Only requests of these codes, or answers to them; all if empty.
+    /// The rule matches only requests with these codes, or their responses. If this is empty, it matches all codes.
     pub codes: Vec<i32>,
-    /// What befalls them.
     pub fault: FrameFault,
-    /// Of 1,000 such frames, how many.
+    /// How many of 1,000 matching frames get the fault.
     pub per_mille: u64,
-    /// How many frames in all.
+    /// How many more frames may get the fault.
     pub left: u32,
-    /// The kind of fault it belongs to; that is marked when a frame is hit.
+    /// The name of the kind of fault that added the rule. Each affected frame is counted as an effect of that kind.
     pub kind: &'static str,
 }
 
@@ -76,39 +74,41 @@ impl fmt::Display for FrameRule {
     }
 }
 
-/// What was cut off a byte stream.
+/// A piece that a [`Cutter`] has split off a byte stream.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Piece {
-    /// Bytes of a frame that is let through as it comes.
+    /// Part of a frame that is passed on without buffering.
     Through(Vec<u8>),
     /// A whole frame.
     Frame(Vec<u8>),
 }
 
-/// Cuts the bytes of one way.
+/// Finds the boundaries of remoting frames in one direction of a connection.
 #[derive(Default)]
 pub(super) struct Cutter {
-    /// Of a frame that is let through: its length field so far, and how many of its bytes are still to come.
+    /// The bytes so far of the length field of an unbuffered frame. `left` is the number of that frame's bytes still to
+    /// come.
     length: Vec<u8>,
     left: u64,
-    /// Bytes of a frame that is held together.
+    /// The bytes so far of a frame that is being buffered.
     kept: Vec<u8>,
-    /// Request codes by number, of requests that went this way.
-    pub(super) asked: BTreeMap<i32, i32>,
+    /// The codes of the requests that were sent in this direction, by `opaque`.
+    pub(super) request_codes: BTreeMap<i32, i32>,
 }
 
 impl Cutter {
-    /// Cuts what was written. `hold` says whether frames that begin now are held together.
+    /// Splits written bytes into pieces. If `hold` is set, frames that begin in these bytes are buffered until they are
+    /// complete.
     pub(super) fn cut(&mut self, mut bytes: &[u8], hold: bool) -> Vec<Piece> {
         let mut pieces = Vec::new();
         while !bytes.is_empty() {
             let at_boundary = self.left == 0 && self.length.is_empty();
             if !self.kept.is_empty() || (hold && at_boundary) {
-                let wanted = match self.kept.first_chunk::<LENGTH>() {
+                let needed = match self.kept.first_chunk::<LENGTH>() {
                     Some(length) => LENGTH + u32::from_be_bytes(*length) as usize,
                     None => LENGTH,
                 };
-                let (now, rest) = bytes.split_at(bytes.len().min(wanted.saturating_sub(self.kept.len())));
+                let (now, rest) = bytes.split_at(bytes.len().min(needed.saturating_sub(self.kept.len())));
                 self.kept.extend_from_slice(now);
                 bytes = rest;
                 if self.is_whole() {
@@ -123,7 +123,8 @@ impl Cutter {
         pieces
     }
 
-    /// Goes over bytes that are let through as they come; false if the beginning of their frame is held.
+    /// Tracks the frame boundaries in bytes that are passed on without buffering. Returns false, and consumes nothing,
+    /// if a frame is being buffered.
     pub(super) fn passes(&mut self, mut bytes: &[u8]) -> bool {
         while self.kept.is_empty() && !bytes.is_empty() {
             bytes = &bytes[self.pass(bytes)..];
@@ -131,7 +132,7 @@ impl Cutter {
         self.kept.is_empty()
     }
 
-    /// What is held of a frame whose end never came.
+    /// Takes the buffered bytes of an incomplete frame.
     pub(super) fn rest(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.kept)
     }
@@ -139,12 +140,13 @@ impl Cutter {
     fn is_whole(&self) -> bool {
         self.kept.first_chunk::<LENGTH>().is_some_and(|length| {
             let length = u32::from_be_bytes(*length) as usize;
-            // Nobody sends such frames; waiting for their end would hold the stream for ever.
+            // An oversized length means that this is no real frame. Waiting for its end would stall the stream for
+            // ever.
             length > frame::MAX_FRAME_LEN || self.kept.len() >= LENGTH + length
         })
     }
 
-    /// Goes over bytes that are let through, up to the end of a length field or of a frame.
+    /// Skips unbuffered bytes up to the end of a length field or of a frame, and returns their number.
     fn pass(&mut self, bytes: &[u8]) -> usize {
         if self.left > 0 {
             let len = self.left.min(bytes.len() as u64);
@@ -161,14 +163,14 @@ impl Cutter {
     }
 
     fn remember(&mut self, opaque: i32, code: i32) {
-        if self.asked.len() >= ASKED_MAX {
-            self.asked.pop_first();
+        if self.request_codes.len() >= OPEN_REQUESTS_MAX {
+            self.request_codes.pop_first();
         }
-        self.asked.insert(opaque, code);
+        self.request_codes.insert(opaque, code);
     }
 }
 
-/// The rules in force.
+/// The active frame rules.
 pub(super) struct Rules {
     list: Vec<FrameRule>,
     random: Stream,
@@ -187,7 +189,7 @@ impl Rules {
         self.list.clear();
     }
 
-    /// Takes back the rules that are like this one, whatever is left of them.
+    /// Removes the rules that equal `rule`, ignoring their remaining counts.
     pub(super) fn remove(&mut self, rule: &FrameRule) {
         self.list.retain(|other| FrameRule { left: rule.left, ..other.clone() } != *rule);
     }
@@ -196,8 +198,9 @@ impl Rules {
         self.list.is_empty()
     }
 
-    /// What befalls a frame from one node to another, and the request code it was picked by. `there` is its own way,
-    /// `back` the way of the requests that it may answer.
+    /// Applies the rules to a frame. If one matches, returns its fault, the request code and the name of the kind of
+    /// fault. `there` tracks the frame's own direction, and `back` the opposite one, which has the request of a
+    /// response.
     pub(super) fn judge(
         &mut self,
         (from, to): (NodeId, NodeId),
@@ -208,7 +211,7 @@ impl Rules {
         let frame = frame::next(bytes).ok()??;
         let head = Head::parse(frame.serialization, frame.header).ok()?;
         let (frames, code) = if head.is_response() {
-            (Frames::Responses, back.asked.remove(&head.opaque)?)
+            (Frames::Responses, back.request_codes.remove(&head.opaque)?)
         } else {
             there.remember(head.opaque, head.code);
             (Frames::Requests, head.code)
@@ -226,11 +229,12 @@ impl Rules {
         Some((rule.fault, code, rule.kind))
     }
 
-    /// Changes one bit of a frame's first eight bytes.
+    /// Flips one bit in a frame's first eight bytes.
     ///
-    /// A frame has no checksum, so a wrong length can make a valid send with a shorter body. Checkers know a message by the
-    /// first eight bytes of its body: where those would be cut, the length is made impossible instead.
-    pub(super) fn damage(&mut self, frame: &mut [u8]) {
+    /// A frame has no checksum, so a wrong length can yield a valid send with a shorter body. Checkers identify a
+    /// message by the first eight bytes of its body. If the flip would truncate those, the length is made invalid
+    /// instead.
+    pub(super) fn corrupt(&mut self, frame: &mut [u8]) {
         let is_short = |bytes: &[u8]| matches!(frame::next(bytes), Ok(Some(cut)) if (1..8).contains(&cut.body.len()));
         let was_short = is_short(frame);
         let bits = frame.len().min(8) as u64 * 8;

@@ -1,4 +1,4 @@
-//! One direction between two nodes.
+//! A simulated network link: one direction between two nodes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,28 +9,28 @@ use crate::random::Stream;
 /// How a link behaves while it is open.
 #[derive(Clone, Copy, Debug)]
 pub struct LinkSettings {
-    /// Shortest time a segment takes.
+    /// The minimum latency of a segment.
     pub latency_min: Duration,
-    /// Longest time a segment takes, but for the one in a hundred that takes ten times as long.
+    /// The usual maximum latency of a segment. `spread` decides how outliers exceed it.
     pub latency_max: Duration,
-    /// Of 1,000 segments, how many are lost and sent again.
+    /// How many of 1,000 segments are lost and retransmitted.
     pub loss_per_mille: u64,
     /// Largest segment in bytes.
     pub segment_max: usize,
     /// Bandwidth, if it is limited.
     pub bytes_per_second: Option<u64>,
-    /// How latencies spread between the shortest and the longest.
+    /// The distribution of latencies.
     pub spread: Spread,
 }
 
-/// How latencies spread.
+/// The distribution of a link's latencies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Spread {
-    /// Evenly; one in a hundred takes ten times as long.
+    /// Latencies are uniformly distributed, but one in a hundred is multiplied by ten.
     Uniform,
-    /// Mostly short, with a tail that may be ten times the longest.
+    /// Most latencies are short, with a tail that can reach ten times `latency_max`.
     Tail,
-    /// Short, but one in ten takes 20 to 50 times the longest, as over a path that is now and then rerouted.
+    /// One latency in ten is 20 to 50 times `latency_max`, as on a path that is sometimes rerouted.
     TwoPaths,
 }
 
@@ -45,11 +45,11 @@ impl LinkSettings {
         spread: Spread::Uniform,
     };
 
-    /// Inside one machine.
+    /// The link from a machine to itself.
     pub const LOOPBACK: LinkSettings =
         LinkSettings { latency_min: Duration::from_micros(5), latency_max: Duration::from_micros(20), ..Self::LAN };
 
-    /// Settings for one link of a run: from a quick to a poor network.
+    /// Draws random settings for one link, from a fast to a poor network.
     pub fn draw(random: &mut Stream) -> LinkSettings {
         let latency_max = Duration::from_micros(*random.pick(&[100, 400, 400, 2_000, 20_000]));
         LinkSettings {
@@ -63,28 +63,28 @@ impl LinkSettings {
     }
 }
 
-/// Whether segments get through.
+/// Whether a link delivers segments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkState {
-    /// They do.
+    /// Segments are delivered.
     Open,
-    /// They are lost. TCP tries again with growing pauses and gives up in the end.
+    /// Segments are lost. TCP retransmits with backoff, and finally times out.
     Cut,
-    /// They are held, and let through all at once when the link opens.
+    /// Segments are held back, and delivered all at once when the link opens.
     Clogged,
 }
 
 /// A link and its random stream.
 pub(super) struct Link {
     pub(super) settings: LinkSettings,
-    /// The settings it was made with.
+    /// The link's original settings, which healing restores.
     pub(super) healthy: LinkSettings,
     pub(super) state: LinkState,
-    /// The kind of fault that shut it.
+    /// The kind of fault that has cut or clogged the link.
     pub(super) cause: Option<&'static str>,
-    /// The kind of fault that changed its settings.
+    /// The kind of fault that has changed the link's settings.
     pub(super) degraded: Option<&'static str>,
-    /// Ways whose first segment waits for a clogged link to open.
+    /// The directions of connections whose first segment waits for this clogged link to open.
     pub(super) held: BTreeSet<WayId>,
     random: Stream,
     free_at: Duration,
@@ -112,14 +112,14 @@ impl Link {
         self.state == LinkState::Open
     }
 
-    /// Notes that what shut the link has kept something from getting through.
+    /// Records that the fault that cut or clogged this link has had an effect.
     pub(super) fn hindered(&self) {
         if let Some(cause) = self.cause {
             crate::marks::mattered(cause);
         }
     }
 
-    /// The time one small segment takes.
+    /// Draws the latency of one small segment.
     pub(super) fn latency(&mut self) -> Duration {
         let low = self.settings.latency_min.as_nanos() as u64;
         let high = self.settings.latency_max.as_nanos() as u64;
@@ -129,7 +129,7 @@ impl Link {
             Spread::Uniform if self.random.chance(10) => nanos * 10,
             Spread::TwoPaths if self.random.chance(100) => self.random.between(high * 20, high * 50),
             Spread::Uniform | Spread::TwoPaths => nanos,
-            // The number of leading zeros falls off exponentially.
+            // The number of leading zeros of a random number is geometrically distributed, which gives the tail.
             Spread::Tail => low + (nanos - low) / 4 + (high - low) * u64::from(self.random.draw().leading_zeros()) / 4,
         })
     }
@@ -154,7 +154,8 @@ impl Link {
         at
     }
 
-    /// Where to cut a write of `len` bytes: now and then earlier than needed, so that frames come in pieces.
+    /// Draws the size of the next segment of a write of `len` bytes. It is sometimes smaller than necessary, so that
+    /// frames arrive in pieces.
     pub(super) fn segment(&mut self, len: usize) -> usize {
         let whole = len.min(self.settings.segment_max).max(1);
         if whole > 1 && self.random.chance(60) {

@@ -1,22 +1,29 @@
-//! The simulated network.
+//! The simulated network, which behaves like TCP.
 //!
-//! What it does as a real one: bytes arrive in order, in pieces of any size, after the link's latency; a write waits
-//! when the peer does not read; connecting to a closed port is refused after a round trip, to a silent machine it
-//! times out; the end of stream and the reset travel like data and can be held up. A killed process is closed by its
-//! kernel (end of stream, or reset if bytes were unread); a machine that lost its power says nothing more, and after
-//! it is back it answers segments of old connections with a reset. What is sent over a cut link is sent again with
-//! growing pauses, until the sender gives up.
+//! - Bytes arrive in order, in pieces of any size, after the link's latency. A write blocks when the peer does not
+//!   read.
+//! - A connect to a closed port is refused after a round trip. A connect to an unreachable machine times out.
+//! - FIN and reset travel like data, and can be delayed.
+//! - The kernel closes the sockets of a killed process: with a FIN, or with a reset if bytes were unread.
+//! - A machine that lost power sends nothing. After it is back, it responds to segments of old connections with a
+//!   reset.
+//! - Segments on a cut link are retransmitted with backoff, until the sender times out.
 //!
-//! An end of a connection is in one of seven states: being opened (SYN sent, not answered), open, half-closed by this
-//! side, half-closed by the other, failed (reset or given up), closed (the kernel still sends what was written), and
-//! half open: the other machine has lost its power, or something between has forgotten the connection.
+//! An end of a connection is in one of seven states: connecting (SYN sent), open, half-closed by this side, half-closed
+//! by the peer, failed (reset or timed out), closed (the kernel still sends what was written), and half-open (the peer
+//! lost power, or a middlebox dropped the connection).
 //!
-//! Faults: links that are cut or clogged, in one direction or both, in shapes ([`Shape`]); latency, loss, bandwidth and
-//! segment size of a link; ports that refuse or are silent; names that do not resolve, are slow or mislead; too few
-//! sockets, a short backlog, a small window; connections that are forgotten or reset from between; frames that are dropped, delayed, doubled or
-//! damaged ([`FrameRule`]).
+//! These faults can be injected:
 //!
-//! Handles of a dead incarnation do nothing.
+//! - Links are cut or clogged, in one direction or both, also as partitions ([`Shape`]).
+//! - A link's latency, loss, bandwidth or segment size gets worse.
+//! - Ports refuse or ignore connections.
+//! - Name resolution fails, is slow, or returns a wrong address.
+//! - A machine has too few sockets, a short accept backlog or a small receive window.
+//! - A middlebox drops or resets connections.
+//! - Frames are dropped, delayed, duplicated or corrupted ([`FrameRule`]).
+//!
+//! The handles of a dead process do nothing.
 
 mod connection;
 mod door;

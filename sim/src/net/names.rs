@@ -1,4 +1,4 @@
-//! The name service, which all machines share. It can be slow, and a name can lead to another machine than its own.
+//! The simulated DNS, which all machines share. Look-ups can be slow, and a name can resolve to the wrong machine.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -8,31 +8,31 @@ use std::time::Duration;
 use super::network::{Inner, Network};
 use crate::world::NodeId;
 
-/// What is wrong with the name service, or unusual.
+/// The active faults and special entries of the simulated DNS.
 #[derive(Default)]
 pub(super) struct NameFaults {
     /// How long `Net::resolve` takes.
     pub(super) delay: Duration,
-    /// The name of the first machine leads to the second.
+    /// Wrong DNS entries: the name of the key's machine resolves to the value's machine.
     misled: BTreeMap<NodeId, NodeId>,
-    /// Names that lead to several machines.
+    /// Names that resolve to several machines.
     shared: BTreeMap<String, Vec<NodeId>>,
 }
 
 impl Network {
-    /// Each look-up of the product takes this long, until [`Network::heal`].
+    /// Makes each name look-up of the product take `delay`, until [`Network::heal`].
     pub fn slow_names(&self, delay: Duration) {
         self.trace.note(NodeId::WORLD, "names slow", &[delay.as_millis() as u64], "");
         self.lock().names.delay = delay;
     }
 
-    /// `name` leads to all these machines, until [`Network::heal`].
+    /// Makes `name` resolve to all of `nodes`, until [`Network::heal`].
     pub fn share_name(&self, name: &str, nodes: &[NodeId]) {
         self.trace.note(NodeId::WORLD, "name shared", &[nodes.len() as u64], name);
         self.lock().names.shared.insert(name.to_owned(), nodes.to_vec());
     }
 
-    /// The name of `node` leads to the machine `to`, until [`Network::heal`].
+    /// Makes the name of `node` resolve to the machine `to`, until [`Network::heal`].
     pub fn mislead_name(&self, node: NodeId, to: NodeId) {
         self.trace.note(node, "name misleads", &[u64::from(to.0)], "");
         self.lock().names.misled.insert(node, to);
@@ -40,7 +40,7 @@ impl Network {
 }
 
 impl Inner {
-    /// All addresses that `name` means on `node`.
+    /// Resolves `name` on `node` to all its addresses.
     pub(super) fn addresses_of(&self, node: NodeId, name: &str) -> io::Result<Vec<IpAddr>> {
         match self.names.shared.get(name) {
             Some(owners) => Ok(owners.iter().map(|owner| self.hosts[owner].ip.into()).collect()),
@@ -48,7 +48,7 @@ impl Inner {
         }
     }
 
-    /// The address that `name` means on `node`, and the machine that has it.
+    /// Resolves `name` on `node` to one address, and the machine that has this address.
     pub(super) fn look_up(&self, node: NodeId, name: &str) -> io::Result<(IpAddr, NodeId)> {
         let not_found = |reason: &str| io::Error::new(io::ErrorKind::NotFound, format!("{reason} for {name}"));
         if self.hosts.get(&node).is_some_and(|host| host.faults.no_names) {
@@ -84,7 +84,7 @@ mod tests {
 
     const SECOND: Duration = Duration::from_secs(1);
 
-    /// The product's attempt to connect within a second.
+    /// Connects with the product's own connect function and a timeout of one second.
     async fn attempt(env: &Env) -> Result<(), String> {
         connect(env, PORT, Arc::new(NoRequests), SECOND).await.map(drop).map_err(|error| error.to_string())
     }

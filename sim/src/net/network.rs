@@ -1,4 +1,4 @@
-//! All hosts, links and connections, and the faults one can set on them.
+//! The state of the simulated network: all hosts, links and connections.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -17,12 +17,12 @@ use crate::random::Stream;
 use crate::trace::Trace;
 use crate::world::NodeId;
 
-/// First port for connections that name none.
+/// The first ephemeral port.
 const FIRST_FREE_PORT: u16 = 32_768;
 /// A listening port.
 pub(super) struct Port {
     pub(super) address: SocketAddr,
-    /// Accepted by the kernel, not yet by the program.
+    /// The accept queue: the ids of established connections that the program has not accepted yet.
     pub(super) queue: VecDeque<u64>,
     pub(super) waker: Option<Waker>,
 }
@@ -44,7 +44,7 @@ pub(super) struct Inner {
     pub(super) rules: Rules,
     pub(super) names: NameFaults,
     pub(super) filters: BTreeSet<PortFilter>,
-    /// Connections to these ports carry no remoting frames, so rules leave them alone.
+    /// The ports whose connections carry no remoting frames, and are exempt from frame rules.
     pub(super) unframed_ports: Vec<u16>,
 }
 
@@ -59,7 +59,7 @@ pub struct Network {
 }
 
 impl Network {
-    /// A network without hosts. All links get `settings`, or each its own drawn from the seed.
+    /// Creates a network without hosts. All links get `settings`. With `None`, each link gets random ones.
     pub fn new(seed: u64, settings: Option<LinkSettings>, agenda: Arc<Agenda>, trace: Arc<Trace>) -> Arc<Network> {
         let inner = Inner {
             hosts: BTreeMap::new(),
@@ -73,7 +73,7 @@ impl Network {
         Arc::new_cyclic(|me| Network { agenda, trace, me: me.clone(), seed, settings, inner: Mutex::new(inner) })
     }
 
-    /// Adds a machine; others reach it by its name and by the address returned.
+    /// Adds a machine, and returns its IP address. Other machines can also reach it by `name`.
     pub fn add_host(&self, node: NodeId, name: &str) -> Ipv4Addr {
         let ip = Ipv4Addr::new(10, 0, (node.0 >> 8) as u8, node.0 as u8);
         let host = Host {
@@ -88,12 +88,12 @@ impl Network {
         ip
     }
 
-    /// Sets one direction between two nodes.
+    /// Opens, cuts or clogs one direction between two nodes.
     pub fn set_link(&self, from: NodeId, to: NodeId, state: LinkState) {
         self.set_link_because(from, to, state, None);
     }
 
-    /// As [`Network::set_link`], naming the kind of fault that does it.
+    /// Like [`Network::set_link`], and records the kind of fault that is the cause.
     pub fn set_link_because(&self, from: NodeId, to: NodeId, state: LinkState, cause: Option<&'static str>) {
         self.trace.note(from, "link", &[u64::from(to.0)], &format!("{state:?}"));
         let mut inner = self.lock();
@@ -105,20 +105,21 @@ impl Network {
         }
     }
 
-    /// Changes how one direction behaves.
+    /// Sets the latency, loss and bandwidth of one direction between two nodes.
     pub fn set_link_settings(&self, from: NodeId, to: NodeId, settings: LinkSettings) {
         let mut inner = self.lock();
         self.link(&mut inner, from, to).settings = settings;
     }
 
-    /// How many sockets a node's process holds whose end has arrived there, in order or by a failure.
+    /// How many sockets a node's process still holds although the peer has closed them or they have failed.
     pub fn dead_sockets(&self, node: NodeId) -> usize {
         let inner = self.lock();
         let ends = inner.connections.ends();
         ends.filter(|end| end.node == node && end.socket.is_held() && (end.ended || end.socket != Socket::Open)).count()
     }
 
-    /// How many open connections a server has at `port` on which it has sent more than `bytes`, and never waited for room.
+    /// Counts the server's open connections at `port` on which it has sent more than `bytes` without ever blocking on a
+    /// full window.
     pub(crate) fn unhindered_connections(&self, server: NodeId, port: u16, bytes: u64) -> usize {
         let is_unhindered = |connection: &&Connection| {
             let end = &connection.ends[1];
@@ -136,14 +137,14 @@ impl Network {
         self.set_link(b, a, LinkState::Cut);
     }
 
-    /// Lets every link that is used so far draw from another stream.
+    /// Switches every existing link to another random stream, which `number` selects.
     pub fn branch(&self, number: u64) {
         for ((from, to), link) in &mut self.lock().links {
             link.branch(Stream::new(self.seed ^ number, &format!("link {} {} branch", from.0, to.0)));
         }
     }
 
-    /// The process of a node dies; its kernel closes what it held.
+    /// Closes the connections and listeners of a node's process, as its kernel does when the process dies.
     pub fn kill(&self, node: NodeId) {
         let mut inner = self.lock();
         for id in inner.connections.ids() {
@@ -158,7 +159,7 @@ impl Network {
         }
     }
 
-    /// The machine loses its power: silence.
+    /// Cuts a machine's power. Its sockets vanish without a FIN or a reset.
     pub fn power_off(&self, node: NodeId) {
         let mut inner = self.lock();
         for (_, connection) in inner.connections.iter_mut() {
@@ -174,7 +175,7 @@ impl Network {
         }
     }
 
-    /// The machine is on again, without any program.
+    /// Powers a machine on again. No program listens on it yet.
     pub fn power_on(&self, node: NodeId) {
         if let Some(host) = self.lock().hosts.get_mut(&node) {
             host.powered = true;
@@ -204,7 +205,7 @@ impl Network {
         self.link(&mut inner, from, to).latency()
     }
 
-    /// Sends the end of stream behind everything written.
+    /// Sends a FIN after all bytes that were written.
     pub(super) fn shut(&self, inner: &mut Inner, id: u64, end: usize) {
         let Some(connection) = inner.connections.get(id) else { return };
         if connection.ways[end].shut {
@@ -223,7 +224,7 @@ impl Network {
         self.started(inner, (id, end));
     }
 
-    /// The program lets go of an end. Unread bytes turn the farewell into a reset, as in Linux.
+    /// Closes one end of a connection. With unread bytes, the peer gets a reset instead of a FIN, as in Linux.
     pub(super) fn close(&self, inner: &mut Inner, id: u64, end: usize) {
         let Some(connection) = inner.connections.get_mut(id) else { return };
         let before = std::mem::replace(&mut connection.ends[end].socket, Socket::Closed);
@@ -242,13 +243,13 @@ impl Network {
     }
 }
 
-/// What is held of a frame whose end will not come.
+/// Takes the bytes of an incomplete frame that were buffered for the frame rules.
 fn connection_rest(inner: &mut Inner, id: u64, end: usize) -> Vec<u8> {
     inner.connections.get_mut(id).map(|connection| connection.ways[end].cutter.rest()).unwrap_or_default()
 }
 
 impl Inner {
-    /// A port nobody listens on.
+    /// Allocates an ephemeral port on which nothing listens.
     pub(super) fn free_port(&mut self, node: NodeId) -> io::Result<u16> {
         let host = self.hosts.get_mut(&node).ok_or(io::ErrorKind::NotConnected)?;
         loop {
@@ -260,7 +261,7 @@ impl Inner {
         }
     }
 
-    /// The address `text` means on `node`, and the machine that has it, if any.
+    /// Resolves `host:port` on `node` to a socket address, and to the machine that has this address, if any.
     pub(super) fn resolve(&self, node: NodeId, text: &str) -> io::Result<(SocketAddr, Option<NodeId>)> {
         let unknown = || io::Error::new(io::ErrorKind::NotFound, format!("no address for {text}"));
         let (host, port) = text.rsplit_once(':').ok_or_else(unknown)?;
@@ -277,14 +278,13 @@ impl Inner {
         Ok((SocketAddr::new(ip, port), Some(owner)))
     }
 
-    /// The port of a machine that answers at `address`, if a program listens there.
+    /// The listener on `node` that accepts connections to `address`, if there is one.
     pub(super) fn port(&mut self, node: NodeId, address: SocketAddr) -> Option<&mut Port> {
         let port = self.hosts.get_mut(&node)?.ports.get_mut(&address.port())?;
         let bound = port.address.ip();
         (bound.is_unspecified() || bound == address.ip()).then_some(port)
     }
 
-    /// True if the machine runs.
     pub(super) fn is_powered(&self, node: NodeId) -> bool {
         self.hosts.get(&node).is_some_and(|host| host.powered)
     }

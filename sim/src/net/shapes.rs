@@ -8,26 +8,26 @@ use crate::world::NodeId;
 /// How a partition divides nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Shape {
-    /// One node is alone.
+    /// One node is cut off from all others.
     IsolateOne,
-    /// One node hears nobody.
+    /// One node receives no packets.
     Deaf,
-    /// Nobody hears one node.
+    /// One node's outgoing packets are lost.
     Mute,
-    /// Two halves.
+    /// The nodes are split into two halves.
     Halves,
-    /// Each node is on one of two sides by the toss of a coin.
+    /// Each node is put on one of two sides at random.
     Uniform,
-    /// Each ordered pair for itself by the toss of a coin.
+    /// Each direction of each link is cut with a probability of one half.
     OneWayUniform,
-    /// Two halves that only one node connects.
+    /// The nodes are split into two halves, and only one node can reach both.
     Bridge,
-    /// Nodes in a ring: each sees its neighbours, so that each sees a majority and no two see the same one.
+    /// The nodes form a ring, and each reaches only its neighbours. So each reaches a majority, but no two reach the
+    /// same one.
     MajoritiesRing,
 }
 
 impl Shape {
-    /// All of them.
     pub const ALL: [Shape; 8] = [
         Shape::IsolateOne,
         Shape::Deaf,
@@ -39,7 +39,7 @@ impl Shape {
         Shape::MajoritiesRing,
     ];
 
-    /// The links to cut, by sender and receiver, in order.
+    /// Returns the links to cut for this shape, as sorted pairs of sender and receiver.
     pub fn cuts(self, nodes: &[NodeId], random: &mut Stream) -> Vec<(NodeId, NodeId)> {
         let mut nodes = nodes.to_vec();
         for last in (1..nodes.len()).rev() {

@@ -1,4 +1,4 @@
-//! What the simulated network promises, and what it does as a real one does.
+//! Tests that the simulated network behaves like TCP.
 
 use std::future::poll_fn;
 use std::io;
@@ -40,7 +40,7 @@ pub(super) fn connected_test(seed: u64, test: impl AsyncFnOnce(Pair)) {
     simulate(seed, |world| async move { test(connected(world).await).await });
 }
 
-/// The future's value, or `None` if it takes longer.
+/// Returns the future's value, or `None` if it takes longer than `limit`.
 pub(super) async fn within<T>(
     world: &World,
     limit: Duration,
@@ -175,7 +175,7 @@ fn who_writes_into_silence_gives_up() {
         write(&mut p.near, b"hello?").await.unwrap();
         let began = p.world.now();
         assert_eq!(read(&mut p.near).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
-        assert_eq!((p.world.now() - began).as_secs(), super::connection::GIVE_UP.as_secs());
+        assert_eq!((p.world.now() - began).as_secs(), super::connection::UNACKED_TIMEOUT.as_secs());
     });
 }
 

@@ -1,4 +1,4 @@
-//! Where messages lie in the commit log on one machine's disk.
+//! Finds the records of messages in the commit log on one simulated disk.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,9 +13,9 @@ use crate::history::Message;
 /// One record of a log.
 #[derive(Clone, Debug)]
 pub(crate) struct Stored {
-    /// Its physical offset.
+    /// The record's physical offset.
     pub at: u64,
-    /// Its queue id and queue offset.
+    /// The record's queue id and queue offset.
     pub place: (u32, u64),
     segment: PathBuf,
     in_segment: u64,
@@ -28,13 +28,14 @@ impl Stored {
         disk.peek_cached(&self.segment, self.in_segment, self.bytes.len()).as_ref() == Some(&self.bytes)
     }
 
-    /// Whether they would survive a power cut there.
+    /// Whether this disk has the record's bytes at the same offset, and they would survive a power cut.
     pub(crate) fn is_durable_on(&self, disk: &Drive) -> bool {
         disk.peek_durable(&self.segment, self.in_segment, self.bytes.len()).as_ref() == Some(&self.bytes)
     }
 }
 
-/// Each record is read once, so the index misses a truncation: begin a new one after that.
+/// An index of one commit log by message number. Each record is read only once, so after a truncation the index is
+/// stale and must be replaced.
 #[derive(Default)]
 pub(crate) struct LogIndex {
     end: u64,
@@ -57,7 +58,7 @@ impl LogIndex {
         self
     }
 
-    /// The physical offset behind the last whole record.
+    /// The physical offset at which the last complete record ends.
     pub(crate) fn end(&self) -> u64 {
         self.end
     }
@@ -73,7 +74,7 @@ impl LogIndex {
         self.records.values().flatten().find(|stored| stored.place == place && is_of_topic(stored))
     }
 
-    /// The newest record of a message.
+    /// The indexed record with the highest physical offset.
     pub(crate) fn last(&self) -> Option<&Stored> {
         self.records.values().flatten().max_by_key(|stored| stored.at)
     }

@@ -1,7 +1,8 @@
-//! What a SYNC_MASTER acknowledges, or lets a consumer read, is on `inSyncReplicas` machines at that very moment.
+//! Checks that a message is on `inSyncReplicas` machines at the moment when a SYNC_MASTER acknowledges it or a consumer
+//! reads it.
 //!
-//! The checker looks at the simulated disks when a client gets its response, so it needs no loss of the master to see a
-//! missing copy. Under SYNC_FLUSH only what was synced counts.
+//! The checker inspects the simulated disks when a client gets its response, so it detects a missing copy without
+//! losing the master. Under SYNC_FLUSH, a copy must be fsynced.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -12,18 +13,19 @@ use crate::checkers::Violation;
 use crate::history::{Event, Message};
 use crate::world::{NodeId, World};
 
-/// Messages are exempt if they were sent before a promotion, a change of the quorum, or a lost or swapped disk. Under
-/// ASYNC_FLUSH, so are those before a power cut or a failed fsync. A disk that lied or rotted counts as a copy.
+/// The name of the replica checker. Messages are exempt if they were sent before a promotion, a change of the quorum,
+/// or a lost or swapped disk. Under ASYNC_FLUSH, so are those before a power cut or a failed fsync. A disk that has
+/// ignored fsyncs or has corrupt data is taken to hold a copy.
 pub(crate) const ON_QUORUM: &str = "what a SYNC_MASTER confirms is on enough replicas";
 
-/// The checker of one cluster.
+/// Checks that the messages that a cluster acknowledges or delivers are on `inSyncReplicas` machines.
 pub(crate) struct QuorumWatch {
-    /// The machines of each broker, its first master first.
+    /// The machines of each replica group, beginning with its initial master.
     brokers: Vec<Vec<NodeId>>,
     is_sync_flush: bool,
     needed: usize,
     is_suspended: bool,
-    /// When each message that the promise covers was first sent.
+    /// When each message that is subject to the check was first sent.
     sent: BTreeMap<Message, Duration>,
     logs: BTreeMap<NodeId, LogIndex>,
 }
@@ -53,13 +55,14 @@ impl QuorumWatch {
         shared
     }
 
-    /// Messages that are sent from now on need so many replicas. Earlier ones are not checked any more.
+    /// Requires `needed` replicas for messages that are sent from now on. Earlier messages are no longer checked.
     pub(crate) fn set_needed(&mut self, needed: usize) {
         self.needed = needed;
         self.sent.clear();
     }
 
-    /// A promotion confirms the slave's whole log, so nothing that was sent before its end is checked.
+    /// Suspends the check during a promotion. A promotion confirms the slave's whole log, so messages that were sent
+    /// before it ended are not checked.
     pub(crate) fn set_promoting(&mut self, is_promoting: bool) {
         self.is_suspended = is_promoting;
         self.sent.clear();
@@ -87,7 +90,7 @@ impl QuorumWatch {
         }
         // A log may have been truncated since it was indexed.
         self.logs.clear();
-        // A message that is nowhere has expired, or is reported as lost by another checker.
+        // A message that is on no disk has expired, or another checker reports it as lost.
         let Some((at, holders)) = self.best_copy(world, message, place) else { return Ok(()) };
         if holders.len() >= self.needed || self.may_have_lost_a_copy(world, sent) {
             return Ok(());
@@ -102,7 +105,8 @@ impl QuorumWatch {
         Err(Violation::new(ON_QUORUM, finding))
     }
 
-    /// Of the message's records at this place, the one that most machines hold: its physical offset, and those machines.
+    /// Finds the message's record at this queue position that most machines hold, and returns its physical offset and
+    /// those machines.
     fn best_copy(&mut self, world: &World, message: Message, place: Option<(u32, u64)>) -> Option<(u64, Vec<NodeId>)> {
         let mut best: Option<(u64, Vec<NodeId>)> = None;
         for members in &self.brokers {
@@ -123,7 +127,7 @@ impl QuorumWatch {
         best
     }
 
-    /// Whether a fault has destroyed data since then: the loss of a disk or a segment, or under ASYNC_FLUSH of a page cache.
+    /// Whether a fault has destroyed data at or after `since`: a disk, a segment, or under ASYNC_FLUSH a page cache.
     fn may_have_lost_a_copy(&self, world: &World, since: Duration) -> bool {
         let destroys = |what: &str, words: &str| match what {
             "disk lost a file" => words.starts_with(super::LOG),
@@ -139,7 +143,8 @@ impl QuorumWatch {
     }
 }
 
-/// A machine also counts if retention has deleted the record there, or if its disk corrupts data or lies about fsync.
+/// Whether a machine holds a copy of a record. This is also true if retention has deleted the record there, or if the
+/// disk corrupts data or ignores fsyncs.
 fn holds(world: &World, node: NodeId, record: &Stored, is_sync_flush: bool) -> bool {
     let disk = world.disk(node);
     let has = if is_sync_flush { record.is_durable_on(&disk) } else { record.is_cached_on(&disk) };
@@ -168,14 +173,15 @@ mod tests {
     }
     use Has::{Cached, Nothing, Synced};
 
-    /// The first record of queue 0; all its other fixed fields are 0.
+    /// Encodes the first record of queue 0. All its other fixed fields are 0.
     fn record() -> Vec<u8> {
         let rest = [&MAGIC_V1.to_be_bytes()[..], &[0; 76], &8u32.to_be_bytes(), &MESSAGE.to_be_bytes(), b"\x01t\0\0"];
         let rest = rest.concat();
         [&(rest.len() as u32 + 4).to_be_bytes()[..], &rest].concat()
     }
 
-    /// Whether the checker accepts a SEND_OK while the machines have this, after `meanwhile` has befallen the last of them.
+    /// Whether the checker accepts a SEND_OK while three machines hold the record as `machines` says. Before the
+    /// SEND_OK, `meanwhile` is applied to the last machine.
     fn accepts(machines: [Has; 3], needed: usize, is_sync_flush: bool, meanwhile: fn(&World, NodeId)) -> bool {
         simulate(1, |world| async move {
             let nodes = ["a", "b", "c"].map(|name| world.add_node(name));

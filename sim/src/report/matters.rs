@@ -1,5 +1,5 @@
-//! The few events of a failed run that a report shows: the life of the messages that the finding names, and the faults
-//! that can have decided their fate.
+//! Selects the few events that the report of a failed run shows: the events of the messages that the checker's finding
+//! names, and the faults that may have affected them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,12 +11,12 @@ use crate::trace::transcript::{messages_of, strikes, Strike, Transcript};
 use crate::trace::Recording;
 
 const MESSAGES_MAX: usize = 2;
-/// Events of each message's life.
+/// The maximum number of events shown for each message.
 const LIFE_MAX: usize = 7;
 const FAULTS_MAX: usize = 7;
 const ELECTIONS_MAX: usize = 4;
 
-/// What a report shows of a run.
+/// The trace lines that a failure report shows, and the messages that they are about.
 #[derive(Debug, Default)]
 pub(crate) struct Matters {
     pub(crate) lines: Vec<String>,
@@ -62,7 +62,8 @@ pub(crate) fn matters(recording: &Recording, finding: &str) -> Matters {
     Matters { lines, messages: lives.into_keys().collect() }
 }
 
-/// The outcomes of the last election before the event `from` and of the next ones. Without `from`, of the latest ones.
+/// The indexes of the events with election results: the last one before the event `from`, and the next few. Without
+/// `from`, the latest ones.
 fn elections(recording: &Recording, from: Option<usize>) -> Vec<usize> {
     let events = &recording.events;
     let steps = (0..events.len()).filter(|index| events[*index].what == "step" && *events[*index].words == *ELECTED);
@@ -74,7 +75,8 @@ fn elections(recording: &Recording, from: Option<usize>) -> Vec<usize> {
     all.into_iter().skip(first).take(ELECTIONS_MAX).collect()
 }
 
-/// The events of the first messages that the finding names. An offset in it is no message: it has no events.
+/// The indexes of the events of the first messages that the finding names. A number without events, such as an offset,
+/// is ignored.
 fn lives(recording: &Recording, finding: &str) -> BTreeMap<Message, Vec<usize>> {
     let mut named = numbers(finding);
     let tagged = finding.split('#').skip(1).filter_map(|rest| rest.split(|c: char| !c.is_ascii_digit()).next());
@@ -93,8 +95,8 @@ fn lives(recording: &Recording, finding: &str) -> BTreeMap<Message, Vec<usize>> 
     lives.into_iter().take(MESSAGES_MAX).collect()
 }
 
-/// For a finding without messages: the last things that clients saw of the topics and queues that it names, up to the
-/// first time that it names.
+/// For a finding that names no message: selects client events about the topics and queues that it names, up to the
+/// earliest time that it names.
 fn mentions(recording: &Recording, finding: &str) -> Vec<usize> {
     let is_name = |word: &&str| {
         word.starts_with(char::is_alphabetic)
@@ -109,7 +111,8 @@ fn mentions(recording: &Recording, finding: &str) -> Vec<usize> {
     shortened(recording, &Vec::from_iter(mentions.map(|(index, _)| index))).into_iter().collect()
 }
 
-/// Of a long life: the first event of each sort, and then the latest ones.
+/// Limits a list of event indexes to [`LIFE_MAX`]. It keeps the last event, then the first of each sort, then the
+/// latest ones.
 fn shortened(recording: &Recording, life: &[usize]) -> BTreeSet<usize> {
     let mut sorts = BTreeSet::new();
     let is_first = |index: &&usize| {
@@ -126,10 +129,10 @@ fn shortened(recording: &Recording, life: &[usize]) -> BTreeSet<usize> {
     kept
 }
 
-/// All faults, those first that most likely decided the outcome. Some come more than once.
+/// Ranks all faults by how likely they are to have caused the finding. A fault may appear more than once.
 fn ranked<'a>(recording: &Recording, strikes: &'a [Strike], life: &[usize], finding: &str) -> Vec<&'a Strike> {
     let life = life.iter().map(|index| &recording.events[*index]);
-    // A message is in danger after each step of its life, and after the time at which it is due.
+    // A message is most at risk right after each of its events, and after the time at which it is due.
     let mut moments: Vec<Duration> = times_in(finding).collect();
     for event in life.clone() {
         moments.push(event.at);
@@ -143,7 +146,7 @@ fn ranked<'a>(recording: &Recording, strikes: &'a [Strike], life: &[usize], find
 
     let texts: Vec<&str> = life.map(|event| &*event.words).chain([finding]).collect();
     let is_named = |name: &str| texts.iter().flat_map(|text| text.split([' ', '/', ',', ':'])).any(|word| word == name);
-    // A queue names its broker, whose slaves hold the message too.
+    // A queue's name includes its broker. That broker's slaves hold the message too.
     let is_home = |name: &str| is_named(name) || name.split_once("-slave-").is_some_and(|(broker, _)| is_named(broker));
     let mut machines: Vec<&String> = recording.names.iter().filter(|name| is_home(name)).collect();
     if !machines.iter().any(|name| name.starts_with("broker")) {
@@ -170,7 +173,7 @@ fn ranked<'a>(recording: &Recording, strikes: &'a [Strike], life: &[usize], find
     ranked
 }
 
-/// The times in a text: `12.345 s`, `12.345s` or `345.678ms`.
+/// Parses the times in a text: `12.345 s`, `12.345s` or `345.678ms`.
 fn times_in(text: &str) -> impl Iterator<Item = Duration> + '_ {
     let words = text.split([' ', ',', ';', ':', '`']);
     words.clone().zip(words.skip(1).chain([""])).filter_map(|(word, next)| {
@@ -201,7 +204,7 @@ mod tests {
         Noted { at: Duration::from_millis(ms), node: NodeId(node), what, numbers: numbers.into(), words: words.into() }
     }
 
-    /// What matters of these events among a hundred faults that decide nothing.
+    /// Builds the report's lines for `events`, mixed with a hundred irrelevant faults.
     fn among_noise(mut events: Vec<Noted>, finding: &str) -> Matters {
         events.extend((0..50).map(|index| noted(1_000 * index + 1, OTHER_BROKER, "paused", &[], "")));
         events.extend((0..50).map(|index| noted(1_000 * index + 2, BROKER, "disk stalls", &[5], "")));

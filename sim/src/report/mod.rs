@@ -1,4 +1,4 @@
-//! What a run tells those who did not watch it: a line for programs, a page of words for people.
+//! Reports the result of a run: as JSON for programs, and as text for people.
 
 mod matters;
 
@@ -17,27 +17,27 @@ use crate::plan::{Client, Plan};
 use crate::runner::Outcome;
 use crate::trace::transcript::HEADER;
 
-/// A run as its process reports it.
+/// The result of a run, which a child process prints as JSON.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Report {
-    /// The line for people.
+    /// A one-line summary for people.
     pub line: String,
     /// Hash of all events, in hexadecimal digits.
     pub hash: String,
-    /// Simulated time.
+    /// The simulated duration of the run.
     pub simulated_us: u64,
     /// When the workload began.
     pub began_us: u64,
-    /// The checker that found a broken promise.
+    /// The name of the checker that failed, if any.
     pub checker: Option<String>,
-    /// What it found.
+    /// The failed checker's description of the violation.
     pub finding: Option<String>,
-    /// The events that matter for it, as lines.
+    /// The trace lines that are most relevant to the violation.
     pub matters: Vec<String>,
     /// The messages that the finding names.
     #[serde(default)]
     pub messages: Vec<u64>,
-    /// Marks that were reached and how often.
+    /// The coverage marks that were reached, each with its number of hits.
     pub marks: BTreeMap<String, u64>,
     /// Kinds of faults that were applied and how often.
     pub fired: BTreeMap<String, u64>,
@@ -71,7 +71,7 @@ impl Report {
     }
 }
 
-/// The commit of the sources, if they lie in a repository.
+/// The git commit of the sources, or `unknown` outside a repository.
 pub fn commit() -> String {
     let git = Command::new("git").args(["rev-parse", "--short=12", "HEAD"]).current_dir(sources()).output();
     match git {
@@ -80,12 +80,13 @@ pub fn commit() -> String {
     }
 }
 
-/// Where the simulator's sources lie.
+/// The folder of the crate `sim`.
 pub fn sources() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Everything a person needs about a failure: seed, commit, hash, the broken promise, what led to it, what to do next.
+/// Formats a failure for people: seed, commit, hash, the violation, the events that led to it, and commands to
+/// investigate it.
 pub fn failure(plan: &Plan, report: &Report, which: &str) -> String {
     let mut text = String::new();
     let simulated = Duration::from_micros(report.simulated_us).as_secs_f64();
@@ -110,7 +111,7 @@ pub fn failure(plan: &Plan, report: &Report, which: &str) -> String {
     suggest("replay", "replay", "");
     if !report.messages.is_empty() {
         let mut filters = String::from_iter(report.messages.iter().map(|number| format!(" --message {number}")));
-        // A seeker reads the same messages hundreds of times, which matters only if a lookup has failed.
+        // Hide the look-up clients, which read the same messages hundreds of times, unless a look-up is what failed.
         let seekers = plan.clients.iter().filter(|client| matches!(client, Client::Seeker { .. }));
         filters.extend(
             seekers.filter(|_| !checker.contains("looked up")).map(|seeker| format!(" --without {}", seeker.name())),
@@ -133,12 +134,12 @@ pub fn program() -> &'static str {
     }
 }
 
-/// Planted bugs as they stand on a command line.
+/// Formats planted bugs as `--canary` flags for a command line.
 pub fn flags(canaries: &BTreeSet<Canary>) -> String {
     canaries.iter().map(|canary| format!(" --canary {canary:?}")).collect()
 }
 
-/// The numbers of messages in a text.
+/// The numbers in a text that may be message numbers: those from 10,000 on.
 pub fn numbers(text: &str) -> BTreeSet<u64> {
     let words = text.split(|c: char| !c.is_ascii_digit());
     words.filter_map(|word| word.parse().ok()).filter(|number| *number >= 10_000).collect()

@@ -1,4 +1,4 @@
-//! The list of the tests' runs, and its form in `runs.txt`.
+//! The list of the runs that the tests execute, and its format in `runs.txt`.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::rows;
 use crate::files;
 
-/// The second column of a kept plan, where a scenario has its seed.
+/// The word in the seed column of `runs.txt` that marks a checked-in plan.
 const PLAN: &str = "plan";
 
 /// One simulated run.
@@ -28,19 +28,19 @@ impl Run {
         })
     }
 
-    /// The name of its scenario or plan, which is that of its test.
+    /// The name of the run's scenario or plan, which is also the name of its test.
     pub(super) fn name(&self) -> &str {
         let (Run::Seed(name, _) | Run::Plan(name)) = self;
         name
     }
 }
 
-/// Which tests make a run.
+/// The test tier that executes a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tier {
-    /// `cargo test`.
+    /// The runs of a plain `cargo test`.
     Quick,
-    /// `cargo test` with `METAQ_TEST_LONG=1`, which makes the quick runs too.
+    /// The runs of `cargo test` with `METAQ_TEST_LONG=1`, which executes the quick runs too.
     Long,
 }
 
@@ -50,11 +50,12 @@ pub(super) struct Entry {
     pub run: Run,
     pub tier: Tier,
     pub cpu_ms: u64,
-    /// What it was selected for.
+    /// Why the run was selected.
     pub reason: String,
 }
 
-/// The selected runs. The list may be older than the scenarios and plans: what it does not name is run in every tier.
+/// The runs that the tests execute. A scenario or plan that is newer than the list, and so is missing from it, runs in
+/// every tier.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct List(pub(super) Vec<Entry>);
 
@@ -69,7 +70,7 @@ impl List {
         rows(text, Entry::parse).map(List)
     }
 
-    /// The seeds that a tier gives to a scenario.
+    /// The seeds with which a test tier runs a scenario.
     pub fn seeds(&self, scenario: &str, tier: Tier) -> Vec<u64> {
         let listed = Vec::from_iter(self.0.iter().filter_map(|entry| match &entry.run {
             Run::Seed(name, seed) if name == scenario => Some((*seed, entry.tier)),
@@ -81,7 +82,7 @@ impl List {
         listed.into_iter().filter(|(_, listed)| *listed <= tier).map(|(seed, _)| seed).collect()
     }
 
-    /// Whether a tier runs a kept plan.
+    /// Whether a test tier runs the checked-in plan with this name.
     pub fn has_plan(&self, name: &str, tier: Tier) -> bool {
         let run = Run::Plan(name.to_owned());
         self.0.iter().find(|entry| entry.run == run).is_none_or(|entry| entry.tier <= tier)

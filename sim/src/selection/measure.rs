@@ -1,4 +1,4 @@
-//! Makes the candidate runs, and records what each costs, reaches and finds.
+//! Executes the candidates for the tests' runs, and records the CPU time, coverage marks and planted bugs of each.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -14,21 +14,22 @@ use crate::files;
 use crate::scenarios::{self, Scenario, SUBJECTS};
 use crate::sweep::{child, child_of_plan, in_parallel, ChildRun};
 
-/// A scenario gets at least one in so many of the seeds that its subject lists.
+/// A scenario is measured with at least its listed number of seeds divided by this.
 const LISTED_SHARE: u64 = 16;
-/// It gets further seeds until its runs have taken this much CPU time and enough of them have reached its mark.
+/// A scenario is measured with further seeds until its runs have taken this much CPU time, and enough of them have
+/// reached its coverage mark.
 const SCENARIO_CPU_MS: u64 = 600;
-/// But no further ones beyond this.
+/// The number of seeds at which a scenario stops getting further ones for CPU time or coverage.
 const SEEDS_MAX: u64 = 16;
 
-/// A candidate run.
+/// The cost and coverage of a run that is a candidate for the tests.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Measured {
     pub(super) run: Run,
     pub(super) cpu_ms: u64,
-    /// The marks that it reaches, and the kinds of faults that have an effect in it.
+    /// The coverage marks that the run reaches, and the kinds of faults that have an effect in it.
     pub(super) marks: BTreeSet<String>,
-    /// The planted bugs that it is known to find.
+    /// The planted bugs that the run is known to find.
     pub(super) finds: BTreeSet<String>,
 }
 
@@ -37,13 +38,13 @@ impl Measured {
         ensure!(made.passed, "{} {} fails without a planted bug: {}", made.scenario, made.seed, made.line);
         let faults = made.report.mattered.into_keys().map(|kind| format!("fault {kind}"));
         let marks = made.report.marks.into_keys().chain(faults).collect();
-        // The system counts in ticks of 10 ms.
+        // The kernel measures CPU time in ticks of 10 ms, so count at least one tick.
         Ok(Measured { run, cpu_ms: made.report.cpu_ms.max(10), marks, finds })
     }
 }
 
-/// Runs every kept plan, each scenario's first seeds, and the seeds at which `hunts` found their bugs.
-/// `binary` is the simulator.
+/// Measures every checked-in plan, each scenario's first seeds, and the seeds at which `hunts` found their planted
+/// bugs. `binary` is the simulator executable.
 ///
 /// # Errors
 /// Names the runs that fail, one for each scenario.
@@ -67,7 +68,7 @@ pub fn measure(binary: &Path, hunts: &[Hunt], jobs: usize) -> anyhow::Result<Vec
     Ok(all)
 }
 
-/// Adds the seeds of `kills` that `measured` lacks. A scenario that is gone is passed over.
+/// Measures the seeds that `kills` lists and `measured` lacks. Scenarios that no longer exist are skipped.
 ///
 /// # Errors
 /// If a run fails.
@@ -82,7 +83,8 @@ pub fn measure_for_kills(binary: &Path, kills: &Kills, measured: &mut Vec<Measur
     Ok(())
 }
 
-/// For each mark that `measured` lacks, adds further seeds of the scenario that `reach` names.
+/// For each coverage mark that no measured run reaches, measures further seeds of the scenario that `reach` lists for
+/// it.
 ///
 /// # Errors
 /// If a run fails.
@@ -124,7 +126,7 @@ fn measure_scenario(binary: &Path, scenario: &Scenario, listed: u64, hunts: &[Hu
     Ok(runs)
 }
 
-/// The plan's own test shows that it finds the planted bugs that it names.
+/// Measures a checked-in plan with its planted bugs disabled. The plan's own test verifies that it finds them.
 fn measure_plan(binary: &Path, path: &Path) -> anyhow::Result<Measured> {
     let mut plan = files::read_plan(path)?;
     let finds = std::mem::take(&mut plan.canaries).iter().map(|canary| format!("{canary:?}")).collect();

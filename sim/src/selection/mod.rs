@@ -1,7 +1,8 @@
-//! Selects the runs that the tests make, by what each finds for its CPU time.
+//! Selects the runs that the tests execute, by how much each detects per CPU time.
 //!
-//! [`measure`] makes the candidate runs, [`select`] picks among them by their [`Kills`], and the [`List`] is kept in `runs.txt`.
-//! [`Reach`] says what reaches each mark, and is kept in `marks.txt`.
+//! [`measure`] executes the candidate runs, and [`select`] picks among them by the mutants that they kill ([`Kills`]).
+//! The resulting [`List`] is stored in `runs.txt`. [`Reach`] lists which scenario or test reaches each coverage mark,
+//! and is stored in `marks.txt`.
 
 mod kills;
 mod list;

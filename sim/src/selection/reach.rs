@@ -1,4 +1,4 @@
-//! What reaches each mark, and its form in `marks.txt`.
+//! The table of which scenario or test reaches each coverage mark, and its format in `marks.txt`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -8,7 +8,8 @@ use anyhow::{bail, ensure, Context};
 use super::{List, Measured, Run, Tier};
 use crate::{files, marks, scenarios};
 
-/// A change of the code moves the seeds. A scenario then gets up to so many to reach a mark that names it.
+/// How many seeds a scenario gets to reach a coverage mark that is listed for it. Several are needed because a code
+/// change alters what each seed does.
 pub const SEEDS_FOR_A_MARK: u64 = 64;
 
 const HEAD: &str = "\
@@ -18,13 +19,14 @@ const HEAD: &str = "\
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum By {
-    /// The runs of this tier. The scenario or kept plan is the likeliest to get there.
+    /// The runs of this tier reach the mark. The named scenario or checked-in plan is the likeliest to do so.
     Runs(Tier, String),
     /// A unit test or a test over TCP, as `lib:store::tests::name`.
     Test(String),
 }
 
-/// What reaches each mark. The quick runs have to reach a mark that it lacks.
+/// For each coverage mark, the runs or the test that reach it. The quick runs have to reach any mark that is not
+/// listed.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Reach(BTreeMap<String, By>);
 
@@ -45,7 +47,7 @@ impl Reach {
         Ok(reach)
     }
 
-    /// The marks that the runs of a tier have to reach.
+    /// The coverage marks that the runs of a test tier have to reach.
     pub fn owed(&self, tier: Tier) -> impl Iterator<Item = &'static str> + '_ {
         marks::all().filter(move |mark| match self.0.get(*mark) {
             None => true,
@@ -54,7 +56,7 @@ impl Reach {
         })
     }
 
-    /// The scenario that a mark names.
+    /// The scenario that is listed as reaching `mark`, if any.
     pub fn scenario(&self, mark: &str) -> Option<&'static str> {
         match self.0.get(mark)? {
             By::Runs(_, name) => Some(scenarios::find(name)?.name),
@@ -62,7 +64,8 @@ impl Reach {
         }
     }
 
-    /// Names the runs of `list` anew, and returns the owed marks that none of them reaches. Those keep their lines.
+    /// Updates the entry of each mark that the simulator has to reach, from the runs in `list`. Returns the marks that
+    /// none of these runs reaches, whose entries stay unchanged.
     pub fn update(&mut self, list: &List, measured: &[Measured]) -> Vec<&'static str> {
         self.0.retain(|listed, _| marks::all().any(|mark| mark == listed));
         let mut unreached = Vec::new();
@@ -92,7 +95,8 @@ fn parse_line(line: &str) -> anyhow::Result<(&str, By)> {
 fn runs_reaching(mark: &str, list: &List, measured: &[Measured]) -> Option<By> {
     let hits = BTreeSet::from_iter(measured.iter().filter(|it| it.marks.contains(mark)).map(|it| &it.run));
     let tier = list.0.iter().filter(|entry| hits.contains(&entry.run)).map(|entry| entry.tier).min()?;
-    // A kept plan has no further seeds. Among scenarios, one hit in one run may be luck, so several runs weigh more.
+    // Prefer scenarios, since a checked-in plan has no further seeds to try. One hit in one run may be luck, so more
+    // runs weigh more.
     let likelihood = |run: &&Run| {
         let runs = measured.iter().filter(|it| it.run.name() == run.name()).count();
         let reaching = hits.iter().filter(|hit| hit.name() == run.name()).count();
@@ -143,7 +147,8 @@ mod tests {
         assert_eq!([0, 1, 2].map(|index| reach.scenario(ALL[index])), [Some("calm"), Some("calm"), None]);
     }
 
-    /// Otherwise the long tier could pass with a mark that the quick one misses, and has no scenario to try.
+    /// Without its line in `marks.txt`, a mark that the quick tier misses could pass in the long tier, and would have
+    /// no scenario to try.
     #[test]
     fn each_mark_has_a_line_and_each_line_a_mark() {
         let reach = Reach::read().unwrap();

@@ -1,6 +1,7 @@
-//! Picks each tier's runs among the measured ones.
+//! Picks the runs of each test tier among the measured ones.
 //!
-//! Limits of CPU time are multiples of a *unit*, the cost of the median scenario's first run. So they hold on any machine.
+//! Budgets of CPU time are multiples of a *unit*: the median cost of a scenario's first seed. This makes them
+//! independent of the machine.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,27 +10,29 @@ use super::list::Entry;
 use super::{Kills, List, Measured, Run, Tier};
 use crate::scenarios::{self, SUBJECTS};
 
-/// The quick tier takes runs for their kills up to so many units in all.
+/// The CPU budget up to which the quick tier adds runs that kill mutants, in multiples of a median run's cost.
 const QUICK_BUDGET: u64 = 120;
-/// The long tier takes further seeds up to so many units, the quick runs included.
+/// The CPU budget up to which the long tier adds further seeds, in multiples of a median run's cost. It includes the
+/// quick runs.
 const LONG_BUDGET: u64 = 1_250;
-/// Quick runs of each scenario that README names.
+/// The number of quick runs of each scenario that the README names.
 const SEVERAL: usize = 3;
 
-/// The quick runs that a scenario gets whatever they cost.
+/// The minimum number of quick runs of a scenario, whatever they cost.
 pub(super) fn seeds_min(scenario: &str) -> usize {
     let is_first = SUBJECTS[0].scenarios.iter().any(|(first, _)| first.name == scenario);
     match scenario {
         "generated" | "production" => SEVERAL,
-        // The commands have no mutants, so no kills speak for it.
+        // The CLI commands have no mutants, so this scenario would never be selected for its kills.
         "interrupted" => 1,
         _ if is_first => SEVERAL,
         _ => 0,
     }
 }
 
-/// The quick tier has README's scenarios, and the runs with the most kills for their cost. The long tier adds a run for each
-/// planted bug, scenario and mark, every kept plan, every run that kills, and further seeds of cheap scenarios.
+/// Selects the tests' runs. The quick tier gets the README's scenarios, and the runs that kill the most mutants for
+/// their cost. The long tier adds a run for each planted bug, scenario and coverage mark, every checked-in plan, every
+/// run that kills a mutant, and further seeds of cheap scenarios.
 pub fn select(measured: &[Measured], kills: &Kills) -> List {
     let unit_ms = unit_ms(measured);
     let all = Vec::from_iter(measured);
@@ -56,22 +59,22 @@ fn unit_ms(measured: &[Measured]) -> u64 {
 }
 
 impl Measured {
-    /// Its scenario, if it is a seed that reaches that scenario's mark.
+    /// The name of the run's scenario, if the run reaches the coverage mark that this scenario exists for.
     fn on_target(&self) -> Option<&str> {
         let Run::Seed(name, _) = &self.run else { return None };
         self.marks.contains(scenarios::find(name)?.mark).then_some(name)
     }
 }
 
-/// The runs so far, and what they cover.
+/// The runs selected so far, and the planted bugs and marks that they cover.
 struct Selection<'a> {
-    /// The tier of the next runs.
+    /// The tier to which further runs are added.
     tier: Tier,
     entries: BTreeMap<&'a Run, Entry>,
     cpu_ms: u64,
     found: BTreeSet<&'a String>,
     reached: BTreeSet<&'a String>,
-    /// For each scenario, the costs of its runs that reach its mark.
+    /// For each scenario, the CPU times of the selected runs that reach its coverage mark.
     costs: BTreeMap<&'a str, Vec<u64>>,
 }
 
@@ -110,7 +113,8 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Takes the lowest seed and not the cheapest, in which the least happens.
+    /// Adds a run for each scenario that has none. It takes the lowest seed, because the cheapest one would test the
+    /// least.
     fn cover_scenarios(&mut self, candidates: &[&'a Measured]) {
         for candidate in candidates {
             if candidate.on_target().is_some_and(|name| self.costs_of(name).is_empty()) {
@@ -136,7 +140,8 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Evens out the scenarios' CPU times, so cheap ones get the most seeds.
+    /// Adds seeds until the budget is spent. It evens out the scenarios' CPU times, so cheap scenarios get the most
+    /// seeds.
     fn add_further_seeds(&mut self, candidates: &[&'a Measured], budget_ms: u64) {
         loop {
             let with_total =
@@ -147,7 +152,7 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// The candidate with the greatest gain for its cost, if any that fits has a gain.
+    /// The candidate with the greatest `gain` per CPU time, among those that fit the budget and have any gain.
     fn best(
         &self,
         candidates: &[&'a Measured],
@@ -167,7 +172,7 @@ impl<'a> Selection<'a> {
         self.costs.get(scenario).map_or(&[], Vec::as_slice)
     }
 
-    /// A run keeps its first tier and reason.
+    /// Adds a run. A run that is already selected keeps its tier and reason.
     fn add(&mut self, measured: &'a Measured, reason: &str) {
         let Measured { run, cpu_ms, marks, finds } = measured;
         if self.entries.contains_key(run) {

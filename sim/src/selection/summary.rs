@@ -1,11 +1,11 @@
-//! What a tier costs and covers.
+//! Summarizes the cost and coverage of a test tier.
 
 use std::collections::BTreeSet;
 
 use super::{Kills, List, Measured, Run, Tier};
 use crate::{canaries, marks, scenarios};
 
-/// One line about the runs that `tier` makes.
+/// Formats one line with the CPU time and the coverage of the runs in `tier`.
 pub fn summary(list: &List, measured: &[Measured], kills: &Kills, tier: Tier) -> String {
     let selected = BTreeSet::from_iter(list.0.iter().filter(|entry| entry.tier <= tier).map(|entry| &entry.run));
     let runs = Vec::from_iter(measured.iter().filter(|it| selected.contains(&it.run)));

@@ -1,6 +1,7 @@
-//! One run as a page: lanes of machines over time, messages, faults, offsets, every event, and the violation.
+//! Renders a run as an HTML page: a timeline per machine with messages, faults, offsets, every event, and the
+//! violation.
 //!
-//! The page is one file that needs nothing else. It is drawn on a canvas, so a hundred thousand events move smoothly.
+//! The page is one self-contained file. It is drawn on a canvas, so that a hundred thousand events scroll smoothly.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ const STYLE: &str = include_str!("page.css");
 const BESIDE: &str = include_str!("beside.html");
 const SCRIPT: [&str; 3] = [include_str!("model.js"), include_str!("timeline.js"), include_str!("page.js")];
 
-/// Runs a plan and makes its page.
+/// Runs a plan, and renders it as an HTML page.
 pub fn run_as_page(plan: &Plan, which: &str) -> (Outcome, String) {
     let mut lines = Vec::new();
     let outcome = replay(plan, &Filter::default(), &mut |line| lines.push(line));
@@ -25,7 +26,8 @@ pub fn run_as_page(plan: &Plan, which: &str) -> (Outcome, String) {
     (outcome, page)
 }
 
-/// The page of a run that is over. Its bytes are gone, so frames are not decoded; [`run_as_page`] decodes them.
+/// Renders a finished run as an HTML page. Frames are not decoded, since their bytes were not recorded. [`run_as_page`]
+/// decodes them.
 pub fn page(plan: &Plan, outcome: &Outcome, which: &str) -> String {
     let mut transcript = Transcript::new(&outcome.recording.names);
     let lines: Vec<Line> = outcome.recording.events.iter().map(|event| transcript.event(event)).collect();
@@ -50,20 +52,20 @@ fn page_of(plan: &Plan, outcome: &Outcome, lines: &[Line], which: &str) -> Strin
         "faults": faults(recording),
         "offsets": offsets(recording),
     });
-    // Within a script element only this could end it.
+    // Escape `</`, which could end the script element that holds the data.
     let data = data.to_string().replace("</", "<\\/");
     let script = SCRIPT.join("\n");
     PAGE.replace("/*STYLE*/", STYLE).replace("/*SCRIPT*/", &script).replace("/*DATA*/", &data)
 }
 
-/// One page of the pages of two runs: one that fails and, beside it, one that passes. It says where they part.
+/// Combines the HTML pages of a failing and a passing run side by side, and shows where they diverge.
 pub fn beside(fails: &str, passes: &str) -> String {
     let quoted = |page: &str| page.replace('&', "&amp;").replace('"', "&quot;");
     BESIDE.replace("/*FAILS*/", &quoted(fails)).replace("/*PASSES*/", &quoted(passes))
 }
 
-/// Lines as rows of numbers: microseconds since the line before, machine, sender or -1, kind, event, text, messages.
-/// Names and texts stand in tables, since many come again.
+/// Encodes trace lines as rows of numbers: microseconds since the previous line, machine, sender or -1, kind, event,
+/// text, messages. Names and texts are indexes into tables, since many repeat.
 fn trace(names: &[String], lines: &[Line]) -> Value {
     let mut machines = Table::default();
     let mut whats = Table::default();
@@ -88,7 +90,7 @@ fn trace(names: &[String], lines: &[Line]) -> Value {
     json!({ "names": machines.rows, "whats": whats.rows, "texts": texts.rows, "rows": rows })
 }
 
-/// Each fault with a duration: its kind, begin and end in seconds, and the machines that it names.
+/// Lists the run's faults for the page, each with its kind, its start and end in seconds, and its machines.
 fn faults(recording: &Recording) -> Vec<Value> {
     let episode = |event: &Noted| {
         let (kind, lasts, machines) = lasts_and_machines(&event.words)?;
@@ -97,7 +99,7 @@ fn faults(recording: &Recording) -> Vec<Value> {
     recording.events.iter().filter(|event| event.what == "fault").filter_map(episode).collect()
 }
 
-/// For each queue, what was acknowledged and what was consumed: microseconds and offset.
+/// For each queue, its acknowledged and its consumed offsets over time, as pairs of microseconds and offset.
 fn offsets(recording: &Recording) -> BTreeMap<&str, [Vec<[u64; 2]>; 2]> {
     let mut queues: BTreeMap<&str, [Vec<[u64; 2]>; 2]> = BTreeMap::new();
     for event in &recording.events {
@@ -109,7 +111,7 @@ fn offsets(recording: &Recording) -> BTreeMap<&str, [Vec<[u64; 2]>; 2]> {
     queues
 }
 
-/// Texts and their places.
+/// Interns strings: gives each distinct text an index.
 #[derive(Default)]
 struct Table {
     places: BTreeMap<String, i64>,

@@ -1,5 +1,5 @@
 'use strict';
-// The run: columns of numbers, and what follows from them.
+// The data of the run: its events as columns of numbers, and the indexes derived from them.
 const data = JSON.parse(document.getElementById('data').textContent);
 const { names, whats, texts, rows } = data.trace;
 const count = rows.length;
@@ -15,7 +15,7 @@ const seconds = t => t.toFixed(6);
 const who = i => (sender(i) < 0 ? '' : names[sender(i)] + ' -> ') + names[node[i]];
 const line = i => seconds(at[i]).padStart(11) + ' ' + who(i).padEnd(22) + ' ' + text(i);
 
-/// The first event at or after a time.
+/// Returns the index of the first event at or after the time `t`.
 function first(t) {
   let low = 0, high = count;
   while (low < high) { const middle = (low + high) >> 1; if (at[middle] < t) low = middle + 1; else high = middle; }

@@ -1,4 +1,4 @@
-// The page: buttons, keys, mouse, search, the list of events and the state at a moment.
+// The page's controls: buttons, keys, mouse, search, the list of events, and the state at the selected moment.
 const element = id => document.getElementById(id);
 const list = element('list'), rowsBox = element('rows'), ROW = 20;
 let listed = []; // events in the list
@@ -14,7 +14,7 @@ function look(from, to, tell = true) {
   const span = Math.min(Math.max(to - from, 2e-5), end * 1.1);
   const start = Math.min(Math.max(from, -end * 0.05), end * 1.05 - span);
   view.from = start; view.to = start + span;
-  // Beside another run, which shows the same time.
+  // When two runs are shown side by side, make the other one show the same time range.
   if (tell && parent !== window) parent.postMessage([view.from, view.to], '*');
   redraw();
 }
@@ -53,7 +53,7 @@ function refreshList() {
   fillList(); redraw();
 }
 
-/// Only the rows in sight exist.
+/// Renders only the visible rows of the event list.
 function fillList() {
   const from = Math.max(0, (list.scrollTop / ROW | 0) - 10), to = Math.min(listed.length, from + (list.clientHeight / ROW | 0) + 30);
   const fragment = document.createDocumentFragment();
@@ -82,7 +82,7 @@ function showState() {
   table.replaceChildren(head, ...body);
 }
 
-/// The event next to a point of the timeline, in the lane under it if there is one near.
+/// Finds the event nearest to a point of the timeline, preferably in the lane under that point.
 function eventAt(x, y) {
   const width = timeline.clientWidth, t = toTime(x, width), lane = Math.floor((y - AXIS) / laneHeight());
   const near = (toTime(x + 8, width) - t);
@@ -97,7 +97,7 @@ function eventAt(x, y) {
 
 function jumpToViolation() {
   if (violated < 0) return;
-  // From the first search result on, so that the cause is in sight too.
+  // Begin at the first search result, so that the cause of the violation is visible too.
   const from = Math.min(matches?.length ? at[matches[0]] : Infinity, at[violated] - end / 20), margin = (at[violated] - from) / 25;
   look(from - margin, at[violated] + margin);
   choose(violated, false);
@@ -110,7 +110,7 @@ function fitResults() {
   look(from - margin, to + margin);
 }
 
-/// The next or the last event of the list, from the chosen one on.
+/// Selects the next or the previous event of the list.
 function walk(by) {
   if (!listed.length) return;
   const row = placeIn(listed, Math.max(chosen, 0));
@@ -188,10 +188,10 @@ element('verdict').className = data.checker ? 'bad' : 'good';
 element('facts').textContent = `commit ${data.commit} · hash ${data.hash} · ${data.simulated.toFixed(3)} s simulated · ${count} events · cargo run -p sim -- replay ${data.which}`;
 element('plan').textContent = data.plan;
 
-// The page opens at the violation, with the life of the message that it names.
+// Open the page at the violation, with a search for the message that it names.
 if (data.message !== null) element('search').value = '#' + data.message;
 readColours(); refreshList(); showState();
 const healing = ofKind[0].find(i => what(i) === 'healing');
 if (violated >= 0) jumpToViolation(); else look(0, healing === undefined ? end : at[healing] * 1.05);
-// For the page that shows two runs.
+// The interface for the outer page that shows two runs side by side.
 window.run = { count, line, choose: i => choose(i, true), follow: (from, to) => look(from, to, false) };

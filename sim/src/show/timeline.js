@@ -1,4 +1,4 @@
-// The drawing: a timeline of lanes and an overview of the whole run.
+// Draws the timeline, with one lane per machine, and the overview of the whole run.
 const shown = KINDS.map(() => true);
 const view = { from: 0, to: end };
 let chosen = -1, matches = null; // matches: a sorted array of events, or null without a search
@@ -29,7 +29,7 @@ function fit(canvas, height) {
 const toX = (t, width) => gutter() + (t - view.from) / (view.to - view.from) * (width - gutter());
 const toTime = (x, width) => view.from + (x - gutter()) / (width - gutter()) * (view.to - view.from);
 
-/// A round distance between marks on the axis.
+/// Picks a round distance between the ticks of the time axis.
 function step(span, room) {
   const least = span / Math.max(room / 110, 1);
   const power = 10 ** Math.floor(Math.log10(least));
@@ -86,7 +86,7 @@ function drawEpisodes(pen, width, lane, top) {
   }
 }
 
-/// What a broker has acknowledged and what consumers got of it, as two rising lines.
+/// Draws the numbers of a broker's acknowledged and consumed messages as two rising lines.
 function drawProgress(pen, width, lane, y, steps) {
   if (steps.length < 2) return;
   const most = Math.max(...steps[steps.length - 1].slice(1), 1);
@@ -106,7 +106,7 @@ function drawProgress(pen, width, lane, y, steps) {
   pen.globalAlpha = 1;
 }
 
-/// Messages between machines, as long as there are not too many to see one.
+/// Draws the frames between machines as arrows, unless there are too many to tell apart.
 function drawArrows(pen, width, lane, top, from, to) {
   const dense = to - from > 1500 || (to - from) * 3 > width;
   if (!shown[2] || dense) return;
@@ -122,14 +122,14 @@ function drawArrows(pen, width, lane, top, from, to) {
   pen.globalAlpha = 1;
 }
 
-/// Where a number stands in a sorted array, or would stand.
+/// Returns the index at which a number is, or would be inserted, in a sorted array.
 function placeIn(sorted, number) {
   let low = 0, high = sorted.length;
   while (low < high) { const middle = (low + high) >> 1; if (sorted[middle] < number) low = middle + 1; else high = middle; }
   return low;
 }
 
-/// Every event is a tick in its lane; of many on one pixel one is drawn, and neighbours are drawn as one.
+/// Draws each event as a tick in its lane. Events on the same or adjacent pixels are drawn as one.
 function drawTicks(pen, width, lane, top, from, to) {
   const left = gutter(), scale = (width - left) / (view.to - view.from);
   const begin = new Int32Array(names.length), last = new Int32Array(names.length);
@@ -176,7 +176,7 @@ function drawChosen(pen, width, height, lane, top) {
 
 let bars = new Float64Array(0); // events by pixel of the overview
 
-/// How much happened when, faults, matches, and the part that the timeline shows.
+/// Draws the overview: the density of events over time, faults, search results, and the range that the timeline shows.
 function drawOverview() {
   const [pen, width, height] = fit(overview, 34);
   pen.fillStyle = colour.panel; pen.fillRect(0, 0, width, height);

@@ -1,4 +1,5 @@
-//! The layouts in which the settings give each broker its role: single brokers, and masters with slaves.
+//! Runs a cluster without automatic failover, in which the settings fix each broker's role: single brokers, or masters
+//! with slaves.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,29 +18,30 @@ use crate::triggers;
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
 
-/// Times within which a cluster without faults must be well again.
+/// The time limits within which a cluster must recover once the faults have ended.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// Every NameServer knows every broker.
+    /// The time within which every broker is registered at every NameServer.
     pub registered: Duration,
-    /// A NameServer has forgotten a broker that it hears nothing of.
+    /// The time within which a NameServer removes an unreachable broker from its routes.
     pub expired: Duration,
-    /// Every group has every message.
+    /// The time within which every consumer group receives every message.
     pub delivered: Duration,
 }
 
-/// TCP ends a connection this long after the first byte that nobody acknowledged.
+/// The simulated TCP fails a connection within this time after its first unacknowledged byte.
 pub const GIVING_UP: Duration = Duration::from_secs(16);
-/// A NameServer forgets a broker after this long and looks every 5 s.
+/// A NameServer expires a broker after this long without a registration. It scans for such brokers every 5 s.
 const EXPIRY: Duration = Duration::from_secs(120);
 const SCAN: Duration = Duration::from_secs(5);
-/// A consumer of ours holds a pull for 5 s, waits 3 s for any answer, and pauses after an error.
+/// The longest pull cycle of a simulated consumer: 5 s of long polling, 3 s more for the response, and a pause after an
+/// error.
 const CONSUMER_ROUND: Duration = Duration::from_secs(10);
-/// The longest delay that our producers and consumers ask for.
+/// The longest message delay that the simulated producers and consumers request.
 const DELAY_MAX: Duration = Duration::from_secs(30);
 
 impl Bounds {
-    /// The bounds of a plan's configuration.
+    /// Derives the time limits from a plan's settings.
     pub fn of(plan: &Plan) -> Bounds {
         let config = plan.config().unwrap_or_default();
         let period = Duration::from_millis(config.register_name_server_period);
@@ -53,7 +55,7 @@ impl Bounds {
 }
 
 impl Stage {
-    /// The stage of a cluster that runs already.
+    /// Creates the stage for a running cluster without failover.
     pub fn with_fixed_roles(cluster: Cluster, plan: &Arc<Plan>) -> Stage {
         let mut members: Vec<Vec<NodeId>> = cluster.brokers.iter().map(|master| vec![*master]).collect();
         cluster.slaves.iter().for_each(|slave| members[slave.broker].push(slave.node));
@@ -89,7 +91,7 @@ impl Stage {
     pub(super) async fn judge_with_fixed_roles(&self, workload: &Workload) -> Verdict {
         let world = &self.world;
         let plan = &self.plan;
-        // Workloads have waited for their own messages.
+        // Workloads have already waited for their messages, so only the plan's plain clients need this time.
         if plan.workloads.is_empty() || !plan.clients.is_empty() {
             world.sleep(Bounds::of(plan).delivered).await;
         }
@@ -100,7 +102,8 @@ impl Stage {
     }
 }
 
-/// A timed message comes when its broker's clock shows its time, which may be an hour away once that was set back.
+/// Advances the clocks that faults have set back. Otherwise a timed message, which is due by its broker's clock, could
+/// be an hour away.
 fn catch_up_clocks(world: &World, plan: &Plan) {
     if !plan.clients.iter().flat_map(Client::sends).any(|send| send.timer_ms > 0) {
         return;
@@ -115,13 +118,13 @@ fn catch_up_clocks(world: &World, plan: &Plan) {
     }
 }
 
-/// A part stays broken, and the rest must work all the same.
+/// Applies the `lasting` faults, checks that the surviving brokers still accept messages, and then heals the faults.
 async fn go_on_without(cluster: &Cluster, lasting: &[Fault], bounds: Bounds) -> Result<(), Violation> {
     let world = &cluster.world;
     for fault in lasting {
         fault.apply(world);
     }
-    // Clients may still try the part that is gone until NameServers have forgotten it.
+    // Wait until the NameServers have expired the lost machine, since clients may try it until then.
     world.sleep(bounds.expired).await;
     let living = cluster.brokers.iter().enumerate().filter(|(_, node)| world.is_alive(**node));
     let living: Vec<usize> = living.map(|(index, _)| index).collect();

@@ -1,4 +1,5 @@
-//! At the moment of a successful response, its record is on as many disks as the layout promises.
+//! Checks that a request's record is on as many disks as the configuration guarantees, at the moment of a successful
+//! response.
 
 use std::time::Duration;
 
@@ -7,29 +8,32 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::ledger::Record;
 
-/// A request that spans an election is exempt. POP at a SYNC_MASTER needs one copy.
+/// The name of the checker that a successful request's record has enough copies. A request that spans an election is
+/// exempt. POP at a SYNC_MASTER needs only one copy.
 pub(crate) const SAFE: &str = "a response comes once its record is safe";
 /// The topic of the POP journal.
 pub(crate) const POP_JOURNAL: &str = "rmq_sys_pop";
 
 impl Stage {
-    /// A request about `message`, sent at `asked`, has succeeded. It wrote to `topic`, or else the message itself.
+    /// Checks that the record of a successful request about `message` has enough copies. The request was sent at
+    /// `sent_at`, and wrote a record to `topic`, or with `None` the message itself.
     ///
-    /// Other requests write to such a topic too. The first record since `asked` is no later than this request's own.
-    pub fn must_keep(&self, asked: Duration, message: Message, topic: Option<&str>) {
-        if self.watch().last_election >= asked {
+    /// Other requests write to such a topic too, so this checks its first record since `sent_at`, which is no later
+    /// than this request's.
+    pub fn must_keep(&self, sent_at: Duration, message: Message, topic: Option<&str>) {
+        if self.watch().last_election >= sent_at {
             return;
         }
         let needed = match &self.plan.failover {
             Some(layout) => layout.min_in_sync(),
-            // POP consumers go on while a SYNC_MASTER lacks slaves.
+            // POP consumers keep working while a SYNC_MASTER lacks slaves, so one copy is enough.
             None if topic == Some(POP_JOURNAL) => 1,
             None => self.clients.config.replicas_needed(),
         };
         for (broker, members) in self.members.iter().enumerate() {
-            let Some(record) = self.first_record(broker, asked, message, topic) else { continue };
+            let Some(record) = self.first_record(broker, sent_at, message, topic) else { continue };
             let copies =
-                members.iter().filter(|it| self.holds(**it, &record) || self.has_lost_data(**it, asked)).count();
+                members.iter().filter(|it| self.holds(**it, &record) || self.has_lost_data(**it, sent_at)).count();
             if copies < needed {
                 let finding =
                     format!("a request about {message} succeeded, and {record} has {copies} of {needed} copies");
@@ -43,7 +47,7 @@ impl Stage {
         let ledger = disk.ledger();
         ledger.records.iter().rfind(|record| record.message == message)?;
         let recent = ledger.records.iter().rev().take_while(|record| record.written_at >= since);
-        // An earlier process may have written what its crash took.
+        // Consider only the current process's records: those of an earlier process may have been lost in its crash.
         let own = recent.filter(|record| record.process + 1 == ledger.processes.len());
         let first =
             own.filter(|record| topic.map_or(record.message == message, |topic| record.topic == topic)).last()?;

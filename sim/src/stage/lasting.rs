@@ -1,4 +1,5 @@
-//! Liveness while a fault lasts: a plan's workloads have to finish, and are judged, before its lasting faults heal.
+//! Checks liveness during lasting faults: a plan's workloads have to finish and pass their checkers before these faults
+//! heal.
 
 use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
@@ -16,31 +17,32 @@ use crate::scenarios::Verdict;
 use crate::world::NodeId;
 use crate::{sometimes, workload};
 
-/// Masters get 20 s.
+/// The name of the checker that every replica group accepts a send within 20 s after the lasting faults strike.
 pub(crate) const GOES_ON: &str = "a healthy majority goes on while a fault lasts";
 const CARRIED_OUT: &str = "an administrator's request is carried out";
 
-/// A master has noticed a full disk, and has handed over, after this long.
+/// The time within which a master detects a full disk and hands over.
 const NOTICED: Duration = Duration::from_secs(5);
-/// A controller that has lost its disk votes again after this long. Until then, a lasting fault would be a second one.
+/// The time after which a controller that lost its disk votes again. A lasting fault before then would be a second
+/// simultaneous failure.
 const VOTES_AGAIN: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 const CALL_LIMIT: Duration = Duration::from_secs(4);
 
-/// The parts of a run with workloads.
+/// The phases of a run with workloads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Phase {
-    /// Faults come and go.
+    /// Temporary faults are being injected.
     #[default]
     Faults,
-    /// They have healed, and the lasting ones have struck.
+    /// The temporary faults have healed, and the lasting ones have struck.
     Struck,
-    /// The servers have coped with those, and nothing more goes wrong.
+    /// The servers have adapted to the lasting faults, and no further fault strikes.
     Settled,
 }
 
-/// How far a run with workloads is.
+/// The progress of a run with workloads.
 #[derive(Default)]
 pub(crate) struct Progress {
     pub phase: Phase,
@@ -48,12 +50,12 @@ pub(crate) struct Progress {
     pub struck_at: Duration,
     /// When [`Phase::Settled`] began.
     pub settled_at: Duration,
-    /// The generated workload, from its preparation until it runs.
+    /// Holds the generated workload between its preparation and its start.
     pub generated: Option<workload::generated::Prepared>,
-    /// The model of the workload `tier`, for the same time.
+    /// Holds the reference model of the workload `tier` between its preparation and its start.
     pub tier: workload::generated::model::Model,
     victims: Vec<NodeId>,
-    /// Workloads that have no verdict yet.
+    /// The number of workloads that have not finished.
     running: usize,
 }
 
@@ -81,17 +83,18 @@ impl Stage {
         }
     }
 
-    /// On any layout.
+    /// The machine of a broker's current master, with or without failover.
     pub fn present_master(&self, broker: usize) -> NodeId {
         self.master(broker).unwrap_or_else(|| self.roles().brokers[broker])
     }
 
-    /// Whether no lasting fault has struck a machine.
+    /// True if no lasting fault has struck this machine.
     pub fn is_spared(&self, node: NodeId) -> bool {
         !self.progress().victims.contains(&node)
     }
 
-    /// Whether a member runs and has no lasting fault, and with failover whether the controllers trust this start of it.
+    /// Whether a member is serving and has no lasting fault. With failover, its current process must also be a trusted
+    /// member of the in-sync set.
     pub fn is_well(&self, node: NodeId) -> bool {
         let is_trusted = || {
             let group = self.group(self.broker_of(node)?)?;
@@ -105,30 +108,31 @@ impl Stage {
             && (self.plan.failover.is_none() || is_trusted() == Some(true))
     }
 
-    /// One request of the administrator to a broker's present master; the response, if it is a success.
+    /// Sends one admin request to a broker's current master, and returns the response if it is a success.
     pub async fn ask_master(&self, broker: usize, request: Command) -> Option<Command> {
         self.call_master(broker, request).await.filter(|answer| answer.code == response::SUCCESS)
     }
 
-    /// The same again and again, until it succeeds or finds nothing.
+    /// Retries an admin request to a broker's current master until it succeeds, or reports that there are no messages.
     pub async fn insist(&self, broker: usize, request: Command) -> Result<Command, Violation> {
         self.insist_on(broker, request, &[response::SUCCESS, response::PULL_NOT_FOUND, response::POLLING_TIMEOUT]).await
     }
 
-    /// The same until it gets one of these codes.
+    /// Retries an admin request to a broker's current master until the response has one of `codes`, for up to
+    /// [`RECOVERY`].
     pub async fn insist_on(&self, broker: usize, request: Command, codes: &[i32]) -> Result<Command, Violation> {
         let deadline = self.world.now() + RECOVERY;
         loop {
             match self.call_master(broker, request.clone()).await {
                 Some(answer) if codes.contains(&answer.code) => return Ok(answer),
-                // An attempt without a response has created that user.
+                // An earlier attempt, whose response was lost, has created this user.
                 Some(answer) if answer.remark.as_ref().is_some_and(|it| it.ends_with("exists already")) => {
                     return Ok(answer)
                 }
                 last if self.world.now() > deadline => {
-                    let told =
+                    let describe =
                         |answer: Command| format!("code {}, {:?}", answer.code, answer.remark.unwrap_or_default());
-                    let last = last.map_or("no response".to_owned(), told);
+                    let last = last.map_or("no response".to_owned(), describe);
                     let name = request::name(request.code).unwrap_or("a request");
                     let finding = format!("{name} to broker-{broker} keeps failing: {last}");
                     return Err(Violation::new(CARRIED_OUT, finding));
@@ -138,7 +142,7 @@ impl Stage {
         }
     }
 
-    /// [`Stage::insist`] at every broker.
+    /// Calls [`Stage::insist`] for every broker.
     pub async fn insist_everywhere(&self, request: Command) -> Verdict {
         for broker in 0..self.members.len() {
             self.insist(broker, request.clone()).await?;
@@ -146,7 +150,7 @@ impl Stage {
         Ok(())
     }
 
-    /// Reports a workload's broken promise.
+    /// Reports a workload's violation, if `verdict` is one.
     pub fn object(&self, verdict: Verdict) {
         if let Err(violation) = verdict {
             self.world.violated(violation);
@@ -164,11 +168,11 @@ impl Stage {
         }
     }
 
-    /// Lets the lasting faults strike a cluster that is whole, and waits for the verdicts of the workloads.
+    /// Applies the lasting faults to a fully recovered cluster, and waits until the workloads have finished.
     pub(super) async fn outlast(&self) -> Verdict {
         let world = &self.world;
         let lasting = &self.plan.lasting;
-        // A slow fsync would be one more fault.
+        // Make the disks' latency steady, since a slow fsync would be an additional fault.
         self.servers().into_iter().for_each(|node| world.disk(node).make_steady());
         let is_emptied = self.plan.faults.iter().any(|it| empties_disk(&it.fault));
         if is_emptied && !lasting.is_empty() && self.plan.failover.is_some() {
@@ -182,7 +186,7 @@ impl Stage {
             Progress { phase: Phase::Struck, struck_at: world.now(), victims, running, ..Progress::default() };
         if !lasting.is_empty() {
             world.sleep(LOOK_EVERY * 4).await;
-            // A role can have passed to another machine meanwhile.
+            // Resolve the victims again: a role such as `@master` may have moved to another machine during the sleep.
             let struck = Vec::from_iter(lasting.iter().filter_map(victim));
             self.progress().victims.extend(struck);
             stalled.extend(lasting.iter().filter(|it| it.kind().name == "stall").filter_map(victim));
@@ -205,7 +209,7 @@ impl Stage {
         sometimes!(!self.losses().is_empty(), "workloads were judged after an allowed loss");
         sometimes!("all workloads were judged");
         sometimes!(!lasting.is_empty(), "workloads finished while a fault lasted");
-        // No repair ends an fsync that hangs.
+        // Healing does not end an fsync that already hangs, so cut the power of the stalled machines.
         stalled.into_iter().for_each(|node| world.power_cut(node));
         Ok(())
     }

@@ -1,5 +1,5 @@
-//! Plays a plan on any layout: first clients work while things go wrong, and nothing promised may break; then the faults
-//! end, and everything must come to life again within bounds that follow from the configuration.
+//! Executes a plan on any cluster layout. First, clients work while faults strike, and no guarantee may be violated.
+//! Then the faults end, and the cluster must recover within time limits that follow from its configuration.
 
 pub(crate) mod failover;
 mod fixed;
@@ -21,7 +21,8 @@ use crate::triggers;
 use crate::workload::{self, Tiering, Work, Workload};
 use crate::world::{NodeId, World};
 
-/// Plays a plan from its beginning to its verdict. A scenario with code of its own puts that between these steps.
+/// Executes a plan from its start to its verdict. A scenario with custom code calls these steps itself, with its code
+/// between them.
 pub async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
     let workload = stage.begin();
@@ -33,17 +34,18 @@ pub async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 #[derive(Clone)]
 pub(crate) struct Stage(Arc<Parts>);
 
-/// What a [`Stage`] consists of.
+/// The shared state behind a [`Stage`].
 pub(crate) struct Parts {
     pub world: World,
     pub plan: Arc<Plan>,
-    /// The machines of each broker.
+    /// The machines of each replica group.
     pub members: Vec<Vec<NodeId>>,
     /// The machines of the first NameServers, which run the controllers if there are any.
     pub controllers: Vec<NodeId>,
-    /// Its `brokers` are the first members, whatever their role.
+    /// The cluster as clients use it. Its `brokers` are the first member of each replica group, whatever their current
+    /// role.
     pub clients: Cluster,
-    /// Without failover: who is master and slave now, after any promotion by hand.
+    /// The current masters and slaves of a cluster without failover, after any manual promotion.
     roles: Mutex<Cluster>,
     failover: failover::State,
     progress: Mutex<lasting::Progress>,
@@ -58,7 +60,7 @@ impl std::ops::Deref for Stage {
 }
 
 impl Stage {
-    /// Starts all servers, and makes the topics, groups and users.
+    /// Starts all servers, and creates the topics, groups and users.
     pub async fn start(world: &World, plan: &Arc<Plan>) -> Result<Stage, Violation> {
         if !plan.workloads.is_empty() {
             [HA_PORT, GRPC_PORT].into_iter().for_each(|port| world.network().exempt_from_frame_rules(port));
@@ -102,7 +104,7 @@ impl Stage {
         workload
     }
 
-    /// Waits for the end of the plan's faults and sends, and heals the world. Then all brokers must take sends.
+    /// Waits for the end of the plan's faults and sends, and heals the world. Then all brokers must accept sends.
     pub async fn heal(&self, workload: &Workload) -> Verdict {
         if self.plan.workloads.is_empty() {
             return self.heal_after(workload, &self.plan.lasting).await;
@@ -127,7 +129,7 @@ impl Stage {
         }
     }
 
-    /// Its `brokers` are the masters of this moment.
+    /// Returns the cluster, with the current masters as its `brokers`.
     pub fn cluster(&self) -> Cluster {
         let mut cluster = self.roles().clone();
         for (broker, node) in cluster.brokers.iter_mut().enumerate() {
@@ -145,12 +147,12 @@ impl Stage {
         self.clients.nameserver_addresses()
     }
 
-    /// Where a member listens for clients.
+    /// The address at which a member listens for remoting clients.
     pub fn address(&self, node: NodeId) -> String {
         format!("{}:{BROKER_PORT}", self.world.ip(node))
     }
 
-    /// Waits until `check` passes. After `limit`, its last objection is a finding of `checker`.
+    /// Polls until `check` passes. After `limit`, its last error becomes a violation of `checker`.
     pub async fn wait(
         &self,
         limit: Duration,
@@ -167,14 +169,14 @@ impl Stage {
         Ok(())
     }
 
-    /// Controllers first.
+    /// The machines of all servers, beginning with those of the NameServers and their controllers.
     pub(crate) fn servers(&self) -> Vec<NodeId> {
         let others = self.members.iter().flatten().filter(|node| !self.controllers.contains(node));
         self.controllers.iter().chain(others).copied().collect()
     }
 }
 
-/// Lets all of the plan's faults happen, heals the world, and waits until every broker is found again.
+/// Injects all of the plan's faults, heals the world, and waits until the routes list every broker again.
 pub async fn weather(cluster: &Cluster, plan: &Plan) -> Verdict {
     begin_faults(&cluster.world, plan);
     cluster.world.sleep(plan.faults_end()).await;
@@ -183,7 +185,7 @@ pub async fn weather(cluster: &Cluster, plan: &Plan) -> Verdict {
     routes_are_true(cluster, Bounds::of(plan).registered).await
 }
 
-/// Arranges the plan's faults, counted from now.
+/// Schedules the plan's faults, with their times counted from now.
 pub fn begin_faults(world: &World, plan: &Plan) {
     world.note(NodeId::WORLD, "workload begins", &[], "");
     world.begun();
@@ -192,7 +194,7 @@ pub fn begin_faults(world: &World, plan: &Plan) {
         let fault = timed.fault.clone();
         match timed.after.clone() {
             None => world.later(at, move |world| fault.apply(world)),
-            // At once, or it would miss a step that the scenario takes next.
+            // Arm the trigger synchronously, or it would miss an event that the scenario causes next.
             Some(trigger) if at.is_zero() => triggers::arm(world, trigger, fault),
             Some(trigger) => world.later(at, move |world| triggers::arm(world, trigger, fault)),
         }

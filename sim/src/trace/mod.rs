@@ -1,4 +1,4 @@
-//! What happened, as a rolling hash and a list of events. [`transcript`] makes them readable.
+//! The trace of a run: its events, and a rolling hash of them. [`transcript`] formats the events for people.
 
 pub(crate) mod tap;
 pub mod transcript;
@@ -18,29 +18,31 @@ use crate::world::NodeId;
 pub struct Fnv(pub u64);
 
 impl Fnv {
-    /// The hash of nothing.
+    /// The hash of empty input.
     pub const EMPTY: Fnv = Fnv(0xcbf2_9ce4_8422_2325);
 
-    /// Adds bytes.
+    /// Feeds bytes into the hash.
     pub fn bytes(&mut self, bytes: &[u8]) {
         for byte in bytes {
             self.0 = (self.0 ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3);
         }
     }
 
-    /// Adds a number.
+    /// Feeds a number into the hash, as big-endian bytes.
     pub fn number(&mut self, number: u64) {
         self.bytes(&number.to_be_bytes());
     }
 }
 
-/// A rolling hash that takes eight bytes at a step: a run notes a hundred thousand events a second.
+/// A rolling hash that consumes eight bytes per step. It must be fast, since a run records a hundred thousand events a
+/// second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Rolling(u64);
 
 impl Rolling {
     fn number(&mut self, number: u64) {
-        // Odd constants; the upper half of the product brings every bit down again.
+        // Multiply by an odd constant, and fold the upper half of the product into the lower, so that every input bit
+        // affects the result.
         let product = u128::from(self.0 ^ number) * 0x9e37_79b9_7f4a_7c15;
         self.0 = (product as u64 ^ (product >> 64) as u64).wrapping_add(0x2545_f491_4f6c_dd1d);
     }
@@ -55,47 +57,48 @@ impl Rolling {
     }
 }
 
-/// The numbers of an event; few have more than four.
+/// The numeric arguments of an event. Few events have more than four.
 pub type Numbers = SmallVec<[u64; 4]>;
 
-/// One event as it was noted.
+/// One recorded event of a run.
 #[derive(Clone, Debug)]
 pub struct Noted {
-    /// When.
+    /// The simulated time of the event.
     pub at: Duration,
-    /// On which machine.
+    /// The machine on which the event happened.
     pub node: NodeId,
-    /// What happened.
+    /// The name of the event, such as `disk write`.
     pub what: &'static str,
-    /// With which numbers.
+    /// The event's numeric arguments.
     pub numbers: Numbers,
-    /// With which words.
+    /// The event's text argument.
     pub words: Box<str>,
 }
 
 impl Noted {
-    /// As a line of a trace, without what only earlier events can tell, such as the path of a file.
+    /// Formats the event as a line of a trace. The line lacks details that need earlier events, such as the path of a
+    /// file.
     pub fn line(&self, names: &[String]) -> String {
         Transcript::new(names).event(self).to_string()
     }
 }
 
-/// Everything a run noted.
+/// The recorded events of a run, and the names of its machines.
 #[derive(Clone, Debug, Default)]
 pub struct Recording {
-    /// Names of the machines; the world comes first.
+    /// The names of the machines, indexed by node id. Index 0 is the world itself.
     pub names: Vec<String>,
-    /// The events in their order.
+    /// The events, in chronological order.
     pub events: Vec<Noted>,
 }
 
-/// Events kept of a run at most; it goes on being hashed.
+/// The maximum number of events that a run stores. Later events are only hashed.
 const KEPT_MAX: usize = 2_000_000;
 
 struct Inner {
     hash: Rolling,
     recording: Recording,
-    /// All events, kept or not.
+    /// The number of events so far, including those that were not stored.
     events: u64,
 }
 
@@ -110,30 +113,30 @@ pub struct Trace {
 type Watcher = Box<dyn Fn(&Noted) + Send + Sync>;
 
 impl Trace {
-    /// A trace without events; with `print`, each event is also passed to the reader of the run.
+    /// Creates an empty trace. With `print`, each event is also sent to the thread that displays the run.
     pub fn new(print: bool) -> Trace {
         let recording = Recording { names: vec!["world".to_owned()], events: Vec::new() };
         let inner = Inner { hash: Rolling(0), events: 0, recording };
         Trace { time: TimeHandle::current(), print, inner: Mutex::new(inner), watcher: OnceLock::new() }
     }
 
-    /// Shows each further event to `watcher`, which must not use the trace. The first call counts.
+    /// Calls `watcher` for each further event. The watcher must not use the trace. Only the first watcher is installed.
     pub(crate) fn watch(&self, watcher: impl Fn(&Noted) + Send + Sync + 'static) {
         let _ = self.watcher.set(Box::new(watcher));
     }
 
-    /// True if somebody reads the run.
+    /// True if the events are sent to a thread that displays the run.
     pub(crate) fn is_shown(&self) -> bool {
         self.print
     }
 
-    /// Gives the next node its name in readable lines.
+    /// Registers the name of the next node, for readable trace lines.
     pub fn name_node(&self, name: &str) {
         self.inner.lock().expect("trace").recording.names.push(name.to_owned());
         tap::send(|| Observed::Machine(name.to_owned()));
     }
 
-    /// Notes an event: what happened, on which node, with which numbers and words.
+    /// Records an event on `node`, with its name and its numeric and text arguments.
     pub fn note(&self, node: NodeId, what: &'static str, numbers: &[u64], words: &str) {
         let now = self.time.elapsed();
         let mut inner = self.inner.lock().expect("trace");
@@ -162,12 +165,12 @@ impl Trace {
         self.time.elapsed()
     }
 
-    /// What `pick` takes from the events so far.
+    /// Maps the events so far with `pick`, and returns the results that are `Some`.
     pub fn collect<T>(&self, pick: impl FnMut(&Noted) -> Option<T>) -> Vec<T> {
         self.inner.lock().expect("trace").recording.events.iter().filter_map(pick).collect()
     }
 
-    /// Everything so far. It is handed over: the trace begins a new recording, without names.
+    /// Takes all events and machine names so far, and leaves an empty recording.
     pub fn take_recording(&self) -> Recording {
         std::mem::take(&mut self.inner.lock().expect("trace").recording)
     }

@@ -1,7 +1,8 @@
-//! Carries a shown run's events, bytes and log lines from the simulation's thread to the thread that decodes them.
+//! Carries the events, payload bytes and log lines of a displayed run from the simulation's thread to the thread that
+//! decodes them.
 //!
-//! Decoding must not happen inside the simulation. Hash keys are counted per thread, so one more hash map there would
-//! change the order of all later ones, and the shown run would be another run.
+//! Decoding must not happen inside the simulation. The keys of hash maps come from a per-thread counter, so one more
+//! map there would change the iteration order of all later ones, and with it the run.
 
 use std::cell::OnceCell;
 use std::ops::Range;
@@ -11,13 +12,14 @@ use std::time::Duration;
 use crate::trace::Noted;
 use crate::world::NodeId;
 
-/// One observation. Only `Event` is part of the run's hash.
+/// An item that the simulation sends to the thread that displays the run. Only `Event` is part of the run's hash.
 #[derive(Clone, Debug)]
 pub(crate) enum Observed {
-    /// The name of the next machine.
+    /// The name of a newly added machine.
     Machine(String),
     Event(Noted),
-    /// The bytes that the next event carries. For a write, `mark` is what an fsync must cover to include it.
+    /// The bytes that the next event carries. For a disk write, `mark` is its sequence number: an fsync with at least
+    /// this number covers it.
     Payload {
         bytes: Vec<u8>,
         mark: u64,
@@ -33,7 +35,7 @@ pub(crate) enum Observed {
         file: u64,
         path: String,
     },
-    /// What a crash took of a file: these bytes, or the whole file if there are no ranges.
+    /// The byte ranges of a file that a crash has destroyed. Without ranges, the whole file is lost.
     Lost {
         at: Duration,
         node: NodeId,
@@ -41,7 +43,7 @@ pub(crate) enum Observed {
         ranges: Vec<Range<u64>>,
     },
     /// A log line of the product, or a panic.
-    Said {
+    Logged {
         at: Duration,
         node: NodeId,
         what: &'static str,
@@ -58,7 +60,7 @@ pub(crate) fn install(reader: Sender<Observed>) {
     READER.with(|cell| drop(cell.set(reader)));
 }
 
-/// Passes an observation on. Without a reader, `observed` is not called.
+/// Sends an observation to the thread that displays the run. If there is none, `observed` is not called.
 pub(crate) fn send(observed: impl FnOnce() -> Observed) {
     let _ = READER.try_with(|reader| reader.get().map(|reader| reader.send(observed()).is_ok()));
 }

@@ -7,7 +7,8 @@ use std::rc::Rc;
 use super::NodeId;
 
 thread_local! {
-    /// A simulation runs on one thread.
+    /// The id and name of each simulated machine, by madsim's node id. A thread-local suffices, since a simulation runs
+    /// on one thread.
     static MACHINES: RefCell<BTreeMap<madsim::task::NodeId, (NodeId, Rc<str>)>> = RefCell::default();
 }
 

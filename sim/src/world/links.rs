@@ -1,4 +1,4 @@
-//! Links that faults have shut.
+//! Tracks the faults that currently cut or clog each network link.
 
 use std::collections::BTreeMap;
 use std::sync::{MutexGuard, PoisonError};
@@ -6,13 +6,14 @@ use std::sync::{MutexGuard, PoisonError};
 use super::{NodeId, World};
 use crate::net::LinkState;
 
-/// What shuts each direction: the state, and the kind of fault that set it; newest last.
+/// For each direction of a link, the active faults, newest last: the state that each has set, and its kind.
 pub(super) type Disturbed = BTreeMap<(NodeId, NodeId), Vec<(LinkState, &'static str)>>;
-/// By the two nodes, the lower first.
+/// How often faults have broken the connections between each pair of nodes. The lower node id comes first.
 pub(super) type Breaks = BTreeMap<(NodeId, NodeId), u64>;
 
 impl World {
-    /// Shuts one direction for a fault of this kind. Several faults may shut the same link; the last to end opens it.
+    /// Cuts or clogs one direction of a link for a fault of this kind. Several faults may do so at once, and the link
+    /// opens when the last one ends.
     pub fn shut_link(&self, from: NodeId, to: NodeId, state: LinkState, kind: &'static str) {
         if self.is_linked(from, to) {
             self.connections_broken(from, to);
@@ -32,23 +33,24 @@ impl World {
         self.set_link(from, to);
     }
 
-    /// Notes that a fault took the connections between two nodes away; see [`World::breaks`].
+    /// Records that a fault has broken the connections between two nodes. See [`World::breaks`].
     pub fn connections_broken(&self, a: NodeId, b: NodeId) {
         *self.0.breaks.lock().unwrap_or_else(PoisonError::into_inner).entry((a.min(b), a.max(b))).or_default() += 1;
     }
 
-    /// How often faults took the connections between two nodes away, or shut an open link: what who looks now and then may miss.
+    /// How often faults have broken the connections between two nodes, or blocked their open link. A checker that polls
+    /// can detect short outages by this count.
     pub fn breaks(&self, a: NodeId, b: NodeId) -> u64 {
         self.0.breaks.lock().unwrap_or_else(PoisonError::into_inner).get(&(a.min(b), a.max(b))).copied().unwrap_or(0)
     }
 
-    /// Opens every link.
+    /// Opens every link, and heals all other network faults.
     pub fn open_all_links(&self) {
         self.disturbed().clear();
         self.0.network.heal();
     }
 
-    /// A cut is stronger than a clog.
+    /// Sets a link's state from its active faults. A cut takes precedence over a clog.
     fn set_link(&self, from: NodeId, to: NodeId) {
         let causes = self.disturbed().get(&(from, to)).cloned().unwrap_or_default();
         let cut = causes.iter().find(|(state, _)| *state == LinkState::Cut);

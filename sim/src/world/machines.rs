@@ -1,4 +1,4 @@
-//! Processes and machines: death, power, pauses, restarts.
+//! Kills, pauses and restarts simulated processes, and cuts the power of their machines.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::history::Event;
 use crate::sometimes;
 
 impl World {
-    /// The process dies at once. The kernel lives on: its page cache stays, its connections are closed.
+    /// Kills a machine's process. The kernel survives: it keeps the page cache, and closes the connections.
     pub fn kill(&self, node: NodeId) {
         self.note(node, "killed", &[], "");
         self.0.network.kill(node);
@@ -19,7 +19,7 @@ impl World {
         self.disk(node).kill();
     }
 
-    /// The machine loses its power: unsynced data is gone or torn, and nobody hears a farewell.
+    /// Cuts a machine's power. Unsynced data is lost or torn, and peers get no FIN or reset.
     pub fn power_cut(&self, node: NodeId) {
         self.note(node, "power cut", &[], "");
         self.0.network.power_off(node);
@@ -27,8 +27,7 @@ impl World {
         self.disk(node).showing_losses(Drive::power_cut);
     }
 
-    /// The kernel of the machine stops and it starts anew: unsynced data is gone, but no write is torn, and nobody hears a
-    /// farewell.
+    /// Crashes a machine's kernel. Unsynced data is lost, but no write is torn. Peers get no FIN or reset.
     pub fn os_crash(&self, node: NodeId) {
         self.note(node, "os crash", &[], "");
         self.0.network.power_off(node);
@@ -36,7 +35,7 @@ impl World {
         self.disk(node).showing_losses(Drive::os_crash);
     }
 
-    /// As [`World::power_cut`], `choose` deciding what of the unsynced changes is on the disk.
+    /// Like [`World::power_cut`], but `choose` decides which unsynced changes survive.
     pub fn power_cut_by(&self, node: NodeId, choose: &mut dyn Choose) {
         self.note(node, "power cut", &[], "");
         self.0.network.power_off(node);
@@ -61,7 +60,7 @@ impl World {
         self.0.runtime.restart(machine);
     }
 
-    /// Stops all tasks of a node for a while, as a long garbage collection or SIGSTOP does; its kernel goes on.
+    /// Suspends all tasks of a node, as a long garbage collection or SIGSTOP does. Its kernel keeps running.
     pub fn pause(&self, node: NodeId) {
         self.note(node, "paused", &[], "");
         let (machine, pauses) = self.change(node, |n| {
@@ -72,7 +71,7 @@ impl World {
         self.0.runtime.pause(machine);
     }
 
-    /// Ends one [`World::pause`]; the node goes on when none is left.
+    /// Ends one [`World::pause`]. The node resumes when no pause is left.
     pub fn resume(&self, node: NodeId) {
         let (machine, left) = self.change(node, |n| {
             n.pauses = n.pauses.saturating_sub(1);
@@ -92,7 +91,7 @@ impl World {
         }
     }
 
-    /// What starts a machine's process: [`World::boot`] calls it.
+    /// Sets the function that starts a machine's process. [`World::boot`] calls it.
     pub fn set_program(&self, node: NodeId, program: impl Fn(&World) + Send + Sync + 'static) {
         self.change(node, |n| n.program = Some(Arc::new(program)));
     }
@@ -109,7 +108,7 @@ impl World {
         }
     }
 
-    /// Switches a machine on that is off, and starts its process. Does nothing if it runs or has none.
+    /// Powers on a dead machine and starts its program. Does nothing if the machine is running or has no program.
     pub fn boot(&self, node: NodeId) {
         let program = self.with(node, |n| n.program.clone());
         if let (Some(program), false) = (program, self.is_alive(node)) {
@@ -118,67 +117,68 @@ impl World {
         }
     }
 
-    /// Takes the way to ask a node's process to stop, from its start on.
+    /// Registers the channel through which [`World::ask_to_stop`] signals the node's current process.
     pub fn can_be_stopped(&self, node: NodeId, stop: oneshot::Sender<()>) {
         self.change(node, |n| n.stop = Some(stop));
     }
 
-    /// The broker on this machine serves, and shows its POP state.
+    /// Registers the probe through which checkers read the POP state of this machine's broker.
     pub(crate) fn set_pop_probe(&self, node: NodeId, probe: PopProbe) {
         self.change(node, |n| n.pop_probe = Some(probe));
     }
 
-    /// `None` while no broker serves on this machine.
+    /// The probe for the POP state of this machine's broker, or `None` while no broker serves there.
     pub(crate) fn pop_probe(&self, node: NodeId) -> Option<PopProbe> {
         self.with(node, |n| n.pop_probe.clone())
     }
 
-    /// Asks a process to stop, as SIGTERM does; false if it cannot be asked or was already.
+    /// Asks a process to stop, as SIGTERM does. Returns false if it has no stop channel, or was asked before.
     pub fn ask_to_stop(&self, node: NodeId) -> bool {
         let stop = self.change(node, |n| n.stop.take());
         self.note(node, "asked to stop", &[], "");
         stop.is_some_and(|stop| stop.send(()).is_ok())
     }
 
-    /// True while a process that can be asked to stop is up and was not.
+    /// True while a node's process is alive, is not paused, and has a stop channel that was not used yet.
     pub fn is_serving(&self, node: NodeId) -> bool {
         self.is_up(node) && self.with(node, |n| n.stop.is_some())
     }
 
-    /// The process has stopped as it was asked to.
+    /// Records that a node's process has finished a requested shutdown.
     pub fn stopped(&self, node: NodeId) {
         self.note(node, "stopped", &[], "");
         self.change(node, |n| n.stopped = true);
     }
 
-    /// True once it has.
+    /// True once a node's process has finished a requested shutdown.
     pub fn has_stopped(&self, node: NodeId) -> bool {
         self.with(node, |n| n.stopped)
     }
 
-    /// From now on a node's process may end by itself, or refuse to start: its disk is to blame.
+    /// Allows a node's process to exit by itself, or to fail at its start, because a disk fault is active.
     pub fn excuse(&self, node: NodeId) {
         self.change(node, |n| n.excuses += 1);
     }
 
-    /// Ends one [`World::excuse`]: only the process that has met the fault may still fail of it.
+    /// Ends one [`World::excuse`]. The current process, which may have seen the fault, is still allowed to exit, but
+    /// later ones are not.
     pub fn end_excuse(&self, node: NodeId) {
         let life = self.incarnation(node);
         self.change(node, |n| (n.excuses, n.excused_life) = (n.excuses.saturating_sub(1), Some(life)));
     }
 
-    /// True if a node's process may end by itself.
+    /// True if a disk fault allows a node's process to exit by itself.
     pub fn is_excused(&self, node: NodeId) -> bool {
         let life = self.incarnation(node);
         self.with(node, |n| n.excuses > 0 || n.excused_life == Some(life))
     }
 
-    /// Ends every [`World::excuse`]; true if there was one.
+    /// Ends every [`World::excuse`] of a node, and returns whether there was one.
     pub fn take_excuse(&self, node: NodeId) -> bool {
         self.change(node, |n| std::mem::take(&mut n.excuses) > 0)
     }
 
-    /// Which life of its process a node lives, from 1 on.
+    /// The number of the node's current process: 1 at first, and one more after each restart.
     pub fn incarnation(&self, node: NodeId) -> u64 {
         self.with(node, |n| n.incarnation)
     }

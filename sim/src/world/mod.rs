@@ -1,4 +1,4 @@
-//! A simulated world: machines with a network, disks and clocks, and what befalls them.
+//! A simulated world: machines with their network, disks and clocks, and the means to inject faults into them.
 
 mod current;
 mod links;
@@ -41,11 +41,12 @@ use crate::triggers::Triggers;
 pub struct NodeId(pub u32);
 
 impl NodeId {
-    /// Where scenarios run.
+    /// The pseudo-machine on which a scenario's own code runs.
     pub const WORLD: NodeId = NodeId(0);
 }
 
-/// One life of a process, from its start to its death. Handles hold one and do nothing once it has ended.
+/// A flag that is set while one process is alive. The process's network and disk handles share it, and do nothing once
+/// the process has died.
 #[derive(Clone, Debug)]
 pub struct Life(Arc<AtomicBool>);
 
@@ -61,7 +62,7 @@ impl Life {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// An error once the process is dead.
+    /// Returns an error if the process is dead.
     pub fn check(&self) -> io::Result<()> {
         if self.is_alive() {
             Ok(())
@@ -75,26 +76,26 @@ impl Life {
     }
 }
 
-/// How a world is made.
+/// The options for creating a [`World`].
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// The number that fixes everything.
+    /// The seed of all random streams of the world.
     pub seed: u64,
-    /// Passes each event to the reader of the run.
+    /// Whether each event is sent to the thread that displays the run.
     pub print: bool,
-    /// Planted bugs that are on.
+    /// The planted bugs that are enabled.
     pub canaries: BTreeSet<Canary>,
-    /// How links are; drawn if not given.
+    /// The quality of the network links. With `None`, the seed picks it.
     pub network: Option<Quality>,
-    /// No rare behaviour is forced inside the product.
+    /// Disables the rare but legal behaviour that a run can force inside the product (`Env::buggify`).
     pub no_quirks: bool,
-    /// Thresholds of the product that are small.
+    /// The product's thresholds that are lowered from their production values.
     pub thresholds: Thresholds,
-    /// From this time on all that is random comes from other streams, of this number.
+    /// A time and a branch number. From that time on, the run uses other random streams, which the number selects.
     pub branch: Option<(Duration, u64)>,
 }
 
-/// Numbers below are those of plans.
+/// [`World::next_message`] counts up from here. Lower message numbers are reserved for the sends in plans.
 const FIRST_OTHER_MESSAGE: u64 = 9_000_000;
 
 struct Node {
@@ -105,23 +106,23 @@ struct Node {
     oscillator: Arc<Oscillator>,
     life: Life,
     incarnation: u64,
-    /// How many pauses are on.
+    /// The number of active pauses.
     pauses: u32,
-    /// Starts what runs here.
+    /// Starts the machine's process.
     program: Option<Program>,
-    /// Asks what runs here to stop; there while it can be asked.
+    /// Signals the process to stop. It is `None` once it was used, or if the process has registered none.
     stop: Option<oneshot::Sender<()>>,
-    /// Shows the POP state of the broker that runs here.
+    /// Gives checkers access to the POP state of the machine's broker.
     pop_probe: Option<PopProbe>,
-    /// True once it has stopped as it was asked to.
+    /// True once the process has finished a requested shutdown.
     stopped: bool,
-    /// Faults that are on and allow its process to end or to refuse to start.
+    /// The number of active faults that allow the process to exit by itself, or to fail at its start.
     excuses: u32,
-    /// The life of its process in which the last of them ended.
+    /// The incarnation that was running when the last fault in `excuses` ended. That process may still exit by itself.
     excused_life: Option<u64>,
 }
 
-/// Starts a machine's process anew.
+/// A function that starts a machine's process.
 type Program = Arc<dyn Fn(&World) + Send + Sync>;
 
 struct Shared {
@@ -134,11 +135,11 @@ struct Shared {
     history: History,
     runtime: Handle,
     nodes: Mutex<BTreeMap<NodeId, Node>>,
-    /// What shuts each link, newest last.
+    /// The faults that currently cut or clog each link, newest last.
     disturbed: Mutex<links::Disturbed>,
     breaks: Mutex<links::Breaks>,
     messages: AtomicU64,
-    /// Which data may be destroyed.
+    /// Tracks the good copies of each broker's data, so that no fault destroys the last one.
     atlas: Mutex<Atlas>,
     verdict: Mutex<verdict::Verdict>,
     begun: Mutex<Duration>,
@@ -152,7 +153,7 @@ struct Shared {
 pub struct World(Arc<Shared>);
 
 impl World {
-    /// A world without machines. Call it inside the simulation, once.
+    /// Creates a world without machines. Call it once, inside the simulation.
     pub fn start(options: &Options) -> World {
         let seed = options.seed;
         let agenda = Agenda::start();
@@ -165,7 +166,7 @@ impl World {
         let faults = SimFaults::new(seed, options.canaries.clone(), !options.no_quirks);
         let faults = Arc::new(faults.with_thresholds(options.thresholds.clone()));
         if options.canaries.contains(&Canary::RealEntropy) {
-            // What the audit of replays must find: the schedule depends on the number of the process.
+            // This planted bug makes the schedule depend on the process id, which the determinism audit must detect.
             for _ in 0..std::process::id() % 1_000 {
                 let _ = madsim::rand::random::<u64>();
             }
@@ -198,10 +199,10 @@ impl World {
         world
     }
 
-    /// Lets everything random from now on be another.
+    /// Switches the scheduler, the network and the disks to other random numbers, which `number` selects.
     fn branch(&self, number: u64) {
         self.0.branched.store(true, Ordering::Relaxed);
-        // Few draws would not do: streams that differ by a little run together again.
+        // Skip many numbers: streams that are offset by only a few draws would converge again.
         for _ in 0..10_000 + 7_919 * number {
             let _ = madsim::rand::random::<u64>();
         }
@@ -211,12 +212,13 @@ impl World {
         }
     }
 
-    /// True once the run has left its path. No further fault of the plan strikes then.
+    /// True once the run has branched off the original run. No further fault of the plan strikes then.
     pub(crate) fn has_branched(&self) -> bool {
         self.0.branched.load(Ordering::Relaxed)
     }
 
-    /// From now on faults may name roles, and befall groups with automatic failover. The first call counts.
+    /// Installs the [`Operator`], which resolves roles such as `@master` in faults and injects the faults of replica
+    /// groups. Only the first call has an effect.
     pub(crate) fn set_operator(&self, operator: Arc<dyn Operator>) {
         let _ = self.0.operator.set(operator);
     }
@@ -242,7 +244,7 @@ impl World {
         self.note(NodeId::WORLD, "step", &[], name);
     }
 
-    /// Adds a machine. Its disk is empty, its clock up to half a second wrong.
+    /// Adds a machine with an empty disk, and a clock that is off by up to half a second.
     pub fn add_node(&self, name: &str) -> NodeId {
         let shared = &self.0;
         let node = NodeId(self.nodes().len() as u32 + 1);
@@ -281,7 +283,7 @@ impl World {
         node
     }
 
-    /// The doors of a node's present incarnation.
+    /// Builds the [`Env`] (clock, network, disk, random numbers and bucket) of a node's current process.
     pub fn env(&self, node: NodeId) -> Env {
         let shared = &self.0;
         self.with(node, |n| {
@@ -306,7 +308,7 @@ impl World {
         self.0.runtime.get_node(machine).expect("every node has a machine").spawn(future.boxed())
     }
 
-    /// The same for a task that is not `Send`, which `start` makes on that node.
+    /// Like [`World::spawn`], for a future that is not `Send`. `start` creates the future on that node.
     pub(crate) fn spawn_local<F: Future<Output = ()> + 'static>(
         &self,
         node: NodeId,
@@ -321,13 +323,14 @@ impl World {
         self.oscillator(node).pass(millis);
     }
 
-    /// Sets a node's wall clock, as a wrong time server does. Its processes can tell that no time has passed.
+    /// Steps a node's wall clock, as a wrong time server does. Its steady clock does not move, so a process can detect
+    /// the step.
     pub fn step_clock(&self, node: NodeId, millis: i64) {
         self.note(node, "clock shifted", &[millis as u64], "stepped");
         self.oscillator(node).shift(millis);
     }
 
-    /// A node's clock and its faults.
+    /// A node's hardware clock, through which clock faults are injected.
     pub fn oscillator(&self, node: NodeId) -> Arc<Oscillator> {
         self.with(node, |n| n.oscillator.clone())
     }
@@ -337,17 +340,16 @@ impl World {
         self.with(node, |n| n.life.is_alive())
     }
 
-    /// The machine of a name.
+    /// Finds a machine by its name.
     pub fn find(&self, name: &str) -> Option<NodeId> {
         self.nodes().iter().find(|(_, node)| node.name == name).map(|(id, _)| *id)
     }
 
-    /// All machines.
     pub fn nodes_by_name(&self) -> BTreeMap<String, NodeId> {
         self.nodes().iter().map(|(id, node)| (node.name.clone(), *id)).collect()
     }
 
-    /// Does something when this much time has passed. It runs on no machine, and must not block.
+    /// Calls `work` after `duration`. The callback runs on no machine, and must not block.
     pub fn later(&self, duration: Duration, work: impl FnOnce(&World) + Send + 'static) {
         let world = self.clone();
         self.0.agenda.at(self.now() + duration, move || work(&world));
@@ -358,7 +360,7 @@ impl World {
         self.with(node, |n| n.life.is_alive() && n.pauses == 0)
     }
 
-    /// The network and its faults.
+    /// The simulated network, through which network faults are injected.
     pub fn network(&self) -> &Network {
         &self.0.network
     }
@@ -367,42 +369,40 @@ impl World {
         &self.0.bucket
     }
 
-    /// A node's disk and its faults.
+    /// A node's simulated drive, through which disk faults are injected.
     pub fn disk(&self, node: NodeId) -> Arc<Drive> {
         self.with(node, |n| n.drive.clone())
     }
 
-    /// Whether any disk has changed or lost what was synced. Slaves may have copies of that.
+    /// Whether any disk has corrupted or lost synced data. Slaves may have replicated the corruption.
     pub fn has_spoiled_data(&self) -> bool {
         self.nodes().values().any(|node| node.drive.is_spoiled())
     }
 
-    /// A node's name.
     pub fn name(&self, node: NodeId) -> String {
         self.with(node, |n| n.name.clone())
     }
 
-    /// A node's address.
     pub fn ip(&self, node: NodeId) -> Ipv4Addr {
         self.with(node, |n| n.ip)
     }
 
-    /// What clients did and saw.
+    /// The history of the clients' operations and their results.
     pub fn history(&self) -> &History {
         &self.0.history
     }
 
-    /// Asks or tells who has which data.
+    /// Calls `f` with the [`Atlas`], which tracks the machines that have a good copy of each broker's data.
     pub fn with_atlas<T>(&self, f: impl FnOnce(&mut Atlas) -> T) -> T {
         f(&mut self.0.atlas.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// A number for a message that no other has.
+    /// Allocates a unique message number.
     pub fn next_message(&self) -> u64 {
         self.0.messages.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// Notes that the workload begins: the times of plans count from here.
+    /// Records that the workload begins now. The times in plans are relative to this moment.
     pub fn begun(&self) {
         *self.0.begun.lock().unwrap_or_else(PoisonError::into_inner) = self.now();
     }
@@ -412,7 +412,8 @@ impl World {
         *self.0.begun.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Starts a task that no fault reaches.
+    /// Spawns a task on the caller's machine. From a scenario's own code that is the world itself, which no fault
+    /// affects.
     pub fn spawn_here(&self, future: impl Future<Output = ()> + Send + 'static) {
         madsim::task::spawn(future.boxed());
     }
@@ -427,7 +428,7 @@ impl World {
         self.0.agenda.now()
     }
 
-    /// Waits.
+    /// Sleeps in simulated time, unaffected by any machine's clock.
     pub fn sleep(&self, duration: Duration) -> Sleep {
         self.0.agenda.sleep(duration)
     }
@@ -437,17 +438,17 @@ impl World {
         self.0.trace.note(node, what, numbers, words);
     }
 
-    /// What `pick` takes from the events of a machine so far.
+    /// Maps a machine's events so far with `pick`, and returns the results that are `Some`.
     pub fn noted<T>(&self, node: NodeId, mut pick: impl FnMut(&Noted) -> Option<T>) -> Vec<T> {
         self.0.trace.collect(|noted| if noted.node == node { pick(noted) } else { None })
     }
 
-    /// What a machine's process holds now.
+    /// Counts the dead sockets and deleted files that a machine's process still holds open.
     pub fn holdings(&self, node: NodeId) -> Holdings {
         Holdings { dead_sockets: self.network().dead_sockets(node), removed_files: self.disk(node).removed_but_open() }
     }
 
-    /// Everything noted so far, handed over at the end of a run.
+    /// Takes all recorded events, at the end of a run.
     pub fn take_recording(&self) -> Recording {
         self.0.trace.take_recording()
     }

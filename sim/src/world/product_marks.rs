@@ -1,4 +1,5 @@
-//! Makes the product's marks events of the machine that reached them, so that traces show them and faults can aim at them.
+//! Records each coverage mark that the product reaches as an event of its machine, so that traces show it and it can
+//! trigger faults.
 
 use std::cell::RefCell;
 use std::sync::{Arc, Weak};
@@ -7,7 +8,8 @@ use super::current_machine;
 use crate::trace::Trace;
 
 thread_local! {
-    /// A simulation runs on one thread, and the product's listener is a plain function.
+    /// The trace of the current run. It is a thread-local because the product's listener for marks is a plain function,
+    /// and a simulation runs on one thread.
     static TRACE: RefCell<Weak<Trace>> = RefCell::default();
 }
 

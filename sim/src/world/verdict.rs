@@ -1,4 +1,4 @@
-//! The first broken promise of a run.
+//! Records the first violation of a run.
 
 use std::future::poll_fn;
 use std::sync::{MutexGuard, PoisonError};
@@ -7,17 +7,17 @@ use std::task::{Poll, Waker};
 use super::{NodeId, World};
 use crate::checkers::Violation;
 
-/// The first broken promise, and who waits for it.
+/// The first violation of a run, and the task that waits for it.
 #[derive(Default)]
 pub(super) struct Verdict {
     pub(super) violation: Option<Violation>,
-    /// One that counts only if the story finds no other.
+    /// A secondary violation, which is reported only if the scenario finds no other.
     pub(super) lesser: Option<Violation>,
     pub(super) waker: Option<Waker>,
 }
 
 impl World {
-    /// Reports a broken promise from anywhere in the run; the first one counts, and ends the run.
+    /// Reports a violation from anywhere in the run. The first one is kept, and ends the run.
     pub fn violated(&self, violation: Violation) {
         self.note(NodeId::WORLD, "violated", &[], &violation.to_string());
         let mut verdict = self.verdict();
@@ -27,17 +27,18 @@ impl World {
         }
     }
 
-    /// Reports a broken promise that is likely to follow from another, which would tell more: the last look comes back to it.
+    /// Reports a violation that is probably the consequence of another, more informative one. The run's final checks
+    /// raise it if no other was found.
     pub fn violated_too(&self, violation: Violation) {
         self.verdict().lesser.get_or_insert(violation);
     }
 
-    /// The first that was reported by [`World::violated_too`].
+    /// The first violation that [`World::violated_too`] has recorded.
     pub fn lesser_violation(&self) -> Option<Violation> {
         self.verdict().lesser.clone()
     }
 
-    /// Completes with the first broken promise.
+    /// Waits for the first violation.
     pub async fn first_violation(&self) -> Violation {
         poll_fn(|cx| {
             let mut verdict = self.verdict();
@@ -47,7 +48,7 @@ impl World {
         .await
     }
 
-    /// The first broken promise that was reported.
+    /// The first violation that was reported, if any.
     pub fn violation(&self) -> Option<Violation> {
         self.verdict().violation.clone()
     }

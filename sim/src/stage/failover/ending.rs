@@ -1,4 +1,5 @@
-//! The end of a run: faults end, the groups must recover in time, and the history is judged.
+//! The end of a run with failover: the faults heal, the replica groups must recover in time, and the history is
+//! checked.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -23,18 +24,20 @@ use crate::workload::Workload;
 use crate::world::NodeId;
 use crate::{faults, sometimes, triggers};
 
-/// A group that is whole is watched this long for another election. It is longer than a time-out.
+/// How long a recovered replica group is watched for another election. This is longer than a heartbeat timeout.
 const QUIET: Duration = Duration::from_millis(2_500);
-/// An operator looks for this long at a group that awaits a lost member, and then forces an election.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// A consumer's pull at a lost master takes 8 s to fail, and a delayed message waits up to 30 s.
+/// How long the simulated operator waits before forcing an election in a replica group that waits for a lost member.
+const FORCE_DELAY: Duration = Duration::from_secs(5);
+/// The time for consumers to receive all messages. A pull at a lost master takes 8 s to fail, and a delayed message
+/// waits up to 30 s.
 const DELIVERY: Duration = Duration::from_secs(60);
 const READINGS_MAX: u32 = 3;
-/// After so many orders to force an election, a group that still takes no sends is a finding.
+/// The limit of forced elections. A replica group that still accepts no sends after them is a violation.
 const FORCES_MAX: u32 = 5;
 
 impl Stage {
-    /// Waits for the end of the plan's faults and sends, and heals the world. Then all groups must take sends and become whole.
+    /// Waits for the end of the plan's faults and sends, and heals the world. Then every replica group must accept
+    /// sends, and have all its members in sync.
     pub(in crate::stage) async fn heal_with_failover(&self, workload: &Workload, lasting: &[faults::Fault]) -> Verdict {
         let world = &self.world;
         let plan = &self.plan;
@@ -56,7 +59,7 @@ impl Stage {
         Ok(())
     }
 
-    /// INV-FO-10, counted from now.
+    /// Checks INV-FO-10: within [`RECOVERY`] from now, every replica group accepts sends and elections stop.
     async fn recover(&self) -> Verdict {
         let world = &self.world;
         let mut deadline = world.now() + RECOVERY;
@@ -77,7 +80,8 @@ impl Stage {
         }
     }
 
-    /// Returns the deadline, which begins anew if an operator had to step in.
+    /// Sends to a replica group until a send succeeds, which must happen by `deadline`. Returns the deadline, which
+    /// restarts if an operator had to intervene.
     async fn takes_sends(&self, broker: usize, mut deadline: Duration) -> Result<Duration, Violation> {
         let world = &self.world;
         let name = broker_name(broker);
@@ -90,7 +94,7 @@ impl Stage {
                 return Ok(deadline);
             }
             let group = self.group(broker);
-            let may_force = forces < FORCES_MAX && world.now() + RECOVERY > deadline + PATIENCE;
+            let may_force = forces < FORCES_MAX && world.now() + RECOVERY > deadline + FORCE_DELAY;
             if faults::restart_after_failed_write_backs(world) {
                 deadline = world.now() + RECOVERY;
             } else if may_force && group.as_ref().is_some_and(|it| self.needs_force(it)) {
@@ -106,7 +110,8 @@ impl Stage {
         }
     }
 
-    /// No trusted member is left, and the election would wait for one that is gone for good.
+    /// Whether only a forced election can give the replica group a master: no electable member is left, and the
+    /// controllers would wait for one that is gone for good.
     pub(super) fn needs_force(&self, group: &Group) -> bool {
         let there: Vec<u64> = group.set.iter().copied().filter(|id| !self.is_gone(group, *id)).collect();
         let is_enough = there.len() == group.set.len() || self.plan.is_sync_flush() && there.len() >= 2;
@@ -118,7 +123,7 @@ impl Stage {
         let world = &self.world;
         let plan = &self.plan;
         self.routes_name_masters().await?;
-        // What is missing after that is for the checkers to name.
+        // Ignore a timeout here: the checkers below report which messages are missing.
         let _ = self.wait(DELIVERY, LIVELY, || self.all_is_consumed()).await;
         self.empty_learner_of_a_lost_log();
         let logs = || (0..self.members.len()).try_for_each(|broker| self.logs_are_equal(broker));
@@ -150,8 +155,8 @@ impl Stage {
         }
     }
 
-    /// If all other members have lost the log from its first record on, a learner keeps the only copy and follows nobody
-    /// (INV-HA-6). The operator then starts it on an empty folder.
+    /// If all other members have lost the log from its first record on, a learner keeps the only copy and refuses to
+    /// follow any master (INV-HA-6). In that case, this restarts the learner on an empty disk, as an operator would.
     fn empty_learner_of_a_lost_log(&self) {
         let has_learner = self.plan.failover.as_ref().is_some_and(|layout| layout.learner);
         let Some(&learner) = self.members[0].last().filter(|_| has_learner) else { return };
@@ -166,8 +171,8 @@ impl Stage {
         }
     }
 
-    /// Reads all queues, and again if consumers got something meanwhile: a send that a partition has held back can arrive
-    /// long after its producer gave up. Returns when the last reading began.
+    /// Reads all queues, and repeats that if consumers received something meanwhile: a send that a partition delayed
+    /// can arrive long after its producer timed out. Returns the time at which the last pass began.
     async fn read_back(&self) -> Duration {
         let mut readings = 0;
         loop {
@@ -216,7 +221,7 @@ impl Stage {
         self.members[broker].iter().filter_map(last_at).any(|record| record.has_expired(now, &self.clients.config))
     }
 
-    /// Every NameServer comes to name each broker's master, and no other member in its place.
+    /// Waits until every NameServer's route lists each replica group's elected master as broker id 0.
     pub(crate) async fn routes_name_masters(&self) -> Verdict {
         let world = &self.world;
         let deadline = self.world.now() + RECOVERY;

@@ -21,31 +21,31 @@ use crate::security;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
-/// A NameServer's folder. Its controller's files are in `controller/` below it.
+/// A NameServer's data folder. The files of its controller are in the subfolder `controller/`.
 pub const NAMESERVER_DATA: &str = "/data/nameserver";
 
-/// What each machine runs at its next start, and what runs now.
+/// The configuration for each machine's next start, and the brokers that run now.
 #[derive(Default)]
 pub struct Machines {
     /// The machines that run a NameServer, each with its `--peers`. An empty list means no controller.
     pub peers: BTreeMap<NodeId, Vec<String>>,
-    /// The members that have `--failover`.
+    /// The members that start with `--failover`.
     pub flagged: BTreeSet<NodeId>,
     /// The members that start without `mappedFileSizeCommitLog`.
     pub without_segment_size: BTreeSet<NodeId>,
-    /// The brokers that were started, each with the life of its process.
+    /// The brokers that were started, each with the incarnation number of its process.
     pub(crate) brokers: BTreeMap<NodeId, (u64, Weak<BrokerHandle>)>,
 }
 
 impl Stage {
-    /// Gives a machine its program, and runs it.
+    /// Installs a machine's program (NameServer, broker or both), and starts it.
     pub fn launch(&self, node: NodeId) {
         let stage = self.clone();
         self.world.set_program(node, move |_| stage.run(node));
         self.world.run_program(node);
     }
 
-    /// The broker that runs on a machine and was not asked to stop. Do not keep it over an `await`.
+    /// The broker that runs on a machine, unless it was asked to stop. Do not hold the handle across an `await`.
     pub fn broker(&self, node: NodeId) -> Option<Arc<BrokerHandle>> {
         let (life, broker) = self.machines().brokers.get(&node)?.clone();
         broker.upgrade().filter(|_| self.world.is_alive(node) && self.world.incarnation(node) == life)
@@ -56,7 +56,8 @@ impl Stage {
         let world = &self.world;
         let config = self.config_of(node);
         let member = config.map(|config| {
-            // Any member may truncate its log, which the tap allows a slave only.
+            // With failover any member may truncate its log. The disk's ledger allows that only for slaves, so declare
+            // each as one.
             let mut tapped = config.clone();
             tapped.broker_role = BrokerRole::Slave;
             (crate::ledger::watch(world, node, &tapped), config)
@@ -71,7 +72,7 @@ impl Stage {
         });
     }
 
-    /// As `metaq up`: the NameServer starts first and stops last.
+    /// Runs a machine's servers as `metaq up` does: the NameServer starts first and stops last.
     async fn serve(&self, node: NodeId, member: Option<(Env, BrokerConfig)>, stop: oneshot::Receiver<()>) -> Verdict {
         let peers = self.machines().peers.get(&node).cloned();
         let nameserver = match peers {
@@ -94,7 +95,8 @@ impl Stage {
             controller.set("controllerPeers", &peers.join(";"))?;
             self.layout().controllers.iter().try_for_each(|(key, value)| controller.set(key, value))?;
         }
-        // Not the member's `Env`: both would draw the same numbers.
+        // Give the controller a separate random stream, or it would draw the same numbers as the broker on this
+        // machine.
         let mut env = self.world.env(node);
         let purpose = format!("controller {} {}", node.0, self.world.incarnation(node));
         env.rng = Arc::new(crate::random::SimRng::new(self.world.random(&purpose)));
@@ -135,7 +137,7 @@ impl Stage {
         running.stop(STOP_LIMIT).await.map_err(failed("a broker stops cleanly"))
     }
 
-    /// `None` for a machine that is no member.
+    /// The broker configuration of a machine, or `None` if it runs no broker.
     fn config_of(&self, node: NodeId) -> Option<BrokerConfig> {
         let broker = self.broker_of(node)?;
         let mut config = self.clients.config_of(broker);

@@ -1,4 +1,4 @@
-//! The layout in which controllers elect the masters, and what a run sees of their decisions.
+//! Runs a cluster with automatic failover, and tracks the decisions of its controllers.
 
 pub(crate) mod checkers;
 mod ending;
@@ -27,33 +27,36 @@ use crate::plan::{Layout, Plan, Quality};
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 
-/// How often the stage looks at the members.
+/// The interval at which the members' states are polled.
 pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// For the first election, and for a group to become whole after faults.
+/// The time limit for the first election, and for a replica group to have a master and all members in sync after
+/// faults.
 pub const WHOLE_WITHIN: Duration = Duration::from_secs(30);
 
-/// What faults can wait for with [`crate::triggers::Moment::Step`].
+/// The names of failover events that can trigger a fault, through [`crate::triggers::Moment::Step`].
 pub mod steps {
-    /// The first controller applies an election.
+    /// An election is applied, by the first controller to do so.
     pub const ELECTED: &str = "a master is elected";
-    /// It applies a smaller in-sync set.
+    /// A controller applies a change that removes a member from the in-sync set.
     pub const SHRUNK: &str = "the set shrinks";
-    /// It applies a set with another trusted member.
+    /// A controller applies a change that adds a trusted (electable) member to the in-sync set.
     pub const EXPANDED: &str = "the set expands";
-    /// It applies a member's start.
+    /// A controller applies a change that records a new start of a member.
     pub const STARTED: &str = "a start is committed";
-    /// A controller grants a vote. `@here` is its machine.
+    /// A controller grants a Raft vote. In the triggered fault, the role `@here` is that controller's machine.
     pub const VOTED: &str = "a controller votes";
-    /// A controller confirms new entries to the leader. `@here` is its machine.
+    /// A controller acknowledges new Raft entries to the leader. In the triggered fault, the role `@here` is that
+    /// controller's machine.
     pub const STORED: &str = "a controller stores entries";
 }
 
-/// A stage's state of elections. Without controllers it stays empty.
+/// The failover state of a [`Stage`]. It stays empty in a run without controllers.
 #[derive(Default)]
 pub(super) struct State {
     machines: Mutex<Machines>,
     watch: Mutex<Watch>,
-    /// Faults of several steps that are under way, and the turn of those that restart everything.
+    /// The number of multi-step faults in progress, such as rolling restarts. `turn` serializes those that restart all
+    /// servers.
     procedures: AtomicUsize,
     turn: tokio::sync::Mutex<()>,
 }
@@ -65,7 +68,7 @@ impl State {
 }
 
 impl Stage {
-    /// Starts all servers, waits until each group is whole, and makes the topic.
+    /// Starts all servers, waits until each replica group has a master and all members in sync, and creates the topic.
     pub(super) async fn start_with_failover(world: &World, plan: &Arc<Plan>) -> Result<Stage, Violation> {
         let stage = Stage::new(world, plan);
         stage.watch().is_calm = plan.network == Quality::Lan;
@@ -79,7 +82,7 @@ impl Stage {
         Ok(stage)
     }
 
-    /// The machines and the checkers. No server runs yet.
+    /// Creates the machines and starts the checkers. No server runs yet.
     pub(crate) fn new(world: &World, plan: &Arc<Plan>) -> Stage {
         let machine = |name: &String| world.find(name).unwrap_or_else(|| world.add_node(name));
         let members: Vec<Vec<NodeId>> =
@@ -97,28 +100,29 @@ impl Stage {
         stage
     }
 
-    /// The newest version of a broker's group that a controller has applied.
+    /// The newest version of a replica group's state that any controller has applied.
     pub fn group(&self, broker: usize) -> Option<Arc<Group>> {
         self.watch().groups[broker].newest.clone()
     }
 
-    /// The machine that won a broker's last election, also if it has died since.
+    /// The machine that won a replica group's last election, even if it has died since.
     pub fn master(&self, broker: usize) -> Option<NodeId> {
         let group = self.group(broker)?;
         self.machine_of(&group, group.elected)
     }
 
-    /// Elections since [`Stage::begin`].
+    /// The number of elections since [`Stage::begin`].
     pub fn elections(&self) -> u64 {
         self.watch().elections
     }
 
-    /// What elections were allowed to lose so far.
+    /// The records whose loss in an election is allowed, so far.
     pub fn losses(&self) -> Arc<Losses> {
         self.watch().losses.clone()
     }
 
-    /// The messages that have had the offset of a lost record. A pulling consumer may have been beyond it already.
+    /// The messages that were stored at the queue offset of a lost record. A pull consumer may already have been past
+    /// that offset.
     pub fn at_lost_offsets(&self) -> BTreeSet<Message> {
         let losses = self.losses();
         let mut messages = BTreeSet::new();
@@ -132,7 +136,8 @@ impl Stage {
         messages
     }
 
-    /// At which broker and when a master went by a clock that was days ahead. The present one may not have been seen yet.
+    /// The replica groups and periods in which a master used a clock that was days ahead. The current master is
+    /// included even if no poll has seen it yet.
     pub(crate) fn wrong_clocks(&self) -> Vec<(usize, Range<Duration>)> {
         let now = self.world.now();
         let seen = self.watch().terms.of_wrong_clocks(|node, at| faults::went_days_ahead(&self.world, node, at));
@@ -140,18 +145,18 @@ impl Stage {
         seen.into_iter().chain((0..self.members.len()).filter(is_wrong).map(|broker| (broker, now..now))).collect()
     }
 
-    /// What a running member says of itself.
+    /// The failover status that a running member reports.
     pub fn status(&self, node: NodeId) -> Option<FailoverStatus> {
         self.broker(node)?.failover_status()
     }
 
-    /// What the machines run. A change holds from a machine's next start on.
+    /// The configuration of the machines. A change takes effect at a machine's next start.
     pub fn machines(&self) -> MutexGuard<'_, Machines> {
         self.failover.machines.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until every living member is trusted or follows as a learner, and each group's master takes sends.
-    /// Meanwhile an operator restarts members that hear of a failed write-back.
+    /// Waits until each replica group has a master, and every running member is a trusted member of the in-sync set or
+    /// a learner. Meanwhile, members that report a failed write-back are restarted, as an operator would do.
     pub async fn become_whole(&self) -> Verdict {
         let are_whole = || {
             faults::restart_after_failed_write_backs(&self.world);
@@ -184,13 +189,13 @@ impl Stage {
         has_master.then_some(()).ok_or_else(|| "no member is the master".to_owned())
     }
 
-    /// Whether a member's machine is dead, or another store has taken its place there.
+    /// Whether a member's machine is dead, or runs with another store and so under another member id.
     pub(crate) fn is_gone(&self, group: &Group, id: u64) -> bool {
         let is_replaced = |node| self.status(node).and_then(|status| status.standing.id).is_some_and(|own| own != id);
         self.machine_of(group, id).is_none_or(|node| !self.world.is_alive(node) || is_replaced(node))
     }
 
-    /// A version of a group in words.
+    /// Formats a replica group's state for traces and findings.
     pub(crate) fn describe(&self, group: &Group) -> String {
         let name = |id: u64| {
             let machine = self.machine_of(group, id).map_or("?".to_owned(), |node| self.world.name(node));

@@ -1,4 +1,5 @@
-//! Who has which role, and the faults that only a group with automatic failover knows.
+//! Resolves roles such as `@master` to machines, and injects the faults and operator actions that are specific to
+//! automatic failover.
 
 use std::future::Future;
 use std::path::Path;
@@ -74,7 +75,8 @@ impl Operator for Stage {
         }
     }
 
-    /// One machine of a run may, and without failover no master.
+    /// Whether a fault may destroy synced data on `node`. This is allowed on only one machine per run, and without
+    /// failover never on a master.
     fn may_damage(&self, node: NodeId, fate: DiskFate) -> bool {
         let Some(broker) = self.broker_of(node) else { return false };
         let is_possible = match fate {
@@ -93,7 +95,8 @@ impl Operator for Stage {
 }
 
 impl Stage {
-    /// Sends an order to one controller after the other until one carries it out, for `limit` at most.
+    /// Sends an operator's order to the controllers in turn, until one executes it. Returns false if none has after
+    /// `limit`.
     pub async fn order(&self, order: &Order, limit: Duration) -> bool {
         let world = &self.world;
         let deadline = self.world.now() + limit;
@@ -113,7 +116,8 @@ impl Stage {
         }
     }
 
-    /// SIGTERM, a power cut once the process has ended, and a start after `down`. Another fault may overtake it.
+    /// Stops a machine with SIGTERM, cuts its power once the process has exited, and starts it after `down`. The
+    /// restart is abandoned if another fault kills the process first.
     pub async fn restart(&self, node: NodeId, down: Duration) -> Verdict {
         if self.switch_off(node).await? {
             self.world.sleep(down).await;
@@ -122,7 +126,8 @@ impl Stage {
         Ok(())
     }
 
-    /// SIGTERM, and a power cut once the process has ended. `false` if another fault has overtaken it.
+    /// Stops a machine with SIGTERM, and cuts its power once the process has exited. Returns `false` if another fault
+    /// stopped or killed the process first.
     pub(crate) async fn switch_off(&self, node: NodeId) -> Result<bool, Violation> {
         let world = &self.world;
         let life = self.world.incarnation(node);
@@ -149,7 +154,7 @@ impl Stage {
             Some((*node, status.epochs.up_to(metaq::proto::PhysicalOffset(status.end))))
         };
         let logs: Vec<(NodeId, Lineage)> = self.members[broker].iter().filter_map(log).collect();
-        // Of equal logs, that of a member of the set: another may lack the tables.
+        // Among equal logs, prefer a member of the in-sync set: any other may have stale topics and offsets.
         let set = self.group(broker).map(|group| group.set.clone()).unwrap_or_default();
         let is_in_set =
             |node| self.status(node).and_then(|status| status.standing.id).is_some_and(|id| set.contains(&id));
@@ -162,7 +167,8 @@ impl Stage {
     pub(crate) async fn promote(&self, node: NodeId, force: bool) {
         let id = self.status(node).and_then(|status| status.standing.id);
         let Some((broker, id)) = self.broker_of(node).zip(id) else { return };
-        // The order may be carried out after its sender has given up, so the licence lasts until it is used.
+        // The order may be executed after the request has timed out, so the checker allows this forced election until
+        // it happens.
         if force {
             self.watch().groups[broker].forced.insert(id);
         }
@@ -171,7 +177,8 @@ impl Stage {
         sometimes!(is_done && !force, "an operator switched the master");
     }
 
-    /// The other members: trusted ones, the rest of the set, those outside of it.
+    /// The members other than the master and a learner. Trusted ones come first, then the rest of the in-sync set, then
+    /// those outside it.
     fn slaves(&self, broker: usize) -> Option<Vec<NodeId>> {
         let master = self.holder(role::MASTER, broker);
         let others = self.members.get(broker)?.iter().filter(|node| Some(**node) != master && !self.is_learner(**node));
@@ -211,7 +218,8 @@ impl Stage {
         let _turn = self.failover.turn.lock().await;
         for node in self.servers() {
             let whole = self.become_whole().await;
-            // Other faults have left a group to the operator, who forces an election when they have ended.
+            // Abandon the rolling restart if other faults have left a replica group that needs a forced election, which
+            // comes only after all faults.
             if (0..self.members.len()).filter_map(|broker| self.group(broker)).any(|group| self.needs_force(&group)) {
                 return Ok(());
             }

@@ -1,4 +1,4 @@
-//! When each master served, and whether it went by a wrong clock.
+//! Tracks when each master served, to find the periods in which a master had a wrong clock.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -22,8 +22,8 @@ impl Terms {
         self.0.entry((broker, epoch)).or_insert(Term { seen: now..now, master }).seen.end = now;
     }
 
-    /// Where and when a process with a wrong clock was the master. `is_wrong` judges the process that ran on a node at a time.
-    /// Such a master hands over once the controllers overrule its clock.
+    /// Returns the replica groups and periods in which the master had a wrong clock. `is_wrong` says whether the
+    /// process on a node had one at a given time. Such a master hands over once the controllers overrule its clock.
     pub fn of_wrong_clocks(&self, is_wrong: impl Fn(NodeId, Duration) -> bool) -> Vec<(usize, Range<Duration>)> {
         let widened = |seen: &Range<Duration>| seen.start.saturating_sub(LOOK_EVERY)..seen.end + LOOK_EVERY;
         let wrong = self.0.iter().filter(|(_, term)| is_wrong(term.master, term.seen.end));

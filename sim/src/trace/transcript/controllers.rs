@@ -1,4 +1,4 @@
-//! The bodies of Raft frames and of the other requests to controllers. An excerpt would show only their long ids.
+//! Formats the bodies of Raft frames and other requests to controllers. A plain excerpt would show only their long ids.
 
 use metaq::proto::remoting::own_request::{
     CHANGE_CONTROLLERS, CHANGE_GROUP, CONTROLLER_HEARTBEAT, CONTROLLER_RAFT, GET_CONTROLLERS, ORDER_GROUP,
@@ -7,13 +7,14 @@ use serde_json::Value;
 
 const REQUESTS: [i32; 6] =
     [CONTROLLER_RAFT, CONTROLLER_HEARTBEAT, CHANGE_GROUP, ORDER_GROUP, GET_CONTROLLERS, CHANGE_CONTROLLERS];
-/// Fields that repeat what the line's machines or the plan say.
+/// The JSON fields that are not shown, because the trace line's machines or the plan already give their values.
 const HIDDEN: [&str; 5] = ["cluster", "controllers", "members", "peers", "waitMs"];
-/// Larger numbers are random ids. Their last digits tell them apart.
+/// Numbers from this one on are random ids, of which only the last digits are shown.
 const ID_MIN: u64 = 10_000_000_000_000;
 const ITEMS_SHOWN: usize = 5;
 
-/// The body of a request with this code or of its response; `None` if it is none of the controllers'.
+/// Formats the body of a request with this code, or of its response. Returns `None` if it is not a request to a
+/// controller.
 pub(super) fn describe(code: i32, body: &[u8]) -> Option<String> {
     let body: Value = REQUESTS.contains(&code).then(|| serde_json::from_slice(body).ok())??;
     Some(compact(body.pointer("/call/to/message").unwrap_or(&body)))

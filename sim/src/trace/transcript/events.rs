@@ -1,4 +1,4 @@
-//! The words for each event that a run notes.
+//! Formats each recorded event as text.
 
 use super::storage::short;
 use super::Kind::{self, Client, Disk, Fault, Net, Other};
@@ -8,7 +8,8 @@ use crate::history::Message;
 use crate::trace::Noted;
 use crate::world::NodeId;
 
-/// Event, kind and template. Each placeholder but `{words}` and `{paths}` takes the event's next number.
+/// The name, kind and text template of each event. Each placeholder but `{words}`, `{aside}`, `{state}`, `{paths}` and
+/// `{fault}` takes the event's next number.
 const EVENTS: &[(&str, Kind, &str)] = &[
     ("sending", Client, "sending {message}"),
     ("acknowledged", Client, "acknowledged {message} at offset {n} of {words}"),
@@ -102,7 +103,7 @@ fn row(what: &str) -> Option<(Kind, &'static str)> {
 }
 
 pub(super) fn kind_of(event: &Noted) -> Kind {
-    // Healing gives every disk its full size again, whether or not a fault had shrunk it.
+    // Healing resets every disk to its full size, whether or not a fault had shrunk it, so this event is not a fault.
     if event.what == "disk capacity" && event.numbers.first() == Some(&DriveSettings::SSD.capacity) {
         return Disk;
     }
@@ -114,7 +115,7 @@ pub(super) fn kind_of(event: &Noted) -> Kind {
     }
 }
 
-/// The kind and the text of an event. One without a template is its name, numbers and words.
+/// Returns the kind and the text of an event. An event without a template is shown as its name and arguments.
 pub(super) fn describe(event: &Noted, known: &Transcript) -> (Kind, String) {
     let mut numbers = event.numbers.iter().copied();
     let template = row(event.what).map(|(_, template)| template);
@@ -159,7 +160,8 @@ fn value(placeholder: &str, number: u64, node: NodeId, known: &Transcript) -> St
     }
 }
 
-/// The messages that an event names: by its first number if it is a client's, or as `#10017` in its words.
+/// The messages that an event is about: its first number if its template has `{message}`, or else each `#10017` in its
+/// text.
 pub(crate) fn messages_of(event: &Noted) -> Vec<Message> {
     if !event.numbers.is_empty() && row(event.what).is_some_and(|(_, template)| template.contains("{message}")) {
         return vec![event.numbers[0]];

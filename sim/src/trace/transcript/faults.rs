@@ -1,4 +1,4 @@
-//! Faults as sentences, and the list of a run's faults, whether its plan or its scenario's code injected them.
+//! Formats faults as sentences, and lists the faults of a run, whether its plan or its scenario's code injected them.
 
 use std::time::Duration;
 
@@ -8,7 +8,8 @@ use super::{events, fill, remoting, span, Kind};
 use crate::faults::Fault;
 use crate::trace::{Noted, Recording};
 
-/// The sentence of each kind of fault. Placeholders are its fields; `{amount}` is also a second, unnamed field.
+/// The text template of each kind of fault. Placeholders name the fault's fields. `{amount}` can also be a second,
+/// unnamed field.
 const SENTENCES: &[(&str, &str)] = &[
     ("kill", "{machine} is killed and stays down for {down_us}"),
     ("power_cut", "{machine} loses power for {down_us}"),
@@ -103,7 +104,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("move_out", "back to promotion by hand; each member in turn is down for {down_us}"),
 ];
 
-/// The kind and the fields of a fault in its JSON form.
+/// Parses a fault's JSON into the name of its kind and its fields.
 fn parts(json: &str) -> Option<(String, Map<String, Value>)> {
     let (kind, value) = serde_json::from_str::<Map<String, Value>>(json).ok()?.into_iter().next()?;
     let mut fields = Map::new();
@@ -116,7 +117,7 @@ fn parts(json: &str) -> Option<(String, Map<String, Value>)> {
     Some((kind, fields))
 }
 
-/// The sentence for a fault in its JSON form. A kind without one lists its fields.
+/// Formats a fault's JSON as a sentence. A kind of fault without a template is shown as a list of its fields.
 pub(super) fn sentence(json: &str) -> String {
     let Some((kind, fields)) = parts(json) else { return format!("fault {json}") };
     let text = match SENTENCES.iter().find(|(name, _)| *name == kind) {
@@ -139,7 +140,7 @@ fn spell(name: &str, value: &Value) -> String {
     }
 }
 
-/// The kind of a fault in its JSON form, how long it lasts, and the machines that it names.
+/// Parses a fault's JSON into the name of its kind, its duration and the machines that it names.
 pub(crate) fn lasts_and_machines(json: &str) -> Option<(String, Duration, Vec<String>)> {
     let (kind, fields) = parts(json)?;
     let values = fields.values().flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
@@ -150,22 +151,24 @@ pub(crate) fn lasts_and_machines(json: &str) -> Option<(String, Duration, Vec<St
 /// A fault that struck in a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Strike {
-    /// Its place among the run's events.
+    /// The index of the fault's first event in the recording.
     pub(crate) index: usize,
     pub(crate) at: Duration,
     pub(crate) until: Duration,
     pub(crate) machines: Vec<String>,
-    /// A process ended.
+    /// Whether the fault ended a process.
     pub(crate) kills: bool,
-    /// Data may be gone: unsynced, on a lost disk, or with a master that was replaced.
+    /// Whether the fault may have destroyed data: unsynced writes, a disk's content, or the log of a replaced master.
     pub(crate) loses_data: bool,
-    /// The fault that it is, or is a later part of. Without one, the scenario's code called the world directly.
+    /// The injected fault, of which this may be a later step. It is `None` if the scenario's code called the world
+    /// directly.
     pub(crate) fault: Option<Fault>,
-    /// The product's own reaction, which nobody injected.
+    /// Whether a process exited by itself, as opposed to an injected fault.
     pub(crate) is_reaction: bool,
 }
 
-/// The faults of a run in order. What a fault does at once belongs to its strike; a later crash is another strike.
+/// Lists the faults of a run in order. A fault and its immediate effects form one [`Strike`]. A later crash that it
+/// causes is a separate one.
 pub(crate) fn strikes(recording: &Recording) -> Vec<Strike> {
     let mut strikes: Vec<Strike> = Vec::new();
     for (index, event) in recording.events.iter().enumerate().filter(|(index, _)| begins_harm(recording, *index)) {
@@ -243,7 +246,8 @@ fn begins_harm(recording: &Recording, index: usize) -> bool {
     match event.what {
         "net data" | "disk write" | "disk store" | "disk sync" => false,
         "violated" | "healing" | "restarted" | "resumed" | "stopped" => false,
-        // Every run stops its brokers at its end, to check their stores.
+        // Every run stops its brokers at its end, to check their stores. So a stop is a fault only if a restart
+        // follows.
         "asked to stop" => {
             recording.events[index..].iter().any(|later| later.node == event.node && later.what == "restarted")
         }

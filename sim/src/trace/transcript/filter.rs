@@ -1,4 +1,4 @@
-//! Which lines of a trace are shown.
+//! The command-line filters that select the lines of a trace.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ pub struct Filter {
 
 impl Filter {
     pub(super) fn passes(&self, line: &Line) -> bool {
-        // Lines show microseconds: a time that was copied from a line must include that line.
+        // Round to microseconds, as trace lines do, so that a time copied from a line includes that line.
         let micros = |time: Duration| (time.as_nanos() + 500) / 1_000;
         let is_early = self.from.is_some_and(|from| micros(line.at) < micros(from));
         if is_early || self.to.is_some_and(|to| micros(line.at) > micros(to)) {

@@ -1,4 +1,4 @@
-//! Follows the bytes of each connection and cuts them into frames of remoting, replication, HTTP/2 or TLS.
+//! Reassembles the bytes of each connection, and decodes them as frames of remoting, replication, HTTP/2 or TLS.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use super::storage::Storage;
 use super::Phrase;
 use crate::world::NodeId;
 
-/// All connections of a run.
+/// The decoder state of all connections of a run.
 #[derive(Default)]
 pub(super) struct Connections {
     by_id: BTreeMap<u64, Connection>,
@@ -30,30 +30,32 @@ enum Protocol {
 
 #[derive(Default)]
 struct Connection {
-    /// Client and server. Way `n` leads from end `n` to the other.
+    /// The client and the server. `ways[n]` is the direction from end `n` to the other.
     ends: Option<[NodeId; 2]>,
     ways: [Way; 2],
-    /// Known from the first four bytes that arrive.
+    /// The protocol, detected from the first four bytes that arrive.
     protocol: Option<Protocol>,
     http2: Http2,
-    /// The master has asked for a proof of the inner secret, and its verdict is due.
+    /// Whether the master has challenged the slave to prove the cluster's secret, and has yet to accept or refuse the
+    /// proof.
     is_challenged: bool,
     exchange: Exchange,
-    /// Where the slave last said that its log ends.
+    /// The end of its log that the slave last reported.
     reported: Option<u64>,
 }
 
 #[derive(Default)]
 struct Way {
-    /// The beginning of a frame.
+    /// The bytes of an incomplete frame.
     pending: Vec<u8>,
-    /// The handshake of replication has passed.
+    /// Whether the replication handshake in this direction was decoded.
     has_handshake: bool,
-    /// Some bytes were no frame, so the start of the next one is unknown.
-    is_garbled: bool,
+    /// Whether some bytes could not be decoded, so that the start of the next frame is unknown.
+    has_lost_framing: bool,
 }
 
-/// A frame and its length; `None` if more bytes must come first; or why the bytes are no frame.
+/// The result of decoding: a frame's description and length, `None` if the frame is incomplete, or why the bytes are
+/// invalid.
 type Cut = Result<Option<(Phrase, usize)>, String>;
 
 impl Connections {
@@ -71,11 +73,11 @@ impl Connections {
         Some(if client == node { server } else { client })
     }
 
-    /// The frames that these bytes complete.
+    /// Adds bytes that arrived on a connection, and describes the frames that they complete.
     pub(super) fn arrived(&mut self, id: u64, way: u64, bytes: &[u8], storage: &Storage) -> Vec<Phrase> {
         let connection = self.by_id.entry(id).or_default();
         let way = way as usize % 2;
-        if connection.ways[way].is_garbled {
+        if connection.ways[way].has_lost_framing {
             return vec![Phrase::of(format!("data bytes={}", bytes.len()))];
         }
         let mut pending = std::mem::take(&mut connection.ways[way].pending);
@@ -91,7 +93,7 @@ impl Connections {
                 Ok(None) => break,
                 Err(reason) => {
                     phrases.push(Phrase::of(format!("data bytes={} (no frame: {reason})", pending.len() - done)));
-                    connection.ways[way].is_garbled = true;
+                    connection.ways[way].has_lost_framing = true;
                     done = pending.len();
                 }
             }
@@ -101,7 +103,7 @@ impl Connections {
         phrases
     }
 
-    /// A whole frame that a fault has hit before it was sent.
+    /// Describes a whole frame that a fault has dropped, delayed, duplicated or corrupted.
     pub(super) fn struck(&mut self, id: u64, way: u64, bytes: &[u8], storage: &Storage) -> Phrase {
         match self.by_id.entry(id).or_default().remoting(way as usize % 2, bytes, storage) {
             Ok(Some((phrase, _))) => phrase,
@@ -111,7 +113,8 @@ impl Connections {
 }
 
 impl Protocol {
-    /// No remoting frame has a length that begins like another protocol, and no remoting server speaks first.
+    /// Detects the protocol from the first bytes in one direction. No valid remoting length looks like the start of
+    /// another protocol, and no remoting server sends first.
     fn of(way: usize, first: [u8; 4]) -> Protocol {
         match &first {
             [0x16, 3, ..] => Protocol::Tls,
@@ -133,7 +136,7 @@ impl Connection {
             Some(Protocol::Remoting) => self.remoting(way, bytes, storage),
             Some(Protocol::Http2) => Ok(self.http2.cut(way, bytes, ids)),
             Some(Protocol::Tls) => tls_record(bytes),
-            // The frames of AutoSwitchHA begin with 0.
+            // These are the frames that metaq adds to replication. RocketMQ's AutoSwitchHA frames begin with 0 instead.
             Some(Protocol::Replication) if matches!(bytes[0], b'M' | 0xff) || (way == 1 && self.is_challenged) => {
                 Ok(self.admission(way, bytes))
             }
@@ -145,7 +148,8 @@ impl Connection {
         }
     }
 
-    /// What metaq adds to the handshake of replication: a member's greeting, and the proof of the inner secret.
+    /// Decodes the frames that metaq adds to the replication handshake: a member's greeting, and the challenge and
+    /// proof of the cluster's secret.
     fn admission(&mut self, way: usize, bytes: &[u8]) -> Option<(Phrase, usize)> {
         let number =
             |range| bytes.get(range).map(|it: &[u8]| it.iter().fold(0, |sum, byte| (sum << 8) | u64::from(*byte)));

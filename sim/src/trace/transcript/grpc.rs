@@ -1,4 +1,4 @@
-//! gRPC calls by their methods, with their statuses and the messages that they are about.
+//! Describes gRPC calls for the trace: their methods, their statuses and the messages that they are about.
 
 use std::collections::BTreeMap;
 
@@ -9,18 +9,19 @@ use super::hpack::Header;
 use super::{excerpt, message_in, Phrase};
 use crate::history::Message;
 
-/// Messages by their ids and handles. A client may use those on any connection.
+/// The simulator's message numbers, by message id and by receipt or recall handle. A client may use these on any
+/// connection.
 pub(super) type MessageIds = BTreeMap<String, Message>;
 
-/// One stream.
+/// The decoder state of one gRPC call, which is one HTTP/2 stream.
 pub(super) struct Call {
     path: String,
     frames: [Frames; 2],
-    /// What the request is about.
+    /// The messages that the request is about.
     messages: Vec<Message>,
 }
 
-/// Collects the words for the protobuf messages of one DATA frame.
+/// Collects the trace's fields from the protobuf messages of one DATA frame.
 struct Reading<'a> {
     ids: &'a mut MessageIds,
     messages: Vec<Message>,
@@ -41,7 +42,7 @@ impl Call {
         self.phrase(if is_end { " ends" } else { [" begins", " response headers"][way] }, &fields)
     }
 
-    /// `None` if these bytes complete no protobuf message.
+    /// Describes the protobuf messages that a DATA frame completes. Returns `None` if it completes none.
     pub(super) fn data(&mut self, way: usize, bytes: &[u8], ids: &mut MessageIds) -> Option<Phrase> {
         let method = Method::of_path(&self.path)?;
         self.frames[way].push(bytes);

@@ -1,7 +1,7 @@
 //! As much of HPACK (RFC 7541) as a trace needs: paths, statuses and gRPC's own headers.
 
-/// The Huffman code is canonical, so it follows from the symbols of each length, here from 1 bit on.
-/// Longer codes stand for the backslash and for bytes that are not printable.
+/// The symbols of HPACK's Huffman code, by code length from 1 bit on. The code is canonical, so this determines it. The
+/// longer codes, for the backslash and unprintable bytes, are left out.
 const SYMBOLS: [&str; 15] = [
     "",
     "",
@@ -23,18 +23,19 @@ const FIRST_DYNAMIC: usize = 62;
 
 pub(super) type Header = (String, String);
 
-/// The dynamic table of one direction. Indexes count from the newest entry, so nothing has to be evicted.
+/// Decodes HPACK in one direction, and holds its dynamic table. Indexes count from the newest entry, so nothing has to
+/// be evicted.
 #[derive(Default)]
 pub(super) struct Decoder(Vec<Header>);
 
 impl Decoder {
-    /// The headers of a block. Those of the static table that no trace shows have an empty name.
+    /// Decodes a header block. Headers of the static table that no trace shows get an empty name.
     pub(super) fn decode(&mut self, mut block: &[u8]) -> Option<Vec<Header>> {
         let mut headers = Vec::new();
         while let Some(&first) = block.first() {
             match first {
                 0x80.. => headers.push(self.entry(integer(&mut block, 7)?)?),
-                // A new size of the table.
+                // Skip a dynamic table size update.
                 0x20..0x40 => _ = integer(&mut block, 5)?,
                 _ => {
                     let is_indexed = first >= 0x40;
@@ -86,7 +87,7 @@ fn string(bytes: &mut &[u8]) -> Option<String> {
 }
 
 fn huffman(bytes: &[u8]) -> String {
-    // `rank` is the code so far, less the first code of its length.
+    // `rank` is the value of the bits read so far, minus the first code of that length.
     let mut text = String::new();
     let mut rank = 0;
     let mut bits = 0;

@@ -1,4 +1,4 @@
-//! The frames of HTTP/2 in plain text. Those of a gRPC call are named after its method.
+//! Describes the frames of unencrypted HTTP/2. Frames of a gRPC call are named after its method.
 
 use std::collections::BTreeMap;
 
@@ -36,19 +36,19 @@ const END_HEADERS: u8 = 0x4;
 const PADDED: u8 = 0x8;
 const PRIORITY: u8 = 0x20;
 
-/// One connection. Way 0 leads from the client to the server.
+/// The decoder state of one HTTP/2 connection. Direction (`way`) 0 is from the client to the server.
 #[derive(Default)]
 pub(super) struct Http2 {
     has_preface: bool,
     decoders: [Decoder; 2],
     /// Header blocks that wait for a CONTINUATION frame.
     blocks: [Vec<u8>; 2],
-    /// By stream.
+    /// The gRPC calls, by stream id.
     calls: BTreeMap<u32, Call>,
 }
 
 impl Http2 {
-    /// The first frame of `bytes` and its length; `None` if it is incomplete.
+    /// Describes the first frame in `bytes`, and returns its length too. Returns `None` if the frame is incomplete.
     pub(super) fn cut(&mut self, way: usize, bytes: &[u8], ids: &mut MessageIds) -> Option<(Phrase, usize)> {
         if way == 0 && !self.has_preface {
             self.has_preface = bytes.len() >= PREFACE.len();
@@ -99,7 +99,7 @@ fn number(bytes: &[u8], at: usize) -> Option<u32> {
     Some(u32::from_be_bytes(*bytes.get(at..)?.first_chunk()?))
 }
 
-/// A payload without padding and priority.
+/// Strips the padding and the priority fields from a frame's payload.
 fn content(flags: u8, mut payload: &[u8]) -> Option<&[u8]> {
     let padding = if flags & PADDED == 0 { 0 } else { usize::from(*payload.split_off_first()?) };
     let start = if flags & PRIORITY == 0 { 0 } else { 5 };

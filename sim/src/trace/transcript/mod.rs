@@ -1,7 +1,8 @@
-//! A run as lines that a person can read: machines, requests and files by name, and the messages that each line is about.
+//! Formats a run as readable lines, with the names of machines, requests and files, and the messages that each line is
+//! about.
 //!
-//! A run notes its events as numbers, which is cheap. Only a shown run also passes on the bytes of its frames and
-//! writes, and they are decoded here, outside the simulation.
+//! A run records its events as numbers, which is cheap. Only a run that is displayed also passes on the bytes of its
+//! frames and writes, which are decoded here, outside the simulation.
 
 mod controllers;
 mod events;
@@ -37,19 +38,19 @@ use crate::world::NodeId;
 /// The titles of the columns of [`Line`].
 pub const HEADER: &str = "   time (s) machine                event (#N is a message)";
 
-/// How many message numbers a line spells out. Filters see all of them.
+/// The maximum number of message numbers that a line prints. Filters still see all of them.
 const MESSAGES_SHOWN: usize = 4;
 
-/// What a line is about.
+/// The category of a trace line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// A fault, its end, or the violation.
     Fault,
-    /// What a client did or saw.
+    /// An operation of a client, or its result.
     Client,
     Net,
     Disk,
-    /// Log lines, marks and steps of the scenario.
+    /// Log lines, coverage marks, and named steps of the scenario.
     Other,
 }
 
@@ -57,7 +58,7 @@ pub(crate) enum Kind {
 #[derive(Clone, Debug)]
 pub struct Line {
     pub(crate) at: Duration,
-    /// Where it happened. A frame happens where its last byte arrives.
+    /// The machine on which the event happened. For a frame, this is the receiver.
     pub(crate) machine: Arc<str>,
     /// The sender of a frame.
     pub(crate) sender: Option<Arc<str>>,
@@ -91,7 +92,8 @@ pub(crate) fn replay_watched(plan: &Plan, watch: Watch, filter: &Filter, each: &
     runner::run_observed(plan, watch, Some(&mut read))
 }
 
-/// The words of a line around its messages: `END_TRANSACTION commit`, `#10017`, `commitLogOffset=880`.
+/// The text of a trace line, split around its message numbers: for example `END_TRANSACTION commit`, `#10017`,
+/// `commitLogOffset=880`.
 #[derive(Debug, Default)]
 struct Phrase {
     head: String,
@@ -105,14 +107,16 @@ impl Phrase {
     }
 }
 
-/// Turns observations into lines. It follows connections and files, so it must see them in order.
+/// Turns a run's observations into trace lines. It tracks connections and files, so it must get the observations in
+/// order.
 pub(crate) struct Transcript {
     names: Vec<Arc<str>>,
-    /// Messages that a line spells out first.
+    /// The messages that a line prints first, if it has too many to print all.
     focus: BTreeSet<Message>,
-    /// What came for the next event.
+    /// The bytes that belong to the next event, and for a disk write its sequence number.
     payload: Option<(Vec<u8>, u64)>,
-    /// When the network faults so far end. Until then, changes of links are their details.
+    /// When the network faults so far end. Until then, a change of a link is shown as a network event and not as a
+    /// separate fault.
     links_until: Option<Duration>,
     connections: frames::Connections,
     storage: storage::Storage,
@@ -130,7 +134,7 @@ impl Transcript {
         }
     }
 
-    /// The lines of an observation. A TCP segment has one for each frame that it completes.
+    /// Returns the trace lines of an observation. A TCP segment yields one line for each frame that it completes.
     fn read(&mut self, observed: Observed) -> Vec<Line> {
         match observed {
             Observed::Machine(name) => self.names.push(name.into()),
@@ -141,7 +145,7 @@ impl Transcript {
                 let phrase = self.storage.lost(node, &path, &ranges);
                 return vec![self.line(at, node, "lost", Kind::Disk, phrase)];
             }
-            Observed::Said { at, node, what, text } => {
+            Observed::Logged { at, node, what, text } => {
                 let kind = if what == "panic" { Kind::Fault } else { Kind::Other };
                 return vec![self.line(at, node, what, kind, Phrase::of(text))];
             }
@@ -153,7 +157,7 @@ impl Transcript {
         Vec::new()
     }
 
-    /// The line of an event without its bytes.
+    /// Formats an event as a trace line, without decoding any payload.
     pub(crate) fn event(&mut self, event: &Noted) -> Line {
         let (mut kind, text) = events::describe(event, self);
         if event.what == "fault" {
@@ -225,7 +229,7 @@ impl Transcript {
         self.names.get(node.0 as usize).cloned().unwrap_or_else(|| format!("machine-{}", node.0).into())
     }
 
-    /// Writes `broker-0:10911` for `10.0.0.2:10911`.
+    /// Replaces IP addresses by machine names: `10.0.0.2:10911` becomes `broker-0:10911`.
     fn name_addresses(&self, text: &str) -> String {
         const NETWORK: &str = "10.0.0.";
         let mut pieces = text.split(NETWORK);
@@ -242,13 +246,13 @@ impl Transcript {
     }
 }
 
-/// The message whose body this is: simulated clients begin each body with its number.
+/// Reads the message number from a body. Simulated clients begin each body with it.
 fn message_in(body: &[u8]) -> Option<Message> {
     let number = u64::from_be_bytes(*body.first_chunk()?);
     (1..=u64::from(u32::MAX)).contains(&number).then_some(number)
 }
 
-/// The beginning of a text without its white space, or nothing if the bytes are no text.
+/// Returns the first 120 characters of a text, with its white space collapsed, or `None` if the bytes are not text.
 fn excerpt(bytes: &[u8]) -> Option<String> {
     const LENGTH: usize = 120;
     let text = std::str::from_utf8(bytes).ok()?;
@@ -274,7 +278,7 @@ fn fill(template: &str, mut value: impl FnMut(&str) -> String) -> String {
     text.trim_end().to_owned()
 }
 
-/// A length of time in the unit that suits it.
+/// Formats a duration in a suitable unit.
 fn span(micros: u64) -> String {
     match micros {
         0..1_000 => format!("{micros} µs"),

@@ -1,4 +1,5 @@
-//! Requests and responses by RocketMQ's names, with their main fields and the messages that they are about.
+//! Describes remoting requests and responses for the trace: by RocketMQ's names, with their main fields and the
+//! messages that they are about.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,8 @@ use metaq::proto::remoting::{own_request, request, response, Head, RawFrame};
 use super::{controllers, excerpt, message_in, Phrase};
 use crate::history::Message;
 
-/// Fields that rarely explain anything. All others are shown, so a new request needs nothing here.
+/// The header fields that traces omit, because they rarely explain anything. All others are shown, so a new request
+/// needs no entry here.
 const HIDDEN: &[&str] = &[
     "MSG_REGION",
     "TRACE_ON",
@@ -52,12 +54,12 @@ pub(crate) fn request_name(code: i32) -> String {
     request::name(code).or(own_request::name(code)).map_or_else(|| format!("request {code}"), str::to_owned)
 }
 
-/// The requests of one connection. A response names neither its request nor, often, its messages.
+/// Remembers the requests of one connection, since a response names neither its request code nor, often, its messages.
 #[derive(Default)]
 pub(super) struct Exchange {
-    /// By way and `opaque`.
+    /// The requests so far, by direction and `opaque`.
     requests: BTreeMap<(usize, i32), Request>,
-    /// The timed messages that were sent here, by their recall handles.
+    /// The timed messages that were sent on this connection, by their recall handles.
     handles: BTreeMap<String, Vec<Message>>,
 }
 
@@ -65,12 +67,13 @@ pub(super) struct Exchange {
 struct Request {
     code: i32,
     messages: Vec<Message>,
-    /// The fields that say which queue it is about.
+    /// The request's `topic` and `queueId` fields, which are shown again with its response.
     queue: Vec<String>,
 }
 
 impl Exchange {
-    /// Describes a frame on a way. `stored_at` gives the messages at a position of the receiver's commit log.
+    /// Describes a frame that was sent in direction `way`. `stored_at` returns the messages at a position of the
+    /// receiver's commit log.
     pub(super) fn describe(
         &mut self,
         way: usize,
@@ -120,7 +123,7 @@ impl Exchange {
 
     fn response(&mut self, way: usize, head: &Head<'_>, body: &[u8]) -> Phrase {
         let status = response::name(head.code).map_or_else(|| format!("code {}", head.code), str::to_owned);
-        // The request stays: a fault may show its response twice.
+        // Keep the request in the map, since a fault may duplicate its response.
         let request = self.requests.get(&(1 - way, head.opaque)).cloned();
         let code = request.as_ref().map(|request| request.code);
         let (name, mut messages, mut fields) = match request {
@@ -176,7 +179,7 @@ fn sent(head: &Head<'_>, body: &[u8]) -> Vec<Message> {
     }
 }
 
-/// The messages of a body that holds records. Any other body is added to `fields`.
+/// Returns the messages in a body that consists of stored records. For any other body, adds a description to `fields`.
 fn content(request: Option<i32>, body: &[u8], fields: &mut Vec<String>) -> Vec<Message> {
     let records = record::iterate(body, BodyCrc::Trust).map_while(Result::ok);
     let messages: Vec<Message> = records.filter_map(|record| message_in(record.body())).collect();

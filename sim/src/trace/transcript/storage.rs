@@ -1,4 +1,4 @@
-//! Follows each machine's files: their paths, and which messages lie where in the commit log.
+//! Tracks each machine's files for the trace: their paths, and the position of each message in the commit log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -13,43 +13,43 @@ use crate::history::Message;
 use crate::trace::Noted;
 use crate::world::NodeId;
 
-/// A consume queue entry begins with its record's position.
+/// The size of a consume queue entry, which begins with its record's physical offset.
 const QUEUE_ENTRY_BYTES: usize = 20;
 const TIMER_LOG: &str = "/timer/";
 
-/// The disks of a run.
+/// The tracked files and records of each machine's disk.
 #[derive(Default)]
 pub(super) struct Storage(BTreeMap<NodeId, Disk>);
 
 #[derive(Default)]
 struct Disk {
-    /// By inode.
+    /// The files, by inode.
     files: BTreeMap<u64, File>,
-    /// By position in the commit log.
+    /// The records, by position in the commit log.
     records: BTreeMap<u64, Record>,
     /// Half messages by queue offset, which is how an op record names them.
     halves: BTreeMap<u64, Message>,
-    /// The messages of the entries of consume queues and of the timer log, by path and offset.
+    /// The messages that each entry of a consume queue or of the timer log refers to, by path and offset in the file.
     entries: BTreeMap<String, BTreeMap<u64, Vec<Message>>>,
-    /// The messages that wait in the timer log, by their second.
+    /// The messages in the timer log, by the second at which they are due.
     timers: BTreeMap<i64, Vec<Message>>,
 }
 
 #[derive(Default)]
 struct File {
     path: String,
-    /// The messages of each write that no fsync has covered yet, with the write's mark.
+    /// The writes that no fsync has covered yet, each with its sequence number and its messages.
     unsynced: Vec<(u64, Vec<Message>)>,
 }
 
 struct Record {
-    /// The position at which its segment begins.
+    /// The position at which the record's segment begins.
     segment: u64,
     end: u64,
     messages: Vec<Message>,
 }
 
-/// A path from the store's root, with `000…32768` for a name of twenty digits.
+/// Shortens a path for the trace: relative to the store's root, and with `000…32768` for a name of twenty digits.
 pub(super) fn short(path: &str) -> String {
     let path = path.strip_prefix("/data/store/").or(path.strip_prefix("/data/")).unwrap_or(path);
     match path.rsplit_once('/').and_then(|(directory, name)| Some((directory, numbered(name)?))) {
@@ -62,12 +62,12 @@ fn numbered(name: &str) -> Option<u64> {
     name.parse().ok().filter(|_| name.len() == 20)
 }
 
-/// The position of a commit log segment's first byte.
+/// The position of a commit log segment's first byte, or `None` for the path of any other file.
 fn segment_of(path: &str) -> Option<u64> {
     numbered(path.split_once("/commitlog/")?.1)
 }
 
-/// The size of a file's entries, if they refer to records of the commit log.
+/// The entry size of a consume queue or timer log file, or `None` for any other file.
 fn entry_size(path: &str) -> Option<usize> {
     numbered(path.rsplit('/').next()?)?;
     let sizes = [("/consumequeue/", QUEUE_ENTRY_BYTES), (TIMER_LOG, UNIT_SIZE)];
@@ -75,7 +75,8 @@ fn entry_size(path: &str) -> Option<usize> {
 }
 
 impl Storage {
-    /// A process opens each file by its path, also after a crash has undone a rename or the disk was swapped.
+    /// Records the path by which a process opened an inode. This corrects the path after a crash has undone a rename,
+    /// or disks were swapped.
     pub(super) fn opened(&mut self, node: NodeId, file: u64, path: String) {
         self.0.entry(node).or_default().files.entry(file).or_default().path = path;
     }
@@ -90,7 +91,8 @@ impl Storage {
         self.0.get(&node).map_or(Vec::new(), |disk| disk.carried(positions))
     }
 
-    /// Follows an event without bytes, and gives the messages that it makes durable or removes.
+    /// Updates the tracked files for an event without a payload, and returns the messages that the event makes durable,
+    /// removes or corrupts.
     pub(super) fn follow(&mut self, event: &Noted) -> Vec<Message> {
         if let ("disks swapped", Some(other)) = (event.what, event.numbers.first()) {
             let other = NodeId(*other as u32);
@@ -161,7 +163,8 @@ impl Storage {
         Phrase { head, messages, tail }
     }
 
-    /// A crash took these bytes of a file, or without ranges all of it.
+    /// Describes the messages that a crash has destroyed in these byte ranges of a file. Without ranges, the whole file
+    /// is lost.
     pub(super) fn lost(&mut self, node: NodeId, path: &str, ranges: &[Range<u64>]) -> Phrase {
         let disk = self.0.entry(node).or_default();
         let (Some(first), Some(last)) = (ranges.first(), ranges.last()) else {
@@ -227,7 +230,7 @@ impl Disk {
         self.erase(base..end)
     }
 
-    /// Notes the records of a write to the commit log, and gives their messages and topics.
+    /// Indexes the records of a write to the commit log, and returns their messages and topics.
     fn append(&mut self, segment: u64, offset: u64, bytes: &[u8]) -> (Vec<Message>, BTreeSet<String>) {
         let mut all = Vec::new();
         let mut topics = BTreeSet::new();

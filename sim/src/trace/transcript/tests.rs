@@ -52,7 +52,7 @@ impl Run {
         run
     }
 
-    /// The lines without their times and padding.
+    /// Feeds in an observation, and returns its trace lines without their times and padding.
     fn see(&mut self, observed: Observed) -> String {
         let plain = |line: &Line| Vec::from_iter(line.to_string().split_whitespace().skip(1)).join(" ");
         Vec::from_iter(self.0.read(observed).iter().map(plain)).join("\n")
@@ -280,7 +280,7 @@ fn sim_6_a_grpc_call_shows_its_method_status_and_messages() {
         (BROKER, frame(1, 4, &headers), "gRPC SendMessage begins stream=1"),
         (BROKER, frame(0, 0, &send[..7]), "HTTP/2 DATA bytes=7 stream=1"),
         (BROKER, frame(0, 1, &send[7..]), "gRPC SendMessage #10017 stream=1"),
-        // A status in Huffman code, and then from the dynamic table.
+        // The status comes first Huffman-coded, and then as an index into the dynamic table.
         (PRODUCER, frame(1, 4, &[0x48, 0x82, 0x64, 0x02, 0xbe]), "#10017 :status=302 :status=302 stream=1"),
         (PRODUCER, frame(0, 0, &refusal), "gRPC SendMessage response #10017 status=50001 \"full\" stream=1"),
         (BROKER, frame(3, 0, &[0, 0, 0, 8]), "gRPC SendMessage reset #10017 CANCEL stream=1"),

@@ -1,7 +1,7 @@
-//! INV-FO-2, 3, 4 and 7, read from the disks: who holds the records that were confirmed.
+//! Checks INV-FO-2, 3, 4 and 7 on the simulated disks: which members hold the confirmed records.
 //!
-//! A record is confirmed once a client hears of it, or a master's confirmed position has passed it. Under SYNC_FLUSH only
-//! what was synced counts as held.
+//! A record is confirmed once a client has seen it acknowledged or consumed it, or once a master's confirmed position
+//! has passed it. Under SYNC_FLUSH, a member holds a record only after an fsync.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,27 +22,28 @@ use crate::sometimes;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
-/// Clocks that differ by this much agree.
+/// A member's clock may be ahead of the others by this much without being treated as wrong.
 const CLOCKS_DIFFER_MS: i64 = 30_000;
 
-/// A record's message and log position.
+/// Identifies a record by its message number and log position.
 type Key = (Message, u64);
 
 fn key(record: &Record) -> Key {
     (record.message, record.position)
 }
 
-/// The confirmed records of one broker.
+/// The confirmed records of one replica group.
 #[derive(Default)]
 pub(super) struct Copies {
     confirmed: BTreeMap<Key, Record>,
-    /// Records whose loss the promise allows.
+    /// The records whose loss the durability guarantee allows.
     void: BTreeSet<Key>,
-    /// Confirmed records that a forced election has gone on without, each with a machine that held it and the time.
+    /// The confirmed messages that the winner of a forced election lacked, each with a machine that held it and the
+    /// time of the election.
     cut: Vec<(NodeId, Message, Duration)>,
-    /// The machine of each start, and when it was first seen.
+    /// For each start id (broker incarnation), its machine and the time at which it was first seen.
     starts: BTreeMap<u64, (NodeId, Duration)>,
-    /// The starts whose log was compared with all confirmed records.
+    /// The start ids (broker incarnations) whose log was already compared with all confirmed records.
     compared: BTreeSet<u64>,
 }
 
@@ -57,15 +58,16 @@ impl Copies {
 }
 
 impl Stage {
-    /// A client has heard that a message lies at this place.
-    pub(super) fn on_told(&self, message: Message, (queue, offset): &Place) -> Verdict {
+    /// Treats a record as confirmed, because a client has seen its message acknowledged or consumed at this queue
+    /// offset.
+    pub(super) fn on_client_saw(&self, message: Message, (queue, offset): &Place) -> Verdict {
         let Some(broker) = (0..self.members.len()).find(|broker| broker_name(*broker) == *queue.broker) else {
             return Ok(());
         };
         let is_it = |it: &&Record| {
             (it.message, it.offset, it.queue_id) == (message, *offset, queue.id) && it.topic == *queue.topic
         };
-        // A delayed message can be delivered to the same place by two masters, of which one was cut off.
+        // Two masters, one of them partitioned, can each deliver a delayed message to the same queue offset.
         let mut candidates = Vec::new();
         for node in &self.members[broker] {
             candidates.extend(self.world.disk(*node).ledger().records.iter().rev().find(is_it).cloned());
@@ -76,7 +78,8 @@ impl Stage {
         record.map_or(Ok(()), |record| self.confirm(broker, record, None))
     }
 
-    /// The master of `epoch` says that its log is confirmed up to `position`.
+    /// Treats the last record up to `position` as confirmed, because the master of `epoch` reports this confirmed
+    /// position.
     pub(super) fn on_confirmed(&self, broker: usize, node: NodeId, epoch: i32, position: u64) -> Verdict {
         let record = self.world.disk(node).ledger().last_up_to(position).cloned();
         record.map_or(Ok(()), |record| self.confirm(broker, record, Some(epoch)))
@@ -102,7 +105,8 @@ impl Stage {
         Ok(())
     }
 
-    /// A member runs with this start. If the start is trusted, the member must not have lost anything while it was down.
+    /// Notes that a member runs under the start id `start`. If the controllers trust this start (it is in sync and
+    /// electable), checks once that it holds all confirmed records.
     pub(super) fn on_start_seen(&self, broker: usize, group: &Group, node: NodeId, start: u64) -> Verdict {
         let id = group.members.iter().find(|(_, member)| member.start == start).map(|(id, _)| *id);
         let is_due = {
@@ -120,7 +124,8 @@ impl Stage {
         verdict
     }
 
-    /// A new master does not know how far its predecessor has confirmed. So whoever joins has all before the epoch's start.
+    /// Checks that each member that joins the in-sync set has the log up to the start of the epoch. This is required
+    /// because a new master does not know how far its predecessor has confirmed.
     pub(super) fn joiners_have_the_epoch(&self, broker: usize, before: &Group, group: &Group) -> Verdict {
         let master = self.machine_of(group, group.elected).filter(|_| before.epoch == group.epoch);
         let Some(master) = master else { return Ok(()) };
@@ -139,7 +144,7 @@ impl Stage {
         checker: &'static str,
     ) -> Verdict {
         let start = group.members.get(&id).map_or(0, |member| member.start);
-        // A start that has died unseen may have lost anything.
+        // A process that died before the checker saw it may have lost anything, so it is not checked.
         let Some((node, since)) = self.watch().groups[broker].copies.starts.get(&start).copied() else { return Ok(()) };
         let Some(record) = records.into_iter().find(|record| !self.holds(node, record)) else { return Ok(()) };
         if self.has_lost_data(node, since) {
@@ -148,7 +153,8 @@ impl Stage {
         Err(Violation::new(checker, format!("{} lacks {record}; {}", self.world.name(node), self.describe(group))))
     }
 
-    /// Bit rot is mended when it is found, so a disk that has it counts too. Nobody has to hold an expired record.
+    /// Whether a machine holds a record for the checkers' purposes. This is also true if the record has expired, or if
+    /// the disk has corruption, which is repaired when found.
     pub(in crate::stage) fn holds(&self, node: NodeId, record: &Record) -> bool {
         self.has_bytes(node, record) || self.world.disk(node).is_spoiled() || self.has_expired(node, record)
     }
@@ -169,13 +175,14 @@ impl Stage {
     }
 
     fn has_expired(&self, node: NodeId, record: &Record) -> bool {
-        // A member whose clock is ahead goes by the controllers' (INV-CLK-1).
+        // A member whose clock is ahead uses the controllers' time instead (INV-CLK-1).
         let now =
             self.world.env(node).clock.now().min(self.world.env(self.clients.admin).clock.now().plus(CLOCKS_DIFFER_MS));
         record.has_expired(now, &self.clients.config)
     }
 
-    /// Whether a fault has destroyed data that counts as held.
+    /// Whether a fault has destroyed data on this machine at or after `since`. The loss of unsynced data is included
+    /// only under ASYNC_FLUSH.
     pub(in crate::stage) fn has_lost_data(&self, node: NodeId, since: Duration) -> bool {
         let is_async = !self.plan.is_sync_flush();
         let destroys = |what: &str| match what {
@@ -185,8 +192,8 @@ impl Stage {
         !self.world.noted(node, |noted| (noted.at >= since && destroys(noted.what)).then_some(())).is_empty()
     }
 
-    /// A member that was not trusted is elected. It may lack what faults have taken from every member of the set, and
-    /// after a forced election anything.
+    /// Records which losses are allowed when a member is elected that is not trusted to have the whole log. It may lack
+    /// the records that faults destroyed on every member of the in-sync set, and after a forced election any record.
     pub(super) fn excuse_losses(&self, broker: usize, before: &Group, elected: u64, is_forced: bool) {
         let Some(master) = self.machine_of(before, elected) else { return };
         let set: Vec<NodeId> = before.set.iter().filter_map(|id| self.machine_of(before, *id)).collect();
@@ -206,7 +213,7 @@ impl Stage {
             if !is_risk && !set.iter().all(has_lost) {
                 continue;
             }
-            // After a power cut, the next start drops what lies behind a hole in the log.
+            // After a power cut, recovery drops the records that follow a hole in the log.
             let may_drop = |node: NodeId| {
                 let disk = self.world.disk(node);
                 let is_behind_hole = disk.ledger().is_behind_hole(record.position, &disk);
@@ -228,7 +235,8 @@ impl Stage {
         self.enter_loss(Loss { broker, elected_at: self.world.now(), records: lost, left_set_at });
     }
 
-    /// A record belongs to the first election that went on without it.
+    /// Records the losses that an election was allowed. Each record is attributed only to the first election that lost
+    /// it.
     fn enter_loss(&self, mut loss: Loss) {
         let earlier = self.losses();
         loss.records.retain(|record| !earlier.records().any(|known| known == record));
@@ -241,7 +249,8 @@ impl Stage {
         }
     }
 
-    /// Every member has followed the last master by now.
+    /// Checks that the confirmed messages that a forced election discarded are in quarantine (`parked/`), or still in
+    /// the log. Call it once every member has followed the last master.
     pub(in crate::stage) fn cut_tails_are_parked(&self) -> Verdict {
         let cut: Vec<_> = self.watch().groups.iter().flat_map(|group| group.copies.cut.clone()).collect();
         let mut parked = BTreeMap::new();
@@ -261,7 +270,8 @@ impl Stage {
         Ok(())
     }
 
-    /// The history without what clients were told about records whose loss is allowed, and whether there was any such thing.
+    /// Returns the history without the acknowledgements and deliveries of messages whose loss is allowed, and whether
+    /// it had any.
     pub(in crate::stage) fn promised(&self) -> (Vec<Timed>, bool) {
         let mut history = self.world.history().timed();
         let watch = self.watch();

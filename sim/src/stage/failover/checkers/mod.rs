@@ -1,9 +1,9 @@
-//! The checkers of INV-FO-1 to 10. They run at each change that a controller applies, at each response that a client gets,
-//! and every 50 ms.
+//! The checkers of the failover invariants INV-FO-1 to 10. They run at each change that a controller applies, at each
+//! response that a client gets, and every 50 ms.
 //!
-//! [`rules`] judges the versions of a group, [`copies`] compares them with the disks, and [`voters`] judges the controllers.
-//! [`news`] judges how soon the members hear of a version.
-//! INV-FO-10 is checked at the end of a run, and INV-FO-8 by the scenarios that change tables.
+//! [`rules`] checks successive versions of a replica group's state, and [`copies`] compares them with the disks.
+//! [`voters`] checks the controllers' Raft state, and [`news`] how soon the members receive a new version. INV-FO-10 is
+//! checked at the end of a run, and INV-FO-8 by the scenarios that change tables.
 
 mod copies;
 mod news;
@@ -31,78 +31,84 @@ use crate::sometimes;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
-/// INV-FO-1.
+/// The name of the checker of INV-FO-1.
 pub const ONE_MASTER: &str = "an epoch has one master";
-/// INV-FO-2. Exempt: a start whose machine has lost data since, and a disk with bit rot.
+/// The name of the checker of INV-FO-2. A member is exempt if its machine has lost data since it started, or if its
+/// disk has corruption.
 pub const TRUSTED: &str = "a trusted member has all that was confirmed";
-/// INV-FO-3. The checkers of histories judge it too. Exempt: a forced election, and records that faults took from every
-/// member of the set.
+/// The name of the checker of INV-FO-3, which the checkers of the history cover too. Forced elections are exempt, and
+/// so are records that faults destroyed on every member of the in-sync set.
 pub const INHERITED: &str = "a new master has all that was confirmed";
-/// INV-FO-4. It has the exemptions of INV-FO-2.
+/// The name of the checker of INV-FO-4. As for INV-FO-2, a member whose disk has lost or corrupted data is exempt.
 pub const FENCED: &str = "an old master confirms nothing that its successor lacks";
-/// INV-FO-5.
+/// The name of the checker of INV-FO-5.
 pub const COUNTED: &str = "a master counts the whole in-sync set";
-/// INV-FO-6. A forced election is exempt.
+/// The name of the checker of INV-FO-6. A forced election is exempt.
 pub const MINIMUM: &str = "no shrink goes below minInSyncReplicas";
-/// INV-FO-7. A forced election and an adoption are exempt.
+/// The name of a checker of INV-FO-7. A forced election is exempt, and so is an adoption, in which the controllers take
+/// over an existing replica group.
 pub const ELECTED: &str = "only force elects outside the rules";
-/// INV-FO-7. Exempt: messages that were not synced at that member, or that lie behind a hole that a crash has left in
-/// its log.
+/// The name of a checker of INV-FO-7. Messages are exempt if the member had not fsynced them, or if they follow a hole
+/// that a crash left in its log.
 pub const PARKED: &str = "what a forced election cuts is quarantined";
-/// INV-FO-8. Only scenarios that change tables check it. The generated workload has its model for that.
+/// The name of the checker of INV-FO-8. Only scenarios that change tables (topics, groups, users and so on) use it. The
+/// generated workload checks this with its model.
 pub const TABLES: &str = "an acknowledged change of a table survives";
-/// INV-FO-9. Entries that a later leader may have cut are exempt.
+/// The name of the checker of INV-FO-9. Raft entries that a later leader may have truncated are exempt.
 pub const VOTERS: &str = "a voter remembers what it has answered";
-/// INV-FO-10. If no trusted member is left and one of the set is gone for good, the run forces an election and counts
-/// from there.
+/// The name of the checker of INV-FO-10. If no electable member is left and one of the in-sync set is gone for good,
+/// the run forces an election and restarts the deadline.
 pub const LIVELY: &str = "a group recovers by itself";
-/// The loss of a slave is no reason to elect. Only `failover_slave` checks it.
+/// The name of the checker that the loss of a slave causes no election. Only `failover_slave` uses it.
 pub const STAYS: &str = "a healthy master stays";
-/// NameServers follow the elections. They get 15 s.
+/// The name of the checker that every NameServer's route has the elected master within 15 s.
 pub const ONE_ROUTE: &str = "routes name the elected master";
 
-/// Judged while the groups form on a LAN, because any fault may delay a response.
+/// The name of the checker that members receive a change of their replica group promptly. It runs only while the groups
+/// form on a LAN, because any fault may delay a response.
 const AT_ONCE: &str = "members hear of a change at once";
 
-/// What the checkers have seen of one broker.
+/// The checkers' observations of one replica group.
 #[derive(Default)]
 pub struct Watched {
     pub newest: Option<Arc<Group>>,
     /// When the first controller applied the newest version.
     applied_at: Duration,
-    /// The machine of the master before the present one.
+    /// The machine of the previous master.
     pub former: Option<NodeId>,
     /// Members whose election an operator has forced.
     pub forced: BTreeSet<u64>,
-    /// The controllers have lost their files, so the next version is an adoption.
+    /// Whether the controllers have lost their files, so that the next version comes from adopting the running replica
+    /// group anew.
     pub is_forgotten: bool,
-    /// Since the last adoption.
+    /// The versions of the replica group's state since the controllers last adopted it, by version number.
     versions: BTreeMap<u64, Arc<Group>>,
-    /// The machine and start that acted as the master of each epoch.
+    /// The machine and start id (broker incarnation) that acted as the master of each epoch.
     masters: BTreeMap<i32, (NodeId, u64)>,
-    /// When the last master was last seen at work.
+    /// When a master of the then current epoch was last seen serving.
     served_at: Duration,
-    /// The members that ran when the controllers deposed the last master. They may have shown their logs before a crash.
+    /// The members that were running when the controllers deposed the last master. They may have reported their logs to
+    /// the controllers before a later crash.
     outlived_master: BTreeSet<u64>,
     /// When each member last left the in-sync set.
     left_set_at: BTreeMap<u64, Duration>,
     copies: Copies,
 }
 
-/// What the checkers have seen.
+/// The state of the failover checkers for one run.
 #[derive(Default)]
 pub struct Watch {
     pub groups: Vec<Watched>,
-    /// The links are good, and no fault can have struck yet.
+    /// True while the network is a LAN and no fault can have struck yet.
     pub is_calm: bool,
     pub voters: Voters,
     pub elections: u64,
     pub last_election: Duration,
     pub terms: Terms,
     pub losses: Arc<Losses>,
-    /// The one machine that may lose synced data.
+    /// The only machine on which this run's faults may destroy synced data.
     pub damaged: Option<NodeId>,
-    /// The messages that consumers have to get, and those that each group has got.
+    /// The messages that every consumer group has to receive. `consumed` has those that each group has received.
     pub stored: BTreeSet<Message>,
     pub consumed: BTreeMap<Arc<str>, BTreeSet<Message>>,
 }
@@ -112,7 +118,7 @@ impl Watch {
         Watch { groups: (0..brokers).map(|_| Watched::default()).collect(), ..Watch::default() }
     }
 
-    /// Whether the promise allows the loss of a record of this message.
+    /// Whether the durability guarantee allows the loss of a record of this message.
     pub fn is_void(&self, message: Message) -> bool {
         self.groups.iter().any(|group| group.copies.is_void(message))
     }
@@ -135,7 +141,7 @@ impl Stage {
         });
     }
 
-    /// What the controller on `node` tells of its work.
+    /// Checks an event that the controller on `node` reports, such as a vote or an applied change.
     pub(super) fn observe(&self, node: NodeId, observation: Observation) {
         let verdict = self.watch().voters.see(node, &observation);
         match verdict {
@@ -171,7 +177,7 @@ impl Stage {
         }
         drop(watch);
         match event {
-            Event::Acknowledged(message, place) | Event::Consumed(_, message, place) => self.on_told(*message, place),
+            Event::Acknowledged(message, place) | Event::Consumed(_, message, place) => self.on_client_saw(*message, place),
             _ => Ok(()),
         }
     }
@@ -241,7 +247,8 @@ impl Stage {
         Ok(())
     }
 
-    /// Forming a group and stopping it take elections and changes of the set. Those reach no marks.
+    /// True from the start of the workload until the final shutdown. Elections and changes of the in-sync set outside
+    /// this time are routine, and must not hit coverage marks.
     fn is_under_way(&self) -> bool {
         let ends = self.world.noted(NodeId::WORLD, |it| (it.what == crate::inspect::LAST_STOP).then_some(()));
         self.world.began() > Duration::ZERO && ends.is_empty()
@@ -268,13 +275,13 @@ impl Stage {
         }
     }
 
-    /// Compares what the running members say of themselves with the group and the disks.
+    /// Compares the status of each running member with the controllers' state of its replica group, and with the disks.
     fn look(&self, broker: usize) -> Verdict {
         let Some(group) = self.group(broker).filter(|group| !group.manual) else { return Ok(()) };
         for node in self.members[broker].iter().copied() {
             let Some(status) = self.status(node) else { continue };
             self.on_start_seen(broker, &group, node, status.standing.start)?;
-            self.has_heard(broker, &group, node, status.standing.start)?;
+            self.check_version_received(broker, &group, node, status.standing.start)?;
             if matches!(status.standing.phase, Phase::Master | Phase::HandingOver) {
                 self.look_at_master(broker, &group, node, &status)?;
             }
@@ -282,14 +289,15 @@ impl Stage {
         Ok(())
     }
 
-    /// Only a start that the group lists is sure to have reached the controllers.
-    fn has_heard(&self, broker: usize, group: &Group, node: NodeId, start: u64) -> Verdict {
+    /// Checks that a member has received the newest version of its replica group in time. A start id that the group
+    /// does not list yet is skipped, since that process may not have reached the controllers.
+    fn check_version_received(&self, broker: usize, group: &Group, node: NodeId, start: u64) -> Verdict {
         if !self.watch().is_calm || group.members.values().all(|member| member.start != start) {
             return Ok(());
         }
-        let heard = self.broker(node).and_then(|running| running.heard_version()).unwrap_or(0);
+        let received = self.broker(node).and_then(|running| running.heard_version()).unwrap_or(0);
         let age = self.world.now() - self.watch().groups[broker].applied_at;
-        news::is_heard(&self.world.name(node), heard, group.version, age)
+        news::is_received_in_time(&self.world.name(node), received, group.version, age)
     }
 
     fn look_at_master(&self, broker: usize, group: &Group, node: NodeId, status: &FailoverStatus) -> Verdict {

@@ -1,4 +1,5 @@
-//! A heartbeat is a long poll: a change of the replica group ends it, and the member does not wait for its next one.
+//! Checks that members receive a change of their replica group promptly. A heartbeat is a long poll that such a change
+//! ends, so a member need not wait for its next heartbeat.
 
 use std::time::Duration;
 
@@ -6,17 +7,19 @@ use super::AT_ONCE;
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// Far more than a response takes on a LAN, and less than the default `brokerHeartbeatInterval`.
-const HEARD_WITHIN: Duration = Duration::from_millis(100);
+/// The time within which a member must receive a change. It is far more than a response takes on a LAN, and less than
+/// the default `brokerHeartbeatInterval`.
+const RECEIVED_WITHIN: Duration = Duration::from_millis(100);
 
-/// A member has `heard` of one version of its group, and the `newest` one has this `age`.
-pub(super) fn is_heard(member: &str, heard: u64, newest: u64, age: Duration) -> Verdict {
-    if heard >= newest || age <= HEARD_WITHIN {
+/// Fails if the version that a member has `received` is behind the `newest` one, and that one's `age` exceeds
+/// [`RECEIVED_WITHIN`].
+pub(super) fn is_received_in_time(member: &str, received: u64, newest: u64, age: Duration) -> Verdict {
+    if received >= newest || age <= RECEIVED_WITHIN {
         return Ok(());
     }
     Err(Violation::new(
         AT_ONCE,
-        format!("{member} knows version {heard}, {age:.3?} after version {newest} was applied"),
+        format!("{member} knows version {received}, {age:.3?} after version {newest} was applied"),
     ))
 }
 
@@ -28,7 +31,7 @@ mod tests {
     #[test]
     fn members_hear_of_a_change_at_once() {
         judges(
-            |&(heard, newest, age_ms)| is_heard("member", heard, newest, Duration::from_millis(age_ms)),
+            |&(received, newest, age_ms)| is_received_in_time("member", received, newest, Duration::from_millis(age_ms)),
             &[
                 ((0, 1, 150), "it has not heard of the adoption"),
                 ((1, 2, 249), "it waits for the end of its heartbeat"),

@@ -1,4 +1,4 @@
-//! What may change between two versions of a group.
+//! Checks that each change between two versions of a replica group's state is legal.
 
 use metaq::proto::controller::Group;
 
@@ -6,7 +6,7 @@ use super::{ELECTED, MINIMUM, ONE_MASTER};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// What the world knows at a change.
+/// The facts that the simulator knows at a change of a replica group, besides its two versions.
 pub(super) struct Facts<'a> {
     /// An operator has forced the election of the new master.
     pub is_forced: bool,
@@ -15,7 +15,7 @@ pub(super) struct Facts<'a> {
     pub is_back: &'a dyn Fn(u64) -> bool,
 }
 
-/// Two controllers have applied the same version.
+/// Checks that two controllers have the same state for one version of a replica group.
 pub(super) fn same(one: &Group, other: &Group) -> Verdict {
     match one == other {
         true => Ok(()),
@@ -23,7 +23,7 @@ pub(super) fn same(one: &Group, other: &Group) -> Verdict {
     }
 }
 
-/// `after` is the version that follows `before`.
+/// Checks that `after` is a legal successor of the replica group's version `before`.
 pub(super) fn change(before: &Group, after: &Group, facts: &Facts<'_>) -> Verdict {
     let start = |group: &Group| group.master.zip(group.master_member().map(|master| master.start));
     if after.version != before.version + 1 || after.epoch < before.epoch {
@@ -59,7 +59,8 @@ mod tests {
     use super::*;
     use crate::inspect::judges;
 
-    /// Epoch, master, its start, set and doubted members.
+    /// A replica group in short: epoch, master id (0 for none), the master's start id, the in-sync set, and the members
+    /// that have crashed since they joined it.
     type Short = (i32, u64, u64, &'static [u64], &'static [u64]);
 
     fn group(version: u64, (epoch, master, start, set, doubted): Short) -> Group {
@@ -76,7 +77,8 @@ mod tests {
         group
     }
 
-    /// Members 1 and 2 are back. The letters stand for force and SYNC_FLUSH.
+    /// Checks a change while members 1 and 2 are running. In `flags`, `f` means a forced election and `s` means
+    /// SYNC_FLUSH.
     fn check((before, after, flags): &(Short, Short, &str)) -> Verdict {
         let facts = Facts { is_forced: flags.contains('f'), is_sync_flush: flags.contains('s'), is_back: &|id| id < 3 };
         change(&group(1, *before), &group(2, *after), &facts)

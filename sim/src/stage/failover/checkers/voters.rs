@@ -1,4 +1,5 @@
-//! INV-FO-9: what a controller reads from its files at a start covers all that it has answered under the same voter id.
+//! Checks INV-FO-9: the Raft state that a controller loads at a start includes every vote and entry that it has
+//! acknowledged under the same voter id.
 
 use std::collections::BTreeMap;
 
@@ -10,22 +11,23 @@ use crate::world::NodeId;
 /// A term and a candidate.
 type Ballot = (u64, u64);
 
-/// What one voter has answered.
+/// The highest vote and log entry that one Raft voter has acknowledged.
 #[derive(Clone, Copy, Default)]
-struct Answered {
-    /// The term and the candidate of its highest vote. Votes are ordered by both.
+struct Acknowledged {
+    /// The term and the candidate of the voter's highest vote. Votes are ordered by both.
     voted: Option<(u64, u64)>,
-    /// The leader's term and the index of the last entry that it has confirmed.
+    /// The leader's term, and the index of the last entry that the voter has acknowledged.
     stored: Option<(u64, u64)>,
 }
 
-/// All voters, by id.
+/// The checker's record of all Raft voters, by voter id.
 #[derive(Default)]
 pub struct Voters {
     machines: BTreeMap<u64, NodeId>,
-    answered: BTreeMap<u64, Answered>,
-    /// For each voter and ballot that it is asked for: the highest vote that it had granted by then.
-    asked: BTreeMap<(u64, Ballot), Option<Ballot>>,
+    acknowledged: BTreeMap<u64, Acknowledged>,
+    /// For each voter and ballot that it was asked to vote for, the highest vote that it had granted when the request
+    /// arrived.
+    vote_at_request: BTreeMap<(u64, Ballot), Option<Ballot>>,
     last_candidate: Option<(u64, u64)>,
 }
 
@@ -35,21 +37,21 @@ impl Voters {
         self.machines.get(&self.last_candidate?.1).copied()
     }
 
-    /// Returns the step that the observation is, if faults can aim at it.
+    /// Checks a controller's observation. If faults can be triggered by it, returns the name of its step.
     pub(super) fn see(&mut self, node: NodeId, observation: &Observation) -> Result<Option<&'static str>, String> {
         match *observation {
             Observation::Started { voter, term, voted_for, last_index } => {
                 self.machines.insert(voter, node);
-                let answered = self.answered.get(&voter).copied().unwrap_or_default();
-                answered.is_covered_by(term, voted_for, last_index).map(|()| None)
+                let acknowledged = self.acknowledged.get(&voter).copied().unwrap_or_default();
+                acknowledged.is_covered_by(term, voted_for, last_index).map(|()| None)
             }
             Observation::Asked { voter, term, candidate } => {
-                self.asked.insert((voter, (term, candidate)), self.answered.entry(voter).or_default().voted);
+                self.vote_at_request.insert((voter, (term, candidate)), self.acknowledged.entry(voter).or_default().voted);
                 Ok(None)
             }
             Observation::Voted { voter, term, candidate } => {
-                let voted = &mut self.answered.entry(voter).or_default().voted;
-                let before = self.asked.get(&(voter, (term, candidate))).copied().unwrap_or(*voted);
+                let voted = &mut self.acknowledged.entry(voter).or_default().voted;
+                let before = self.vote_at_request.get(&(voter, (term, candidate))).copied().unwrap_or(*voted);
                 *voted = (*voted).max(Some((term, candidate)));
                 self.last_candidate = self.last_candidate.max(Some((term, candidate)));
                 match before.filter(|before| *before > (term, candidate)) {
@@ -58,7 +60,7 @@ impl Voters {
                 }
             }
             Observation::Stored { voter, term, index } => {
-                let stored = &mut self.answered.entry(voter).or_default().stored;
+                let stored = &mut self.acknowledged.entry(voter).or_default().stored;
                 let is_new = Some((term, index)) > *stored;
                 *stored = (*stored).max(Some((term, index)));
                 Ok(is_new.then_some(steps::STORED))
@@ -68,8 +70,9 @@ impl Voters {
     }
 }
 
-impl Answered {
-    /// A later leader may have cut the log, but only after the voter has saved that leader's term.
+impl Acknowledged {
+    /// Checks that the Raft state loaded at a start includes all that was acknowledged. A later leader may have
+    /// truncated the log, but only after the voter has saved that leader's term.
     fn is_covered_by(self, term: u64, voted_for: Option<u64>, last_index: Option<u64>) -> Result<(), String> {
         if let Some(voted) = self.voted.filter(|(of, candidate)| (term, voted_for) < (*of, Some(*candidate))) {
             return Err(format!("it has granted the vote {voted:?}, but starts in term {term} with {voted_for:?}"));
@@ -91,7 +94,7 @@ mod tests {
     #[test]
     fn a_start_covers_what_was_answered() {
         judges(
-            |&(voted, stored, term, vote, last)| Answered { voted, stored }.is_covered_by(term, vote, last),
+            |&(voted, stored, term, vote, last)| Acknowledged { voted, stored }.is_covered_by(term, vote, last),
             &[
                 ((Some((3, 5)), None, 0, None, None), "the files are gone, but not the id"),
                 ((Some((3, 5)), None, 2, Some(5), Some(9)), "the vote was not synced"),
