@@ -1,4 +1,4 @@
-//! Workloads as data, and the two steps in which each one runs on any layout.
+//! The kinds of workloads that a plan can list. Each runs on any cluster layout, in two steps: [`prepare`] and [`run`].
 
 use std::collections::BTreeSet;
 
@@ -14,35 +14,35 @@ use crate::scenarios::Verdict;
 use crate::security::Security;
 use crate::stage::{Bounds, Stage};
 
-/// Something that people do with a cluster. It has topics of its own, and brings its checkers.
+/// A workload: one way of using a cluster. Each uses separate topics, and has checkers for its results.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Work {
-    /// An application sends and consumes.
+    /// An application with one producer and one consumer group.
     Flow(Flow),
-    /// Clients take steps that were drawn from all that the servers serve, and a reference model judges them.
+    /// Clients make random requests of all kinds that the servers support, and a reference model checks the responses.
     Generated(Script),
-    /// A preset of that: topics and groups are created, changed and deleted, and offsets are reset.
+    /// A preset of [`Work::Generated`]: topics and groups are created, changed and deleted, and offsets are reset.
     Changes,
     /// An administrator changes users and rights, and those users try every kind of request.
     Rights,
-    /// A gRPC client goes through the documented responses, step by step.
+    /// A gRPC client runs fixed sequences of calls, and checks that each gets its documented response.
     Rules,
-    /// The oldest segments have expired, and are deleted while the others work.
+    /// The oldest log segments have expired, and retention deletes them while the other workloads run.
     Retention,
-    /// All brokers have a bucket. A consumer reads old messages, and backups are restored at the end.
+    /// All brokers use object storage. A consumer reads old messages, and backups are restored at the end.
     Tier(Tiering),
 }
 
-/// How a bucket is used.
+/// The variants of the object storage workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Tiering {
-    /// Beside other workloads. With [`Work::Retention`], the first messages leave the local log.
+    /// Object storage beside other workloads. With [`Work::Retention`], the oldest messages leave the local log.
     Plain,
-    /// All clocks gain hours again and again, which no other workload bears.
+    /// All clocks jump ahead by hours every few seconds. No other workload can run under these jumps.
     Aging,
     /// The bucket never responds, from before the first start on.
     Unreachable,
@@ -53,57 +53,57 @@ pub enum Tiering {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Flow {
-    /// The name of its topic and its group. Its machines and users are named after it.
+    /// The name of the flow's topic and of its consumer group. Its machines and users are named after it.
     pub topic: String,
-    /// What the producer sends.
+    /// The kind of messages that the producer sends.
     pub sends: Sends,
-    /// How it connects.
+    /// The protocol over which the producer connects.
     pub sends_via: Via,
-    /// How the group consumes.
     pub consumes: Consumes,
-    /// How its members connect.
+    /// The protocol over which the consumers connect.
     pub consumes_via: Via,
-    /// What they subscribe to.
+    /// The filter with which the consumers subscribe.
     #[serde(default, skip_serializing_if = "is_default")]
     pub filter: Filter,
-    /// An operator adds queues, and later removes queues that hold messages.
+    /// Whether an operator adds queues to the topic, and later removes queues that hold messages.
     #[serde(default, skip_serializing_if = "is_default")]
     pub resized: bool,
-    /// The most sends among the faults that heal, and again after the lasting ones have struck.
+    /// The most send requests in each of two phases: during the faults that heal, and after the lasting faults have
+    /// begun.
     pub messages: u64,
 }
 
-/// What a producer sends.
+/// The kind of messages that a flow's producer sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Sends {
     /// Single messages and batches.
     Plain,
-    /// Messages of three keys.
+    /// FIFO messages with three different keys.
     Ordered,
-    /// It commits, rolls back, or waits for the back-check.
+    /// Half messages, which the producer commits, rolls back, or leaves to the back-check.
     Transactional,
-    /// It recalls some.
+    /// Timed messages, some of which the producer recalls.
     Timed,
 }
 
-/// How a group consumes. All but the orderly ones fail some messages once, and some every time.
+/// How a flow's group consumes. All kinds but `Orderly` fail some messages once, and some at every attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Consumes {
-    /// Pulls and commits. Remoting only.
+    /// Pulls messages and commits offsets. Remoting only.
     Pull,
-    /// The same under queue locks, for which the members compete.
+    /// Pulls while holding queue locks, for which the members compete.
     Orderly,
-    /// Receives with an invisible time.
+    /// Receives by POP, with an explicit invisible time.
     Pop,
-    /// The same in an ordered group.
+    /// Receives by POP in a FIFO group.
     Fifo,
-    /// Receives with renewed leases, and cannot read one message. gRPC only.
+    /// A gRPC push consumer, whose leases the broker renews. It cannot decode one of the messages.
     Push,
-    /// The same, but it works on one message for longer than a lease lasts without renewal.
+    /// A gRPC push consumer that works on one message for longer than a lease lasts without renewal.
     SlowPush,
     /// Pulls at first, and leaves its retries to the gRPC consumers that replace it.
     PullThenPop,
@@ -114,15 +114,15 @@ pub enum Consumes {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Via {
-    /// With one NameServer, and a route every 30 s.
+    /// The remoting protocol. The client keeps to one NameServer, and fetches routes every 30 s.
     Remoting,
-    /// With one endpoint.
+    /// gRPC. The client keeps to one endpoint until that connection fails.
     Grpc,
-    /// gRPC with a new connection for each call.
+    /// gRPC through a proxy, so that each call takes a new connection.
     Proxy,
 }
 
-/// A subscription.
+/// The filter of a flow's subscription.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -130,26 +130,26 @@ pub enum Filter {
     /// Every message.
     #[default]
     All,
-    /// Six of seven, by tag.
+    /// A tag filter that matches six of seven messages.
     Tag,
-    /// The same by a property.
+    /// An SQL92 filter on a user property that matches six of seven messages.
     Sql,
 }
 
 impl Work {
-    /// How many of its clients are connected at one time, at most.
+    /// The most clients of this workload that are connected at one time.
     pub(crate) fn clients(&self) -> usize {
         match self {
             Work::Flow(_) | Work::Rights | Work::Rules | Work::Tier(_) => 3,
             Work::Retention => 1,
-            // Each command and each send of the library has connections of its own.
+            // Each command and each send through the client library opens new connections.
             Work::Generated(_) | Work::Changes => 40,
         }
     }
 }
 
 impl Consumes {
-    /// The ways in which such a consumer can connect.
+    /// The protocols over which this kind of consumer can connect.
     pub fn vias(self) -> &'static [Via] {
         match self {
             Consumes::Pull | Consumes::Orderly => &[Via::Remoting],
@@ -158,7 +158,7 @@ impl Consumes {
         }
     }
 
-    /// Whether the group never pulls.
+    /// Whether the group consumes only by POP, and never pulls.
     pub(crate) fn is_pop(self) -> bool {
         !matches!(self, Consumes::Pull | Consumes::Orderly | Consumes::PullThenPop)
     }
@@ -169,7 +169,7 @@ impl Consumes {
 }
 
 impl Flow {
-    /// The producer's and the two consumers'.
+    /// The names of the machines of the producer and the two consumers.
     pub(super) fn machines(&self) -> [String; 3] {
         let topic = &self.topic;
         [format!("producer-{topic}"), format!("consumer-{topic}-0"), format!("consumer-{topic}-1")]
@@ -177,7 +177,7 @@ impl Flow {
 }
 
 impl Work {
-    /// The machines that it adds. The others work on the administrator's.
+    /// The names of the machines that this workload adds. Workloads that add none run on the administrator's machine.
     pub(crate) fn machines(&self) -> Vec<String> {
         match self {
             Work::Flow(flow) => flow.machines().into(),
@@ -187,7 +187,7 @@ impl Work {
     }
 }
 
-/// Refuses combinations that cannot run.
+/// Returns an error if the plan's workloads are invalid, or cannot run together or with its settings.
 pub(crate) fn validate(plan: &Plan) -> anyhow::Result<()> {
     let mut names = BTreeSet::new();
     for work in &plan.workloads {
@@ -221,7 +221,7 @@ pub(crate) fn validate(plan: &Plan) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Before any fault: makes the topics, groups and users of a plan's workloads.
+/// Creates the topics, groups and users of a plan's workloads. Runs before any fault.
 pub(crate) async fn prepare(stage: &Stage) -> Verdict {
     let plan = &stage.plan;
     let mut workloads = stage.plan.workloads.clone();
@@ -229,7 +229,8 @@ pub(crate) async fn prepare(stage: &Stage) -> Verdict {
     if !workloads.is_empty() && plan.failover.is_none() {
         routes_are_true(&stage.clients, Bounds::of(plan).registered).await?;
     }
-    // The first records of POP groups are to expire, and the messages that the others store are not.
+    // Prepare `Flow` and `Tier` first, then `Retention`, which makes the log so far expire. The other workloads'
+    // messages must not expire.
     workloads.sort_by_key(|work| (!matches!(work, Work::Flow(_) | Work::Tier(_)), *work != Work::Retention));
     for work in workloads {
         match work {
@@ -253,7 +254,7 @@ fn changes(plan: &Plan) -> Script {
     script
 }
 
-/// Works through all [phases](crate::stage::lasting::Phase), and judges what happened.
+/// Runs one workload through all [phases](crate::stage::lasting::Phase) of the run, and checks its results.
 pub(crate) async fn run(stage: &Stage, work: Work) -> Verdict {
     match work {
         Work::Flow(flow) => flow::run(stage, flow).await,

@@ -1,4 +1,5 @@
-//! What clients do, from a plan: its [`Work`]s, and the producers and consumers whose every send it lists ([`Workload`]).
+//! The clients of a simulated run. A plan describes them as [`Work`]s, or as producers and consumers with every send
+//! listed ([`Workload`]).
 
 pub(crate) mod flow;
 pub mod generated;
@@ -25,13 +26,13 @@ use crate::history::Queue;
 use crate::plan::{Client, Manner, Plan, Send};
 use crate::world::{NodeId, World};
 
-/// The step at which a change of the generated workload was acknowledged.
+/// The name of the step that the generated workload reports when one of its changes was acknowledged.
 pub(crate) const CHANGED: &str = "an operator's change is acknowledged";
 
-/// A producer's sends, those together that go in one write.
+/// A producer's sends, grouped into bursts. The sends of one burst go out in one socket write.
 type Bursts = Arc<[Vec<Send>]>;
 
-/// How far a producer is in its bursts. It outlives the producer's process.
+/// A producer's progress through its list of sends. It survives crashes of the producer's process.
 #[derive(Default)]
 struct Progress {
     next: AtomicUsize,
@@ -39,7 +40,7 @@ struct Progress {
     total: usize,
 }
 
-/// The clients of a run.
+/// The running producers and consumers that a plan lists under `clients`.
 pub struct Workload {
     world: World,
     producers: Vec<Arc<Progress>>,
@@ -77,16 +78,16 @@ impl Workload {
         Workload { world, producers }
     }
 
-    /// Waits until all producers are through.
+    /// Waits until all producers have finished their sends.
     pub async fn finished(&self) {
         while !self.is_finished() {
             self.world.sleep(Duration::from_millis(100)).await;
         }
     }
 
-    /// True once all producers are through.
+    /// Whether all producers have finished their sends.
     pub fn is_finished(&self) -> bool {
-        // Only when a producer looks for one more is it through with the last.
+        // `next` advances before each burst is sent, so the last burst is finished only when it exceeds `total`.
         self.producers.iter().all(|progress| progress.next.load(Ordering::Relaxed) > progress.total)
     }
 
@@ -100,7 +101,7 @@ fn run_producer(world: &World, node: NodeId, nameservers: &[String], bursts: Bur
     let mut producer = Producer::new(world.clone(), node, nameservers, TOPIC);
     let clock = world.env(node).clock;
     world.spawn(node, async move {
-        // A message on which an earlier life died is not sent again: what became of it is unknown.
+        // A restarted producer does not resend the burst during which it crashed, whose outcome is unknown.
         while let Some(burst) = bursts.get(progress.next.fetch_add(1, Ordering::Relaxed)) {
             clock.sleep(Duration::from_micros(burst[0].after_us)).await;
             progress.acknowledged.fetch_add(producer.send_burst(burst).await, Ordering::Relaxed);
@@ -122,7 +123,8 @@ fn run_consumer(cluster: &Cluster, node: NodeId, group: &str, hands_back_per_mil
     }
 }
 
-/// It asks masters and slaves, whatever they become, until a little after producers should have ended.
+/// Starts a client that looks messages up at every master and slave, until 2 s after the producers should have
+/// finished.
 fn run_seeker(cluster: &Cluster, node: NodeId, pause_ms: u64, plan: &Plan) {
     let world = &cluster.world;
     let lasts = Duration::from_micros(plan.workload_us()) + Duration::from_secs(2);
@@ -137,7 +139,7 @@ fn run_seeker(cluster: &Cluster, node: NodeId, pause_ms: u64, plan: &Plan) {
 /// Sends to each of these brokers until it has acknowledged one message, and fails if one does not within `limit`.
 ///
 /// # Errors
-/// The promise `checker` is broken.
+/// A violation with the name `checker`, if a broker acknowledges no send in time.
 pub async fn all_take_messages(
     cluster: &Cluster,
     brokers: &[usize],

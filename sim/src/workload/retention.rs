@@ -1,5 +1,5 @@
-//! The log's first segments have expired when the run begins. They hold the first state of each POP group, and a timed
-//! message that is due during the run.
+//! The retention workload. The log's first segments have expired when the run begins, and must be deleted. They hold
+//! the first state of each POP group, and a timed message that is due during the run.
 
 use std::path::Path;
 use std::time::Duration;
@@ -21,22 +21,25 @@ use crate::world::{NodeId, World};
 
 const IN_TIME: &str = "retention deletes in time";
 const TOPIC: &str = "archive";
-/// Twice `fileReservedTime`.
+/// How far all clocks are moved ahead to make the first segments expire: twice `fileReservedTime`.
 const AGE_MS: i64 = 2 * 3_600_000;
-/// After the run's beginning. A deletion waits 10 s for the fsync of the consume queues.
+/// When the timed message is due, from the start of the run. This is after the deletion, which waits 10 s for the fsync
+/// of the consume queues.
 const DUE_MS: i64 = 14_000;
 const WITHIN: Duration = Duration::from_secs(60);
 
 pub(super) async fn prepare(stage: &Stage) -> Verdict {
     let world = &stage.world;
-    // Sends are repeated until the slaves are there, and the timed one must not be.
+    // Send a plain message first: `insist` retries until the slaves have connected, and the timed message must be sent
+    // only once.
     stage.insist(0, SendMessage::new(TOPIC, 0).command(body_of(world.next_message(), 8))).await?;
     let timed = SendMessage::new(TOPIC, 1).with(TIMER_DELAY_MS, &(AGE_MS + DUE_MS).to_string());
     stage.insist(0, timed.command(body_of(world.next_message(), 8))).await?;
     for _ in 0..12 {
         stage.insist(0, SendMessage::new(TOPIC, 0).command(body_of(world.next_message(), 3_000))).await?;
     }
-    // A segment's age counts from its last write, at a slave too.
+    // Wait for the slaves to copy the log before moving the clocks, because a segment's age is measured from its last
+    // write.
     let has_all = |node: &_| segments(&world.disk(*node)).len() > 2;
     stage
         .wait(WITHIN, IN_TIME, || {
@@ -77,7 +80,8 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
     }
 }
 
-/// Recovery writes the end of a log again, and a member may have copied it anew.
+/// Whether a recently written segment keeps the topic's first message from expiring at `node`. Recovery rewrites the
+/// end of a log, and a member may have replicated it again.
 fn is_young_at(world: &World, node: NodeId) -> bool {
     let env = world.env(node);
     let disk = world.disk(node);
@@ -89,7 +93,8 @@ fn is_young_at(world: &World, node: NodeId) -> bool {
     is_kept_by_age(&ages, LogIndex::default().update(&disk).at(TOPIC, (0, 0)).map(|first| first.at))
 }
 
-/// A young segment keeps what lies in it or behind it. It does not excuse a message that only the bucket still has.
+/// Whether an unexpired segment begins at or before the log position `in_log_at`, so that retention keeps the message
+/// there. `ages` has each segment's base position and age. False for a message that only the bucket still has.
 fn is_kept_by_age(ages: &[(u64, u64)], in_log_at: Option<u64>) -> bool {
     in_log_at.is_some_and(|at| ages.iter().any(|(base, age)| *base <= at && *age < AGE_MS as u64 / 2))
 }

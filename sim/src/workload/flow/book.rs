@@ -1,4 +1,4 @@
-//! What a flow's clients did and saw, and the checkers of that.
+//! The [`Book`]: a record of what a flow's clients sent and received, and the checks that run on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -8,63 +8,67 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// Requests without a response are exempt.
+/// The name of the checker of a topic's final content. A message whose request got no response may be stored or not.
 pub(crate) const STORED: &str = "a topic holds what was sent, committed and not recalled, once";
-/// A key may move to another queue once its topic is resized, or with several replica groups from the first fault on.
+/// The name of the checker of message keys. A key may move to another queue once its topic is resized, or, with several
+/// replica groups, from the first fault on.
 pub(crate) const KEYED: &str = "a key keeps its queue and its order";
-/// Exempt: a timed message that waited under a master which had started with its clock days ahead.
+/// The name of the checker of delivery times and filters. A timed message may come early if it waited at a master that
+/// had started with its clock days ahead.
 pub(crate) const DELIVERED: &str = "a group gets only what is due and matches";
-/// The lag may be too high until the end.
+/// The name of the checker of the reported consumer lag. A lag that is too high is allowed until the end of the run.
 pub(crate) const TRUE_LAG: &str = "the lag counts every message that is owed";
 
-/// Broker, queue and offset.
+/// The location of a message: the broker's index, the queue id and the offset.
 pub(super) type Place = (usize, u32, u64);
 
 /// Whether a message has to be in its topic in the end.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Fate {
-    /// Its send or its recall got no clear response, or its transaction is undecided.
+    /// The message may be in the topic or not: its send or recall got no clear response, or its transaction is
+    /// undecided.
     #[default]
     Open,
-    Owed,
-    /// Rolled back or recalled.
+    Required,
+    /// The message must not be in the topic, because it was rolled back or recalled.
     Withdrawn,
 }
 
-/// The life of a message.
+/// Everything that a flow's clients know about one message.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Life {
+pub(super) struct MessageState {
     pub fate: Fate,
     pub sent_at: Duration,
     pub is_filtered_out: bool,
     pub key: Option<u64>,
-    /// What the acknowledgement named.
+    /// The queue offset in the acknowledgement of the send.
     pub offset: Option<u64>,
-    /// Its delivery time, or when its transaction was decided.
+    /// The earliest time at which the message may be delivered: its due time, or when its transaction was decided.
     pub not_before: Duration,
     pub was_checked: bool,
-    /// From when on it was in its queue for certain.
+    /// The time from which the message was certainly in its queue.
     pub queued_at: Option<Duration>,
     pub delivered_at: Option<Duration>,
-    /// When a consumer first began to acknowledge it, commit it or hand it back.
+    /// When a consumer first began to acknowledge the message, commit past it, or send it back for a retry.
     pub finishing_at: Option<Duration>,
     pub is_consumed: bool,
-    /// From the request of its recall to the acknowledgement.
+    /// If the message was recalled: the time from the recall request to its acknowledgement.
     pub recalled: Option<Range<Duration>>,
-    /// An allowed loss took the record of its send.
+    /// Whether the log record of the send was lost in a way that the configuration permits.
     pub may_be_gone: bool,
-    /// After an allowed loss, its pulling consumer may be beyond it.
+    /// Whether a pull consumer may have skipped the message, because a permitted data loss removed its retry or reused
+    /// its offset.
     pub may_be_passed: bool,
 }
 
-impl Life {
-    /// Whether its group has yet to consume it, if it is in its topic and no dead letter.
+impl MessageState {
+    /// Whether the group still has to consume the message, provided that it is in the topic and is not a dead letter.
     pub fn is_awaited(&self) -> bool {
         !(self.is_filtered_out || self.is_consumed || self.may_be_passed)
     }
 }
 
-/// The lag that the brokers told between two moments.
+/// The consumer lag that the brokers reported, with the times of the first request and the last response.
 pub(super) struct Lag {
     pub asked: Duration,
     pub answered: Duration,
@@ -73,38 +77,41 @@ pub(super) struct Lag {
 
 #[derive(Default)]
 pub(super) struct Book {
-    pub lives: BTreeMap<Message, Life>,
+    pub messages_sent: BTreeMap<Message, MessageState>,
     pub lags: Vec<Lag>,
-    /// The topic and the dead letters, as last read.
+    /// The messages in the topic, as last read. `dead` has those in the dead-letter queue.
     pub stored: BTreeMap<Place, Message>,
     pub dead: BTreeMap<Place, Message>,
-    /// At which broker and when a master may have taken waiting messages for due.
+    /// The periods, by broker index, in which a master's clock was far ahead, so that it may have delivered timed
+    /// messages early.
     pub wrong_clocks: Vec<(usize, Range<Duration>)>,
 }
 
 impl Book {
-    pub fn life(&mut self, message: Message) -> &mut Life {
-        self.lives.entry(message).or_default()
+    pub fn life(&mut self, message: Message) -> &mut MessageState {
+        self.messages_sent.entry(message).or_default()
     }
 
-    /// A message that the group is owed, and that is neither consumed nor a dead letter.
+    /// Returns a message that is still outstanding: missing from the topic although it must be there, or stored but
+    /// neither consumed nor dead-lettered.
     pub fn unfinished(&self) -> Option<Message> {
-        let is_unfinished = |(message, life): &(&Message, &Life)| {
+        let is_unfinished = |(message, life): &(&Message, &MessageState)| {
             let is_stored = self.stored.values().any(|stored| stored == *message);
             let is_done = !life.is_awaited() || self.is_dead(**message);
-            let is_owed = !life.may_be_gone && (life.fate == Fate::Owed || life.delivered_at.is_some());
+            let is_required = !life.may_be_gone && (life.fate == Fate::Required || life.delivered_at.is_some());
             if is_stored {
                 !is_done
             } else {
-                is_owed
+                is_required
             }
         };
-        self.lives.iter().find(is_unfinished).map(|(message, _)| *message)
+        self.messages_sent.iter().find(is_unfinished).map(|(message, _)| *message)
     }
 
-    /// The topic's list of queues has not changed before `keys_stay_until`.
+    /// Checks every message, the order per key, and every reported lag. Before `keys_stay_until` the topic's queues did
+    /// not change, so no key may have moved to another queue.
     pub fn judge(&self, keys_stay_until: Duration) -> Verdict {
-        self.lives.iter().try_for_each(|(message, life)| self.judge_life(*message, life))?;
+        self.messages_sent.iter().try_for_each(|(message, life)| self.judge_life(*message, life))?;
         self.keys_keep_their_order(keys_stay_until)?;
         self.lags.iter().try_for_each(|lag| self.is_true(lag))
     }
@@ -121,14 +128,14 @@ impl Book {
         self.stored.iter().filter(|(_, stored)| **stored == message).map(|(place, _)| *place).collect()
     }
 
-    fn judge_life(&self, message: Message, life: &Life) -> Verdict {
+    fn judge_life(&self, message: Message, life: &MessageState) -> Verdict {
         let (checker, finding) = match (&self.places_of(message)[..], life.fate, life.delivered_at) {
             ([], ..) if life.may_be_gone => return Ok(()),
-            ([], Fate::Owed, _) => (STORED, "is owed, and is not in its topic".to_owned()),
+            ([], Fate::Required, _) => (STORED, "is owed, and is not in its topic".to_owned()),
             ([], _, Some(_)) => (STORED, "was delivered, and is not in its topic".to_owned()),
             ([_, ..], Fate::Withdrawn, _) => (STORED, "was rolled back or recalled, and is in its topic".to_owned()),
             (places @ [_, _, ..], ..) => (STORED, format!("is stored at {places:?} (broker, queue, offset)")),
-            ([(.., offset)], ..) if life.offset.is_some_and(|told| told != *offset) => {
+            ([(.., offset)], ..) if life.offset.is_some_and(|acknowledged| acknowledged != *offset) => {
                 (STORED, format!("lies at offset {offset}, and was acknowledged at another"))
             }
             ([(broker, ..)], _, Some(at))
@@ -142,12 +149,13 @@ impl Book {
         Err(Violation::new(checker, format!("{message} {finding}")))
     }
 
-    /// Numbers grow in the order of the sends.
+    /// Checks that each key's messages are stored in send order, which is the order of their numbers, and in one queue
+    /// until `keys_stay_until`.
     fn keys_keep_their_order(&self, keys_stay_until: Duration) -> Verdict {
         let mut last = BTreeMap::new();
         let mut keys = BTreeSet::new();
         for ((broker, queue, _), message) in &self.stored {
-            let Some(Life { key: Some(key), fate: Fate::Owed, queued_at, .. }) = self.lives.get(message) else {
+            let Some(MessageState { key: Some(key), fate: Fate::Required, queued_at, .. }) = self.messages_sent.get(message) else {
                 continue;
             };
             let stays = queued_at.is_some_and(|at| at < keys_stay_until);
@@ -161,20 +169,21 @@ impl Book {
         Ok(())
     }
 
-    /// Nobody sees when a message becomes a dead letter, so those do not count.
+    /// Checks that the reported lag is at least the number of messages that were certainly unconsumed. Dead letters are
+    /// left out, because no client sees when a message is dead-lettered.
     fn is_true(&self, lag: &Lag) -> Verdict {
-        let is_owed = |(message, life): &(&Message, &Life)| {
+        let is_required = |(message, life): &(&Message, &MessageState)| {
             life.queued_at.is_some_and(|at| at < lag.asked)
                 && life.finishing_at.is_none_or(|at| at > lag.answered)
                 && !life.is_filtered_out
                 && !life.may_be_passed
                 && !self.is_dead(**message)
         };
-        let owed: Vec<&Message> = self.lives.iter().filter(is_owed).map(|(message, _)| message).collect();
-        match lag.messages < owed.len() as i64 {
+        let required: Vec<&Message> = self.messages_sent.iter().filter(is_required).map(|(message, _)| message).collect();
+        match lag.messages < required.len() as i64 {
             true => Err(Violation::new(
                 TRUE_LAG,
-                format!("it is {} at {:.3?}, and {owed:?} are owed", lag.messages, lag.asked),
+                format!("it is {} at {:.3?}, and {required:?} are owed", lag.messages, lag.asked),
             )),
             false => Ok(()),
         }
@@ -189,14 +198,15 @@ mod tests {
 
     const SECOND: Duration = Duration::from_secs(1);
 
-    /// Messages 0 and 1 of one key were queued at 1 s and consumed at 3 s. Then comes the `change`.
+    /// Builds a book in which messages 0 and 1 of one key were queued at 1 s and consumed at 3 s, then applies `change`
+    /// to it.
     fn book(change: Change) -> Book {
         let mut book = Book::default();
         for message in [0, 1] {
             let queued_at = Some(SECOND);
             let at = Some(3 * SECOND);
-            let life = Life { fate: Fate::Owed, key: Some(7), queued_at, is_consumed: true, ..Life::default() };
-            book.lives.insert(message, Life { delivered_at: at, finishing_at: at, ..life });
+            let life = MessageState { fate: Fate::Required, key: Some(7), queued_at, is_consumed: true, ..MessageState::default() };
+            book.messages_sent.insert(message, MessageState { delivered_at: at, finishing_at: at, ..life });
             book.stored.insert((0, 0, message), message);
         }
         book.lags.push(Lag { asked: 2 * SECOND, answered: 2 * SECOND, messages: 2 });
@@ -212,7 +222,7 @@ mod tests {
             (|book| book.life(2).fate = Fate::Withdrawn, None),
             (|book| book.lags[0].messages = 3, None),
             (|book| (book.lags[0].messages, book.lags[0].answered) = (0, 4 * SECOND), None),
-            (|book| book.life(2).fate = Fate::Owed, Some(STORED)),
+            (|book| book.life(2).fate = Fate::Required, Some(STORED)),
             (|book| book.life(2).delivered_at = Some(SECOND), Some(STORED)),
             (|book| book.life(1).fate = Fate::Withdrawn, Some(STORED)),
             (|book| book.life(1).offset = Some(0), Some(STORED)),

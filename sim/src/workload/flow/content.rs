@@ -1,4 +1,5 @@
-//! What a message holds follows from its number, so a consumer of either protocol can tell that it is whole.
+//! The content of a flow's messages. It is derived from the message's number, so a consumer on either protocol can
+//! check that a message is intact.
 
 use metaq::proto::grpc;
 use metaq::proto::message::properties::{self, KEYS, SHARDING_KEY, TAGS, UNIQ_KEY};
@@ -12,14 +13,14 @@ use crate::kit::calls;
 use crate::workload::{Filter, Flow, Sends};
 
 const WHOLE: &str = "consumers get whole messages";
-/// A property of the application's own, which has the tag's value.
+/// The name of a user property for SQL92 filters. Its value is the message's tag.
 const KIND: &str = "kind";
 
 #[derive(Debug, PartialEq)]
 pub(super) struct Content {
     pub number: Message,
     pub body: Vec<u8>,
-    /// The values of [`NAMES`]; empty if there is none.
+    /// The values of the properties in [`NAMES`]. A missing property is an empty string.
     values: [String; 5],
 }
 
@@ -34,7 +35,7 @@ impl Flow {
         self.filter == Filter::All || !message.is_multiple_of(7)
     }
 
-    /// The type and the text of its subscription.
+    /// The type and the text of the filter expression with which the flow's group subscribes.
     pub(super) fn expression(&self) -> (&'static str, &'static str) {
         match self.filter {
             Filter::All => ("TAG", "*"),
@@ -44,14 +45,16 @@ impl Flow {
     }
 }
 
-/// Every consumer fails this message at every attempt.
-pub(super) fn is_hopeless(message: Message) -> bool {
+/// Whether consumers fail this message at every attempt, so that it becomes a dead letter. Orderly pull consumers fail
+/// nothing.
+pub(super) fn always_fails(message: Message) -> bool {
     message.is_multiple_of(11)
 }
 
 impl Content {
     pub fn new(flow: &Flow, number: Message) -> Content {
-        // These two tags have one hash. A pulling client tells them apart itself; for gRPC the broker has to.
+        // The tags "Aa" and "BB" have the same hash. A pull client compares tags itself, but for gRPC the broker has
+        // to.
         let is_alike = flow.consumes.is_pop() && flow.consumes_via != crate::workload::Via::Remoting;
         let tag = match number.is_multiple_of(7) {
             true if is_alike => "BB",
@@ -98,11 +101,12 @@ impl Content {
 }
 
 impl App {
-    /// A consumer has got a message from this offset of the queue that `queue` names.
+    /// Records that a consumer received a message from `offset` of `queue`, and reports a violation if the message is
+    /// unknown or corrupt.
     pub(super) fn got(&self, content: &Content, queue: &str, offset: u64) {
         self.stage.world.note(self.node, "consumed", &[content.number, offset], queue);
         let mut shared = self.shared();
-        match shared.book.lives.get_mut(&content.number) {
+        match shared.book.messages_sent.get_mut(&content.number) {
             Some(life) if *content == Content::new(&self.flow, content.number) => {
                 life.delivered_at.get_or_insert(self.now());
                 life.queued_at.get_or_insert(self.now());
@@ -119,7 +123,7 @@ impl App {
         }
     }
 
-    /// A consumer begins to tell the broker that it has consumed a message, or that it hands it back.
+    /// Records that a consumer starts to report a message to the broker, as consumed or as failed.
     pub(super) fn finishing(&self, message: Message, is_consumed: bool) {
         let mut shared = self.shared();
         let life = shared.book.life(message);

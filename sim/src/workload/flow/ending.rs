@@ -1,4 +1,5 @@
-//! While the lasting faults are on, a flow has to go on in the documented time, and to finish all that it is owed.
+//! The final checks of a flow. While the lasting faults (those that do not heal) are active, sends and deliveries must
+//! resume in the documented time, and every message must be consumed or dead-lettered.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,8 +8,8 @@ use metaq::proto::body::{from_slice, ConsumeStats};
 use metaq::proto::message::record::{self, BodyCrc};
 use metaq::proto::remoting::{request, Command};
 
-use super::book::{Fate, Lag, Life, Place};
-use super::content::{is_hopeless, Content};
+use super::book::{Fate, Lag, MessageState, Place};
+use super::content::{always_fails, Content};
 use super::{losses, App, FIRST_RESIZE, QUEUES, QUEUES_MAX};
 use crate::checkers::{one_lock_holder, Violation};
 use crate::cluster::AUDITORS;
@@ -22,21 +23,22 @@ use crate::workload::pop::checkers;
 use crate::workload::{Consumes, Sends, Via};
 use crate::world::NodeId;
 
-/// The bounds are those of [`crate::manual`].
+/// The name of the checker that sends resume after the last fault. The time limits are in [`crate::manual`].
 pub(crate) const SENDS: &str = "sends go on in the documented time";
-/// Deliveries get 10 s more than sends, and ordered ones one lease more.
+/// The name of the checker that deliveries resume. Its limit is 10 s above that for sends, plus one lease for ordered
+/// consumers.
 pub(crate) const DELIVERIES: &str = "deliveries go on in the documented time";
-/// Messages get two leases more than deliveries.
+/// The name of the checker that the group finishes all messages. Its limit is two leases above that for deliveries.
 pub(crate) const FINISHED: &str = "every owed message ends as consumed or as a dead letter";
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// For a timed message or a back-check.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The extra time that a delivery may need for a timed message's delay or a transaction's back-check.
 const MARGIN: Duration = Duration::from_secs(10);
 /// The longest that a lost lease or lock hides a message.
 const LEASE: Duration = Duration::from_secs(60);
 
 /// How long after a fault a client may need to get a request through to the master.
-fn goes_on_within(via: Via, plan: &Plan) -> Duration {
+fn recovery_limit(via: Via, plan: &Plan) -> Duration {
     match via {
         Via::Grpc | Via::Proxy => GRPC_GOES_ON,
         Via::Remoting if plan.has_fault("stale_names") => REMOTING_GOES_ON_AFTER_WRONG_NAMES,
@@ -52,13 +54,13 @@ pub(super) async fn judge(app: &App) -> Verdict {
         let progress = stage.progress();
         (progress.struck_at, progress.settled_at)
     };
-    let sends_limit = goes_on_within(flow.sends_via, &stage.plan);
+    let sends_limit = recovery_limit(flow.sends_via, &stage.plan);
     let waits = if matches!(flow.consumes, Consumes::Orderly | Consumes::Fifo) { LEASE } else { Duration::ZERO };
-    let deliveries_limit = (sends_limit + MARGIN).max(goes_on_within(flow.consumes_via, &stage.plan)) + waits;
-    let is_late = |life: &Life| life.sent_at >= settled_at && life.delivered_at.is_some();
+    let deliveries_limit = (sends_limit + MARGIN).max(recovery_limit(flow.consumes_via, &stage.plan)) + waits;
+    let is_late = |life: &MessageState| life.sent_at >= settled_at && life.delivered_at.is_some();
 
     loop {
-        app.sleep(LOOK_EVERY).await;
+        app.sleep(POLL_INTERVAL).await;
         let lag = lag(app).await?;
         app.excuse_losses();
         let after = app.now() - struck_at;
@@ -66,7 +68,7 @@ pub(super) async fn judge(app: &App) -> Verdict {
             (SENDS, "the producer has no send acknowledged".to_owned())
         } else if lag == 0 && is_finished(app).await? {
             return check(app);
-        } else if after > deliveries_limit && !app.shared().book.lives.values().any(is_late) {
+        } else if after > deliveries_limit && !app.shared().book.messages_sent.values().any(is_late) {
             (DELIVERIES, "the group gets no new message".to_owned())
         } else if after > deliveries_limit + 2 * LEASE {
             read_topic(app).await?;
@@ -95,19 +97,20 @@ async fn lag(app: &App) -> Result<i64, Violation> {
     Ok(messages)
 }
 
-/// Whether nothing is left to wait for. Then the book has the topic and the dead letters.
+/// Whether the flow has no message left to wait for. If true, the book has a fresh copy of the topic and the dead
+/// letters.
 async fn is_finished(app: &App) -> Result<bool, Violation> {
-    // By then a recalled message would have come.
-    let is_past = |life: &Life| life.fate == Fate::Owed || life.not_before + 3 * LOOK_EVERY < app.now();
-    if !app.shared().is_sent || !app.shared().book.lives.values().all(is_past) {
+    // Wait a little past each message's due time, so that a recalled message that is wrongly delivered would show up.
+    let is_past = |life: &MessageState| life.fate == Fate::Required || life.not_before + 3 * POLL_INTERVAL < app.now();
+    if !app.shared().is_sent || !app.shared().book.messages_sent.values().all(is_past) {
         return Ok(false);
     }
     read_dead_letters(app).await?;
-    // Reading the topic gives it its removed queues back, so the group has to be through with them before.
+    // `read_topic` adds the topic's removed queues again, so the group has to finish their messages first.
     let is_waiting = {
         let book = &app.shared().book;
-        let is_open = |life: &Life| life.fate == Fate::Owed && !life.may_be_gone && life.is_awaited();
-        book.lives.iter().any(|(message, life)| is_open(life) && !book.dead.values().any(|dead| dead == message))
+        let is_open = |life: &MessageState| life.fate == Fate::Required && !life.may_be_gone && life.is_awaited();
+        book.messages_sent.iter().any(|(message, life)| is_open(life) && !book.dead.values().any(|dead| dead == message))
     };
     if is_waiting {
         return Ok(false);
@@ -174,16 +177,17 @@ fn check(app: &App) -> Verdict {
     let shared = &mut *app.shared();
     match flow.consumes {
         Consumes::Orderly => one_lock_holder(&app.stage.losses().without_lost_locks(app.stage.world.history().timed())),
-        Consumes::Pull => match shared.book.dead.values().find(|dead| !is_hopeless(**dead)) {
+        Consumes::Pull => match shared.book.dead.values().find(|dead| !always_fails(**dead)) {
             Some(dead) => Err(Violation::new(checkers::ATTEMPTS, format!("{dead} is dead, and failed once at most"))),
             None => Ok(()),
         },
-        // A retry that moves to POP is a second copy, with attempts of its own.
+        // Skip the POP checkers: a retry that moves from pull to POP is a second copy, whose attempts are counted
+        // separately.
         Consumes::PullThenPop => Ok(()),
         _ => shared.seen.iter_mut().enumerate().try_for_each(|(broker, seen)| {
             let here = (broker, 0, 0)..(broker + 1, 0, 0);
-            let wanted = shared.book.stored.range(here.clone()).filter(|(_, message)| flow.matches(**message));
-            seen.stored = wanted.map(|((_, queue, offset), message)| ((*queue, *offset), *message)).collect();
+            let matching = shared.book.stored.range(here.clone()).filter(|(_, message)| flow.matches(**message));
+            seen.stored = matching.map(|((_, queue, offset), message)| ((*queue, *offset), *message)).collect();
             seen.dead_letters = shared.book.dead.range(here).map(|(_, message)| *message).collect();
             seen.take_wrong_clocks(broker, app.stage.wrong_clocks());
             checkers::judge(&losses::without_undone(seen, broker, &app.stage.losses()))

@@ -24,35 +24,36 @@ use crate::workload::pop::checkers::HANDLE;
 use crate::workload::pop::seen::{Call, Delivery, Use};
 use crate::workload::{Consumes, Filter};
 
-/// The lease of a push consumer that nobody renews.
+/// The invisible time of a push consumer's message if its lease is not renewed.
 const UNRENEWED: Duration = Duration::from_secs(60);
-/// An empty receive that the master has ended misses its poll time by less.
+/// An empty receive that ends within this margin of its poll time is taken to have timed out at the master.
 const POLL_SLACK: Duration = Duration::from_millis(50);
-/// [`Consumes::Push`] cannot read a response with the flow's message of this rank.
+/// The index, in send order, of the message that a [`Consumes::Push`] consumer cannot decode. It drops every response
+/// that contains this message.
 const UNREADABLE: usize = 2;
 
-/// A received message.
+/// A message that a POP consumer has received, with its receipt handle.
 #[derive(Clone)]
 pub(super) struct Lease {
     pub message: Message,
     pub attempts: u32,
-    /// The broker that has leased it.
+    /// The index of the broker that delivered the message.
     broker: usize,
-    /// Index into the deliveries of its broker.
+    /// The index of this delivery in the broker's `Seen::deliveries`.
     pub delivery: usize,
     queue: u32,
     offset: u64,
     handle: String,
 }
 
-/// What a consumer does with a lease.
+/// A request that a POP consumer makes with a received message's handle.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Action {
     Ack,
     Hide {
         ms: u64,
     },
-    /// gRPC only: makes it a dead letter.
+    /// Forwards the message to the dead-letter queue. Only gRPC has this call.
     GiveUp,
 }
 
@@ -62,14 +63,14 @@ pub(super) struct Leases<'a> {
     pub link: Link,
     pub broker: usize,
     pub batch_size: u32,
-    /// `None` for a push consumer.
+    /// The invisible time that each receive requests. `None` for a push consumer, whose leases the broker renews.
     pub invisible_ms: Option<u64>,
-    /// The id of a receive that has failed. As the SDKs do, the next one repeats it.
+    /// The attempt id of the last receive, if that failed. The next receive repeats it, as the SDKs do.
     pub failed_attempt: Option<String>,
 }
 
 impl Leases<'_> {
-    /// `None` after an error.
+    /// Makes one receive, waiting up to `poll_ms`, and records its deliveries. Returns `None` after an error.
     pub async fn receive(&mut self, poll_ms: u64) -> Option<Vec<Lease>> {
         let app = self.app;
         let covers_all = matches!(self.link, Link::Grpc(_)) && self.invisible_ms.is_some();
@@ -80,7 +81,8 @@ impl Leases<'_> {
             receives.push(call);
             (broker, (call, process, receives.len() - 1))
         }));
-        // Such a receive hides the failure of one master, which may have leased messages.
+        // A receive that covers several brokers does not report that one master failed, although that master may have
+        // leased messages.
         let plan = &app.stage.plan;
         let may_hide_failure = begun.len() > 1
             && !(plan.faults.is_empty() && plan.lasting.is_empty())
@@ -90,7 +92,7 @@ impl Leases<'_> {
         let has_ids = app.flow.consumes.is_push() || app.flow.consumes == Consumes::Fifo;
         let mut batch = self.fetch(poll_ms, has_ids.then_some(&attempt)).await?;
 
-        let unreadable = app.shared().book.lives.keys().nth(UNREADABLE).copied();
+        let unreadable = app.shared().book.messages_sent.keys().nth(UNREADABLE).copied();
         if app.flow.consumes == Consumes::Push && batch.iter().any(|(it, _)| Some(it.message) == unreadable) {
             return None;
         }
@@ -98,8 +100,8 @@ impl Leases<'_> {
         let source = batch.first().map(|(lease, _)| lease.broker);
         for (&broker, &(call, process, receive)) in &begun {
             let call = self.answered(broker, call, process);
-            // A broker ends a forwarded receive without messages when its master is replaced or out of reach, whatever that one
-            // has leased.
+            // A forwarded receive returns empty if the master is replaced or unreachable, even if that master has
+            // leased messages. So an empty response is trusted only if it came at the end of the poll time.
             let is_on_time = (app.now() - call.asked).abs_diff(Duration::from_millis(poll_ms)) < POLL_SLACK;
             if source == Some(broker) || call.life.is_some() && !may_hide_failure && (is_on_time || source.is_some()) {
                 app.shared().seen[broker].receives[receive] = call;
@@ -113,11 +115,13 @@ impl Leases<'_> {
             sometimes!(attempts > 1, "a POP message came again");
             app.got(content, &format!("{}/{}/{queue}", broker_name(broker), app.flow.topic), offset);
             let invisible = self.invisible_ms.map_or(UNRENEWED, Duration::from_millis);
-            // The attempt of a FIFO message behind another can stay, or fall.
+            // In a FIFO batch, the attempt number of a later message can stay the same or fall, so order FIFO
+            // deliveries by `popTime`.
             let is_ordered = app.shared().seen[broker].terms.is_ordered;
             let pop_time = lease.handle.split(' ').nth(1).and_then(|time| time.parse().ok()).filter(|_| is_ordered);
             let token = (false, if is_ordered { 0 } else { attempts.into() }, pop_time.unwrap_or(0));
-            // A renewed lease has no known end.
+            // The end of a push consumer's lease is unknown, because the broker renews it. Omitting the process
+            // disables the check for late acks.
             let call = Call { life: call.life.filter(|_| self.invisible_ms.is_some()), ..call };
             let deliveries = &mut app.shared().seen[broker].deliveries;
             lease.delivery = deliveries.len();
@@ -139,7 +143,8 @@ impl Leases<'_> {
         Some(batch.into_iter().map(|(lease, _)| lease).collect())
     }
 
-    /// `false` without a clear response.
+    /// Sends `action` for a received message, and records the result. Returns `false` if the broker neither accepted
+    /// nor refused the handle.
     pub async fn apply(&mut self, lease: &Lease, action: Action) -> bool {
         let app = self.app;
         let message = lease.message;
@@ -151,7 +156,7 @@ impl Leases<'_> {
         app.shared().seen[lease.broker].deliveries[lease.delivery].uses.push(Use { call, hide, is_accepted: false });
         let outcome = self.send(lease, action).await;
         let words = outcome.map_or("no clear response", |is_accepted| if is_accepted { "accepted" } else { "refused" });
-        app.tell(&format!("{action:?} for attempt {} of #{message}: {words}", lease.attempts));
+        app.trace(&format!("{action:?} for attempt {} of #{message}: {words}", lease.attempts));
         let Some(is_accepted) = outcome else { return false };
 
         let call = self.answered(lease.broker, call, process);
@@ -170,7 +175,7 @@ impl Leases<'_> {
         } else if is_valid && !seen.terms.is_ordered {
             app.stage.must_keep(call.asked, message, Some(POP_JOURNAL));
         }
-        // To the checkers, giving up is an ack that may not have counted: the message must be a dead letter.
+        // Record `GiveUp` as an ack that was not accepted, so that the checkers allow the message to be a dead letter.
         let uses = &mut seen.deliveries[lease.delivery].uses;
         uses.pop();
         uses.push(Use { call, hide, is_accepted: is_accepted && action != Action::GiveUp });
@@ -232,7 +237,8 @@ impl Leases<'_> {
         }
     }
 
-    /// Whether the broker has accepted the handle.
+    /// Sends `action`, and returns whether the broker accepted the receipt handle. Returns `None` after any other
+    /// outcome.
     async fn send(&mut self, lease: &Lease, action: Action) -> Option<bool> {
         let topic = &self.app.flow.topic;
         let Lease { queue, offset, handle, .. } = lease;
@@ -257,7 +263,8 @@ impl Leases<'_> {
         [accepted, refused].contains(&code).then_some(code == accepted)
     }
 
-    /// A call without a response, and the process that is the master now.
+    /// Returns the record of a new call, without a response yet, and a number that identifies the broker's current
+    /// master process.
     fn begin(&self, broker: usize) -> (Call, u64) {
         let node = self.app.stage.members[broker][0];
         let asked = self.app.now();

@@ -1,4 +1,4 @@
-//! What an allowed loss excuses in a flow, message by message.
+//! Exempts a flow's messages from checks when their log records were lost in a way that the configuration permits.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::workload::pop::seen::{Call, Delivery, Seen};
 use crate::workload::Sends;
 
 impl App {
-    /// Enters the losses so far into the book.
+    /// Marks the messages in the book that the permitted data losses so far may have affected.
     pub(super) fn excuse_losses(&self) {
         let losses = self.stage.losses();
         let first_topic = match self.flow.sends {
@@ -23,18 +23,19 @@ impl App {
         let book = &mut self.shared().book;
         excuse_sends(book, first_topic, &losses);
         if !self.flow.consumes.is_pop() {
-            // Such a consumer is also beyond a message whose retry is lost.
+            // A pull consumer may have skipped a message at a reused offset, and also one whose retry copy was lost.
             let passed = self.stage.at_lost_offsets();
-            for (message, life) in &mut book.lives {
+            for (message, life) in &mut book.messages_sent {
                 life.may_be_passed |= passed.contains(message) || losses.took_copy_of(*message);
             }
         }
     }
 }
 
-/// Sends are stored in `first_topic`. A message that has only lost a later copy is still owed.
+/// Marks the messages whose send or recall may be lost. `first_topic` is where a send is first stored, such as the
+/// timer topic. A message that lost only a later copy must still be delivered.
 fn excuse_sends(book: &mut Book, first_topic: &str, losses: &Losses) {
-    for (message, life) in &mut book.lives {
+    for (message, life) in &mut book.messages_sent {
         life.may_be_gone = losses.took(first_topic, *message);
         if losses.took_copy_of(*message) {
             life.queued_at = None;
@@ -46,19 +47,20 @@ fn excuse_sends(book: &mut Book, first_topic: &str, losses: &Losses) {
     }
 }
 
-/// Whether a loss may have undone a receive, an ack or a change of the invisible time.
+/// Whether a data loss may have undone `call`, which is a receive, an ack or a change of the invisible time.
 pub(super) fn may_undo(losses: &Losses, broker: usize, call: &Call) -> bool {
     losses.may_undo(broker, POP_JOURNAL, call.asked..call.end())
 }
 
-/// What the checkers of POP judge: all but the messages of such calls. The book still asks that those are finished.
+/// Returns `seen` without the messages for which a data loss may have undone a POP request, for the POP checkers. The
+/// flow's book still checks that those messages are finished.
 pub(super) fn without_undone(seen: &Seen, broker: usize, losses: &Losses) -> Seen {
     let is_undone = |delivery: &&Delivery| {
         let mut calls = delivery.uses.iter().map(|it| &it.call).chain([&delivery.call]);
         calls.any(|call| may_undo(losses, broker, call))
     };
     let mut undone = BTreeSet::from_iter(seen.deliveries.iter().filter(is_undone).map(|it| it.message));
-    // The messages of a FIFO batch come again together.
+    // A FIFO batch is redelivered as a whole, so exempt all its messages if one is exempt.
     while let Some(batch) = seen
         .batches()
         .filter(|_| seen.terms.is_ordered)
@@ -84,7 +86,7 @@ mod tests {
     fn a_message_may_be_missing_only_if_the_record_of_its_send_is_lost() {
         for (topic, lost, is_excused) in [(TIMER_TOPIC, 1, true), (TIMER_TOPIC, 2, false), ("flow0", 1, false)] {
             let mut book = Book::default();
-            book.life(1).fate = Fate::Owed;
+            book.life(1).fate = Fate::Required;
             excuse_sends(&mut book, TIMER_TOPIC, &Losses::of_one(topic, lost, 0));
             assert_eq!(book.judge(Duration::MAX).is_ok(), is_excused, "#{lost} of {topic}");
             assert_eq!(book.unfinished().is_none(), is_excused, "#{lost} of {topic}");

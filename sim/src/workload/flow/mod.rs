@@ -1,5 +1,5 @@
-//! An application: a [`producer`], a topic, and a group of two [`puller`]s or [`receiver`]s. Its clients behave like the
-//! foreign ones, and have only the rights that they need.
+//! A *flow* is a simulated application: a [`producer`], a topic, and a group of two [`puller`]s or [`receiver`]s. Its
+//! clients behave like Apache's clients, and have only the rights that they need.
 
 pub(crate) mod book;
 mod content;
@@ -32,33 +32,33 @@ use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
-/// At each broker, unless the topic is resized.
+/// The number of queues of a flow's topic at each broker, unless the topic is resized.
 const QUEUES: u32 = 2;
 const QUEUES_MAX: u32 = 4;
-/// After the beginning of the run.
+/// The time from the start of the run until queues are first added to the topic.
 const FIRST_RESIZE: Duration = Duration::from_secs(1);
-/// A message is a dead letter after so many deliveries.
+/// The number of deliveries after which a failing message is dead-lettered.
 const ATTEMPTS: u32 = 3;
 /// A client's pause after an error.
 const PAUSE: Duration = Duration::from_millis(700);
 
-/// What a flow's clients share. It outlives their processes.
+/// The state that a flow's clients share. It survives crashes of their processes.
 #[derive(Default)]
 struct Shared {
     book: Book,
-    /// What POP consumers saw of each broker.
+    /// The POP requests and deliveries that consumers recorded, by broker index.
     seen: Vec<Seen>,
-    /// Since the servers settled: the acknowledged messages that the group has to get.
+    /// The number of messages for the group that were acknowledged since the servers recovered from the last fault.
     late_messages: usize,
     is_sent: bool,
-    /// Consumers that have left pulling behind.
+    /// For each of the two consumers, whether it has stopped pulling in order to switch to POP.
     switched: [bool; 2],
-    /// Which of the two long tasks of [`Consumes::SlowPush`] have begun.
+    /// How many of the two slow steps of [`Consumes::SlowPush`] have begun: a long piece of work, then a long backoff.
     slow_tasks: u32,
     is_over: bool,
 }
 
-/// A flow on its stage, as seen from one machine.
+/// The context of one of a flow's clients: the cluster, the flow's settings, and the client's machine and user.
 #[derive(Clone)]
 struct App {
     stage: Stage,
@@ -68,7 +68,7 @@ struct App {
     shared: Arc<Mutex<Shared>>,
 }
 
-/// A client's way to the brokers.
+/// A client's connection to the brokers, over one of the two protocols.
 enum Link {
     Remoting(Box<Stubborn>),
     Grpc(Box<Sdk>),
@@ -84,7 +84,7 @@ pub(super) async fn prepare(stage: &Stage, flow: &Flow) -> Verdict {
     group.retry_max_times = ATTEMPTS as i32 - 1;
     group.consume_message_orderly = is_ordered;
     let mut steps = vec![requests::make_topic(topic, QUEUES), requests::put_group(&group)];
-    // The group has consumed before, so it has a lag from the start.
+    // Make the brokers know the group before the first send, so that its lag is reported from the start.
     match flow.consumes.is_pop() {
         true => steps.push(Pop { is_ordered, ..Pop::new(topic, topic, 1_000) }.command()),
         false => steps.extend((0..QUEUES).map(|queue| requests::reset(topic, topic, queue as i32, Some(0), 0))),
@@ -145,12 +145,12 @@ impl App {
         self.stage.world.sleep(duration).await;
     }
 
-    /// A line of the trace.
-    fn tell(&self, words: &str) {
+    /// Adds a line to the run's trace.
+    fn trace(&self, words: &str) {
         self.stage.world.note(self.node, "history", &[], words);
     }
 
-    /// Each process has its own.
+    /// The client id, which differs after each restart of the client's process.
     fn client_id(&self) -> String {
         format!("{}@{}", self.stage.world.name(self.node), self.stage.world.incarnation(self.node))
     }
@@ -209,7 +209,7 @@ impl App {
         receiver::receive(self).await;
     }
 
-    /// Adds queues among the first faults, and removes all but one at their end.
+    /// If the flow is resized, adds queues 1 s into the fault phase, and removes all but one queue 6 s later.
     async fn resize(&self) -> Verdict {
         if !self.flow.resized {
             return Ok(());

@@ -1,4 +1,4 @@
-//! A flow's producer. It sends each message once, so a second copy is the broker's.
+//! A flow's producer. It never retries a send, so any duplicate in the topic was made by a broker.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use metaq::proto::grpc::{code, SendResultEntry, SystemProperties, Time};
 use metaq::proto::message::system::TIMER_TOPIC;
 use metaq::proto::message::{batch, ids, properties};
 
-use super::book::{Fate, Life};
+use super::book::{Fate, MessageState};
 use super::content::Content;
 use super::{transactions, App, Link, PAUSE};
 use crate::client::sdk::Sdk;
@@ -20,19 +20,21 @@ use crate::sometimes;
 use crate::stage::lasting::Phase;
 use crate::workload::Sends;
 
-/// Once the servers have settled, it sends until so many messages for the group were acknowledged.
+/// After the servers have recovered from the last fault, the producer sends until this many messages for the group are
+/// acknowledged.
 const LATE_MESSAGES: usize = 4;
 /// The clocks of two machines differ by this much at most.
 const CLOCKS_DIFFER: Duration = Duration::from_secs(1);
 
-/// What a successful send tells of a message.
+/// The fields of a successful send's response, for one message.
 #[derive(Clone, Default)]
 pub(super) struct Receipt {
     pub message: Message,
     pub offset: u64,
-    /// A recall handle, or gRPC's transaction id.
+    /// The recall handle of a timed message, or the transaction id of a half message sent over gRPC.
     pub handle: String,
-    /// On the remoting protocol: its broker, and its position in that log.
+    /// The name of the broker that stored the message. Like `position`, its place in that commit log, it is set only
+    /// over remoting.
     pub broker: String,
     pub position: u64,
 }
@@ -53,14 +55,15 @@ pub(super) async fn produce(app: &App) {
     }
     app.stage.reach(Phase::Settled).await;
     while app.shared().late_messages < LATE_MESSAGES && !app.is_over() {
-        let owed = send(app, &mut link, &mut random).await;
-        app.shared().late_messages += owed;
-        app.sleep(if owed == 0 { PAUSE } else { PAUSE / 4 }).await;
+        let required = send(app, &mut link, &mut random).await;
+        app.shared().late_messages += required;
+        app.sleep(if required == 0 { PAUSE } else { PAUSE / 4 }).await;
     }
     app.shared().is_sent = true;
 }
 
-/// One request, and what follows it. Returns how many more messages the group is owed for certain.
+/// Makes one send request, followed by any commit, rollback or recall. Returns how many of its messages the group must
+/// receive.
 async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
     let world = &app.stage.world;
     let flow = &*app.flow;
@@ -73,7 +76,7 @@ async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
         let is_filtered_out = !flow.matches(number);
         let key = flow.key_of(number);
         let not_before = asked + delay.map_or(Duration::ZERO, |delay| delay - CLOCKS_DIFFER);
-        *app.shared().book.life(number) = Life { sent_at: asked, is_filtered_out, key, not_before, ..Life::default() };
+        *app.shared().book.life(number) = MessageState { sent_at: asked, is_filtered_out, key, not_before, ..MessageState::default() };
     }
     let due_ms = delay.map(|delay| world.env(app.node).clock.now().0 + delay.as_millis() as i64);
     let receipts = match link {
@@ -91,7 +94,7 @@ async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
             (Sends::Transactional, _) => transactions::decide(app, link, receipt, random).await,
             (_, Some(delay)) => {
                 world.note(app.node, "scheduled", &[number, delay.as_millis() as u64], "");
-                app.shared().book.life(number).fate = Fate::Owed;
+                app.shared().book.life(number).fate = Fate::Required;
                 if random.chance(300) {
                     app.sleep(delay * *random.pick(&[0, 0, 0, 1, 4]) / 4).await;
                     recall(app, link, receipt).await;
@@ -101,13 +104,13 @@ async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
                 world.note(app.node, "acknowledged", &[number, receipt.offset], &flow.topic);
                 let mut shared = app.shared();
                 let life = shared.book.life(number);
-                life.fate = Fate::Owed;
+                life.fate = Fate::Required;
                 life.offset = Some(receipt.offset);
                 life.queued_at = Some(app.now());
             }
         }
     }
-    contents.iter().filter(|it| flow.matches(it.number) && app.shared().book.life(it.number).fate == Fate::Owed).count()
+    contents.iter().filter(|it| flow.matches(it.number) && app.shared().book.life(it.number).fate == Fate::Required).count()
 }
 
 async fn send_remoting(
@@ -180,7 +183,7 @@ async fn recall(app: &App, link: &mut Link, receipt: &Receipt) {
     let topic = &app.flow.topic;
     let message = receipt.message;
     let asked = app.now();
-    app.tell(&format!("recalling #{message}"));
+    app.trace(&format!("recalling #{message}"));
     app.shared().book.life(message).fate = Fate::Open;
     let is_recalled = match link {
         Link::Remoting(client) => client.ask(&receipt.broker, requests::recall(topic, &receipt.handle)).await.is_some(),
@@ -188,7 +191,7 @@ async fn recall(app: &App, link: &mut Link, receipt: &Receipt) {
     };
     if is_recalled {
         sometimes!("a timed message was taken back");
-        app.tell(&format!("recalled #{message}"));
+        app.trace(&format!("recalled #{message}"));
         app.shared().book.life(message).fate = Fate::Withdrawn;
         app.shared().book.life(message).recalled = Some(asked..app.now());
         app.stage.must_keep(asked, message, Some(TIMER_TOPIC));

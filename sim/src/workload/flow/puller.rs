@@ -1,4 +1,5 @@
-//! A flow's pulling consumers. The two members share the queues, or compete for their locks.
+//! A flow's pull consumers. The two members divide the queues between them, or compete for the queue locks if they are
+//! orderly.
 
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use metaq::proto::body::{from_slice, LockBatchResponseBody};
 use metaq::proto::message::record::{self, BodyCrc, RecordView};
 use metaq::proto::remoting::response;
 
-use super::content::{is_hopeless, Content};
+use super::content::{always_fails, Content};
 use super::{App, ATTEMPTS, PAUSE, QUEUES};
 use crate::checkers::Violation;
 use crate::client::stubborn::Stubborn;
@@ -21,7 +22,7 @@ use crate::workload::Consumes;
 
 const HOLD: Duration = Duration::from_secs(5);
 
-/// Consumes as the member of this `index`, until the flow ends or changes to POP.
+/// Consumes as member number `index` of the group, until the flow ends or switches to POP.
 pub(super) async fn pull(app: &App, index: usize) {
     let topic = &app.flow.topic;
     let consumes = app.flow.consumes;
@@ -40,7 +41,7 @@ struct Puller<'a> {
     app: &'a App,
     client: Stubborn,
     queue: Queue,
-    /// `None` while the broker has to be asked for it.
+    /// The offset of the next pull. `None` if the committed offset has to be fetched from the broker first.
     next: Option<u64>,
 }
 
@@ -63,8 +64,8 @@ impl Puller<'_> {
         let group = &self.app.flow.topic;
         let Queue { broker, topic, id } = self.queue.clone();
         if self.next.is_none() {
-            let told = self.client.ask(&broker, requests::query_offset(group, &topic, id, true)).await?;
-            self.next = told.ext("offset")?.parse().ok();
+            let answer = self.client.ask(&broker, requests::query_offset(group, &topic, id, true)).await?;
+            self.next = answer.ext("offset")?.parse().ok();
         }
         let (kind, text) = if *topic == **group { self.app.flow.expression() } else { ("TAG", "*") };
         let pull = Pull { commit: self.next, hold: Some(HOLD), ..Pull::new(group, &topic, id, self.next?) };
@@ -81,7 +82,8 @@ impl Puller<'_> {
         Some(())
     }
 
-    /// `None` if the message has failed, and could not be handed back.
+    /// Consumes one message, or fails it and sends it back for a retry. Returns `None` if that send-back request
+    /// failed.
     async fn consume(&mut self, record: &RecordView<'_>) -> Option<()> {
         let app = self.app;
         let content = Content::of_record(record);
@@ -93,7 +95,7 @@ impl Puller<'_> {
             app.stage.object(Err(Violation::new(COUNTED, format!("{message} came after {retries} retries"))));
         }
         let fails =
-            app.flow.consumes != Consumes::Orderly && (is_hopeless(message) || message % 4 == 1 && retries == 0);
+            app.flow.consumes != Consumes::Orderly && (always_fails(message) || message % 4 == 1 && retries == 0);
         app.finishing(message, !fails);
         if fails {
             let request = requests::send_back(group, group, record.physical_offset().0, 1, Some(ATTEMPTS - 1));
@@ -105,7 +107,7 @@ impl Puller<'_> {
         Some(())
     }
 
-    /// Takes or renews the queue's lock. After a refusal another member may move the offset.
+    /// Takes or renews the queue's lock. On failure, forgets the next offset, because another member may advance it.
     async fn lock(&mut self) -> Option<()> {
         let app = self.app;
         let Queue { broker, topic, id } = &self.queue;

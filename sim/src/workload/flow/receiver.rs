@@ -1,11 +1,12 @@
-//! The habits of a flow's POP consumers: they acknowledge, fail, forget, extend and come late.
+//! A flow's POP consumers. At random, they acknowledge a message, fail it, ignore it, extend its lease, or acknowledge
+//! it too late.
 
 use std::time::Duration;
 
 use futures::future::join_all;
 use metaq::proto::grpc::{NotifyClientTerminationRequest, Resource};
 
-use super::content::is_hopeless;
+use super::content::always_fails;
 use super::leases::{Action, Lease, Leases};
 use super::{App, Link, ATTEMPTS, PAUSE};
 use crate::kit::calls;
@@ -16,9 +17,10 @@ use crate::workload::{Consumes, Via};
 
 const POLL_MS: u64 = 3_000;
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(10);
-/// Longer than a lease that nobody renews.
+/// How long a slow push consumer works on one message. It is longer than a lease that is not renewed.
 const SLOW_WORK_MS: u64 = 65_000;
-/// Longer than the time between two renewals.
+/// The invisible time that a slow push consumer sets after a failure. It is longer than the interval between lease
+/// renewals.
 const LONG_BACKOFF_MS: u64 = 30_000;
 
 /// Consumes from all brokers until the flow ends.
@@ -37,10 +39,11 @@ pub(super) async fn receive(app: &App) {
 struct Receiver<'a> {
     leases: Leases<'a>,
     random: Stream,
-    /// By time.
+    /// The planned acks and other actions on received messages, sorted by the time at which each is due.
     agenda: Vec<(Duration, Lease, Action)>,
     next_heartbeat: Duration,
-    /// It has had a response since the servers settled.
+    /// Whether this push consumer has made its one optional restart decision since the servers recovered from the last
+    /// fault.
     is_settled: bool,
 }
 
@@ -51,7 +54,7 @@ impl Receiver<'_> {
             sdk.name += &format!("/{}", self.leases.broker);
         }
         while !app.is_over() {
-            self.show_life().await;
+            self.keep_alive().await;
             let idle = self.agenda.first().map_or(Duration::MAX, |(at, ..)| at.saturating_sub(app.now()));
             if idle.as_millis() == 0 {
                 let (_, lease, action) = self.agenda[0].clone();
@@ -61,7 +64,8 @@ impl Receiver<'_> {
                 }
                 continue;
             }
-            // A message that comes just before a receive's end leaves the checkers little to say about its lease.
+            // Mix in short polls: the checkers date a lease from the start of its receive, so a long wait weakens their
+            // bound.
             let poll_ms = (*self.random.pick(&[POLL_MS / 3, POLL_MS])).min(idle.as_millis().min(POLL_MS.into()) as u64);
             let asked = app.now();
             match self.leases.receive(poll_ms).await {
@@ -72,14 +76,15 @@ impl Receiver<'_> {
         }
     }
 
-    /// What a push consumer does beside receiving.
-    async fn show_life(&mut self) {
+    /// Sends a push consumer's heartbeat when it is due, and may restart the consumer once after the faults. Does
+    /// nothing for other consumers.
+    async fn keep_alive(&mut self) {
         let app = self.leases.app;
         let group = &self.leases.app.flow.topic;
         let (Link::Grpc(sdk), true) = (&mut self.leases.link, app.flow.consumes.is_push()) else { return };
         if !self.is_settled && app.stage.phase() == Phase::Settled && self.agenda.is_empty() {
-            // No broker sees a response get lost behind a proxy. Those messages wait for 3 h, or until their consumer
-            // shuts down (docs/pop.md). So it does, once.
+            // A broker does not notice a response that is lost behind a proxy. Its messages stay invisible for 3 h
+            // (docs/reference/pop.md) or until their consumer shuts down, so restart the consumer once.
             if app.flow.consumes_via == Via::Proxy || app.random("restarts").chance(500) {
                 if !sdk.is_ok(&NotifyClientTerminationRequest { group: Resource::named(group) }).await {
                     return;
@@ -104,12 +109,12 @@ impl Receiver<'_> {
         self.agenda.sort_by_key(|(at, ..)| *at);
     }
 
-    /// Each with the milliseconds until it.
+    /// Chooses what to do with a received message. Returns each action with its delay in milliseconds.
     fn actions(&mut self, lease: &Lease) -> Vec<(u64, Action)> {
         let app = self.leases.app;
         let random = &mut self.random;
         let fail = Action::Hide { ms: random.between(100, 2_000) };
-        if is_hopeless(lease.message) {
+        if always_fails(lease.message) {
             let gives_up = app.flow.consumes == Consumes::Fifo && app.flow.consumes_via != Via::Remoting;
             return vec![(0, if gives_up && lease.attempts == ATTEMPTS { Action::GiveUp } else { fail })];
         }
@@ -124,7 +129,7 @@ impl Receiver<'_> {
             delivery.invisible = Duration::from_millis(2 * SLOW_WORK_MS);
             return vec![(SLOW_WORK_MS, Action::Ack)];
         }
-        // A backlog, above all that of a FIFO queue, has to drain in time.
+        // Acknowledge retries and old messages at once, so that a backlog drains in time, above all in a FIFO queue.
         let is_busy = lease.attempts > 1 || shared.book.life(lease.message).sent_at + 10 * PAUSE < app.now();
         match (if is_busy { u64::MAX } else { random.below(16) }, self.leases.invisible_ms) {
             (0, Some(_)) => Vec::new(),

@@ -1,4 +1,5 @@
-//! A flow's producer decides its transactions, and responds to back-checks. The book is its database.
+//! The transactions of a flow's producer: it commits or rolls back half messages, and responds to back-checks. The
+//! flow's book of messages serves as its local database.
 
 use std::time::Duration;
 
@@ -21,16 +22,18 @@ use crate::workload::{Sends, Via};
 
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(3);
 
-/// No local transaction runs for a half message whose send has failed, or whose process has died.
+/// Marks every undecided transaction as rolled back. No local transaction runs for a half message whose send failed, or
+/// whose producer crashed.
 pub(super) fn roll_back_undecided(app: &App) {
     if app.flow.sends == Sends::Transactional {
         let mut shared = app.shared();
-        let undecided = shared.book.lives.values_mut().filter(|life| life.fate == Fate::Open);
+        let undecided = shared.book.messages_sent.values_mut().filter(|life| life.fate == Fate::Open);
         undecided.for_each(|life| life.fate = Fate::Withdrawn);
     }
 }
 
-/// Runs the local transaction of a half message. It leaves some outcomes to the back-check.
+/// Runs the local transaction of a half message, and usually sends the commit or rollback. Otherwise a back-check has
+/// to resolve it.
 pub(super) async fn decide(app: &App, link: &mut Link, half: &Receipt, random: &mut Stream) {
     let message = half.message;
     app.stage.world.note(app.node, "prepared", &[message], "");
@@ -38,7 +41,7 @@ pub(super) async fn decide(app: &App, link: &mut Link, half: &Receipt, random: &
     let commits = random.chance(700);
     let asked = app.now();
     app.shared().book.life(message).not_before = asked;
-    app.shared().book.life(message).fate = if commits { Fate::Owed } else { Fate::Withdrawn };
+    app.shared().book.life(message).fate = if commits { Fate::Required } else { Fate::Withdrawn };
     if random.chance(750) && end(app, link, half, commits, false).await && !app.shared().book.life(message).was_checked
     {
         app.stage.must_keep(asked, message, (!commits).then_some(TRANS_OP_HALF_TOPIC));
@@ -67,7 +70,8 @@ async fn end(app: &App, link: &mut Link, half: &Receipt, commits: bool, is_check
 }
 
 pub(super) async fn answer_back_checks(app: &App) {
-    // Behind a proxy too, the Telemetry stream keeps its connection.
+    // Use a direct connection in place of the proxy's one per call: a Telemetry stream keeps its connection behind a
+    // proxy too.
     let mut link = app.link(if app.flow.sends_via == Via::Proxy { Via::Grpc } else { app.flow.sends_via });
     let mut stream = None;
     while app.flow.sends == Sends::Transactional && !app.is_over() {
@@ -80,7 +84,7 @@ pub(super) async fn answer_back_checks(app: &App) {
             app.shared().book.life(half.message).was_checked = true;
             let fate = app.shared().book.life(half.message).fate;
             if fate != Fate::Open {
-                end(app, &mut link, &half, fate == Fate::Owed, true).await;
+                end(app, &mut link, &half, fate == Fate::Required, true).await;
             }
         }
     }
@@ -104,7 +108,8 @@ async fn checked_by_remoting(app: &App, client: &mut Stubborn) -> Vec<Receipt> {
     halves.collect()
 }
 
-/// `stream` is the Telemetry stream, with the number of its connection.
+/// Waits briefly for a back-check over gRPC, and returns its half message. `stream` is the Telemetry stream with the
+/// number of its connection, and is reopened when needed.
 async fn checked_by_grpc(app: &App, sdk: &mut Sdk, stream: &mut Option<(Telemetry, usize)>) -> Option<Receipt> {
     let Some((open, _)) = stream.as_mut().filter(|(_, connection)| *connection == sdk.attempts) else {
         *stream = None;

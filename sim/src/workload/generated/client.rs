@@ -1,4 +1,5 @@
-//! Makes requests over remoting, over gRPC and as commands, and tells the model of each.
+//! A client of the generated workload. It makes remoting requests, gRPC calls and CLI commands, and records each in the
+//! reference model.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -28,24 +29,25 @@ use crate::stage::Bounds;
 use crate::world::NodeId;
 use crate::{marks, security};
 
-/// A request to a broker gets 15 s after the last fault. One that depends on routes gets a registration's period more.
+/// The name of the liveness checker. A request to a broker must succeed within 15 s of the last fault. One that depends
+/// on routes gets one broker registration period more.
 pub(crate) const IN_TIME: &str = "with a healthy majority, every valid request succeeds in time";
 
-/// The ordinary user.
+/// The name of the one user who is not an administrator.
 pub(super) const TENANT: &str = "tenant";
-/// Longer than any long poll here.
+/// The timeout of a remoting request. It is longer than any long poll of this workload.
 const CALL_LIMIT: Duration = Duration::from_secs(6);
 const RETRY_PAUSE: Duration = Duration::from_millis(700);
-/// gRPC's codes that say that a request has had no effect.
+/// The gRPC status codes which guarantee that a request had no effect.
 const GRPC_REFUSALS: [i32; 3] = [code::TOPIC_NOT_FOUND, code::FORBIDDEN, code::INVALID_RECEIPT_HANDLE];
 
-/// Why a step has not come to its end.
+/// Why a step did not complete: a checker found a violation, or a request failed.
 pub(super) enum Stop {
     Broken(Violation),
-    /// With a `patience`, the request was valid, and the step is repeated for so long.
+    /// A request failed. If `retry_for` is set, the request was valid, and the step is retried for that long.
     Failed {
         what: String,
-        patience: Option<Duration>,
+        retry_for: Option<Duration>,
     },
 }
 
@@ -57,33 +59,36 @@ impl From<Violation> for Stop {
 
 pub(super) type Taken<T = ()> = Result<T, Stop>;
 
-/// A machine, the life of its process, and what the connection is for.
+/// The key of a remoting connection: the server's machine, the incarnation of its process, and the connection's
+/// purpose.
 type Connection = (NodeId, u64, To);
 
-/// A request that is under way.
+/// A request that is recorded in the model, and whose outcome is not yet known.
 pub(super) struct Pending {
     pub call: Call,
     intent: Intent,
-    /// Who gets it. A command finds its servers itself.
+    /// The server that gets the request. `None` for a command or the client library, which find their servers
+    /// themselves.
     node: Option<NodeId>,
     master: Option<u64>,
     calm_since: Option<Duration>,
 }
 
-/// One process on one machine.
+/// A client process of the generated workload, with its connections.
 pub(super) struct Client {
     pub run: Run,
     pub node: NodeId,
-    /// The topic and the broker of the step that it takes.
+    /// The topic and the broker that the current step acts on.
     pub topic: Name,
     pub dice: Stream,
-    /// A repeated step goes only to members that are well.
+    /// Whether the current step is being retried. A retry goes only to healthy members.
     is_repeating: bool,
-    /// It has waited through an extended lease.
+    /// Whether this client has already run the slow step `extend`, which waits out a lease.
     pub has_extended: bool,
     connections: BTreeMap<Connection, Remote>,
     channels: BTreeMap<(NodeId, u64), Sdk>,
-    /// By broker: the client id of its session, and the connection that it belongs to.
+    /// By broker index: the client id under which this client joins groups there, and the connection that the id
+    /// belongs to.
     pub sessions: BTreeMap<usize, (String, Connection)>,
 }
 
@@ -105,13 +110,13 @@ impl Client {
     pub async fn take(&mut self, step: &Step) -> Verdict {
         let row = table::find(&step.row).expect("the plan was validated");
         let plan = &self.run.stage.plan;
-        // A shrunk plan may have lost what the row needs.
+        // Skip the step if the plan does not support it. Shrinking a failing plan may have removed what the step needs.
         if !row.setting.fits(plan, &self.run.script) || row.setting.is_operation() && step.phase != Phase::Settled {
-            self.tell(&format!("leaves out the step {}, whose needs `sim rows` lists", row.name));
+            self.trace(&format!("leaves out the step {}, whose needs `sim rows` lists", row.name));
             return Ok(());
         }
         self.topic = Name { broker: step.broker % self.run.brokers().end, name: TOPICS[step.topic] };
-        self.tell(&format!("takes the step {} at {:?}", row.name, self.topic));
+        self.trace(&format!("takes the step {} at {:?}", row.name, self.topic));
         self.insist(async |client| {
             client.dice = Stream::new(step.dice.into(), "step");
             (row.take)(client).await
@@ -120,7 +125,8 @@ impl Client {
         .map(drop)
     }
 
-    /// Repeats an attempt for as long as it fails although it is valid. `None` if it has failed and did not have to succeed.
+    /// Runs `attempt`, and retries it while it fails although it is valid. Returns `None` after a failure that the
+    /// model allows, and a violation if the retries time out.
     pub async fn insist<T>(
         &mut self,
         mut attempt: impl AsyncFnMut(&mut Client) -> Taken<T>,
@@ -128,23 +134,24 @@ impl Client {
         let began = self.now();
         self.is_repeating = false;
         loop {
-            let (what, patience) = match attempt(self).await {
+            let (what, retry_for) = match attempt(self).await {
                 Ok(result) => return Ok(Some(result)),
                 Err(Stop::Broken(violation)) => return Err(violation),
-                Err(Stop::Failed { what, patience }) => (what, patience),
+                Err(Stop::Failed { what, retry_for }) => (what, retry_for),
             };
-            self.tell(&format!("failed: {what}"));
-            let Some(patience) = patience else { return Ok(None) };
+            self.trace(&format!("failed: {what}"));
+            let Some(retry_for) = retry_for else { return Ok(None) };
             let since = began.max(self.run.calm_since().unwrap_or(NEVER));
-            if self.now() > since.saturating_add(patience) {
-                return Err(Violation::new(IN_TIME, format!("after {} s, still {what}", patience.as_secs())));
+            if self.now() > since.saturating_add(retry_for) {
+                return Err(Violation::new(IN_TIME, format!("after {} s, still {what}", retry_for.as_secs())));
             }
             self.is_repeating = true;
             self.sleep(RETRY_PAUSE).await;
         }
     }
 
-    /// A remoting request. The result has a response with SUCCESS, or with one of the intent's other answers.
+    /// Sends a remoting request and records it in the model. Fails unless the response code is SUCCESS or one of
+    /// `intent.answers`.
     pub async fn ask(&mut self, intent: Intent, request: Command) -> Taken<(Call, Command)> {
         let world = self.run.stage.world.clone();
         let (node, address) = match intent.to {
@@ -176,7 +183,8 @@ impl Client {
             Err(_) if is_new && remote.connections() == 0 => Outcome::Refused,
             _ => Outcome::Unknown,
         };
-        // Only a master that has served the request itself, or has died with it, is surely through with it.
+        // A request with an unknown outcome can no longer take effect only if the master itself responded, or crashed
+        // without an election.
         let has_died =
             (!world.is_alive(node) || world.incarnation(node) != key.1) && elections == self.run.stage.elections();
         let is_through =
@@ -197,7 +205,7 @@ impl Client {
             }
         };
         let has_ended = !may_repeat && (outcome != Outcome::Unknown || is_through);
-        // A NameServer knows a user only through a broker.
+        // Do not check a NameServer's refusals: it learns of users only through the brokers, so it may lag behind.
         let is_refusal_judged = answer.is_ok() && !matches!(pending.intent.to, To::NameServer(_));
         let call = self.end(pending, outcome, (has_ended, is_refusal_judged), (what, RECOVERY))?;
         marks::reach(name);
@@ -233,27 +241,28 @@ impl Client {
         };
         let what = format!("{} to {} gets {code:?}", R::METHOD.name(), world.name(node));
         let call =
-            self.end(pending, outcome, (outcome != Outcome::Unknown, false), (what, self.run.route_patience()))?;
+            self.end(pending, outcome, (outcome != Outcome::Unknown, false), (what, self.run.route_timeout()))?;
         marks::reach(R::METHOD.name());
         let (code, result) = answer.expect("it is done");
         Ok((call, code, result))
     }
 
-    /// A gRPC call of whose response only the status counts.
+    /// Makes a gRPC call like [`Client::over_grpc`], and returns only the response's status code.
     pub async fn call<R: Rpc>(&mut self, intent: Intent, request: R) -> Taken<(Call, i32)> {
         let (call, code, ()) =
             self.over_grpc::<R, _>(intent, async |sdk| Some((sdk.code(&request).await?, ()))).await?;
         Ok((call, code))
     }
 
-    /// A command at the step's broker. `words` are separated by spaces.
+    /// Runs the CLI command `name` with `--broker` set to the step's broker. `words` are its other arguments, separated
+    /// by spaces.
     pub async fn command(&mut self, intent: Intent, name: &'static str, words: &str) -> Taken<(Call, Value)> {
         let broker = broker_name(self.topic.broker);
         let words = Vec::from_iter(words.split_whitespace().chain(["--broker", &broker]));
         self.command_with(intent, name, &words).await
     }
 
-    /// A command with exactly these arguments.
+    /// Runs the CLI command `name` with exactly these arguments.
     pub async fn command_with(&mut self, intent: Intent, name: &'static str, words: &[&str]) -> Taken<(Call, Value)> {
         let has_warned = Rc::new(Cell::new(false));
         let warned = Rc::clone(&has_warned);
@@ -267,12 +276,12 @@ impl Client {
             outcome == Outcome::Done || pending.calm_since.is_some() && self.run.calm_since() == pending.calm_since;
         let error = result.as_ref().map_or_else(|error| format!("{error:#}"), |_| "a warning".to_owned());
         let what = format!("`metaq {name} {}` fails with {error}", words.join(" "));
-        let call = self.end(pending, outcome, (has_ended, false), (what, self.run.route_patience()))?;
+        let call = self.end(pending, outcome, (has_ended, false), (what, self.run.route_timeout()))?;
         marks::reach(name);
         Ok((call, result.expect("it is done")))
     }
 
-    /// Enters a request into the model.
+    /// Records a request and its intended effects in the model, before the request is sent.
     pub fn begin(&self, intent: Intent, node: Option<NodeId>) -> Pending {
         let calm_since = self.run.calm_since().filter(|_| node.is_none_or(|node| self.run.is_well(node)));
         let call = {
@@ -300,16 +309,17 @@ impl Client {
         pending
     }
 
-    /// Enters its outcome, and judges that. It is an error unless the request is done.
+    /// Records a request's outcome in the model, and checks that the model allows it. Returns an error unless the
+    /// request succeeded.
     pub fn end(
         &self,
         pending: Pending,
         outcome: Outcome,
         (has_ended, is_refusal_judged): (bool, bool),
-        (what, patience): (String, Duration),
+        (what, retry_for): (String, Duration),
     ) -> Taken<Call> {
         let call = Call {
-            answered: self.now(),
+            responded_at: self.now(),
             ended: if has_ended { self.now() } else { NEVER },
             outcome,
             master: pending.master.filter(|_| self.master_of(&pending) == pending.master),
@@ -319,13 +329,13 @@ impl Client {
         let Intent { needs, assumes, constants, may_fail, writes, .. } = &pending.intent;
         self.run.note_masters();
         let model = &mut self.run.shared().model;
-        // Its own writes say nothing of whether it was valid.
+        // Mark the call as refused for the moment, so that its own writes do not affect whether it was valid.
         model.calls[call.id] = Call { outcome: Outcome::Refused, ..call };
         let lacking = needs.iter().find(|(fact, values)| !model.can_be(fact, values, &call));
         let lacking = lacking.map(|(fact, _)| format!("{what}, although {fact:?} is {}", model.words(fact, &call)));
         let is_valid =
             !may_fail && needs.iter().chain(assumes).all(|(fact, values)| model.is_surely(fact, values, &call));
-        let is_valid = is_valid && !constants.iter().any(|fact| model.may_change(fact, call.asked, call.answered));
+        let is_valid = is_valid && !constants.iter().any(|fact| model.may_change(fact, call.requested_at, call.responded_at));
         model.calls[call.id] = call;
         match (outcome, lacking) {
             (Outcome::Done, Some(finding)) => Err(Violation::new(VALID, finding).into()),
@@ -338,33 +348,34 @@ impl Client {
             (Outcome::Refused, _) if is_valid && is_refusal_judged && call.master.is_some() => {
                 Err(Violation::new(VALID, format!("{what}, although it is valid")).into())
             }
-            _ => Err(Stop::Failed { what, patience: (is_valid && call.calm_since.is_some()).then_some(patience) }),
+            _ => Err(Stop::Failed { what, retry_for: (is_valid && call.calm_since.is_some()).then_some(retry_for) }),
         }
     }
 
-    /// [`Run::look`] at the step's broker.
+    /// An imaginary read at the master of the step's broker, for querying the model. See [`Run::look`].
     pub fn look(&self) -> Call {
         self.run.look(self.topic.broker)
     }
 
-    /// Shows the model to `rule`.
+    /// Calls `rule` with the reference model.
     pub fn model<T>(&self, rule: impl FnOnce(&mut Model) -> T) -> T {
         self.run.with_model(rule)
     }
 
-    /// One of the candidates, and mostly one of the last.
+    /// Picks a random candidate, favouring the last ones in the list.
     pub fn recent<T>(&mut self, mut candidates: Vec<T>) -> Option<T> {
         let within = (*self.dice.pick(&[1, 3, usize::MAX])).min(candidates.len());
         let from_end = self.dice.below(within as u64) as usize;
         (within > 0).then(|| candidates.swap_remove(candidates.len() - 1 - from_end))
     }
 
-    /// A group at the step's broker.
+    /// Picks one of the consumer groups `names` at random, at the step's broker.
     pub fn group(&mut self, names: &[&'static str]) -> Name {
         Name { broker: self.topic.broker, name: self.dice.pick::<&str>(names) }
     }
 
-    /// Its id in groups. Each session has another one, so that a stale member is not taken for the new one.
+    /// The client id for joining groups at the step's broker. Each new connection gets a new id, so that a stale member
+    /// is not mistaken for the new one.
     pub fn session_id(&mut self) -> String {
         let world = &self.run.stage.world;
         let master = self.run.stage.present_master(self.topic.broker);
@@ -372,14 +383,14 @@ impl Client {
         if self.sessions.get(&self.topic.broker).is_none_or(|(_, own)| *own != connection) {
             let id = format!("{}/{}", self.id(), self.now().as_micros());
             self.sessions.insert(self.topic.broker, (id, connection));
-            // A broker knows a connection by its first client id.
+            // Use a fresh connection, because a broker identifies a connection by the first client id sent on it.
             self.connections.remove(&connection);
         }
         self.sessions[&self.topic.broker].0.clone()
     }
 
-    /// Closes the connection of its session at the step's broker, and returns that client id.
-    pub fn hang_up(&mut self) -> Option<String> {
+    /// Closes the connection over which the client joins groups at the step's broker. Returns the client id used on it.
+    pub fn disconnect(&mut self) -> Option<String> {
         let (id, connection) = self.sessions.remove(&self.topic.broker)?;
         self.connections.remove(&connection);
         Some(id)
@@ -397,8 +408,8 @@ impl Client {
         self.run.stage.world.sleep(duration).await;
     }
 
-    /// A line of the trace.
-    pub fn tell(&self, words: &str) {
+    /// Adds a line to the run's trace.
+    pub fn trace(&self, words: &str) {
         self.run.stage.world.note(self.node, "history", &[], words);
     }
 
@@ -412,20 +423,22 @@ impl Client {
         }
     }
 
-    /// The master's process, if a request surely gets the state that it has.
+    /// Identifies the master process whose state the request certainly sees. `None` if another process may serve the
+    /// request.
     fn master_of(&self, Pending { intent, node, calm_since, .. }: &Pending) -> Option<u64> {
         let stage = &self.run.stage;
         let is_master = *node == Some(stage.present_master(self.topic.broker));
         match intent.to {
             To::NameServer(_) => node.map(|node| stage.world.incarnation(node)),
-            // A slave has its own copy.
+            // A slave serves the read from its own copy, which may lag behind.
             To::AnyReader if !is_master => None,
             _ => self.run.master(self.topic.broker).filter(|_| is_master || calm_since.is_some()),
         }
     }
 }
 
-/// The name under which the record lists a request, if its header has that.
+/// The topic, group or user under which the broker's record of changes lists a request. `None` if the header does not
+/// name one.
 fn changed_by(request: &Command) -> Option<String> {
     let field = match request.code {
         request::UPDATE_AND_CREATE_TOPIC | request::DELETE_TOPIC_IN_BROKER => "topic",
@@ -438,17 +451,18 @@ fn changed_by(request: &Command) -> Option<String> {
 }
 
 impl Run {
-    /// A number for the process that is a broker's master now.
+    /// A number that identifies a broker's current master process. `None` if no master is running.
     pub fn master(&self, broker: usize) -> Option<u64> {
         master_process(&self.stage, broker)
     }
 
-    /// What a read at a broker's master would know now, without a request.
+    /// An imaginary read at a broker's master at this moment, for querying the model without sending a request.
     pub fn look(&self, broker: usize) -> Call {
         Call::look(self.stage.world.now(), self.master(broker), self.calm_since())
     }
 
-    /// Since when a healthy majority has been left alone.
+    /// The time since which the cluster has had a healthy majority, and no new fault or operator's restart. `None`
+    /// during those.
     pub fn calm_since(&self) -> Option<Duration> {
         let settled_at = (self.stage.phase() == Phase::Settled).then(|| self.stage.progress().settled_at)?;
         Some(settled_at.max(self.shared().disturbed_until)).filter(|since| *since != NEVER)
@@ -461,19 +475,21 @@ impl Run {
         }
     }
 
-    /// The NameServers, and how a client of the library gets in.
+    /// The NameServer addresses, and the options with which the client library connects as the administrator.
     pub fn connection(&self) -> (String, ClientOptions) {
         let options =
             security::credentials("admin").into_iter().fold(security::client_options(), ClientOptions::credentials);
         (self.stage.nameservers().join(";"), options)
     }
 
-    /// A NameServer that has missed a change learns of it with the next registration.
-    pub fn route_patience(&self) -> Duration {
+    /// The timeout for a step that depends on routes. A NameServer that missed a change learns of it with the broker's
+    /// next registration.
+    pub fn route_timeout(&self) -> Duration {
         RECOVERY + Bounds::of(&self.stage.plan).registered
     }
 
-    /// Tells the model which masters have changed, and what they may lack.
+    /// Updates the model with the masters that have changed since the last call, and with the records that elections
+    /// lost.
     pub fn note_masters(&self) {
         let masters = Vec::from_iter((0..self.stage.members.len()).map(|broker| self.master(broker)));
         let shared = &mut *self.shared();

@@ -1,4 +1,5 @@
-//! Draws a script. Most rows are off in each run, so that the others go deep.
+//! Generates the random steps of a [`Script`]. Each run enables only a few kinds of operation (*rows* of the table), so
+//! that it tests those thoroughly.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,23 +10,25 @@ use crate::plan::Plan;
 use crate::random::Stream;
 use crate::stage::lasting::Phase;
 
-/// The steps of each phase spread over so long at least: as long as the faults that heal.
+/// The time over which the steps of the fault phase are spread: as long as the faults last. The next two constants do
+/// the same for the later phases.
 const FAULTS: Duration = Duration::from_secs(8);
 const STRUCK: Duration = Duration::from_secs(6);
 const SETTLED: Duration = Duration::from_secs(4);
 
-/// Which rows are on.
+/// Selects which operations (rows of the table) a script uses.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Choice {
-    /// The row whose turn this seed is, and a few others.
+    /// One operation that the seed determines, and a few random others.
     Drawn,
-    /// These, for a preset.
+    /// The operations with these names, and those that they depend on.
     Only(&'static [&'static str]),
-    /// All that fit the plan.
+    /// All operations that the plan supports.
     All,
 }
 
-/// Seeds take the rows in turn, so that a few dozen of them leave none out. The plan is made to fit that row.
+/// What a plan needs in order to run the operation that this seed focuses on. Consecutive seeds take the operations in
+/// turn, so a sweep leaves none out.
 pub(crate) fn focus_of(seed: u64) -> Setting {
     focus(seed).setting
 }
@@ -34,7 +37,8 @@ fn focus(seed: u64) -> &'static Row {
     &ROWS[(seed % ROWS.len() as u64) as usize]
 }
 
-/// One kind of send at least. Few plans fit an operator's rows, so most of those are on.
+/// Picks a random set of operations, with at least one kind of send. Most of the operator's are picked, because few
+/// plans support them.
 fn some_rows(random: &mut Stream) -> Vec<&'static Row> {
     let sends = Vec::from_iter(ROWS.iter().filter(|row| row.name.starts_with("send")));
     let mut on = vec![*random.pick(&sends)];
@@ -47,7 +51,8 @@ fn some_rows(random: &mut Stream) -> Vec<&'static Row> {
 }
 
 impl Script {
-    /// Its machines and topics. Faults can hit them before it has steps.
+    /// Creates a script with a random number of clients and topics, and no steps. Faults can then be planned for its
+    /// machines.
     pub(crate) fn without_steps(random: &mut Stream, has_spare: bool) -> Script {
         let clients = *random.pick(&[1, 2, 3, 3, 4]);
         let topics = *random.pick(&[1, 1, 2, TOPICS.len()]);
@@ -75,7 +80,7 @@ impl Script {
         self.steps.sort_by_key(|step| (step.phase, step.at_us));
     }
 
-    /// Each with its weight in this run.
+    /// Selects the operations for this run, each with its weight in the random choice of steps.
     fn rows(&self, plan: &Plan, choice: Choice, random: &mut Stream) -> Vec<(&'static Row, u64)> {
         let fits = |row: &&Row| row.setting.fits(plan, self);
         let focus = matches!(choice, Choice::Drawn).then(|| focus(plan.seed).name);
@@ -123,7 +128,7 @@ impl Script {
                 step =
                     Step { at_us: last.at_us + random.below(within), broker: last.broker, topic: last.topic, ..step };
             }
-            // And often the same request from two clients.
+            // Sometimes let a second client repeat the previous step exactly.
             if let Some(last) = last.as_ref().filter(|_| random.chance(120)) {
                 step = Step { client: step.client, ..last.clone() };
             }

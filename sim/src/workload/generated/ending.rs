@@ -1,4 +1,5 @@
-//! Before the steps, the topics and groups are made. After them, the model is compared with all that the brokers have.
+//! The set-up and the final checks of the generated workload. Topics and groups are created before the steps.
+//! Afterwards, all of the brokers' state is compared with the model.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -23,10 +24,11 @@ use crate::scenarios::Verdict;
 use crate::security::Security;
 use crate::sometimes;
 
-/// A group finishes its next message within this time. After the loss of a master, a FIFO queue may stay closed for a minute.
+/// The time within which a group must finish its next message. After the loss of a master, a FIFO queue may stay
+/// blocked for a minute.
 const DRAINED: Duration = Duration::from_secs(80);
 
-/// Before any fault.
+/// Creates the workload's users, topics and groups. Runs before any fault.
 pub(super) async fn set_up(c: &mut Client) -> Verdict {
     let stage = c.run.stage.clone();
     stage.insist_everywhere(requests::make_group(VISITORS)).await?;
@@ -53,7 +55,8 @@ pub(super) async fn set_up(c: &mut Client) -> Verdict {
     Ok(())
 }
 
-/// What nobody has given a group in a topic is read back too.
+/// Declares the pull groups' bans, modes and offsets in a topic to the model, so that they are checked even if no step
+/// sets them.
 fn declare(model: &mut Model, topic: Name) {
     for group in PULLERS.map(|name| Name { name, ..topic }) {
         model.declare(Fact::IsBanned(group, topic.name));
@@ -69,7 +72,7 @@ async fn must(c: &mut Client, mut attempt: impl AsyncFnMut(&mut Client) -> Taken
         if c.now() > deadline {
             return Err(Violation::new(IN_TIME, "a topic or a group cannot be made before any fault"));
         }
-        c.sleep(super::LOOK_EVERY).await;
+        c.sleep(super::POLL_INTERVAL).await;
     }
     Ok(())
 }
@@ -106,9 +109,9 @@ async fn end_first_master(c: &mut Client) -> Verdict {
     if c.dice.chance(if has_failover { 850 } else { 500 }) {
         return hand_over::changes_nothing(c).await;
     }
-    // Controllers make waiting dear.
+    // Wait until offsets are saved, but only without failover: idle controllers are slow to simulate.
     if !has_failover {
-        c.sleep(operator::save_time(c) + super::LOOK_EVERY).await;
+        c.sleep(operator::save_time(c) + super::POLL_INTERVAL).await;
     }
     c.insist(operator::restart).await?;
     c.run.read_all_back().await
@@ -120,7 +123,8 @@ async fn await_due(c: &Client) {
     c.sleep(due.saturating_sub(c.now()) + Duration::from_millis(1)).await;
 }
 
-/// What follows from the tables: routes, the use of a right, a group without strangers, and the record of changes.
+/// Checks the state that derives from the brokers' tables: routes, the effect of a right, group members, and the record
+/// of changes.
 async fn try_out(c: &mut Client) -> Verdict {
     for broker in c.run.brokers() {
         for topic in c.run.topics(broker) {
@@ -136,19 +140,19 @@ async fn try_out(c: &mut Client) -> Verdict {
     Ok(())
 }
 
-/// Opens all queues of a topic at every broker, and reads them.
+/// Makes all queues of a topic readable at every broker, reads them, and compares their messages with the model.
 async fn compare_messages(c: &mut Client, name: &'static str) -> Verdict {
     if c.model(|model| model.sent_to(name).next().is_none()) {
         return Ok(());
     }
-    let first = Call { answered: NEVER, ..c.run.look(0) };
+    let first = Call { responded_at: NEVER, ..c.run.look(0) };
     let mut found = BTreeSet::new();
     for broker in 0..c.run.stage.members.len() {
         c.topic = Name { broker, name };
         let is_own = !name.starts_with('%');
         if is_own {
             c.insist(async |c| topics::put(c, QUEUES, READ | WRITE).await).await?;
-        } else if c.model(|model| model.owed(c.topic, &first).next().is_none()) {
+        } else if c.model(|model| model.required(c.topic, &first).next().is_none()) {
             continue;
         }
         for queue in 0..if is_own { QUEUES } else { 1 } {
@@ -161,22 +165,24 @@ async fn compare_messages(c: &mut Client, name: &'static str) -> Verdict {
     lacks_none(c, name, &found, &first)
 }
 
-/// `found` are the messages of a topic at all brokers, read from `first` on.
+/// Checks that `found`, the messages read from a topic at all brokers, lacks none that was required when the first read
+/// (`first`) began.
 fn lacks_none(c: &Client, name: &'static str, found: &BTreeSet<Message>, first: &Call) -> Verdict {
     let everywhere = 0..c.run.stage.members.len();
-    let is_owed = |model: &Model, number, sent: &super::model::Sent| {
+    let is_required = |model: &Model, number, sent: &super::model::Sent| {
         let mut brokers = everywhere.clone().filter(|broker| sent.broker.is_none_or(|own| own == *broker));
         brokers.all(|broker| model.must_show(Name { broker, name }, number, sent, first))
     };
     match c.model(|model| {
-        model.sent_to(name).find(|(it, sent)| !found.contains(it) && is_owed(model, *it, sent)).map(|it| it.0)
+        model.sent_to(name).find(|(it, sent)| !found.contains(it) && is_required(model, *it, sent)).map(|it| it.0)
     }) {
         Some(lost) => Err(Violation::new(KEPT, format!("#{lost} is in no queue of {name}"))),
         None => Ok(()),
     }
 }
 
-/// `None` if a change that got no response may have closed the queue.
+/// Pulls all messages of a queue. Returns `None` if a pull failed and a change without a response may have made the
+/// queue unreadable.
 async fn read_queue(c: &mut Client, queue: u32, is_own: bool) -> Result<Option<Vec<Message>>, Violation> {
     let topic = c.topic;
     let mut all = Vec::new();
@@ -195,9 +201,10 @@ async fn read_queue(c: &mut Client, queue: u32, is_own: bool) -> Result<Option<V
     Ok(Some(all))
 }
 
-/// Reads all names at every broker. Then each lite group gets what it has not finished.
+/// Reads every lite topic at every broker and compares it with the model. Then checks that each lite group receives its
+/// remaining messages.
 async fn judge_lite(c: &mut Client) -> Verdict {
-    let first = Call { answered: NEVER, ..c.run.look(0) };
+    let first = Call { responded_at: NEVER, ..c.run.look(0) };
     let mut found = BTreeSet::new();
     for broker in 0..c.run.stage.members.len() {
         c.topic = Name { broker, name: lite::PARENT };
@@ -227,7 +234,8 @@ async fn judge_lite(c: &mut Client) -> Verdict {
     Ok(())
 }
 
-/// A POP group that has received from the topic gets every message that it has not finished, or that has become a dead letter.
+/// Checks that a POP group receives every message of the step's topic that it has not acknowledged, except dead
+/// letters. Skips a group that never received from the topic.
 async fn drain(c: &mut Client, group: Name) -> Verdict {
     let topic = c.topic;
     if !c.model(|model| model.deliveries.iter().any(|it| (it.group, it.topic) == (group, topic.name))) {
@@ -272,13 +280,13 @@ fn unfinished<'a>(
     (topic, group): (Name, Name),
     look: &'a Call,
 ) -> impl Iterator<Item = Message> + 'a {
-    let owed = model.owed(topic, look).filter(move |(number, sent)| {
+    let required = model.required(topic, look).filter(move |(number, sent)| {
         let mut deliveries = model.deliveries.iter().enumerate();
         let is_acked =
             deliveries.any(|(at, it)| (it.group, it.number) == (group, *number) && model.acks(at).next().is_some());
-        !is_acked && !model.may_change(&Fact::Reset(group, topic.name), model.calls[sent.call].asked, NEVER)
+        !is_acked && !model.may_change(&Fact::Reset(group, topic.name), model.calls[sent.call].requested_at, NEVER)
     });
-    owed.map(|(number, _)| number)
+    required.map(|(number, _)| number)
 }
 
 async fn dead_letters(c: &Client, group: Name) -> Result<BTreeSet<Message>, Violation> {

@@ -1,4 +1,4 @@
-//! The first master stops in order or hands over, and then has to show what it showed before.
+//! Checks that a clean restart or a switch-over of the first broker's master changes nothing that its API shows.
 
 use metaq::proto::body::SubscriptionGroupConfig;
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
@@ -13,11 +13,12 @@ use crate::kit::requests;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 
-/// The model knows nothing of these two.
+/// A topic that the model does not track. The same goes for `GROUP`.
 const TOPIC: &str = "heirlooms";
 const GROUP: &str = "heirs";
 
-/// The clients are through with their steps.
+/// Reads the master's state, restarts it cleanly or switches over, and compares the state afterwards. All clients must
+/// have finished their steps.
 pub(super) async fn changes_nothing(c: &mut Client) -> Verdict {
     for request in unusual_rows() {
         c.run.stage.insist(0, request).await?;
@@ -33,7 +34,8 @@ pub(super) async fn changes_nothing(c: &mut Client) -> Verdict {
     c.model(|model| model.saw_hand_over(&before, &after))
 }
 
-/// The loss of a field shows only if it differs from its default.
+/// Requests that create a topic, a group, a mode and a ban with unusual values. The loss of a field shows only if it
+/// differs from its default.
 fn unusual_rows() -> [Command; 4] {
     let attributes = Some("+message.type=DELAY,+reserve.time=100".into());
     let topic = UpdateAndCreateTopic { attributes, read_queue_nums: 3, ..requests::topic_header(TOPIC, 1) };

@@ -1,21 +1,21 @@
-//! A request's rule: what has to hold for it to succeed, and what it changes.
+//! An [`Intent`] describes a request to the model: its preconditions and its effects.
 
 use metaq::proto::remoting::response;
 
 use super::model::{exactly, Fact, Hold, Name, Sent, Source, Values, ABSENT, PRESENT};
 use crate::history::Message;
 
-/// False, or never written.
+/// The values of a boolean fact that is false or was never written.
 const NO: Values = ABSENT..=0;
 
-/// Who gets a request.
+/// The server to which a request is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum To {
     #[default]
     Master,
-    /// With failover, now and then another member, which relays it.
+    /// The master, or with failover sometimes another member, which relays the request to the master.
     AnyMember,
-    /// A slave too, also without failover.
+    /// The master or sometimes a slave, with or without failover.
     AnyReader,
     /// The master, over the connection that makes the client a member of a group.
     Session,
@@ -25,17 +25,17 @@ pub(super) enum To {
 #[derive(Default)]
 pub(super) struct Intent {
     pub to: To,
-    /// It is signed by the ordinary user.
+    /// Whether the request is signed by the ordinary user in place of the administrator.
     pub is_tenant: bool,
-    /// Codes beside SUCCESS that are answers, not failures.
+    /// The response codes besides SUCCESS that are normal results and not failures.
     pub answers: Vec<i32>,
-    /// Without one of these it must not succeed.
+    /// The necessary preconditions: if one of these facts has none of its values, the request must fail.
     pub needs: Vec<(Fact, Values)>,
-    /// With these too, it has to.
+    /// Further preconditions: if these and `needs` all hold, the request must succeed.
     pub assumes: Vec<(Fact, Values)>,
-    /// And with no write of these meanwhile.
+    /// The request need not succeed if one of these facts is written while it is in flight.
     pub constants: Vec<Fact>,
-    /// It may fail whatever holds.
+    /// Whether the request may fail even if all its preconditions hold.
     pub may_fail: bool,
     pub writes: Vec<(Fact, Values, Hold)>,
     pub sends: Vec<((&'static str, Message), Sent)>,
@@ -66,7 +66,7 @@ impl Intent {
         self
     }
 
-    /// A topic's name is not free while it is being deleted.
+    /// Allows the request to fail while the topic is being deleted, because its name cannot be reused until then.
     pub fn assumes_no_deletion(mut self, topic: Name) -> Intent {
         self.constants.push(Fact::Deletion(topic));
         self
@@ -76,7 +76,8 @@ impl Intent {
         Intent { may_fail: self.may_fail || may_fail, ..self }
     }
 
-    /// Its needs become assumptions, for a request whose refusals the model does not know.
+    /// Turns `needs` into `assumes`, so that success is never a violation. For requests whose refusals the model cannot
+    /// predict.
     pub fn lenient(mut self) -> Intent {
         self.assumes.append(&mut self.needs);
         self
@@ -87,7 +88,7 @@ impl Intent {
         self
     }
 
-    /// The value is saved when the response comes.
+    /// Adds an effect: the request sets `fact` to `value`, durably by the time of the response.
     pub fn sets(self, fact: Fact, value: impl TryInto<i64>) -> Intent {
         self.writes(fact, exactly(value), Hold::Saved)
     }
@@ -117,12 +118,13 @@ impl Intent {
         self.assumes(Fact::Retries(group), PRESENT)
     }
 
-    /// What a send asks for.
+    /// Adds the preconditions of a send: the topic exists and is writable, and its broker is not drained.
     pub fn needs_writable(self, topic: Name) -> Intent {
         self.needs_topic(topic).needs(Fact::RefusesSends(topic), NO).assumes(Fact::IsDrained(topic.broker), NO)
     }
 
-    /// What a pull or a receive asks for.
+    /// Adds the preconditions of a pull or a receive: the topic exists and is readable, and the group is neither
+    /// disabled nor banned from it.
     pub fn needs_readable(self, topic: Name, group: Name) -> Intent {
         let of_topic = self.needs_topic(topic).needs(Fact::RefusesReads(topic), NO);
         of_topic.needs(Fact::IsDisabled(group), NO).needs(Fact::IsBanned(group, topic.name), NO)
@@ -133,7 +135,7 @@ impl Intent {
     }
 }
 
-/// Codes that say that a request has had no effect.
+/// The remoting response codes which guarantee that a request had no effect.
 pub(super) const REFUSALS: [i32; 5] = [
     response::NO_PERMISSION,
     response::TOPIC_NOT_EXIST,

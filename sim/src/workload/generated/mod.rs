@@ -1,5 +1,6 @@
-//! The generated workload. A plan lists [`Step`]s, which are drawn from a [`table`] of all that the servers serve. Several
-//! [clients](client) take them side by side, and one [`model`] judges each response, and all state at the [`ending`].
+//! The generated workload. A plan lists [`Step`]s, drawn at random from a [`table`] of the operations that the servers
+//! support. Several [clients](client) run them concurrently. A reference [`model`] checks each response, and all state
+//! at the [`ending`].
 
 mod client;
 mod draw;
@@ -34,23 +35,23 @@ use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
-/// INV-OP-4.
+/// The name of the checker of INV-OP-4.
 pub(crate) const HEALTH_IS_TRUE: &str = "while health says `healthy`, a client can work";
 const TOPICS: [&str; 3] = ["apples", "pears", "plums"];
-/// The most that a topic has.
+/// The most queues that a topic of this workload has at one broker.
 const QUEUES: u32 = 4;
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// What the clients of the generated workload do.
+/// The part of a plan that describes the generated workload: its clients, its topics and its steps.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Script {
-    /// Their machines are `client-0` and so on.
+    /// The number of clients. Their machines are named `client-0` and so on.
     pub(crate) clients: usize,
-    /// So many topics exist at first, with two queues each.
+    /// The number of topics that exist at the start, with two queues each.
     pub(crate) topics: usize,
-    /// The last broker is new: steps do not name it.
+    /// Whether the last broker is a spare for `broker replace`. No step addresses it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) has_spare: bool,
     pub(crate) steps: Vec<Step>,
@@ -62,40 +63,41 @@ pub struct Script {
 pub(crate) struct Step {
     #[serde(skip_serializing_if = "is_default")]
     pub phase: Phase,
-    /// After the beginning of that phase, or when the client is through with its step before.
+    /// The step's start time, from the beginning of its phase. It starts later if the client is still busy with its
+    /// previous step.
     pub at_us: u64,
     #[serde(skip_serializing_if = "is_default")]
     pub client: usize,
-    /// A row of the table.
+    /// The name of the operation, which is a row of the table in `table.rs`.
     pub row: String,
     #[serde(skip_serializing_if = "is_default")]
     pub broker: usize,
     #[serde(skip_serializing_if = "is_default")]
     pub topic: usize,
-    /// Fixes the row's other choices.
+    /// The seed for the operation's other random choices, such as its queue.
     pub dice: u32,
 }
 
-/// What outlives the clients' processes.
+/// The state that the workload's clients share. It survives crashes of their processes.
 #[derive(Default)]
 struct Shared {
     model: Model,
     subscribers: Vec<Subscriber>,
-    /// By client: how many of its steps it has begun, and whether it is through.
+    /// For each client: how many of its steps it has begun, and whether it has finished them all.
     progress: Vec<(usize, bool)>,
-    /// An operator is at work, and another one waits.
+    /// Whether an operator's step is running. Others are skipped meanwhile.
     is_operating: bool,
-    /// A run has one replacement and one restore at most.
+    /// Whether `broker replace` has run. Like a restore, it runs at most once in a run.
     has_replaced: bool,
     has_restored: bool,
-    /// When an operator last stopped a master. It is [`model::NEVER`] until the broker works again.
+    /// When a broker last recovered from an operator's restart or promotion. [`model::NEVER`] while one is in progress.
     disturbed_until: Duration,
-    /// The master of each broker, as last seen.
+    /// The process number of each broker's master, as last seen.
     masters: Vec<Option<u64>>,
     is_over: bool,
 }
 
-/// A script on its stage.
+/// A running generated workload: its script, the cluster, and the clients' shared state.
 #[derive(Clone)]
 struct Run {
     stage: Stage,
@@ -125,12 +127,12 @@ impl Script {
     }
 }
 
-/// The names of the table's rows, each with what a plan needs for it.
+/// The names of all operations (the table's rows), each with a description of what a plan needs to run it.
 pub fn rows() -> impl Iterator<Item = (&'static str, &'static str)> {
     table::ROWS.iter().map(|row| (row.name, row.setting.words()))
 }
 
-/// Makes the topics and groups, and then lets the clients take their steps.
+/// Adds the clients' machines, and creates the topics and groups. [`run`] then runs the steps.
 pub(super) async fn prepare(stage: &Stage, script: Script) -> Result<Prepared, crate::checkers::Violation> {
     let progress = vec![(0, false); script.clients];
     let shared = Arc::new(Mutex::new(Shared { progress, ..Shared::default() }));
@@ -142,14 +144,14 @@ pub(super) async fn prepare(stage: &Stage, script: Script) -> Result<Prepared, c
     Ok(Prepared(run))
 }
 
-/// A run whose topics exist.
+/// A generated workload whose topics and groups exist, and whose steps have not started.
 pub(crate) struct Prepared(Run);
 
 pub(super) async fn run(Prepared(run): Prepared) -> Verdict {
     let world = &run.stage.world;
     for (index, name) in run.script.machines().iter().enumerate() {
         let node = world.find(name).expect("it was added when the run was prepared");
-        // That workload has let hours pass, perhaps before this machine was added.
+        // The retention workload has moved all clocks ahead by hours, perhaps before this machine was added.
         if run.stage.plan.workloads.contains(&super::Work::Retention) {
             world.shift_clock(node, world.oscillator(run.stage.clients.admin).now().0 - world.oscillator(node).now().0);
         }
@@ -162,7 +164,7 @@ pub(super) async fn run(Prepared(run): Prepared) -> Verdict {
     }
     let steps = async {
         while !run.shared().progress.iter().all(|(_, is_through)| *is_through) {
-            world.sleep(LOOK_EVERY).await;
+            world.sleep(POLL_INTERVAL).await;
         }
     };
     run.watch(steps).await;
@@ -197,7 +199,7 @@ impl Run {
         self.shared.lock().expect("no holder panics")
     }
 
-    /// The brokers that steps name.
+    /// The indexes of the brokers that steps address: all but a spare.
     fn brokers(&self) -> std::ops::Range<usize> {
         0..self.stage.members.len() - usize::from(self.script.has_spare)
     }
@@ -207,7 +209,8 @@ impl Run {
         TOPICS.into_iter().take(self.script.topics).map(move |name| Name { broker, name })
     }
 
-    /// A client that is started again goes on with its next step. Those of a phase that has passed are left out.
+    /// Runs the steps of client `index`. After a crash, the client continues with its next step. Steps whose phase has
+    /// passed are skipped.
     async fn take_steps(&self, index: usize, node: NodeId) -> Verdict {
         let stage = &self.stage;
         let mut client = Client::new(self, node);
@@ -227,7 +230,7 @@ impl Run {
             if stage.phase() == step.phase && !self.shared().is_over {
                 client.take(step).await?;
             } else {
-                client.tell(&format!("leaves out the step {}, whose phase is over", step.row));
+                client.trace(&format!("leaves out the step {}, whose phase is over", step.row));
             }
         }
         stage.reach(Phase::Settled).await;

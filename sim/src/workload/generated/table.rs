@@ -1,4 +1,5 @@
-//! The table of operations, and the list of what the servers serve beside them.
+//! The table of the generated workload's operations, one per *row*, and the list of requests and commands that no row
+//! covers.
 
 use std::time::Duration;
 
@@ -16,27 +17,30 @@ use crate::plan::Plan;
 use crate::security::Security;
 use crate::workload::Work;
 
-/// One kind of operation.
+/// One kind of operation that a step can run.
 pub(super) struct Row {
     pub name: &'static str,
-    /// Rows of one family act on the same state, so a run has many of them or few.
+    /// The name of a group of operations that act on the same state. A run enables many of a family's operations, or
+    /// few.
     pub family: &'static str,
-    /// Its share of the steps, among the rows that are on.
+    /// The operation's relative frequency among those that are enabled.
     pub weight: u64,
-    /// The rows without which it has nothing to act on, or leaves nothing to see. They are on whenever it is.
+    /// The names of the operations that are enabled together with this one, because they give it something to act on or
+    /// check its effect.
     pub with: &'static [&'static str],
     pub setting: Setting,
     pub take: for<'a> fn(&'a mut Client) -> LocalBoxFuture<'a, Taken>,
 }
 
-/// What a plan needs for a row.
+/// What a plan must have for an operation to run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Setting {
     Any,
     Users,
-    /// The others are an operator's, who waits until the servers have settled.
+    /// Needs object storage. This and the following variants are for an operator's steps, which run only after the
+    /// faults.
     Bucket,
-    /// No other workload runs, and no fault lasts. So do the next three.
+    /// Needs a plan with no other workload and no lasting fault, as do the next three variants.
     Alone,
     Failover,
     SyncMaster,
@@ -58,7 +62,7 @@ macro_rules! rows {
     };
 }
 
-// By family: name, weight, setting, the rows that come with it, and its function.
+// Grouped by family. The columns are name, weight, what the plan needs, the operations enabled with it, and function.
 rows! {
     "sending" {
         "send", 12, Any, [], sending::send;
@@ -179,7 +183,7 @@ pub(super) fn find(name: &str) -> Option<&'static Row> {
 }
 
 impl Row {
-    /// How long the other clients should go on after it has begun.
+    /// How long the other clients should keep running steps after this operation has begun.
     pub fn lasts(&self) -> Duration {
         if self.setting == Setting::SpareBroker {
             operator::REPLACEMENT
@@ -228,7 +232,8 @@ pub fn served() -> Vec<String> {
     remoting.chain(grpc).chain(crate::manual::commands()).map(str::to_owned).collect()
 }
 
-/// What no row asks for: the reason, and the names, with commas between them. A `*` at the end stands for any rest.
+/// The requests and commands that no operation covers, as (reason, comma-separated names). A trailing `*` matches any
+/// suffix.
 pub const UNDRAWN: &[(&str, &str)] = &[
     (
         "servers send it to each other, or the commands of a row do",

@@ -1,4 +1,4 @@
-//! INV-POP-1 to 6, 8 and 9, judged by what clients saw.
+//! Checks the POP invariants INV-POP-1 to 6, 8 and 9 against the requests and responses that clients recorded.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,34 +8,37 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// INV-POP-1. Exempt: expired messages, and offsets that the successor of an ASYNC_MASTER has copied.
+/// The name of the checker of INV-POP-1. Exempt are expired messages, and offsets that the successor of an ASYNC_MASTER
+/// has copied.
 pub(crate) const ACCOUNTED: &str = "every POP message is open, acknowledged or dead";
-/// INV-POP-2. In a FIFO queue, an ack behind an open message of its batch is exempt.
+/// The name of the checker of INV-POP-2. In a FIFO queue, an ack is not final while an earlier message of its batch is
+/// unacknowledged.
 pub(crate) const ACKED: &str = "an acknowledged message does not come again";
-/// INV-POP-3. It tolerates 2 ms, and 1 s across a promotion.
+/// The name of the checker of INV-POP-3. A lease may end 2 ms early, or 1 s early across a promotion.
 pub(crate) const INVISIBLE: &str = "a leased message is invisible";
-/// INV-POP-4.
+/// The name of the checker of INV-POP-4.
 pub(crate) const HANDLE: &str = "a handle acts only on its own delivery";
-/// INV-POP-5. A receive without a response may use up one attempt. So may one that its forwarding broker gave up.
-/// In a FIFO batch, all messages but the first have attempt 2 at most, and can begin again at 1.
+/// The name of the checker of INV-POP-5. A receive without a response may use up one attempt, as may one that a
+/// forwarding broker abandoned. In a FIFO batch, all messages but the first have attempt 2 at most, and can start again
+/// at 1.
 pub(crate) const ATTEMPTS: &str = "attempts are counted, and end in one dead letter";
-/// INV-POP-6.
+/// The name of the checker of INV-POP-6.
 pub(crate) const FIFO: &str = "a FIFO queue has one batch out, from its oldest open message";
-/// INV-POP-8. Exempt: a power cut under ASYNC_FLUSH, and the loss of an ASYNC_MASTER.
+/// The name of the checker of INV-POP-8. Exempt are a power cut under ASYNC_FLUSH, and the loss of an ASYNC_MASTER.
 pub(crate) const CONFIRMED: &str = "only confirmed messages are leased";
-/// INV-POP-9. Only `pop_calm` checks it.
+/// The name of the checker of INV-POP-9's limit for long polling. Only the scenario `pop_calm` runs it.
 pub(crate) const PROMPT: &str = "a waiting receive gets a message at once";
-/// INV-POP-9. The group gets 120 s.
+/// The name of the checker of INV-POP-9's liveness. After the faults, the group has 120 s to finish its messages.
 pub(crate) const DRAINED: &str = "a healed POP group ends with nothing open";
-/// What a story expects of one request. Only scenarios that go step by step check it. `pop_reset` exempts a slave that
-/// restarted before it had copied the offsets.
+/// The name under which scripted scenarios report an unexpected response to a POP request. `pop_reset` exempts a slave
+/// that restarted before it had copied the offsets.
 pub(crate) const DOCUMENTED: &str = "a POP request gets its documented response";
 
 const WAKES_WITHIN: Duration = Duration::from_millis(100);
 
 type ByMessage<'a> = BTreeMap<Message, Vec<&'a Delivery>>;
 
-/// All checkers, once the group has nothing open.
+/// Runs all POP checkers. Call it only after the group has finished all its messages.
 pub(crate) fn judge(seen: &Seen) -> Verdict {
     let messages = seen.by_message();
     only_confirmed(seen)?;
@@ -59,14 +62,15 @@ fn unless(finding: Option<String>, checker: &'static str) -> Verdict {
     finding.map_or(Ok(()), |finding| Err(Violation::new(checker, finding)))
 }
 
-/// Every two deliveries of one message, the earlier one first.
+/// Returns every pair of deliveries of the same message, with the earlier delivery first.
 fn pairs<'a>(messages: &'a ByMessage<'a>) -> impl Iterator<Item = (&'a Delivery, &'a Delivery)> {
     messages
         .values()
         .flat_map(|all| (1..all.len()).flat_map(move |at| all[..at].iter().map(move |one| (*one, all[at]))))
 }
 
-/// The history's own checkers see each delivery too, and compare it with the disks at that moment.
+/// Checks that every delivered message is still stored at its offset, unless it expired or may be lost. The checkers of
+/// the run's history also compare each delivery with the disks at that moment.
 fn only_confirmed(seen: &Seen) -> Verdict {
     let has_expired = |it: &Delivery| seen.expired_below.get(&it.queue).is_some_and(|min| it.offset < *min);
     let must_stay = |it: &Delivery| seen.terms.keeps_journal && (seen.terms.is_sync_master || seen.lasts(&it.call));
@@ -74,7 +78,8 @@ fn only_confirmed(seen: &Seen) -> Verdict {
     unless(gone.map(|it| format!("{it} is no longer stored there")), CONFIRMED)
 }
 
-/// In a FIFO queue, an ack is final only together with those of the messages before it in its batch.
+/// Checks that an acknowledged message is neither redelivered nor dead-lettered. In a FIFO queue, an ack is final only
+/// if all earlier messages of its batch are acknowledged too.
 fn acked_stay_away(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
     for batch in seen.batches() {
         for (index, delivery) in batch.iter().enumerate() {
@@ -111,7 +116,8 @@ fn leased_are_invisible(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
     Ok(())
 }
 
-/// Only a change tells whether its handle was valid. [`all_accounted_for`] finds a stale ack that has counted.
+/// Checks that a change of the invisible time is accepted with a current handle, and refused with a superseded one. An
+/// ack's response does not show that, so [`all_accounted_for`] finds a stale ack that took effect.
 fn handles_are_their_own(seen: &Seen) -> Verdict {
     for delivery in &seen.deliveries {
         for change in delivery.uses.iter().filter(|it| it.hide.is_some() && it.call.answered.is_some()) {
@@ -176,7 +182,8 @@ fn attempts_are_counted(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
     Ok(())
 }
 
-/// A SYNC_MASTER and its successor must not give out one queue at once either, whatever was replicated.
+/// Checks that a FIFO queue never has two batches leased at once. This also holds across a SYNC_MASTER and its
+/// successor, whatever was replicated.
 fn one_batch_out(seen: &Seen) -> Verdict {
     for new in seen.batches().map(|batch| &batch[0]).filter(|new| new.call.end() < new.call.asked + new.invisible) {
         let is_out = |old: &&Delivery| {
@@ -196,10 +203,10 @@ fn batches_in_order(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
     for batch in seen.batches().filter(|batch| batch.iter().all(|it| seen.is_stored(it))) {
         let first = &batch[0];
         let last = &batch[batch.len() - 1];
-        let wanted = seen.stored.range((first.queue, 0)..=(first.queue, first.offset.max(last.offset)));
-        let wanted = wanted.filter(|(place, message)| seen.is_wanted(**place, **message)).map(|(_, message)| *message);
-        let wanted: Vec<Message> = wanted.collect();
-        let Some(before) = wanted.strip_suffix(&batch.iter().map(|it| it.message).collect::<Vec<_>>()[..]) else {
+        let expected = seen.stored.range((first.queue, 0)..=(first.queue, first.offset.max(last.offset)));
+        let expected = expected.filter(|(place, message)| seen.is_wanted(**place, **message)).map(|(_, message)| *message);
+        let expected: Vec<Message> = expected.collect();
+        let Some(before) = expected.strip_suffix(&batch.iter().map(|it| it.message).collect::<Vec<_>>()[..]) else {
             return Err(Violation::new(FIFO, format!("the batch from {first} has a gap or is out of order")));
         };
         let is_open = |message: &&Message| {
@@ -218,7 +225,8 @@ fn batches_in_order(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
     Ok(())
 }
 
-/// The successor of an ASYNC_MASTER may have copied offsets whose journal records it lacks.
+/// Checks that no message is delivered from below an offset that a broker had reported for the group. The successor of
+/// an ASYNC_MASTER is exempt, since it may have copied offsets whose journal records it lacks.
 fn nothing_open_below_offsets(seen: &Seen) -> Verdict {
     let is_copy = |call: &Call| !seen.terms.is_sync_master && seen.replaced.is_some_and(|old| old != call.broker);
     for (call, queue, offset) in seen.published.iter().filter(|(call, ..)| !is_copy(call)) {
@@ -259,7 +267,8 @@ fn all_accounted_for(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
     Ok(())
 }
 
-/// No receive waited while a message was new or due. In a calm run every request has a response.
+/// Checks that no receive kept waiting while a new message or a due retry was available. Needs a run without faults, in
+/// which every request has a response.
 fn receives_are_woken(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
     let due_at = |delivery: &Delivery| {
         let changed = delivery.uses.iter().rfind(|it| it.is_accepted && it.hide.is_some());

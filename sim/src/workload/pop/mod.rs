@@ -1,4 +1,5 @@
-//! The promises of POP: consumers record what they saw in a [`seen::Seen`], and [`checkers`] judge that.
+//! Checks the guarantees of POP. Consumers record their requests and responses in a [`seen::Seen`], which the
+//! [`checkers`] examine.
 
 pub(crate) mod checkers;
 pub(crate) mod seen;

@@ -1,7 +1,8 @@
-//! What a POP group's clients saw, and what follows from it for certain.
+//! A record of a POP group's requests and responses, and the conclusions that can safely be drawn from it.
 //!
-//! A client knows when it asked and when the response came, but not when the broker acted. The response to an ack does not
-//! even say whether it counted. So the checkers rely only on what holds for every moment in between.
+//! A client knows when it sent a request and when the response came, but not when the broker acted. The response to an
+//! ack does not even say whether the ack took effect. So the checkers rely only on what holds for every moment in
+//! between.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -10,32 +11,34 @@ use std::time::Duration;
 use crate::history::Message;
 use crate::world::NodeId;
 
-/// Brokers count in whole milliseconds.
+/// The tolerance for the end of a lease: brokers measure time in whole milliseconds.
 const ROUNDING: Duration = Duration::from_millis(2);
-/// A deadline that one machine's clock fixed comes this much sooner by another's.
+/// The most by which two machines' clocks differ, and so by which a lease may end early at another broker.
 const CLOCKS_DIFFER: Duration = Duration::from_secs(1);
 
-/// One request.
+/// One request to a broker, with its times as the client saw them.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Call {
     pub broker: NodeId,
     pub asked: Duration,
-    /// `None` without a response or after an error: it may take effect at any later time, or never.
+    /// When the response came. `None` after an error or a timeout: the request may then take effect at any later time,
+    /// or never.
     pub answered: Option<Duration>,
-    /// The broker's process that responded, if that is known.
+    /// A number that identifies the broker process that responded, if that is known. It changes with each restart.
     pub life: Option<u64>,
-    /// A SYNC_MASTER responded, and counted no missing slave meanwhile.
+    /// Whether the request's effect is certainly on a slave: a SYNC_MASTER responded, and reported no missing slave
+    /// meanwhile.
     pub is_replicated: bool,
 }
 
 impl Call {
-    /// The latest time at which it can have taken effect.
+    /// The latest time at which the request can have taken effect.
     pub fn end(&self) -> Duration {
         self.answered.unwrap_or(Duration::MAX)
     }
 }
 
-/// An ack, or a change of the invisible time to `hide`.
+/// A use of a receipt handle: a change of the invisible time to `hide`, or an ack if that is `None`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Use {
     pub call: Call,
@@ -47,17 +50,18 @@ pub(crate) struct Use {
 #[derive(Clone, Debug)]
 pub(crate) struct Delivery {
     pub call: Call,
-    /// Index into [`Seen::receives`].
+    /// The index of the receive request in [`Seen::receives`].
     pub receive: usize,
     pub message: Message,
     pub queue: u32,
     pub offset: u64,
-    /// Counted from 1.
+    /// The number of this delivery attempt, starting at 1.
     pub attempts: u32,
-    /// Whether a promoted broker made it, `reviveQid` and `popTime`. They give the order of a message's deliveries.
+    /// The sort key for a message's deliveries: whether a promoted broker made this one, then its `reviveQid` and
+    /// `popTime`.
     pub token: (bool, i64, i64),
     pub invisible: Duration,
-    /// What was done with its handle.
+    /// The acks and changes of the invisible time that were sent with this delivery's handle.
     pub uses: Vec<Use>,
 }
 
@@ -74,19 +78,21 @@ impl std::fmt::Display for Delivery {
     }
 }
 
-/// How the group consumes, and what the configuration promises it.
+/// The settings of a POP group and its cluster that decide which guarantees the checkers apply.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Terms {
     pub is_ordered: bool,
-    /// It subscribes to the tag of every eighth message.
+    /// Whether the group has a tag filter, which matches every eighth message.
     pub is_filtered: bool,
     pub attempts_max: u32,
-    /// No fault takes journal records of a broker that starts again.
+    /// Whether a broker's POP journal, its log of leases and acks, survives every crash and restart of the run.
     pub keeps_journal: bool,
     pub is_sync_master: bool,
-    /// No fault, a LAN and a steady disk: waiting receives are timed.
+    /// Whether the run has no faults, a fast network and a steady disk, so that the latency of long polling can be
+    /// checked.
     pub is_calm: bool,
-    /// Controllers elect its masters, which lose nothing. They count as one broker, whose clock changes.
+    /// Whether controllers elect the masters, without data loss. The checkers treat all masters as one broker whose
+    /// clock may jump.
     pub has_failover: bool,
 }
 
@@ -109,30 +115,31 @@ pub(crate) struct Seen {
     pub terms: Terms,
     pub receives: Vec<Call>,
     pub deliveries: Vec<Delivery>,
-    /// The group's offset in a queue, as a broker told it.
+    /// The group's offsets that brokers returned, as (request, queue id, offset).
     pub published: Vec<(Call, u32, u64)>,
-    /// The master whose place a slave has taken.
+    /// The old master, if a slave was promoted in its place.
     pub replaced: Option<NodeId>,
-    /// Where a reset has put the group in a queue.
+    /// By queue id, the offset to which the group was reset.
     pub starts: BTreeMap<u32, u64>,
     /// When each send was acknowledged.
     pub sent: BTreeMap<Message, Duration>,
-    /// The queues in the end, without what has expired.
+    /// The messages stored at the end of the run, by queue id and offset. Expired ones are missing.
     pub stored: BTreeMap<(u32, u64), Message>,
-    /// The first offset of each queue in the end.
+    /// Each queue's minimum offset at the end of the run.
     pub expired_below: BTreeMap<u32, u64>,
     pub dead_letters: Vec<Message>,
-    /// When the master had started with its clock days ahead, so that it may have ended any lease.
+    /// The periods in which the master ran with its clock days ahead, so that any lease may have ended early.
     pub wrong_clocks: Vec<Range<Duration>>,
 }
 
 impl Seen {
-    /// Keeps those of the terms of all brokers that are this one's.
+    /// Sets `wrong_clocks` to the periods in `terms` that belong to `broker`.
     pub fn take_wrong_clocks(&mut self, broker: usize, terms: Vec<(usize, Range<Duration>)>) {
         self.wrong_clocks = terms.into_iter().filter(|(of, _)| *of == broker).map(|(_, term)| term).collect();
     }
 
-    /// Whether what `earlier` did was safe, as seen from the broker and the process that `later` reached.
+    /// Whether the broker process that served `later` must know the effect of `earlier`, despite any restart or
+    /// promotion between them.
     pub fn binds(&self, earlier: &Call, later: &Call) -> bool {
         match earlier.broker == later.broker {
             true => self.terms.keeps_journal || earlier.life.is_some() && earlier.life == later.life,
@@ -140,12 +147,12 @@ impl Seen {
         }
     }
 
-    /// Whether what a call did outlasts the run.
+    /// Whether a request's effect must survive until the end of the run.
     pub fn lasts(&self, call: &Call) -> bool {
         self.terms.keeps_journal && (call.is_replicated || self.replaced != Some(call.broker))
     }
 
-    /// The time before which a delivery's lease cannot have run out, for the broker that `observer` reached.
+    /// The time before which a delivery's lease cannot have expired at the broker that served `observer`.
     pub fn leased_until(&self, delivery: &Delivery, observer: &Call) -> Duration {
         let mut end = delivery.call.asked + delivery.invisible;
         let mut latest = Duration::MAX;
@@ -164,18 +171,19 @@ impl Seen {
         end.min(latest).saturating_sub(if is_one_clock { ROUNDING } else { CLOCKS_DIFFER })
     }
 
-    /// [`Seen::leased_until`], or until its consumer began to acknowledge it.
+    /// Like [`Seen::leased_until`], but no later than the start of the delivery's first ack.
     pub fn held_until(&self, delivery: &Delivery, observer: &Call) -> Duration {
         delivery.acks().map(|ack| ack.call.asked).fold(self.leased_until(delivery, observer), Duration::min)
     }
 
-    /// The acks that have counted for certain.
+    /// The acks of a delivery that certainly took effect, because they were accepted before its lease could expire.
     pub fn sure_acks<'a>(&'a self, delivery: &'a Delivery) -> impl Iterator<Item = &'a Call> {
         let in_time = |ack: &&Call| self.binds(&delivery.call, ack) && ack.end() < self.leased_until(delivery, ack);
         delivery.acks().filter(|ack| ack.is_accepted).map(|ack| &ack.call).filter(in_time)
     }
 
-    /// Whether an ack was sent after the lease had run out for certain. A restart or a change may make a lease longer.
+    /// Whether an ack was sent after the lease had certainly expired. False after a restart or a change of the
+    /// invisible time, which may extend a lease.
     pub fn is_late(&self, delivery: &Delivery, ack: &Call) -> bool {
         let is_same_process =
             ack.broker == delivery.call.broker && ack.life.is_some() && ack.life == delivery.call.life;
@@ -191,17 +199,18 @@ impl Seen {
         all
     }
 
-    /// What each response had of one queue.
+    /// Groups the deliveries into batches: the messages of one queue in one response.
     pub fn batches(&self) -> impl Iterator<Item = &[Delivery]> {
         self.deliveries.chunk_by(|one, next| (one.receive, one.queue) == (next.receive, next.queue))
     }
 
-    /// How many receives may have leased messages before this time without anybody getting them.
+    /// The number of receives sent before `before` that got no response. Each may have leased messages that no consumer
+    /// saw.
     pub fn unclear_receives(&self, before: Duration) -> u32 {
         self.receives.iter().filter(|call| call.answered.is_none() && call.asked < before).count() as u32
     }
 
-    /// Whether the group has to get the message at this place.
+    /// Whether the group must receive this message: it matches the filter, and is not below the offset of a reset.
     pub fn is_wanted(&self, (queue, offset): (u32, u64), message: Message) -> bool {
         self.starts.get(&queue).is_none_or(|start| offset >= *start)
             && (!self.terms.is_filtered || message.is_multiple_of(8))

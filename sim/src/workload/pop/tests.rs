@@ -1,4 +1,4 @@
-//! The checkers on histories that they must reject, and on ones that they must accept.
+//! Tests the POP checkers with histories that they must reject, and with ones that they must accept.
 
 use std::time::Duration;
 
@@ -10,14 +10,14 @@ const OLD: NodeId = NodeId(1);
 const NEW: NodeId = NodeId(2);
 const INVISIBLE_MS: u64 = 5_000;
 
-/// One queue whose message n lies at offset n. Each request takes a millisecond.
-struct Story {
+/// A builder for the POP history of one queue, in which message n has offset n. Each request takes a millisecond.
+struct History {
     seen: Seen,
     broker: NodeId,
     life: u64,
 }
 
-impl Story {
+impl History {
     fn call(&self, at_ms: u64) -> Call {
         let asked = Duration::from_millis(at_ms);
         let answered = Some(Duration::from_millis(at_ms + 1));
@@ -25,8 +25,9 @@ impl Story {
         Call { broker: self.broker, asked, answered, life: Some(self.life), is_replicated }
     }
 
-    /// Deliveries are numbered in the order of these calls.
-    fn receive(&mut self, at_ms: u64, offsets: &[u64], attempts: u32) -> &mut Story {
+    /// Adds a receive that delivers the messages at `offsets`. `ack` and `uses` name a delivery by its index in the
+    /// order of adding.
+    fn receive(&mut self, at_ms: u64, offsets: &[u64], attempts: u32) -> &mut History {
         let call = self.call(at_ms);
         let receive = self.seen.receives.len();
         let token = (self.broker == NEW, 0, at_ms as i64);
@@ -52,59 +53,59 @@ impl Story {
         self
     }
 
-    fn uses(&mut self, at_ms: u64, delivery: usize, hide_ms: Option<u64>, is_accepted: bool) -> &mut Story {
+    fn uses(&mut self, at_ms: u64, delivery: usize, hide_ms: Option<u64>, is_accepted: bool) -> &mut History {
         let call = self.call(at_ms);
         let hide = hide_ms.map(Duration::from_millis);
         self.seen.deliveries[delivery].uses.push(Use { call, hide, is_accepted });
         self
     }
 
-    fn ack(&mut self, at_ms: u64, delivery: usize) -> &mut Story {
+    fn ack(&mut self, at_ms: u64, delivery: usize) -> &mut History {
         self.uses(at_ms, delivery, None, true)
     }
 
-    fn with(&mut self, change: fn(&mut Seen)) -> &mut Story {
+    fn with(&mut self, change: fn(&mut Seen)) -> &mut History {
         change(&mut self.seen);
         self
     }
 
-    fn fifo(&mut self) -> &mut Story {
+    fn fifo(&mut self) -> &mut History {
         self.with(|seen| seen.terms.is_ordered = true)
     }
 
-    fn restart(&mut self) -> &mut Story {
+    fn restart(&mut self) -> &mut History {
         self.life += 1;
         self
     }
 
-    fn promote(&mut self) -> &mut Story {
+    fn promote(&mut self) -> &mut History {
         self.broker = NEW;
         self.seen.replaced = Some(OLD);
         self
     }
 
-    /// The first message is received and acknowledged.
-    fn done(&mut self) -> &mut Story {
+    /// Adds a receive of message 0 and its ack.
+    fn done(&mut self) -> &mut History {
         self.receive(0, &[0], 1).ack(10, 0)
     }
 
-    /// In a FIFO batch of two, only the second message is acknowledged. So both come again.
-    fn head_comes_again(&mut self) -> &mut Story {
+    /// Adds a FIFO batch of two in which only the second message is acknowledged, and the redelivery of both.
+    fn head_comes_again(&mut self) -> &mut History {
         self.fifo().receive(0, &[0, 1], 1).ack(10, 1).receive(6_000, &[0, 1], 2)
     }
 
-    /// It comes for the second time, and is acknowledged.
-    fn again(&mut self, at_ms: u64) -> &mut Story {
+    /// Adds a second delivery of message 0 at `at_ms`, and its ack.
+    fn again(&mut self, at_ms: u64) -> &mut History {
         let delivery = self.seen.deliveries.len();
         self.receive(at_ms, &[0], 2).ack(at_ms + 10, delivery)
     }
 }
 
-type Tell = fn(&mut Story) -> &mut Story;
+type Build = fn(&mut History) -> &mut History;
 
-fn verdict(tell: Tell) -> Option<&'static str> {
-    let mut story = Story { seen: Seen::default(), broker: OLD, life: 1 };
-    judge(&tell(&mut story).seen).err().map(|violation| violation.checker)
+fn verdict(build: Build) -> Option<&'static str> {
+    let mut history = History { seen: Seen::default(), broker: OLD, life: 1 };
+    judge(&build(&mut history).seen).err().map(|violation| violation.checker)
 }
 
 fn sync_master(seen: &mut Seen) {
@@ -119,7 +120,7 @@ fn lose_first_use(seen: &mut Seen) {
 
 #[test]
 fn broken_promises_are_named() {
-    let stories: &[(Tell, &str)] = &[
+    let cases: &[(Build, &str)] = &[
         (|s| s.receive(0, &[0], 1), ACCOUNTED),
         (|s| s.done().with(|seen| seen.stored.extend([((0, 1), 1)])), ACCOUNTED),
         (|s| s.done().with(|seen| seen.starts.extend([(0, 1)])), ACCOUNTED),
@@ -174,14 +175,14 @@ fn broken_promises_are_named() {
     fn waits(seen: &mut Seen) {
         seen.receives[1].answered = Some(Duration::from_millis(5_500));
     }
-    for (index, (tell, checker)) in stories.iter().enumerate() {
-        assert_eq!(verdict(*tell), Some(*checker), "story {index}");
+    for (index, (build, checker)) in cases.iter().enumerate() {
+        assert_eq!(verdict(*build), Some(*checker), "story {index}");
     }
 }
 
 #[test]
 fn what_a_correct_broker_may_do_is_accepted() {
-    let stories: &[Tell] = &[
+    let cases: &[Build] = &[
         |s| s.done().ack(20, 0),
         |s| s.receive(0, &[0], 1).again(5_000),
         |s| s.receive(0, &[0], 1).ack(4_999, 0),
@@ -202,8 +203,8 @@ fn what_a_correct_broker_may_do_is_accepted() {
                 .with(|seen| seen.stored.extend([((0, 1), 1)]))
         },
     ];
-    for (index, tell) in stories.iter().enumerate() {
-        assert_eq!(verdict(*tell), None, "story {index}");
+    for (index, build) in cases.iter().enumerate() {
+        assert_eq!(verdict(*build), None, "story {index}");
     }
 }
 
@@ -211,10 +212,10 @@ fn what_a_correct_broker_may_do_is_accepted() {
 fn a_wrong_clock_excuses_only_the_leases_that_ran_under_it() {
     // Leased from 1 s to 6 s, and delivered again at 4 s.
     let verdict = |broker, from_ms, to_ms| {
-        let mut story = Story { seen: Seen::default(), broker: OLD, life: 1 };
+        let mut history = History { seen: Seen::default(), broker: OLD, life: 1 };
         let term = Duration::from_millis(from_ms)..Duration::from_millis(to_ms);
-        story.seen.take_wrong_clocks(0, vec![(broker, term)]);
-        judge(&story.receive(1_000, &[0], 1).again(4_000).seen).err().map(|violation| violation.checker)
+        history.seen.take_wrong_clocks(0, vec![(broker, term)]);
+        judge(&history.receive(1_000, &[0], 1).again(4_000).seen).err().map(|violation| violation.checker)
     };
     assert_eq!(verdict(0, 3_000, 3_500), None);
     assert_eq!(verdict(0, 100, 900), Some(INVISIBLE));

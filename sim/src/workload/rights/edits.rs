@@ -10,7 +10,8 @@ use crate::random::Stream;
 use crate::security::secret_of;
 use crate::workload::generated::model::rights::{Entry, User};
 
-/// Most cover a resource of the [probes](super::probes), and some miss one narrowly.
+/// The resources of random policy entries. Most match a resource that the [probes](super::probes) use, and some
+/// narrowly miss one.
 #[rustfmt::skip]
 const RESOURCES: &[&str] = &[
     "*", "Cluster:*",
@@ -22,7 +23,8 @@ const RESOURCES: &[&str] = &[
 const ACTIONS: &[&[&str]] =
     &[&["All"], &["All"], &["Pub"], &["Sub"], &["Pub", "Sub"], &["Get", "List"], &["Update"], &["Create", "Delete"]];
 
-/// The user's requests come from the address `client`.
+/// Makes a random change to the model's `user`, and returns the request that makes it at a broker. The user's own
+/// requests come from the address `client`.
 pub(super) fn edit(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Command {
     let name = user.name.clone();
     let new_secret = format!("secret {}", random.below(1 << 30));
@@ -74,7 +76,8 @@ pub(super) fn edit(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Co
 }
 
 fn put_entries(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Value {
-    // The last one holds for the first broker's machines, which forward calls.
+    // The last range contains the first broker's machines, which forward calls. The client's address must decide, not
+    // theirs.
     let sources = [
         (client.to_string(), true),
         ("10.0.0.0/8".to_owned(), true),
@@ -88,7 +91,7 @@ fn put_entries(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Value 
         let resource = *random.pick(RESOURCES);
         let actions = *random.pick(ACTIONS);
         let entry = Entry { is_custom, resource, actions, allows, from: random.chance(300).then_some(from) };
-        // A tie.
+        // Sometimes add the same entry with the opposite decision, to test a tie between Allow and Deny.
         new.extend(random.chance(150).then(|| Entry { allows: !allows, ..entry.clone() }));
         new.push(entry);
     }

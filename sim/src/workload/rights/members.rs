@@ -1,4 +1,5 @@
-//! A member of a consumer group that loses its right has to go, or it would keep its share of the queues.
+//! Checks that a broker expels a consumer that loses its right to consume. Otherwise it would keep its share of the
+//! queues.
 
 use std::time::Duration;
 
@@ -15,26 +16,26 @@ use crate::scenarios::Verdict;
 use crate::stage::Stage;
 use crate::{security, sometimes};
 
-/// It is checked once the servers have settled, after changes that leave the right alone.
+/// The name of this checker. It runs after the faults, and first makes changes that must leave the member connected.
 const EXPELLED: &str = "a member loses its connection and its queues exactly when it loses its right";
 
 const GROUP: &str = "watchers";
 /// The user and the client id of the member that loses its right.
 const LEAVER: &str = "leaver";
-/// The same of the member that keeps it.
+/// The user and the client id of the member that keeps its right.
 const STAYER: &str = "stayer";
-/// A broker has closed a connection and dropped its member after this long.
-const NOTICED: Duration = Duration::from_millis(500);
+/// The time within which a broker closes the connection of a member that lost its right, and removes it from the group.
+const DISCONNECT_DELAY: Duration = Duration::from_millis(500);
 
-/// What is left of a member.
+/// Whether a consumer is still connected to the broker, and still a member of its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Presence {
     is_connected: bool,
-    /// Clients share the queues among those that the broker lists.
+    /// Whether the broker lists the consumer as a member. A rebalance divides the queues among the listed members.
     is_listed: bool,
 }
 
-pub(super) async fn go_with_their_right(stage: &Stage, random: &mut Stream) -> Verdict {
+pub(super) async fn check_expulsion(stage: &Stage, random: &mut Stream) -> Verdict {
     let resources = [format!("Topic:{TOPIC}"), format!("Group:{GROUP}")];
     let elections = stage.elections();
     stage.insist(0, requests::make_group(GROUP)).await?;
@@ -50,10 +51,10 @@ pub(super) async fn go_with_their_right(stage: &Stage, random: &mut Stream) -> V
     let changes = (0..random.between(1, 2)).map(harmless).chain([(revocation(&resources, random), true)]);
     for (change, revokes) in changes {
         stage.insist(0, change).await?;
-        stage.world.sleep(NOTICED).await;
+        stage.world.sleep(DISCONNECT_DELAY).await;
         for (user, remote) in &mut members {
             let presence = presence(stage, user, remote).await?;
-            // An election ends connections too.
+            // An election closes connections too, so after one the result proves nothing.
             if stage.elections() != elections {
                 return Ok(());
             }
@@ -80,7 +81,8 @@ fn revocation(resources: &[String], random: &mut Stream) -> Command {
     }
 }
 
-/// It sends no heartbeat, which would make the broker look at the member's rights again.
+/// Checks whether `user` is still listed and connected. Sends no heartbeat, which would make the broker check its
+/// rights again.
 async fn presence(stage: &Stage, user: &str, remote: &mut Remote) -> Result<Presence, Violation> {
     let list = stage.insist_on(0, requests::members(GROUP), &[response::SUCCESS, response::SYSTEM_ERROR]).await?;
     let list: Value = serde_json::from_slice(&list.body).unwrap_or_default();

@@ -1,5 +1,6 @@
-//! An administrator [changes](edits) a user again and again. After each change the user [tries](probes) requests at any
-//! member and on both protocols, and gets exactly what the [model](super::generated::model::rights) allows.
+//! The access control workload. An administrator repeatedly [changes](edits) a user. After each change, the user sends
+//! [requests](probes) to any broker over both protocols, and must be allowed exactly what the
+//! [model](super::generated::model::rights) allows.
 
 mod edits;
 mod members;
@@ -29,14 +30,15 @@ use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
-/// A slave that the acknowledgement names as lacking the change is exempt from this checker and the next.
+/// The name of the checker that forbidden requests are refused. It and [`GRANTED`] exempt a slave that, according to
+/// the acknowledgement of a change, has not copied that change.
 pub(crate) const RIGHTS: &str = "nothing is stored or read without the right";
 pub(crate) const GRANTED: &str = "a granted right holds";
 
-/// In each phase.
+/// The number of changes to the user in each of two phases: during the faults, and after them.
 const ROUNDS: u32 = 10;
 const CALL_LIMIT: Duration = Duration::from_secs(3);
-/// The numbers of the messages that [`Stored`] names.
+/// The numbers of the plain message and the half message whose log positions are in [`Stored`].
 const STORED: [u64; 2] = [1, 2];
 
 pub(super) async fn prepare(stage: &Stage) -> Verdict {
@@ -75,7 +77,7 @@ async fn change_and_probe(stage: &Stage, recorder: &Recorder) -> Verdict {
     for phase in [Phase::Faults, Phase::Settled] {
         stage.reach(phase).await;
         for _ in 0..ROUNDS {
-            // The last change has to hold after whatever has happened since.
+            // Probe before the next change too: the previous change must have survived any faults since.
             trial.probe().await?;
             trial.change(recorder).await;
             trial.probe().await?;
@@ -84,7 +86,7 @@ async fn change_and_probe(stage: &Stage, recorder: &Recorder) -> Verdict {
         }
     }
     waiting::gets_nothing_without_the_right(stage, &mut trial.random).await?;
-    members::go_with_their_right(stage, &mut trial.random).await
+    members::check_expulsion(stage, &mut trial.random).await
 }
 
 struct Trial<'a> {
@@ -92,16 +94,17 @@ struct Trial<'a> {
     stored: Stored,
     probes: Vec<(Command, Vec<Need>)>,
     random: Stream,
-    /// With whether every slave had its last change. One whose change has failed is given up: that may yet take effect.
+    /// The user under test, and whether every slave has its last change. After a failed change, which may still take
+    /// effect, the user is abandoned for a new one.
     user: Option<(User, bool)>,
-    /// From the request of that user's first change to the response to its last.
+    /// The time from the request of the current user's first change to the response to its last.
     changed: Range<Duration>,
-    /// They stay open across changes.
+    /// The user's connections, by server. They stay open across changes, which must also apply to existing connections.
     connections: BTreeMap<NodeId, (Remote, Sdk)>,
 }
 
 impl Trial<'_> {
-    /// Gives the user up if a forced election may have undone one of its changes.
+    /// Abandons the current user if a forced election may have undone one of its changes.
     fn forget_undone(&mut self) {
         let losses = self.stage.losses();
         if (0..self.stage.members.len()).any(|broker| losses.may_undo_change(broker, self.changed.clone())) {
@@ -119,7 +122,8 @@ impl Trial<'_> {
         let new = || User { name: format!("user-{}", world.next_message() % 10_000), ..User::default() };
         let mut user = self.user.take().map_or_else(new, |(user, _)| user);
         let request = edits::edit(&mut user, world.ip(stage.clients.admin), &mut self.random);
-        // A master vouches only for the slaves that it knows, and forgets them when it restarts.
+        // Trust that slaves have the change only after the faults: a master reports only the slaves that it knows, and
+        // forgets them when it restarts.
         let mut is_copied = stage.phase() == Phase::Settled;
         for broker in 0..stage.members.len() {
             let call = recorder.begin(broker);
@@ -150,7 +154,8 @@ impl Trial<'_> {
         }
         let connect = || (Remote::new(world.env(admin), stage.address(member)), Sdk::new(world, admin, "", &[member]));
         let (remote, sdk) = connections.entry(member).or_insert_with(connect);
-        // Another record, which needs other rights, may lie where a lost one did.
+        // If a stored message was lost, skip requests by log position: another record, which needs other rights, may
+        // now be there.
         let losses = stage.losses();
         let is_stored_lost = STORED.into_iter().any(|message| losses.took(TOPIC, message));
         for turn in 0..24 {

@@ -1,4 +1,5 @@
-//! The requests that users try, each with the rights that the manual names for it. None changes what another one finds.
+//! The requests with which a user's rights are tested, each with the rights that the manual requires for it. No request
+//! changes the outcome of another.
 
 use metaq::proto::grpc::{code, Resource};
 use metaq::proto::message::properties::{TIMER_DELAY_MS, TIMER_DEL_UNIQKEY};
@@ -26,18 +27,19 @@ const CHANGE_GROUP: Need = (&["Update"], "Group:keepers");
 const ADMINISTER: Need = (&["Update"], "Cluster:DefaultCluster");
 const INSPECT: Need = (&["Get"], "Cluster:DefaultCluster");
 
-/// It names a delivery that is long over.
+/// A receipt handle whose lease expired long ago.
 const STALE_HANDLE: &str = "0 1 1000 0 0 broker-0 0 0";
 
 /// Log positions of two messages of [`TOPIC`].
 #[derive(Clone, Copy)]
 pub(super) struct Stored {
     pub plain: u64,
-    /// Its transaction stays open.
+    /// The log position of a half message whose transaction stays open.
     pub half: u64,
 }
 
-/// The requests whose needs follow from a record that [`Stored`] names.
+/// The codes of requests that name a [`Stored`] message by log position. The rights that they need depend on that
+/// record.
 pub(super) const BY_POSITION: [i32; 3] =
     [request::VIEW_MESSAGE_BY_ID, request::CONSUMER_SEND_MSG_BACK, request::END_TRANSACTION];
 
@@ -113,10 +115,10 @@ pub(super) fn remoting(Stored { plain, half }: Stored) -> Vec<(Command, Vec<Need
 }
 
 pub(super) const GRPC_CALLS: u64 = 12;
-/// [`BY_POSITION`] among those.
+/// The numbers of the calls in [`grpc`] that name a message by log position, like the requests in [`BY_POSITION`].
 pub(super) const GRPC_BY_POSITION: [u64; 2] = [4, 9];
 
-/// Makes the gRPC call of this number. Returns its name, its needs and the code of its response.
+/// Makes the gRPC call with this number. Returns the call's name, the rights that it needs, and its response code.
 pub(super) async fn grpc(sdk: &mut Sdk, number: u64, stored: Stored) -> (&'static str, &'static [Need], Option<i32>) {
     let handle = format!("{STALE_HANDLE} {}", stored.plain);
     match number {
@@ -130,7 +132,8 @@ pub(super) async fn grpc(sdk: &mut Sdk, number: u64, stored: Stored) -> (&'stati
         7 => ("RecallMessage", &[PUBLISH], sdk.code(&calls::recall(TOPIC, "none")).await),
         8 => ("Heartbeat", &CONSUME[1..], sdk.code(&calls::heartbeat(Some(GROUP))).await),
         9 => {
-            // Its topic is not the message's, and its id is of no transaction.
+            // Name a topic other than the message's, so that the rights for both are needed. The id matches no
+            // transaction.
             let mut end = calls::end_transaction(TOPIC, 0, &format!("{BROKER} 0 {} M0", stored.plain), false, false);
             end.topic = Resource::named(OTHER_TOPIC);
             ("EndTransaction", &[PUBLISH, PUBLISH_OTHER], sdk.code(&end).await)
@@ -140,14 +143,15 @@ pub(super) async fn grpc(sdk: &mut Sdk, number: u64, stored: Stored) -> (&'stati
     }
 }
 
-/// Whether a gRPC call was served; `None` if its code does not tell.
+/// Whether a gRPC call with this response code passed the access check. `None` if the code does not show that.
 pub(super) fn is_served(code: i32) -> Option<bool> {
-    // FORBIDDEN also says that the route has no master.
+    // FORBIDDEN is ambiguous: it is also returned when the route has no master.
     let unclear = [code::TOPIC_NOT_FOUND, code::TOO_MANY_REQUESTS, code::FORBIDDEN];
     (code < code::INTERNAL_SERVER_ERROR && !unclear.contains(&code)).then_some(code != code::UNAUTHORIZED)
 }
 
-/// `None` if the response does not tell. A new master refuses a user until it knows that no change of that user is pending.
+/// Whether a remoting request passed the access check. `None` if the response does not show that, as when a new master
+/// refuses a user until it knows that it has missed no change of that user.
 pub(super) fn is_served_over_remoting(code: i32, remark: Option<&str>) -> Option<bool> {
     match code {
         response::SYSTEM_ERROR | response::SYSTEM_BUSY => None,

@@ -1,4 +1,5 @@
-//! What a server sends by itself, or later than the request: long polls and back-checks. And what a NameServer takes.
+//! Checks that a user without the right gets no message from a waiting long poll and no back-check, and cannot change a
+//! NameServer.
 
 use std::time::Duration;
 
@@ -19,11 +20,12 @@ use crate::security;
 use crate::stage::Stage;
 
 pub(super) const TOPIC: &str = "alerts";
-/// It may consume [`TOPIC`] at first.
+/// A user that may consume [`TOPIC`] at first, and loses that right while its long polls wait.
 const WAITER: &str = "waiter";
-/// It has no right.
+/// A user without any rights.
 const NOBODY: &str = "nobody";
-/// Longer than a change of rights waits for slaves, and than a round of back-checks.
+/// How long the long polls wait. This is longer than a change of rights waits for slaves, and than the interval between
+/// back-checks.
 const HOLD_MS: u64 = 4_000;
 
 pub(super) async fn gets_nothing_without_the_right(stage: &Stage, random: &mut Stream) -> Verdict {

@@ -1,5 +1,6 @@
-//! The responses of docs/grpc.md and docs/pop.md, step by step, once the servers have settled. The topics are at the first
-//! broker, and the calls go to any healthy member of any broker.
+//! Checks, call by call, the gRPC responses that docs/grpc.md, docs/pop.md and their pages in docs/reference/ describe.
+//! It runs after the last fault. The topics are at the first broker, and the calls go to any healthy member of any
+//! replica group.
 
 mod receiving;
 mod sending;
@@ -22,13 +23,13 @@ use crate::sometimes;
 use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 
-/// It is checked once the servers have settled.
+/// The name of this workload's checker. It runs only after the servers have recovered from the last fault.
 const DOCUMENTED: &str = "a gRPC call gets its documented response";
 const BROKER: &str = "broker-0";
-/// Of every group here.
+/// The `retryMaxTimes` of every consumer group in this workload.
 const RETRIES: i32 = 1;
 
-/// Each with its queues and its type, and with a group of the same name.
+/// The workload's topics, as (name, number of queues, message type). Each has a consumer group of the same name.
 const TOPICS: [(&str, u32, Option<&str>); 7] = [
     ("sends", 1, None),
     ("decisions", 1, None),
@@ -55,10 +56,11 @@ pub(super) async fn prepare(stage: &Stage) -> Verdict {
 pub(super) async fn run(stage: &Stage) -> Verdict {
     stage.reach(Phase::Settled).await;
     if stage.plan.faults.iter().any(|it| matches!(it.fault, Fault::Site(SiteFault::StaleNames { .. }))) {
-        // A broker that the names have misled notices within 2 s. It has no routes until it has registered again.
+        // A broker that stale DNS names led to the wrong server notices within 2 s. It has no routes until it has
+        // registered again.
         stage.world.sleep(Duration::from_secs(4)).await;
     }
-    let story = async |topic: &'static str| {
+    let check_topic = async |topic: &'static str| {
         let client = &mut Client::start(stage, topic).await?;
         match topic {
             "sends" => sending::sends(client).await,
@@ -70,12 +72,12 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
             _ => receiving::priority(client).await,
         }
     };
-    try_join_all(TOPICS.map(|(topic, ..)| story(topic).boxed_local())).await?;
+    try_join_all(TOPICS.map(|(topic, ..)| check_topic(topic).boxed_local())).await?;
     sometimes!("all steps of the gRPC rules were taken");
     Ok(())
 }
 
-/// Of one topic and its group.
+/// A gRPC client for one topic and the consumer group of the same name.
 struct Client<'a> {
     stage: &'a Stage,
     topic: &'static str,
@@ -83,7 +85,8 @@ struct Client<'a> {
 }
 
 impl<'a> Client<'a> {
-    /// Returns once its endpoint has found the master, and reaches a NameServer. A cut may have healed just now.
+    /// Creates a client, and waits until its endpoint reaches the master and a NameServer. A network partition may have
+    /// only just healed.
     async fn start(stage: &'a Stage, topic: &'static str) -> Result<Client<'a>, Violation> {
         let world = &stage.world;
         let mut members = stage.members.concat();
@@ -92,7 +95,7 @@ impl<'a> Client<'a> {
         let sdk = Sdk::new(world, stage.clients.admin, topic, &[*world.random(topic).pick(&members)]);
         let mut client = Client { stage, topic, sdk };
         let deadline = world.now() + 2 * RECOVERY;
-        // Another group asks, so that this topic's own is new when the story begins.
+        // Probe with another group, so that the topic's own group is still new when the checks begin.
         while client.sdk.receive(&calls::receive("scouts", topic, BROKER, Some(1_000), 0)).await.is_none()
             || client.sdk.code(&calls::route("missing")).await == Some(code::INTERNAL_SERVER_ERROR)
         {
@@ -124,7 +127,8 @@ impl<'a> Client<'a> {
         calls::message(self.topic, self.stage.world.next_message(), change)
     }
 
-    /// The number of the message, and its result.
+    /// Sends one message, adjusted by `change`, and expects success. Returns the message's number and its entry in the
+    /// response.
     async fn send(&mut self, change: impl FnOnce(&mut SystemProperties)) -> Result<(u64, SendResultEntry), Violation> {
         let message = self.message(change);
         let number = calls::number_of(&message);

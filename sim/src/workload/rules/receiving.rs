@@ -1,4 +1,4 @@
-//! What a receive, an ack and a change of the invisible time get.
+//! Checks the gRPC responses to receives, acks and changes of the invisible time.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::kit::requests::{self, SendMessage};
 use crate::scenarios::Verdict;
 
 const STALE: i32 = code::INVALID_RECEIPT_HANDLE;
-/// No story waits for the end of such a lease.
+/// An invisible time so long that it never expires during a check.
 const LONG_MS: u64 = 600_000;
 
 impl Client<'_> {
@@ -130,7 +130,7 @@ pub(super) async fn repeats(c: &mut Client<'_>) -> Verdict {
 
     let [new, _] = c.send_several(|_| {}).await?;
     let two = ReceiveMessageRequest { batch_size: 2, ..c.receive(LONG_MS) };
-    // The delivery that the termination ended does not count.
+    // Message `a` is at attempt 1 again, because a delivery that the client's termination ended uses up no attempt.
     c.gets("retries take half of a batch", two, [(a, 1), (new, 1)]).await.map(drop)
 }
 
@@ -144,9 +144,9 @@ pub(super) async fn fifo(c: &mut Client<'_>) -> Verdict {
             expected,
         )?;
     }
-    let told = c.sdk.call(&calls::settings(Some(topic), topic)).await.unwrap_or_default().settings.unwrap_or_default();
-    let told = (told.subscription.and_then(|it| it.fifo), told.backoff_policy.map(|it| it.max_attempts));
-    c.expect("the settings: FIFO, and attempts", told, (Some(true), Some(RETRIES + 1)))?;
+    let settings = c.sdk.call(&calls::settings(Some(topic), topic)).await.unwrap_or_default().settings.unwrap_or_default();
+    let settings = (settings.subscription.and_then(|it| it.fifo), settings.backoff_policy.map(|it| it.max_attempts));
+    c.expect("the settings: FIFO, and attempts", settings, (Some(true), Some(RETRIES + 1)))?;
 
     let [a, b, d, e] = c.send_several(|it| it.message_group = Some("key".to_owned())).await?;
     let three = ReceiveMessageRequest { batch_size: 3, ..c.receive(2_000) };

@@ -1,4 +1,4 @@
-//! What a send, a decision and a recall get.
+//! Checks the gRPC responses to sends, commits, rollbacks and recalls.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::stage::{Bounds, Stage};
 const HOUR_MS: i64 = 3_600_000;
 
 impl Client<'_> {
-    /// By the master's clock.
+    /// The time `ms` milliseconds from now, by the master's clock.
     fn in_ms(&self, ms: i64) -> Option<Time> {
         Some(Time::of_ms(self.stage.world.env(self.stage.present_master(0)).clock.now().0 + ms))
     }
@@ -94,11 +94,11 @@ async fn is_routed(stage: &Stage, topic: &str, queues: u32) -> Verdict {
         loop {
             let all = routes.route(topic).await.map(|route| route.queue_datas).unwrap_or_default();
             match all.iter().find(|it| it.broker_name == broker_name(0)).map(|it| it.write_queue_nums as u32) {
-                told if told == Some(queues) => break,
-                told if world.now() > deadline => {
+                routed if routed == Some(queues) => break,
+                routed if world.now() > deadline => {
                     return Err(Violation::new(
                         "routes match the brokers' topics",
-                        format!("{topic} has {queues} queues, and {address} tells {told:?}"),
+                        format!("{topic} has {queues} queues, and {address} tells {routed:?}"),
                     ));
                 }
                 _ => world.sleep(Duration::from_secs(1)).await,

@@ -1,4 +1,4 @@
-//! A client that keeps its connection for as long as its broker stays the same.
+//! A remoting client for the object storage workload. It keeps its connection until the broker that it calls changes.
 
 use std::time::Duration;
 
@@ -14,14 +14,15 @@ use crate::workload::generated::model::{Fact, Hold, Place, Sent, Values, NEVER};
 use crate::workload::generated::read_back::{Modelled, Recorder};
 use crate::world::NodeId;
 
-/// For what needs a healed bucket. A request that the outage has swallowed takes 10 s to fail, and a job pauses for 15 s.
-pub(super) const PATIENCE: Duration = Duration::from_secs(90);
+/// The timeout for anything that needs the bucket to work again after an outage. A request lost in the outage takes 10
+/// s to fail, and its job then pauses for 15 s.
+pub(super) const BUCKET_TIMEOUT: Duration = Duration::from_secs(90);
 const CALL_LIMIT: Duration = Duration::from_secs(4);
 const PAUSE: Duration = Duration::from_millis(500);
 
 pub(super) struct Caller {
     stage: Stage,
-    /// Without one, it calls the first broker's master.
+    /// The machine to call. With `None`, requests go to the current master of the first broker.
     fixed: Option<NodeId>,
     remote: Option<(NodeId, Remote)>,
 }
@@ -35,7 +36,7 @@ impl Caller {
         Caller { fixed: Some(node), ..Caller::of_master(stage) }
     }
 
-    /// The response, whatever its code. Without one, it pauses.
+    /// Sends a request and returns the response, whatever its code. If none comes, pauses briefly and returns `None`.
     pub(super) async fn call(&mut self, request: Command) -> Option<Command> {
         let stage = &self.stage;
         let node = self.fixed.unwrap_or_else(|| self.stage.present_master(0));
@@ -48,12 +49,12 @@ impl Caller {
         answer
     }
 
-    /// The response, if it is a success.
+    /// Sends a request, and returns the response if its code is SUCCESS.
     pub(super) async fn get(&mut self, request: Command) -> Option<Command> {
         self.call(request).await.filter(|answer| answer.code == response::SUCCESS)
     }
 
-    /// [`Caller::get`] for a request that writes these facts.
+    /// Like [`Caller::get`], and records in the reference model that the request makes the changes in `writes`.
     pub(super) async fn change(
         &mut self,
         recorder: &Recorder,
@@ -98,11 +99,11 @@ impl Caller {
         Ok(Some(offset))
     }
 
-    /// All that a queue has, from offset 0 on.
+    /// Pulls all records of a queue, from offset 0 on. Fails if that takes longer than [`BUCKET_TIMEOUT`].
     pub(super) async fn read_all(&mut self, recorder: &Recorder, (topic, id): Queue) -> Result<Records, String> {
         let mut all = Records::new();
         let mut from = 0;
-        let deadline = self.stage.world.now() + PATIENCE;
+        let deadline = self.stage.world.now() + BUCKET_TIMEOUT;
         loop {
             let answer = self.call(Pull::new("readers", topic.name, id, from).command()).await;
             match &answer {
@@ -112,9 +113,9 @@ impl Caller {
                     from = number(answer, "nextBeginOffset");
                 }
                 _ if self.stage.world.now() > deadline => {
-                    let said = answer.map(|answer| (answer.code, answer.remark));
+                    let failure = answer.map(|answer| (answer.code, answer.remark));
                     let place = recorder.with_model(|model| model.place_in_words((topic, id), from));
-                    return Err(format!("{place} cannot be read: {said:?}"));
+                    return Err(format!("{place} cannot be read: {failure:?}"));
                 }
                 _ => self.stage.world.sleep(PAUSE).await,
             }
@@ -122,7 +123,7 @@ impl Caller {
     }
 }
 
-/// 0 if the response lacks the field.
+/// Parses a numeric header field of a response. Returns 0 if the field is missing.
 pub(super) fn number(answer: &Command, field: &str) -> u64 {
     answer.ext(field).and_then(|text| text.parse().ok()).unwrap_or(0)
 }

@@ -1,5 +1,5 @@
-//! All brokers have a bucket. A producer fills topics of the first one, and a consumer reads them from offset 0 again and again.
-//! At the end, backups are restored on other machines.
+//! The object storage workload. All brokers use a bucket. A producer fills topics at the first broker, and a consumer
+//! repeatedly reads them from offset 0. At the end, backups are restored on other machines.
 
 mod caller;
 pub(crate) mod restores;
@@ -29,25 +29,27 @@ use crate::sometimes;
 use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 
-/// INV-TIER-3.
+/// The name of the checker of INV-TIER-3.
 pub(crate) const STAYS: &str = "a failing bucket moves no offset";
 
-/// These outlive the run in the bucket. The group commits each offset of the first as soon as it is acknowledged.
+/// Two queues of a topic with a retention of a year, so that the bucket keeps their messages for the whole run. In the
+/// first, the group commits each offset as soon as the send is acknowledged.
 const YEARLY: [Queue; 2] = [(named("yearly"), 0), (named("yearly"), 1)];
-/// It is deleted and created again.
+/// A queue of a topic that is deleted and created again during the run.
 const RENEWED: Queue = (named("renewed"), 0);
-/// It expires with the local log.
+/// A queue of a topic with the broker's retention of one hour, so that it expires together with the local log.
 const HOURLY: Queue = (named("hourly"), 0);
-/// These get messages only before the run. Later the first is only in the bucket, and of the second only the length is left.
+/// Two queues that get messages only before the run. Later, the first one's messages are only in the bucket, and the
+/// second has only its end offset left.
 const DORMANT: [Queue; 2] = [(named("dormant"), 0), (HOURLY.0, 1)];
 const TOPICS: [Name; 4] = [YEARLY[0].0, RENEWED.0, HOURLY.0, DORMANT[0].0];
 const YEAR_HOURS: i64 = 8_760;
 const GROUP: &str = "historians";
-/// With [`Tiering::Aging`], all clocks gain two hours so often.
+/// The interval at which all clocks jump ahead by two hours, with [`Tiering::Aging`].
 const AGE_EVERY: Duration = Duration::from_secs(4);
 const AGE_MS: i64 = 2 * 3_600_000;
 
-/// The lines that a plan's brokers have in their settings.
+/// The object storage settings of a plan's brokers, as lines of `broker.conf`. Empty if the plan lacks this workload.
 pub(crate) fn settings(plan: &Plan) -> String {
     if !plan.workloads.iter().any(|work| matches!(work, Work::Tier(_))) {
         return String::new();
@@ -66,7 +68,7 @@ const fn named(name: &'static str) -> Name {
     Name { broker: 0, name }
 }
 
-/// With 0 `hours` it has the broker's retention.
+/// A request that creates or updates a topic with a retention of `hours`. With 0, the topic has the broker's retention.
 fn make_topic(topic: Name, hours: i64) -> Command {
     let attributes = (hours > 0).then(|| format!("+reserve.time={hours}").into());
     requests::put_topic(&UpdateAndCreateTopic { attributes, ..requests::topic_header(topic.name, 2) })
@@ -86,7 +88,7 @@ pub(super) async fn prepare(stage: &Stage) -> Verdict {
         recorder.end(0, call, true);
     }
     stage.insist(0, requests::make_group(GROUP)).await?;
-    // The workload `retention` lets these leave the local log.
+    // If the workload `retention` runs too, these messages expire from the local log.
     let mut caller = Caller::of_master(stage);
     for queue in [DORMANT; 2].concat() {
         caller.send(&recorder, queue, 20).await?;
@@ -104,7 +106,7 @@ pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
     let recorder = &Recorder::new(stage, 0..1, model);
     let until = world.began() + Duration::from_millis(stage.plan.rest_ms);
     if tiering == Tiering::Aging {
-        leave_owed(stage).await;
+        send_pending_messages(stage).await;
     }
     let age = async {
         while tiering == Tiering::Aging && world.now() + AGE_EVERY < until {
@@ -117,7 +119,7 @@ pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
     let skipped = sent.and(read)?;
     let mut caller = Caller::of_master(stage);
     read_queues(&mut caller, recorder).await?;
-    // Only now is it known that the message was not lost.
+    // Report a skipped offset only after `read_queues`, which has shown that its message was not lost.
     if let Some(place) = skipped {
         return Err(Violation::new(STAYS, format!("a reader was moved past {place}")));
     }
@@ -134,7 +136,7 @@ pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
     }
 }
 
-/// Those that surely outlive the run.
+/// Reads the queues whose messages cannot expire during the run, and compares them with the reference model.
 async fn read_queues(caller: &mut Caller, recorder: &Recorder) -> Verdict {
     let look = recorder.look_at(0);
     let is_renewed = recorder.with_model(|it| it.is_surely(&Fact::Retention(RENEWED.0), &exactly(YEAR_HOURS), &look));
@@ -150,8 +152,9 @@ async fn read_queues(caller: &mut Caller, recorder: &Recorder) -> Verdict {
     Ok(())
 }
 
-/// Their segments expire while they wait. The ledger sees whether they are moved on first.
-async fn leave_owed(stage: &Stage) {
+/// Sends a half message, a delayed message and a timed message whose segments expire while they are still pending. The
+/// disk's ledger checks that the broker copies them forward before it deletes the segments.
+async fn send_pending_messages(stage: &Stage) {
     let message = || SendMessage::new("owed", 0);
     let half = message().with("TRAN_MSG", "true").with("PGROUP", "absent");
     for send in [half, message().with("DELAY", "18"), message().with("TIMER_DELAY_SEC", "172800")] {
@@ -159,7 +162,9 @@ async fn leave_owed(stage: &Stage) {
     }
 }
 
-/// INV-TIER-7: less than a day passes in a run, so the topic has to stay whole. The bucket has to know it first.
+/// In half of the `Aging` runs, shortens a topic's retention to an hour. By INV-TIER-7 that takes effect only after a
+/// day, which is longer than the run, so no message may expire. Flushes first, so that the bucket has the old
+/// retention.
 async fn shorten(recorder: &Recorder, tiering: Tiering) {
     let stage = recorder.stage();
     if tiering != Tiering::Aging || stage.world.random("shortening").chance(500) {
@@ -199,7 +204,7 @@ async fn produce(recorder: &Recorder, until: Duration) -> Verdict {
 
 async fn renew(caller: &mut Caller, recorder: &Recorder) {
     let topic = RENEWED.0;
-    // A send may create it again, without the attribute.
+    // After the deletion, a send may create the topic again, without a retention attribute.
     let writes =
         [(Fact::Deletion(topic), exactly(ABSENT), Hold::Saved), (Fact::Retention(topic), ABSENT..=0, Hold::Saved)];
     if caller.change(recorder, requests::delete_topic(topic.name), &writes).await.is_some() {
@@ -207,7 +212,8 @@ async fn renew(caller: &mut Caller, recorder: &Recorder) {
     }
 }
 
-/// Returns the first place that a pull has passed without its message.
+/// Pulls the yearly queues from offset 0 again and again until the faults are over. Returns the first offset that a
+/// pull skipped, as text.
 async fn consume(recorder: &Recorder) -> Result<Option<String>, Violation> {
     let stage = recorder.stage();
     let mut skipped = None;
@@ -243,20 +249,20 @@ async fn consume(recorder: &Recorder) -> Result<Option<String>, Violation> {
     Ok(skipped)
 }
 
-/// A new POP group begins in the bucket.
+/// Checks that a new POP group receives all messages of the yearly topic, including those that only the bucket has.
 async fn pop_all(caller: &mut Caller, recorder: &Recorder) -> Verdict {
     let stage = recorder.stage();
     let look = recorder.look_at(0);
-    let mut owed = recorder.with_model(|model| BTreeSet::from_iter(model.owed(YEARLY[0].0, &look).map(|it| it.0)));
-    let deadline = stage.world.now() + caller::PATIENCE;
-    while let Some(message) = owed.first() {
+    let mut required = recorder.with_model(|model| BTreeSet::from_iter(model.required(YEARLY[0].0, &look).map(|it| it.0)));
+    let deadline = stage.world.now() + caller::BUCKET_TIMEOUT;
+    while let Some(message) = required.first() {
         if stage.world.now() > deadline {
             return Err(Violation::new(KEPT, format!("a new POP group does not get #{message}")));
         }
         let pop = Pop { poll_ms: 1_000, ..Pop::new("poppers", YEARLY[0].0.name, 600_000) };
         let body = caller.get(pop.command()).await.map(|answer| answer.body).unwrap_or_default();
         for message in iterate(&body, BodyCrc::Verify).flatten().filter_map(|record| message_of(&record).ok()) {
-            owed.remove(&message);
+            required.remove(&message);
         }
     }
     Ok(())

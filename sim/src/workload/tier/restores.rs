@@ -1,4 +1,4 @@
-//! INV-TIER-4 and 5: backups are restored from copies of the bucket, and a broker is started on each.
+//! Checks INV-TIER-4 and 5 by restoring backups from copies of the bucket, and starting a broker on each.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -13,7 +13,7 @@ use metaq::proto::remoting::{own_request, Command};
 use metaq::{Backups, FoundBackup};
 use serde_json::Value;
 
-use super::caller::{Caller, PATIENCE};
+use super::caller::{Caller, BUCKET_TIMEOUT};
 use super::{DORMANT, GROUP, RESTORED, TOPICS, YEARLY};
 use crate::bucket::{Content, Seen};
 use crate::checkers::Violation;
@@ -27,16 +27,17 @@ use crate::workload::generated::read_back::{read_back, Modelled, Recorder};
 use crate::world::{Life, NodeId};
 use crate::{security, sometimes};
 
-/// INV-TIER-4. It is asked of the newest backup, and of the oldest that a broker deletes later. Others may be orphans.
+/// The name of the checker of INV-TIER-4. It applies to the newest backup, and to the oldest that a broker deletes
+/// later. Other backups may be orphans.
 pub(crate) const COMPLETE: &str = "a kept backup has all its objects";
 
-/// Takes the bucket as it was right after some deletions, and as it is after a last flush.
+/// Restores and checks backups from several states of the bucket: right after some deletions, and after a final flush.
 pub(super) async fn judge(master: &mut Caller, recorder: &Recorder) -> Verdict {
     let stage = recorder.stage();
     let (read, before) = recorder.read_master_back(0).await?;
     flush(stage, master).await?;
     let last = recorder.look_at(0);
-    let flushed = Call { answered: last.answered, master: read.master.filter(|_| read.master == last.master), ..read };
+    let flushed = Call { responded_at: last.responded_at, master: read.master.filter(|_| read.master == last.master), ..read };
     let seen = stage.world.bucket().seen();
     let mut machines = 0;
     for (content, is_last) in seen.samples.iter().map(|it| (it, false)).chain([(&seen.content, true)]) {
@@ -53,7 +54,8 @@ pub(super) async fn judge(master: &mut Caller, recorder: &Recorder) -> Verdict {
             machines += 1;
             let node = stage.world.add_node(&format!("restored-{machines}"));
             let is_flushed = is_last && backup.name() == newest.name();
-            // Beyond the fork, an earlier backup may hold the history that was lost.
+            // After a permitted data loss the log has forked. Beyond the fork, an earlier backup may hold the records
+            // that were lost.
             let fork = stage.losses().fork(0).unwrap_or(u64::MAX);
             let end = if is_flushed { u64::MAX } else { backup.end.min(fork) };
             let verdict = restore(recorder, node, (content, backup), end).await.and_then(|reading| match is_flushed {
@@ -67,7 +69,8 @@ pub(super) async fn judge(master: &mut Caller, recorder: &Recorder) -> Verdict {
     Ok(())
 }
 
-/// After an allowed loss the bucket may have two histories, between which an operator has to choose.
+/// Chooses the newest backup. After a permitted data loss the bucket may hold two diverging logs, and an operator has
+/// to choose; this takes the last one listed.
 fn newest<'a>(stage: &Stage, backups: &'a Backups) -> Result<&'a FoundBackup, Violation> {
     let chosen = backups.all.last().filter(|_| stage.losses().fork(0).is_some());
     backups.choose(None, None).or_else(|error| chosen.ok_or(error)).map_err(failed(COMPLETE))
@@ -78,10 +81,10 @@ fn is_deleted_later(seen: &Seen, content: &Content, backup: &FoundBackup) -> boo
     seen.deleted.iter().any(|(deleted, at)| deleted.ends_with(&name) && *at > content.at)
 }
 
-/// Returns the status afterwards.
+/// Orders the master to flush its log to the bucket, and waits until that is done. Returns the object storage status.
 pub(super) async fn flush(stage: &Stage, master: &mut Caller) -> Result<Value, Violation> {
     let world = &stage.world;
-    let deadline = stage.world.now() + PATIENCE;
+    let deadline = stage.world.now() + BUCKET_TIMEOUT;
     let mut asked = Value::Null;
     let mut status = Value::Null;
     while world.now() < deadline {
@@ -107,7 +110,8 @@ fn env_with(stage: &Stage, node: NodeId, content: &Content) -> Env {
     world.env(node).with_bucket(world.bucket().copy(content.clone()).door(node, Life::default(), world.disk(node)))
 }
 
-/// Those of a single broker that registers nowhere.
+/// The settings for a restored broker: the first broker's, but as a master without slaves that registers at no
+/// NameServer.
 fn settings(stage: &Stage) -> BrokerSettings {
     let mut settings = stage.clients.settings_of(0);
     settings.config.namesrv_addr = String::new();
@@ -115,7 +119,7 @@ fn settings(stage: &Stage) -> BrokerSettings {
     settings
 }
 
-/// The store has to have what was acknowledged below the log position `end`.
+/// Restores a backup on `node`, and checks that it has every message acknowledged below the log position `end`.
 async fn restore(
     recorder: &Recorder,
     node: NodeId,
@@ -176,7 +180,7 @@ impl Restored {
         world.shift_clock(node, world.oscillator(stage.clients.admin).now().0 - world.oscillator(node).now().0);
         let backups = Backups::find(&env, &settings).await.map_err(failed(COMPLETE))?;
         backups.restore(backup, false, &mut |_| {}).await.map_err(failed(COMPLETE))?;
-        // Before the start, which would correct an offset beyond its queue's end.
+        // Read the offset before the broker starts, since it would correct an offset beyond the end of the queue.
         let offsets = world.disk(node).peek_cached(&Path::new(STORE).join("config/consumerOffset.json"), 0, usize::MAX);
         let committed = committed(&offsets.unwrap_or_default());
 
@@ -208,7 +212,7 @@ impl Restored {
     }
 }
 
-/// The group's one offset in `consumerOffset.json`.
+/// Parses the committed offset of [`GROUP`] in its one queue from the content of `consumerOffset.json`.
 fn committed(file: &[u8]) -> u64 {
     let file = serde_json::from_slice::<Value>(file).expect("a store has this file");
     let (topic, id) = YEARLY[0];

@@ -1,4 +1,4 @@
-//! What the bucket has to keep, and what a restored backup has to hold.
+//! The model's rules for object storage: which messages the bucket must keep, and what a restored backup must contain.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher};
@@ -11,27 +11,28 @@ use crate::client::message_of;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// INV-TIER-1. No message of a deleted topic comes back either.
+/// The name of the checker of INV-TIER-1. It also checks that no message of a deleted topic comes back.
 pub(crate) const KEPT: &str = "a message is in the log or in the bucket for its whole retention";
-/// INV-TIER-2. An upload's log also has to be fsynced at its sender, and a name never gets other bytes.
+/// The name of the checker of INV-TIER-2. It also checks that a broker has fsynced the log that it uploads, and that no
+/// object is overwritten with other bytes.
 pub(crate) const SAME: &str = "the bucket holds the confirmed log's bytes";
-/// INV-TIER-5.
+/// The name of the checker of INV-TIER-5.
 pub(crate) const RESTORED: &str = "a backup restores all up to its end, and no offset beyond";
 
 /// A topic and a queue's id.
 pub(crate) type Queue = (Name, u32);
-/// By offset.
+/// The records read from one queue, by queue offset.
 pub(crate) type Records = BTreeMap<u64, Record>;
 
-/// What the model keeps of a record's bytes.
+/// A summary of one stored record: its message's number and a checksum of its bytes.
 #[derive(Clone, Copy)]
 pub(crate) struct Record {
-    /// `None` if its body is damaged.
+    /// The message's number, or `None` if its body is corrupt.
     pub message: Option<Message>,
     pub checksum: u32,
 }
 
-/// Those in the body of a response.
+/// Parses the records in the body of a pull response.
 pub(crate) fn records(body: &[u8]) -> Records {
     let all = iterate(body, BodyCrc::Verify).flatten().map(|record| {
         let mut hasher = DefaultHasher::new();
@@ -42,7 +43,7 @@ pub(crate) fn records(body: &[u8]) -> Records {
 }
 
 impl Model {
-    /// A record stays as it was first read, also in a copy of the store.
+    /// Checks that each record has the same bytes as when it was first read, even in a restored copy of the store.
     pub fn saw_records(&mut self, read: &Call, queue: Queue, records: &Records) -> Verdict {
         for (offset, record) in records {
             let fact = Fact::Record(queue.0, queue.1, *offset);
@@ -55,12 +56,13 @@ impl Model {
         Ok(())
     }
 
-    /// A whole queue has no gap, nothing that was deleted, and all that was acknowledged below the log position `log_end`.
+    /// Checks the records of a whole queue: there is no gap and no deleted message, and every message acknowledged
+    /// below the log position `log_end` is there.
     pub fn saw_queue(&self, read: &Call, (topic, id): Queue, records: &Records, log_end: u64) -> Verdict {
         let object = |offset, what: &str| {
             Err(Violation::new(KEPT, format!("{} {what}", self.place_in_words((topic, id), offset))))
         };
-        for (number, place) in self.owed_below(topic, read, log_end).filter(|(_, place)| place.queue == id) {
+        for (number, place) in self.required_below(topic, read, log_end).filter(|(_, place)| place.queue == id) {
             if records.get(&place.offset).and_then(|record| record.message) != Some(number) {
                 return object(place.offset, "is lost");
             }
@@ -77,13 +79,14 @@ impl Model {
         Ok(())
     }
 
-    /// The backup of a flush has all tables, and every queue as long as its master had it `before`.
+    /// Checks a backup made by a flush: it has all tables, and each queue is at least as long as in `before`, the
+    /// master's state before the flush.
     pub fn saw_flushed_backup(&self, flush: &Call, before: &Reading, restored: &Reading) -> Verdict {
         self.saw_all(flush, restored, false).map_err(as_restored)?;
         for (queue, end) in before.table(Table::Ends) {
             let topic = queue.split(' ').next().unwrap_or_default();
             let is_same = |table| before.get(table, topic) == restored.get(table, topic);
-            // Clients may resize a topic during either reading.
+            // Skip a queue that the backup lacks: clients may have resized the topic while either state was read.
             let Some(own) = restored.get(Table::Ends, queue).as_u64() else { continue };
             if Some(own) < end.as_u64() && is_same(Table::Topics) && is_same(Table::Deletions) {
                 return Err(Violation::new(RESTORED, format!("queue `{queue}` ended at {end}, and now at {own}")));
@@ -92,11 +95,12 @@ impl Model {
         Ok(())
     }
 
-    /// Any backup has the tables of some earlier time, and gives out no offset again that was acknowledged below `log_end`.
+    /// Checks any backup: its tables are those of some earlier time, and no queue ends at or below an offset that was
+    /// acknowledged below the log position `log_end`.
     pub fn saw_backup(&self, read: &Call, restored: &Reading, topics: &[Name], log_end: u64) -> Verdict {
         self.saw_all(&Call { master: None, ..*read }, restored, false).map_err(as_restored)?;
         for topic in topics {
-            for (_, Place { queue, offset, .. }) in self.owed_below(*topic, read, log_end) {
+            for (_, Place { queue, offset, .. }) in self.required_below(*topic, read, log_end) {
                 if let Some(end) = restored.end(topic.name, queue).filter(|end| *end <= offset) {
                     let place = self.place_in_words((*topic, queue), offset);
                     return Err(Violation::new(RESTORED, format!("a queue ends at {end}, before {place}")));
@@ -106,7 +110,8 @@ impl Model {
         Ok(())
     }
 
-    /// An offset with its message, for `sim replay --message`.
+    /// Describes a queue offset for a violation's text. Includes the number of its message, which `sim replay
+    /// --message` takes.
     pub fn place_in_words(&self, (topic, queue): Queue, offset: u64) -> String {
         let place = Place { broker: topic.broker, queue, offset };
         let last = self.sent_to(topic.name).filter(|(_, sent)| sent.places.contains(&place)).last();
@@ -114,13 +119,13 @@ impl Model {
         format!("{message}offset {offset} of queue {queue} of {topic:?}")
     }
 
-    fn owed_below<'a>(&'a self, topic: Name, read: &'a Call, end: u64) -> impl Iterator<Item = (Message, Place)> + 'a {
-        let below = self.owed(topic, read).filter(move |(_, sent)| sent.position.is_some_and(|at| at < end));
+    fn required_below<'a>(&'a self, topic: Name, read: &'a Call, end: u64) -> impl Iterator<Item = (Message, Place)> + 'a {
+        let below = self.required(topic, read).filter(move |(_, sent)| sent.position.is_some_and(|at| at < end));
         below.filter_map(|(number, sent)| Some((number, *sent.places.first()?)))
     }
 }
 
-/// The same finding, at a restored broker.
+/// Reports a violation under the checker of restored backups, with the same text.
 pub(crate) fn as_restored(violation: Violation) -> Violation {
     Violation::new(RESTORED, violation.finding)
 }

@@ -1,5 +1,5 @@
-//! Which attempt a delivery is. Each delivery counts, and nothing else: no change of the invisible time, no peek, no refused
-//! or empty receive, and no restart.
+//! The model's rule for the attempt number of a POP delivery. Each delivery raises it by one. Nothing else does: no
+//! change of the invisible time, peek, refused or empty receive, or restart.
 
 use std::time::Duration;
 
@@ -7,28 +7,30 @@ use super::{Call, Delivery, Model, Outcome};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// INV-POP-5. A receive without a clear response may count. A FIFO message behind another of its batch need not.
+/// The name of the checker of INV-POP-5. A receive without a clear response may use up an attempt. A FIFO message that
+/// is not the first of its batch need not.
 pub(super) const COUNTED: &str = "each delivery counts as one attempt, and nothing else does";
 
-/// What a receive asks for.
+/// The group and the topic of a receive request.
 #[derive(Clone, Copy)]
 pub(crate) struct Source {
     pub group: &'static str,
     pub topic: &'static str,
-    /// It may go to any broker, and need not report that one has failed.
+    /// Whether the receive uses gRPC. Such a receive may go to any broker, and need not report that one of them failed.
     pub is_grpc: bool,
 }
 
 impl Model {
-    /// `new` is not among the deliveries yet.
+    /// Checks the attempt number of the delivery `new`. Call it before `new` is added to the model's deliveries.
     pub(super) fn judge_attempt(&self, new: &Delivery) -> Verdict {
         let mut least = 1;
         let mut most = 1 + self.deliveries_since(Duration::ZERO, new);
         for old in self.deliveries.iter().filter(|old| old.has_message_of(new)) {
-            if old.call.answered < new.call.asked && self.stands(old, &new.call) && !self.is_behind_another(old) {
+            if old.call.responded_at < new.call.requested_at && self.is_in_force(old, &new.call) && !self.is_behind_another(old) {
                 least = least.max(old.attempts + 1);
-                // `old` is one of those, and `new` is not.
-                most = most.min(old.attempts + self.deliveries_since(old.call.asked, new));
+                // The count includes `old` but not `new`, so it equals the most attempts by which `new` can be ahead of
+                // `old`.
+                most = most.min(old.attempts + self.deliveries_since(old.call.requested_at, new));
             }
         }
         if (least..=most).contains(&new.attempts) {
@@ -41,7 +43,7 @@ impl Model {
 
     /// How often the message of `new` may have been leased from `since` on.
     fn deliveries_since(&self, since: Duration, new: &Delivery) -> i64 {
-        let seen = self.deliveries.iter().filter(|old| old.has_message_of(new) && since <= old.call.answered);
+        let seen = self.deliveries.iter().filter(|old| old.has_message_of(new) && since <= old.call.responded_at);
         let unseen = self.receives.iter().filter(|(id, source)| {
             let is_here = source.is_grpc || self.brokers.get(*id) == Some(&new.group.broker);
             let is_same = is_here && (source.group, source.topic) == (new.group.name, new.topic);
@@ -57,7 +59,8 @@ impl Model {
     }
 }
 
-/// A member that passes a receive on may give it up, and the master may still serve it.
+/// Whether a receive may have leased messages after `since` that no client saw. A member that forwards a receive may
+/// abandon it while the master still serves it.
 fn may_lease_unseen(receive: &Call, source: &Source, since: Duration) -> bool {
     let may_be_given_up = receive.master.is_none() || source.is_grpc && receive.calm_since.is_none();
     may_be_given_up || receive.outcome == Outcome::Unknown && since <= receive.ended

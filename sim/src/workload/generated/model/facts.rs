@@ -1,5 +1,5 @@
-//! Everything but messages is a [`Fact`] with a number as its value. A read shows the value of any write that had begun, unless
-//! a later write had surely replaced it.
+//! Models all cluster state except messages as [`Fact`]s, each a register with a numeric value. A read may return the
+//! value of any write that had begun, unless a later write had certainly replaced it.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -10,19 +10,21 @@ use crate::history::Message;
 use crate::scenarios::Verdict;
 use crate::world::NodeId;
 
-/// INV-FO-8 among others. A request without a clear response may take effect at any later time.
+/// The name of the checker of INV-FO-8, among others. A request without a clear response may take effect at any later
+/// time.
 pub(crate) const FACTS: &str = "a response shows the last acknowledged change, or one that is under way";
-/// A refusal is judged only if the master itself sent it.
+/// The name of the checker of preconditions. A refusal is checked only if the master itself sent it.
 pub(crate) const VALID: &str = "exactly the invalid requests are refused";
 
 /// The value of a fact that was never written, or is deleted.
 pub(crate) const ABSENT: i64 = -1;
 pub(crate) const PRESENT: Values = 0..=i64::MAX;
 pub(crate) const ANY: Values = ABSENT..=i64::MAX;
-/// A broker drops a member after 120 s without a heartbeat.
+/// How long after a heartbeat a client is certainly still a group member. A broker drops a member after 120 s without
+/// one.
 const MEMBERSHIP: Duration = Duration::from_secs(100);
 
-/// One of these values.
+/// A range of values, one of which a fact has.
 pub(crate) type Values = RangeInclusive<i64>;
 
 pub(crate) fn exactly(value: impl TryInto<i64>) -> Values {
@@ -30,66 +32,72 @@ pub(crate) fn exactly(value: impl TryInto<i64>) -> Values {
     value..=value
 }
 
-/// Those that are true or false have the values 1 and 0.
+/// One piece of cluster state that the model tracks, as a register with a numeric value. Booleans are 1 and 0.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fact {
-    /// How many a topic has.
+    /// The number of queues of a topic.
     Queues(Name),
     RefusesSends(Name),
     RefusesReads(Name),
     /// A topic's `reserve.time`; 0 without that attribute.
     Retention(Name),
-    /// The checksum of the record at this queue and offset. The first read writes it.
+    /// The checksum of the record at this topic, queue and offset. The first read of the record sets it.
     Record(Name, u32, u64),
-    /// Each write drops the topic's messages.
+    /// Each write of this fact is a deletion of the topic, which drops its messages.
     Deletion(Name),
     /// A group's `retryMaxTimes`.
     Retries(Name),
     IsDisabled(Name),
-    /// Group and topic, as in the next four.
+    /// Whether a group is forbidden to read a topic. Here and in the next four variants, the first two fields are the
+    /// group and the topic.
     IsBanned(Name, &'static str),
     Pops(Name, &'static str),
     Offset(Name, &'static str, u32),
-    /// Each write may move a POP group past messages.
+    /// Each write of this fact is an offset reset, which may move a POP group past messages of the topic.
     Reset(Name, &'static str),
-    /// Each write may end a POP group's leases, and undo its acks.
+    /// Each write of this fact is an event, such as a reset or a deletion, that may end a POP group's leases and undo
+    /// its acks.
     Leases(Name, &'static str),
-    /// Whether this member of a lite group has the name of this number in its set.
+    /// Whether a member of a lite group subscribes to a lite topic. The fields are the group, the member and the lite
+    /// topic's number.
     Subscribed(Name, &'static str, u32),
-    /// A producer's decision: 1 commits, and 0 rolls back.
+    /// The outcome of a half message's transaction: 1 for a commit, 0 for a rollback.
     Decision(Message),
     Recall(Message),
-    /// What is done with one of [`Model::deliveries`]: hidden for so many milliseconds, or acknowledged if `ABSENT`.
+    /// The use of the receipt handle of this entry of [`Model::deliveries`]: a new invisible time in milliseconds, or
+    /// `ABSENT` for an ack.
     Handle(usize),
-    /// Whether a client asks for the lock of a queue, or gives it up.
+    /// Whether a client last requested (1) or released (0) the lock of a queue. The fields are the topic, the queue id
+    /// and the client id.
     Claim(Name, u32, String),
-    /// Whether the client of this id is a member, at this broker.
+    /// Whether the client with this id is a member of the group `members`, at the broker with this index.
     Member(usize, String),
-    /// Each write is a heartbeat with which such a member subscribes to the topic.
+    /// Each write of this fact is a heartbeat with which a member of the group `members` subscribes to the topic.
     Subscription(Name),
     IsDrained(usize),
-    /// The one setting that is changed, at this broker's machine.
+    /// The value of `popOpenMax`, the one broker setting that the workload changes, on this machine.
     Setting(NodeId),
-    /// Whether the one ordinary user may use a topic.
+    /// Whether the workload's ordinary user may send to and consume a topic.
     Right(Name),
-    /// That user's send rate at a broker.
+    /// The ordinary user's send rate limit at the broker with this index.
     SendRate(usize),
-    /// Which of [`Model::users`] a broker has under this name.
+    /// The state of the named user at the broker with this index, as an index into [`Model::users`].
     User(usize, String),
-    /// The one key-value entry of this NameServer's machine.
+    /// The value of the workload's one key-value entry at the NameServer on this machine.
     Entry(NodeId),
 }
 
-/// How long an acknowledged write holds.
+/// The durability of an acknowledged write of a fact: which later reads must see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Hold {
-    /// It may not have happened.
+    /// No read has to see the write, because it may not have taken effect.
     Perhaps,
-    /// A send has created the topic, if that was deleted before.
+    /// The write is a send's automatic creation of a topic. It may have taken effect only if the topic was ever
+    /// deleted.
     Creation,
-    /// For as long as the client's connection, which only a calm cluster keeps for certain.
+    /// The write lasts as long as the client's connection, which is certain only while there are no faults.
     Connected,
-    /// For as long as its master, unless that has saved it.
+    /// The write is in memory at first. It may be lost with the master's process, until the master has saved it.
     Lazy,
     Saved,
 }
@@ -101,18 +109,19 @@ pub(super) struct Write {
 }
 
 impl Model {
-    /// Enters what a call does to a fact. A second time, it replaces the first: responses can tell more than requests.
+    /// Records that `call` writes one of `values` to a fact. A second write by the same call replaces the first,
+    /// because the response may give more detail than the request.
     pub fn write(&mut self, call: &Call, fact: Fact, values: Values, hold: Hold) {
         self.retract(call, &fact);
         self.facts.entry(fact).or_default().push(Write { call: call.id, values, hold });
     }
 
-    /// The call has left this fact alone.
+    /// Removes the write of `fact` by `call`, once the response has shown that it did not happen.
     pub fn retract(&mut self, call: &Call, fact: &Fact) {
         self.facts.get_mut(fact).into_iter().for_each(|writes| writes.retain(|write| write.call != call.id));
     }
 
-    /// A fact is read back from now on, also if nobody writes it.
+    /// Adds a fact to those that are compared with the servers' state, even if no request writes it.
     pub fn declare(&mut self, fact: Fact) {
         self.facts.entry(fact).or_default();
     }
@@ -134,27 +143,27 @@ impl Model {
 
     /// Whether a write of the fact can have taken effect between two times.
     pub fn may_change(&self, fact: &Fact, from: Duration, to: Duration) -> bool {
-        self.writers(fact).any(|(call, _)| call.asked <= to && from <= call.ended)
+        self.writers(fact).any(|(call, _)| call.requested_at <= to && from <= call.ended)
     }
 
     /// The values that `read` may show.
     pub fn values(&self, fact: &Fact, read: &Call) -> Vec<Values> {
         let sure = self.writes(fact).filter(|(call, write)| binds(call, write.hold, read));
-        let replaced_at = sure.map(|(call, _)| call.asked).max();
-        let is_current = |call: &Call| call.asked <= read.answered && replaced_at.is_none_or(|at| at <= call.ended);
+        let replaced_at = sure.map(|(call, _)| call.requested_at).max();
+        let is_current = |call: &Call| call.requested_at <= read.responded_at && replaced_at.is_none_or(|at| at <= call.ended);
         let written = self.writers(fact).filter(|(call, _)| is_current(call)).map(|(_, values)| values.clone());
         written.chain(replaced_at.is_none().then(|| exactly(ABSENT))).collect()
     }
 
-    pub fn can_be(&self, fact: &Fact, wanted: &Values, read: &Call) -> bool {
-        self.values(fact, read).iter().any(|it| it.start() <= wanted.end() && wanted.start() <= it.end())
+    pub fn can_be(&self, fact: &Fact, expected: &Values, read: &Call) -> bool {
+        self.values(fact, read).iter().any(|it| it.start() <= expected.end() && expected.start() <= it.end())
     }
 
-    pub fn is_surely(&self, fact: &Fact, wanted: &Values, read: &Call) -> bool {
-        self.values(fact, read).iter().all(|it| wanted.contains(it.start()) && wanted.contains(it.end()))
+    pub fn is_surely(&self, fact: &Fact, expected: &Values, read: &Call) -> bool {
+        self.values(fact, read).iter().all(|it| expected.contains(it.start()) && expected.contains(it.end()))
     }
 
-    /// A response has shown this value.
+    /// Checks that the model allows `read` to return `value` for a fact.
     pub fn saw(&self, read: &Call, fact: &Fact, value: i64) -> Verdict {
         let may_be_unwritten = Some(value) == default_of(fact) && self.can_be(fact, &exactly(ABSENT), read);
         if may_be_unwritten || self.can_be(fact, &exactly(value), read) {
@@ -164,31 +173,33 @@ impl Model {
         Err(Violation::new(FACTS, finding))
     }
 
-    /// A response has implied that the fact has one of these values.
+    /// Checks that the model allows at least one of `values` for a fact, when the response to `read` implies only that
+    /// range.
     pub fn saw_one_of(&self, read: &Call, fact: &Fact, values: Values) -> Verdict {
         let finding = || format!("{fact:?} is said to be in {values:?}, and can only be {}", self.words(fact, read));
         self.can_be(fact, &values, read).then_some(()).ok_or_else(|| Violation::new(super::TOLD, finding()))
     }
 
-    /// What a fact can be, for a finding.
+    /// Describes the values that `read` may return for a fact, for a violation's text.
     pub fn words(&self, fact: &Fact, read: &Call) -> String {
         let mut words = Vec::from_iter(self.values(fact, read).iter().map(word));
         words.dedup();
         words.join(" or ")
     }
 
-    /// A slave was promoted by hand. It may lack the changes of tables that were acknowledged after `copied`.
+    /// Handles the manual promotion of a slave, which may lack the table changes acknowledged after `copied`. Those
+    /// writes become uncertain.
     pub fn on_promotion_by_hand(&mut self, copied: Duration) {
         let is_in_log = |fact: &Fact| matches!(fact, Fact::Decision(_) | Fact::Recall(_));
         let writes = self.facts.iter_mut().filter(|(fact, _)| !is_in_log(fact)).flat_map(|(_, writes)| writes);
         writes
-            .filter(|write| write.hold != Hold::Creation && self.calls[write.call].answered > copied)
+            .filter(|write| write.hold != Hold::Creation && self.calls[write.call].responded_at > copied)
             .for_each(|write| write.hold = Hold::Perhaps);
     }
 
     /// Whether a write that began after `after` has surely taken effect for `read`.
     pub(super) fn has_changed(&self, fact: &Fact, after: Duration, read: &Call) -> bool {
-        self.writes(fact).any(|(call, write)| after < call.asked && binds(call, write.hold, read))
+        self.writes(fact).any(|(call, write)| after < call.requested_at && binds(call, write.hold, read))
     }
 
     fn writes(&self, fact: &Fact) -> impl Iterator<Item = (&Call, &Write)> {
@@ -205,22 +216,22 @@ impl Model {
     }
 }
 
-/// Whether `read` has to show a write, or a later one.
+/// Whether `read` must see this write, or a later one.
 fn binds(write: &Call, hold: Hold, read: &Call) -> bool {
     let has_same_master = write.master.is_some() && write.master == read.master;
     let holds = match hold {
         Hold::Perhaps | Hold::Creation => false,
         Hold::Connected => {
             let stayed_calm = write.calm_since.is_some() && write.calm_since == read.calm_since;
-            has_same_master && stayed_calm && read.answered < write.asked + MEMBERSHIP
+            has_same_master && stayed_calm && read.responded_at < write.requested_at + MEMBERSHIP
         }
         Hold::Lazy => has_same_master || write.is_saved,
         Hold::Saved => true,
     };
-    holds && write.outcome == Outcome::Done && write.answered < read.shows_from()
+    holds && write.outcome == Outcome::Done && write.responded_at < read.shows_from()
 }
 
-/// What a broker shows, or writes by itself, where nobody has written a fact.
+/// The value that a broker may show for a fact that no client has written, if it has such a default.
 fn default_of(fact: &Fact) -> Option<i64> {
     match fact {
         // The first request of a group creates it.

@@ -1,4 +1,5 @@
-//! What one client of a group has to itself: a POP message during its invisible time, and a queue under its lock.
+//! The model's rules for exclusive access within a group: a POP message during its invisible time, and a queue under
+//! its lock.
 
 use std::time::Duration;
 
@@ -7,15 +8,16 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// INV-POP-2 to 5. A reset, a deletion and a promotion by hand end leases, and may undo acks.
+/// The name of the checker of INV-POP-2 to 5. A reset, a deletion or a manual promotion ends leases, and may undo acks.
 pub(crate) const LEASES: &str = "a POP message comes again only when its lease is over and it was not acknowledged";
-/// INV-ORD-1. A refusal is not judged until a lock's lifetime after its broker has recovered from the loss of a master.
+/// The name of the checker of INV-ORD-1. After a broker has recovered from the loss of a master, refusals are not
+/// checked for a lock's lifetime.
 pub(crate) const LOCKS: &str = "a lock is granted exactly if no other client may hold it";
 
 pub(crate) const DEFAULT_RETRIES: i64 = 16;
-/// A deadline that one master's clock fixed comes this much sooner by another's.
+/// The most by which two masters' clocks differ, and so by which a lease may end early after an election.
 const CLOCKS_DIFFER: Duration = Duration::from_secs(1);
-/// A client trusts a lock for so long, and a broker keeps it for twice as long.
+/// How long a client relies on a queue lock after requesting it. A broker keeps the lock for twice as long.
 pub(super) const LOCK_TRUST: Duration = Duration::from_secs(30);
 
 /// One message in the response to a receive.
@@ -26,7 +28,7 @@ pub(crate) struct Delivery {
     pub topic: &'static str,
     pub number: Message,
     pub place: Place,
-    /// Counted from 1.
+    /// The number of this delivery attempt, starting at 1.
     pub attempts: i64,
     pub invisible: Duration,
     pub handle: String,
@@ -35,14 +37,14 @@ pub(crate) struct Delivery {
 }
 
 impl Delivery {
-    /// Whether both give one group the same message from the same place.
+    /// Whether both deliveries give the same group the same message, from the same queue and offset.
     pub(super) fn has_message_of(&self, other: &Delivery) -> bool {
         (self.group, self.topic, self.number, self.place) == (other.group, other.topic, other.number, other.place)
     }
 }
 
 impl Model {
-    /// A receive has returned a message.
+    /// Checks a POP delivery against the message's earlier leases, acks and attempts, and records it.
     pub fn saw_delivery(&mut self, new: Delivery) -> Verdict {
         self.saw_message(&new.call, new.topic, new.number, new.place)?;
         let object = |why: String| {
@@ -55,16 +57,16 @@ impl Model {
             return object(format!("it has {most} retries"));
         }
         for (index, old) in self.deliveries.iter().enumerate() {
-            if !old.has_message_of(&new) || !self.stands(old, &new.call) || self.may_be_lost(&new) {
+            if !old.has_message_of(&new) || !self.is_in_force(old, &new.call) || self.may_be_lost(&new) {
                 continue;
             }
-            let new_lease_ends = (new.call.asked + new.invisible).saturating_sub(CLOCKS_DIFFER);
-            if new.call.answered < self.leased_until(index) && old.call.answered < new_lease_ends {
-                return object(format!("it has been leased since {:.3?}", old.call.answered));
+            let new_lease_ends = (new.call.requested_at + new.invisible).saturating_sub(CLOCKS_DIFFER);
+            if new.call.responded_at < self.leased_until(index) && old.call.responded_at < new_lease_ends {
+                return object(format!("it has been leased since {:.3?}", old.call.responded_at));
             }
-            // In a FIFO group an ack counts only behind those of the earlier messages.
+            // Skip FIFO groups, where an ack is final only after those of the earlier messages.
             if !old.is_ordered
-                && self.acks(index).any(|ack| ack.outcome == Outcome::Done && ack.answered < new.call.asked)
+                && self.acks(index).any(|ack| ack.outcome == Outcome::Done && ack.responded_at < new.call.requested_at)
             {
                 return object("it was acknowledged".to_owned());
             }
@@ -74,65 +76,68 @@ impl Model {
         Ok(())
     }
 
-    /// The broker has said that the handle of a delivery is stale.
+    /// Checks that the broker was right to refuse the handle of delivery `index` as stale: its lease may be over, or it
+    /// was acknowledged.
     pub fn saw_stale(&self, read: &Call, index: usize) -> Verdict {
         let delivery @ Delivery { number, .. } = &self.deliveries[index];
-        let is_void = !self.stands(delivery, read);
-        match is_void || self.acks(index).next().is_some() || self.leased_until(index) <= read.answered {
+        let is_void = !self.is_in_force(delivery, read);
+        match is_void || self.acks(index).next().is_some() || self.leased_until(index) <= read.responded_at {
             true => Ok(()),
             false => Err(Violation::new(LEASES, format!("the handle of #{number} is refused during its lease"))),
         }
     }
 
-    /// Whether the broker that serves `read` has to know of a delivery.
-    pub(super) fn stands(&self, delivery: &Delivery, read: &Call) -> bool {
-        let from = delivery.call.asked.min(read.asked);
-        !self.may_change(&Fact::Leases(delivery.group, delivery.topic), from, read.answered)
+    /// Whether the broker that serves `read` must still know a delivery's lease, because no reset, deletion or data
+    /// loss may have ended it.
+    pub(super) fn is_in_force(&self, delivery: &Delivery, read: &Call) -> bool {
+        let from = delivery.call.requested_at.min(read.requested_at);
+        !self.may_change(&Fact::Leases(delivery.group, delivery.topic), from, read.responded_at)
             && !self.may_be_lost(delivery)
     }
 
-    /// The calls that acknowledge a delivery or give it up.
+    /// The calls that acknowledge delivery `index`, or forward it to the dead-letter queue.
     pub fn acks(&self, index: usize) -> impl Iterator<Item = &Call> {
         self.writers(&Fact::Handle(index)).filter(|(_, value)| **value == exactly(ABSENT)).map(|(call, _)| call)
     }
 
-    /// A lease does not end before this time, unless it is acknowledged. An acknowledged change of the invisible time
-    /// replaces the receive's, and that of each change which had ended before.
+    /// The earliest time at which the lease of delivery `index` can expire. An acknowledged change of the invisible
+    /// time replaces the receive's, and that of every change that had completed before it.
     pub fn leased_until(&self, index: usize) -> Duration {
         let delivery = &self.deliveries[index];
         let handle = Fact::Handle(index);
         let changes = || self.writers(&handle).filter(|(_, value)| **value != exactly(ABSENT));
         let acknowledged = changes().filter(|(call, _)| call.outcome == Outcome::Done);
-        let replaced_at = acknowledged.map(|(call, _)| call.asked).max();
+        let replaced_at = acknowledged.map(|(call, _)| call.requested_at).max();
 
-        let first = replaced_at.is_none().then(|| delivery.call.asked + delivery.invisible);
+        let first = replaced_at.is_none().then(|| delivery.call.requested_at + delivery.invisible);
         let current = changes().filter(|(call, _)| replaced_at.is_none_or(|at| at <= call.ended));
-        let changed = current.map(|(call, ms)| call.asked + Duration::from_millis(*ms.start() as u64));
+        let changed = current.map(|(call, ms)| call.requested_at + Duration::from_millis(*ms.start() as u64));
         // The ack of a FIFO message may end its batch.
-        let acked = self.acks(index).filter(|_| delivery.is_ordered).map(|ack| ack.asked);
+        let acked = self.acks(index).filter(|_| delivery.is_ordered).map(|ack| ack.requested_at);
         changed.chain(first).chain(acked).min().unwrap_or_default().saturating_sub(CLOCKS_DIFFER)
     }
 
-    /// A client has asked for the lock of a queue, and has got it or not.
+    /// Checks the response to a queue lock request: a grant needs that no other client holds the lock, and a refusal
+    /// that another may.
     pub fn saw_lock(&self, read: &Call, (topic, queue): (Name, u32), client: &str, is_granted: bool) -> Verdict {
         let is_rival =
             |fact: &&Fact| matches!(fact, Fact::Claim(t, q, other) if (*t, *q) == (topic, queue) && other != client);
         let may_be_inherited = |calm: Duration| {
             let lost_at = self.master_lost_at.get(&topic.broker);
-            lost_at.is_some_and(|at| read.asked < calm.max(*at) + 2 * LOCK_TRUST + CLOCKS_DIFFER)
+            lost_at.is_some_and(|at| read.requested_at < calm.max(*at) + 2 * LOCK_TRUST + CLOCKS_DIFFER)
         };
         let mut may_be_held = read.calm_since.is_none_or(may_be_inherited);
         for rival in self.facts().filter(is_rival) {
             let claims = || self.writers(rival).filter(|(_, value)| **value == exactly(true)).map(|(call, _)| call);
             let unlocks = || self.writers(rival).filter(|(_, value)| **value == exactly(false)).map(|(call, _)| call);
             let is_trusted = |claim: &Call| {
-                let may_be_unlocked = unlocks().any(|unlock| claim.asked <= unlock.ended);
-                claim.outcome == Outcome::Done && read.answered < claim.asked + LOCK_TRUST && !may_be_unlocked
+                let may_be_unlocked = unlocks().any(|unlock| claim.requested_at <= unlock.ended);
+                claim.outcome == Outcome::Done && read.responded_at < claim.requested_at + LOCK_TRUST && !may_be_unlocked
             };
             if is_granted && claims().any(is_trusted) {
                 return Err(Violation::new(LOCKS, format!("{client} has got a lock, although {rival:?} holds")));
             }
-            let is_recent = |claim: &Call| read.asked < claim.ended.saturating_add(2 * LOCK_TRUST + CLOCKS_DIFFER);
+            let is_recent = |claim: &Call| read.requested_at < claim.ended.saturating_add(2 * LOCK_TRUST + CLOCKS_DIFFER);
             may_be_held |= claims().any(is_recent) && self.can_be(rival, &exactly(true), read);
         }
         match is_granted || may_be_held {

@@ -1,5 +1,6 @@
-//! What a lite group is given. The model takes each name as a queue of its parent, so [`messages`](super::messages) judges what
-//! a name holds (INV-LITE-1 and 4), and [`leases`](super::leases) each message's lease.
+//! The model's rules for deliveries to lite groups. The model treats each lite topic as a queue of its parent topic, so
+//! [`messages`](super::messages) checks its content (INV-LITE-1 and 4), and [`leases`](super::leases) each message's
+//! lease.
 
 use std::time::Duration;
 
@@ -7,14 +8,17 @@ use super::{exactly, Call, Delivery, Fact, Model, Name, Outcome, KEPT};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// INV-LITE-2. An offset option, a deletion and a promotion by hand end leases, and may undo acks.
+/// The name of the checker of INV-LITE-2. A subscription with an offset option, a deletion or a manual promotion ends
+/// leases, and may undo acks.
 pub(crate) const IN_TURN: &str =
     "a lite group has one batch of a name out, skips nothing, and repeats nothing that is done";
-/// INV-LITE-3. A removal or a displacement is judged at the master that acknowledged it.
+/// The name of the checker of INV-LITE-3. An unsubscription, or a takeover by another member, is checked only at the
+/// master that acknowledged it.
 pub(crate) const CHOSEN: &str = "a member of a lite group gets no name that it lacks or has lost";
 
 impl Model {
-    /// A receive has returned these messages. `member` is `None` in a wildcard group.
+    /// Checks and records the messages of one receive by a lite group. `member` is `None` in a wildcard group, which
+    /// needs no subscriptions.
     pub fn saw_lite_batch(&mut self, member: Option<&'static str>, batch: Vec<Delivery>) -> Verdict {
         for new in batch {
             let Delivery { call, group, number, place, .. } = &new;
@@ -31,11 +35,12 @@ impl Model {
         Ok(())
     }
 
-    /// A response has said where a name ends. A send's response has no offset in the name, so the count of sends says more.
+    /// Checks the end offset that a response gave for lite topic number `name`. Send responses have no offset within
+    /// the lite topic, so the lower bound is the number of acknowledged sends.
     pub fn saw_lite_end(&self, read: &Call, parent: Name, name: u32, end: u64) -> Verdict {
-        let owed = self.owed(parent, read).filter(|(_, sent)| sent.queue == Some(name)).count();
-        match end < owed as u64 {
-            true => Err(Violation::new(KEPT, format!("name {name} of {parent:?} ends at {end}, after {owed} sends"))),
+        let required = self.required(parent, read).filter(|(_, sent)| sent.queue == Some(name)).count();
+        match end < required as u64 {
+            true => Err(Violation::new(KEPT, format!("name {name} of {parent:?} ends at {end}, after {required} sends"))),
             false => self.saw_end(read, parent, name, end),
         }
     }
@@ -46,26 +51,27 @@ impl Model {
             let all = self.deliveries.iter().enumerate();
             all.filter(|(_, old)| (old.group, old.topic, old.place.queue) == (*group, *topic, place.queue))
         };
-        let may_be_acked = |index| self.acks(index).any(|ack| ack.asked <= call.answered);
-        let is_acked = |index| self.acks(index).any(|ack| ack.outcome == Outcome::Done && ack.answered < call.asked);
+        let may_be_acked = |index| self.acks(index).any(|ack| ack.requested_at <= call.responded_at);
+        let is_acked = |index| self.acks(index).any(|ack| ack.outcome == Outcome::Done && ack.responded_at < call.requested_at);
 
         let follows = |(index, old): (usize, &Delivery)| {
             old.place.offset + 1 == place.offset && (old.call.id == call.id || may_be_acked(index))
         };
-        let may_have_moved = self.may_change(&Fact::Reset(*group, topic), Duration::ZERO, call.answered);
+        let may_have_moved = self.may_change(&Fact::Reset(*group, topic), Duration::ZERO, call.responded_at);
         if place.offset > 0 && !may_have_moved && !of_name().any(follows) {
             return Some("nobody has acknowledged the one before".to_owned());
         }
-        let stands = |old: &Delivery| self.stands(old, call);
-        for (index, old) in of_name().filter(|(_, old)| old.call.answered < call.asked && stands(old)) {
-            if !may_be_acked(index) && call.answered < self.leased_until(index) {
-                return Some(format!("#{} has been out since {:.3?}", old.number, old.call.answered));
+        let is_in_force = |old: &Delivery| self.is_in_force(old, call);
+        for (index, old) in of_name().filter(|(_, old)| old.call.responded_at < call.requested_at && is_in_force(old)) {
+            if !may_be_acked(index) && call.responded_at < self.leased_until(index) {
+                return Some(format!("#{} has been out since {:.3?}", old.number, old.call.responded_at));
             }
-            // A batch begins at the oldest message that is not done.
+            // A batch starts at the oldest unfinished message, so an ack is final only if those before it in its batch
+            // are acknowledged too.
             let mut up_to_it = of_name().filter(|(at, it)| it.call.id == old.call.id && *at <= index);
             // A late ack succeeds for a message that a later batch has finished, and says nothing about its own batch.
             let is_superseded =
-                of_name().any(|(at, it)| at > index && it.number == old.number && it.call.answered < call.asked);
+                of_name().any(|(at, it)| at > index && it.number == old.number && it.call.responded_at < call.requested_at);
             if old.number == new.number && !is_superseded && up_to_it.all(|(at, _)| is_acked(at)) {
                 return Some("it was acknowledged, and so were all before it".to_owned());
             }

@@ -1,4 +1,5 @@
-//! A request whose effect an election was allowed to lose counts as one without a response. All others still bind.
+//! Applies permitted data losses to the model. A request whose effect an election was allowed to lose is treated as one
+//! without a response. All other requests keep their guarantees.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,7 +11,8 @@ use crate::exemptions::{Loss, Losses};
 use crate::stage::kept::POP_JOURNAL;
 
 impl Model {
-    /// Takes all losses of the run so far. Call it before each judgement: a response can arrive after the loss of its record.
+    /// Applies all data losses of the run so far. Call it before each check, because a response can arrive after its
+    /// record was lost.
     pub fn take_losses(&mut self, losses: Arc<Losses>) {
         if losses.is_empty() {
             return;
@@ -40,14 +42,14 @@ impl Model {
         }
     }
 
-    /// Whether a loss may have taken the lease of a delivery.
+    /// Whether a data loss may have removed the lease of a delivery.
     pub(super) fn may_be_lost(&self, Delivery { call, group, .. }: &Delivery) -> bool {
-        self.losses.may_undo(group.broker, POP_JOURNAL, call.asked..call.answered)
+        self.losses.may_undo(group.broker, POP_JOURNAL, call.requested_at..call.responded_at)
     }
 
     fn may_be_undone(&self, fact: &Fact, write: &Call) -> bool {
-        let is_lost = |broker, journal| self.losses.may_undo(broker, journal, write.asked..write.ended);
-        // A gRPC send does not tell its broker.
+        let is_lost = |broker, journal| self.losses.may_undo(broker, journal, write.requested_at..write.ended);
+        // The broker of a gRPC send may be unknown. Then a loss at any broker can have affected the message.
         let is_lost_for = |number, journal| {
             let mut sends = self.messages.iter().filter(|((_, it), _)| *it == number);
             let own = sends.find_map(|(_, sent)| sent.broker);
@@ -59,12 +61,13 @@ impl Model {
             Fact::Decision(number) => self.losses.took_copy_of(number) || is_lost_for(number, TRANS_OP_HALF_TOPIC),
             _ => {
                 let broker = self.brokers.get(&write.id);
-                broker.is_some_and(|broker| self.losses.may_undo_change(*broker, write.asked..write.ended))
+                broker.is_some_and(|broker| self.losses.may_undo_change(*broker, write.requested_at..write.ended))
             }
         }
     }
 
-    /// An offset above its queue's new end falls to that end, where a lost record lay.
+    /// Allows a committed offset to fall to the offset of any lost record of its queue, since an offset beyond the
+    /// queue's new end is lowered to that end.
     fn lower_offsets(&mut self, loss: &Loss) {
         for fact in Vec::from_iter(self.facts().cloned()) {
             let Fact::Offset(group, topic, queue) = fact else { continue };

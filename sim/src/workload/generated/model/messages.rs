@@ -1,5 +1,5 @@
-//! What a queue holds. A message *may* be there from its request on, and *must* be there from its acknowledgement on, until its
-//! topic is deleted.
+//! The model's rules for the content of queues. A message *may* be in its queue from its send request on, and *must* be
+//! there from its acknowledgement on, until its topic is deleted.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -9,19 +9,22 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// A delayed message may come twice if its broker loses a master after the send.
+/// The name of the checker for messages that must not be in a queue. A delayed message may be there twice if its broker
+/// lost a master after the send.
 pub(crate) const SHOWN: &str = "a queue shows only what was sent to it, is due, and was not taken back or deleted";
-/// A message that waits gets [`LATE`] after its time, or after the last fault.
+/// The name of the checker for lost or moved messages. A delayed or timed message must be there [`LATE`] after its due
+/// time, or after the last fault.
 pub(crate) const KEPT: &str = "a queue shows all that was acknowledged, each at its one offset";
 
 pub(crate) const TOLD: &str = "what `message explain` and the lag say does not contradict what has happened";
 
-/// The timer counts in seconds, and a refused delivery is tried again after a pause.
+/// How late a delayed or timed message may be. The timer has a resolution of a second, and retries a refused delivery
+/// after a pause.
 const LATE: Duration = Duration::from_secs(6);
 /// Two machines' clocks differ by this much at most.
 const CLOCKS_DIFFER: Duration = Duration::from_secs(1);
 
-/// A message's tag follows from its number.
+/// The tag of a message, which is derived from its number.
 pub(in super::super) fn tag_of(message: Message) -> &'static str {
     ["red", "green", "blue"][message as usize % 3]
 }
@@ -37,49 +40,50 @@ pub(crate) struct Place {
 pub(crate) enum Kind {
     #[default]
     Plain,
-    /// Its producer sends it again after a failure.
+    /// A message whose producer retries after a failure, so that it may be stored more than once.
     Retried,
-    /// It waits so long in a delay level.
+    /// A message with a delay level of this duration.
     Delayed(Duration),
-    /// It waits so long in the timer.
+    /// A timed message that is due after this duration.
     Timed(Duration),
-    /// It waits for its commit.
+    /// A half message, which is invisible until its transaction is committed.
     Half,
 }
 
-/// A message that was sent.
+/// The model's record of a message that was sent.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sent {
     pub call: usize,
     pub kind: Kind,
-    /// `None` if the client has left the choice to others.
+    /// The index of the broker that the message was sent to. `None` if the client library or a gRPC server chose it,
+    /// and it is not known yet.
     pub broker: Option<usize>,
     pub queue: Option<u32>,
-    /// Where it was seen.
+    /// The queues and offsets at which responses have shown the message.
     pub places: Vec<Place>,
-    /// Where its record lies in the commit log, and which queue offset its acknowledgement named.
+    /// The message's position in the commit log, if a remoting acknowledgement gave it.
     pub position: Option<u64>,
-    pub told_offset: u64,
-    /// A recall handle, or gRPC's transaction id.
+    pub acknowledged_offset: u64,
+    /// The recall handle of a timed message, or the transaction id of a half message sent over gRPC.
     pub handle: String,
 }
 
 /// The response to a pull.
 pub(crate) struct Pulled {
     pub queue: u32,
-    /// The offsets that it has passed. It ends at `u64::MAX` if the broker said that there is no more.
+    /// The range of offsets that the pull covered. It ends at `u64::MAX` if the broker reported the end of the queue.
     pub passed: std::ops::Range<u64>,
     pub tag: Option<&'static str>,
     pub messages: Vec<(u64, Message)>,
 }
 
 impl Model {
-    /// The messages that were sent to a topic's name, at any broker.
+    /// The messages that were sent to the named topic, at any broker.
     pub fn sent_to(&self, topic: &'static str) -> impl Iterator<Item = (Message, &Sent)> {
         self.messages.range((topic, 0)..=(topic, Message::MAX)).map(|((_, number), sent)| (*number, sent))
     }
 
-    /// Why `read` cannot show a message; `None` if it may.
+    /// Returns the reason why `read` must not show a message, or `None` if it may.
     pub fn objection(&self, topic: Name, number: Message, sent: &Sent, read: &Call) -> Option<&'static str> {
         let send = &self.calls[sent.call];
         let mut stored_by = send.ended;
@@ -87,7 +91,7 @@ impl Model {
             _ if send.outcome == Outcome::Refused => return Some("its send was refused"),
             _ if sent.broker.is_some_and(|broker| broker != topic.broker) => return Some("it is another broker's"),
             Kind::Plain | Kind::Retried => {}
-            Kind::Delayed(wait) | Kind::Timed(wait) if read.answered + CLOCKS_DIFFER < send.asked + wait => {
+            Kind::Delayed(wait) | Kind::Timed(wait) if read.responded_at + CLOCKS_DIFFER < send.requested_at + wait => {
                 return Some("it is not due");
             }
             Kind::Delayed(_) | Kind::Timed(_) => {
@@ -112,42 +116,43 @@ impl Model {
         // A new master shows its log only once that is confirmed again.
         let is_visible = |stored: &Call| {
             let is_confirmed = read.calm_since.is_some() || stored.master == read.master;
-            stored.outcome == Outcome::Done && stored.answered < read.shows_from() && is_confirmed
+            stored.outcome == Outcome::Done && stored.responded_at < read.shows_from() && is_confirmed
         };
         let has_come = match sent.kind {
             Kind::Plain | Kind::Retried => is_visible(send),
             Kind::Half => self.decisions(number, true).any(is_visible),
             Kind::Delayed(wait) | Kind::Timed(wait) => {
                 let is_recalled = self.writers(&Fact::Recall(number)).next().is_some();
-                let is_overdue = |calm: Duration| calm.max(send.answered + wait) + LATE < read.shows_from();
+                let is_overdue = |calm: Duration| calm.max(send.responded_at + wait) + LATE < read.shows_from();
                 is_visible(send) && !is_recalled && read.calm_since.is_some_and(is_overdue)
             }
         };
         let is_here = sent.broker.is_none_or(|broker| broker == topic.broker);
         let is_kept = !self.losses.took(topic.name, number);
-        has_come && is_here && is_kept && !self.may_change(&Fact::Deletion(topic), send.asked, read.answered)
+        has_come && is_here && is_kept && !self.may_change(&Fact::Deletion(topic), send.requested_at, read.responded_at)
     }
 
     /// The messages that `read` has to show of a topic at its broker.
-    pub fn owed<'a>(&'a self, topic: Name, read: &'a Call) -> impl Iterator<Item = (Message, &'a Sent)> {
+    pub fn required<'a>(&'a self, topic: Name, read: &'a Call) -> impl Iterator<Item = (Message, &'a Sent)> {
         let at_this_broker = self.sent_to(topic.name).filter(move |(_, sent)| sent.broker == Some(topic.broker));
         at_this_broker.filter(move |(number, sent)| self.must_show(topic, *number, sent, read))
     }
 
-    /// The time from which [`Model::must_show`] holds for all that waits now, in a cluster that is calm since `calm`.
+    /// The time by which all delayed and timed messages so far must be in their queues, if the cluster has had no fault
+    /// since `calm`.
     pub fn all_due_at(&self, calm: Duration) -> Duration {
         let due = |sent: &Sent| match (sent.kind, &self.calls[sent.call]) {
             (Kind::Delayed(wait) | Kind::Timed(wait), send) if send.outcome == Outcome::Done => {
-                Some(calm.max(send.answered + wait) + LATE)
+                Some(calm.max(send.responded_at + wait) + LATE)
             }
             _ => None,
         };
         self.messages.values().filter_map(due).max().unwrap_or_default()
     }
 
-    /// Where `read` may see a queue end.
+    /// The range of end offsets that `read` may return for a queue.
     pub fn ends(&self, topic: Name, queue: u32, read: &Call) -> RangeInclusive<u64> {
-        let places = self.owed(topic, read).flat_map(|(_, sent)| &sent.places);
+        let places = self.required(topic, read).flat_map(|(_, sent)| &sent.places);
         let known = places.filter(|place| place.queue == queue && place.broker == topic.broker);
         let least = known.map(|place| place.offset + 1).max().unwrap_or(0);
         let mut most = 0_u64;
@@ -159,7 +164,7 @@ impl Model {
         least..=most
     }
 
-    /// A response has said where a queue ends.
+    /// Checks the end offset that a response gave for a queue.
     pub fn saw_end(&self, read: &Call, topic: Name, queue: u32, end: u64) -> Verdict {
         let ends = self.ends(topic, queue, read);
         let finding = format!("queue {queue} of {topic:?} ends at {end}");
@@ -170,7 +175,7 @@ impl Model {
         }
     }
 
-    /// A response has shown a message at a place, or has acknowledged it there.
+    /// Checks and records that a response showed or acknowledged a message at `place`.
     pub fn saw_message(&mut self, read: &Call, topic: &'static str, number: Message, place: Place) -> Verdict {
         let at = Name { broker: place.broker, name: topic };
         let seen = format!("#{number} is at offset {} of queue {} of {at:?}", place.offset, place.queue);
@@ -195,18 +200,18 @@ impl Model {
                 continue;
             };
             let earlier = &self.calls[theirs.call];
-            if self.may_change(&Fact::Deletion(at), send.asked.min(earlier.asked), read.answered) {
+            if self.may_change(&Fact::Deletion(at), send.requested_at.min(earlier.requested_at), read.responded_at) {
                 continue;
             }
             let are_plain = sent.kind == Kind::Plain && theirs.kind == Kind::Plain;
             if other.offset == place.offset {
                 return object(KEPT, &format!("so is #{rival}"));
-            } else if are_plain && other.offset > place.offset && earlier.ended < send.asked {
+            } else if are_plain && other.offset > place.offset && earlier.ended < send.requested_at {
                 return object(KEPT, &format!("#{rival} was stored before it, at offset {}", other.offset));
             }
         }
         // Offsets have no gaps, and begin at 0 after a deletion.
-        let since_sent = Call { asked: send.asked, master: send.master.or(read.master), ..*read };
+        let since_sent = Call { requested_at: send.requested_at, master: send.master.or(read.master), ..*read };
         let most = *self.ends(at, place.queue, &since_sent).end();
         if place.offset >= most {
             return object(SHOWN, &format!("that queue has {most} messages at most"));
@@ -218,7 +223,8 @@ impl Model {
         Ok(())
     }
 
-    /// A pull has returned these messages, and has left out no other.
+    /// Checks a pull's response: each message may be at its offset and matches the tag, and no required message was
+    /// skipped.
     pub fn saw_pull(&mut self, read: &Call, topic: Name, pulled: &Pulled) -> Verdict {
         let Pulled { queue, passed, tag, messages } = pulled;
         let matches = |number: Message| tag.is_none_or(|tag| tag == tag_of(number));
@@ -229,7 +235,7 @@ impl Model {
                 return Err(Violation::new(SHOWN, finding));
             }
         }
-        for (number, sent) in self.owed(topic, read).filter(|(number, _)| matches(*number)) {
+        for (number, sent) in self.required(topic, read).filter(|(number, _)| matches(*number)) {
             let is_passed =
                 |it: &&Place| it.broker == topic.broker && it.queue == *queue && passed.contains(&it.offset);
             if let Some(Place { offset, .. }) = sent.places.iter().find(is_passed) {
@@ -242,18 +248,18 @@ impl Model {
         Ok(())
     }
 
-    /// `message explain` has said that a message is in this state, which is none of those in a queue.
+    /// Checks a `state` that `metaq message explain` reported for a message, for any state but "stored".
     pub fn saw_state(&self, read: &Call, topic: Name, number: Message, sent: &Sent, state: &str) -> Verdict {
         let has_decision = |commits| self.decisions(number, commits).next().is_some();
-        let is_over = |call: &Call| call.outcome == Outcome::Done && call.answered < read.shows_from();
+        let is_over = |call: &Call| call.outcome == Outcome::Done && call.responded_at < read.shows_from();
         let is_recalled = self.writers(&Fact::Recall(number)).next().is_some();
         let is_possible = match (state, sent.kind) {
             _ if read.calm_since.is_some() && self.must_show(topic, number, sent, read) => false,
             ("waiting", Kind::Delayed(wait) | Kind::Timed(wait)) => {
-                read.asked < self.calls[sent.call].answered + wait + LATE
+                read.requested_at < self.calls[sent.call].responded_at + wait + LATE
             }
             ("due", Kind::Delayed(wait) | Kind::Timed(wait)) => {
-                read.answered + CLOCKS_DIFFER >= self.calls[sent.call].asked + wait
+                read.responded_at + CLOCKS_DIFFER >= self.calls[sent.call].requested_at + wait
             }
             ("recalled", Kind::Timed(_)) => is_recalled,
             ("rolledBack", Kind::Half) => has_decision(false),
@@ -270,7 +276,8 @@ impl Model {
         }
     }
 
-    /// A decision was acknowledged. The first one stands (INV-TXN-1).
+    /// Checks, after a commit or rollback was acknowledged, that it does not contradict an earlier outcome. The first
+    /// one is final (INV-TXN-1).
     pub fn saw_decision(&self, number: Message) -> Verdict {
         let is_done = |commits| self.decisions(number, commits).any(|call| call.outcome == Outcome::Done);
         let was_seen = self.messages.iter().any(|((_, it), sent)| *it == number && !sent.places.is_empty());
@@ -287,7 +294,7 @@ impl Model {
 
     fn may_repeat(&self, sent: &Sent) -> bool {
         let is_later = |(broker, at): (&usize, &Duration)| {
-            sent.broker.is_none_or(|own| own == *broker) && self.calls[sent.call].asked <= *at
+            sent.broker.is_none_or(|own| own == *broker) && self.calls[sent.call].requested_at <= *at
         };
         sent.kind == Kind::Retried || matches!(sent.kind, Kind::Delayed(_)) && self.master_lost_at.iter().any(is_later)
     }

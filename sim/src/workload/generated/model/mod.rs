@@ -1,7 +1,8 @@
-//! The reference model: what the manual allows a cluster to respond, given the requests so far. It does no I/O.
+//! The reference model: it decides which responses the manual allows, given the requests so far. It does no I/O.
 //!
-//! Requests overlap, and some get no response, so the model does not know one state. It keeps each [`Call`] with its times,
-//! and each [`Fact`] with the calls that wrote it. From those follows what a response *can* show and what it *must* show:
+//! Requests overlap, and some get no response, so the model cannot know a single state. It keeps each [`Call`] with its
+//! times, and each [`Fact`] with the calls that wrote it. From those it derives what a response *can* show and what it
+//! *must* show:
 //!
 //! - [`facts`]: topics, groups, offsets, members, settings and rights
 //! - [`messages`]: what a queue holds
@@ -14,7 +15,7 @@
 //! - [`rights`]: what a user may do
 //! - [`archive`]: the bucket, and restored backups
 //! - [`replica_groups`]: commands for the whole cluster
-//! - [`reading`] and [`shown`]: all that a server shows, and where each fact is in that
+//! - [`reading`] and [`shown`]: a snapshot of a server's state, and where each fact appears in it
 
 pub(crate) mod archive;
 mod attempts;
@@ -74,38 +75,41 @@ impl std::fmt::Debug for Name {
 /// What a client knows of a request's effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// It is under way, or has failed in a way that says nothing.
+    /// The request is in flight, or failed in a way that leaves open whether it took effect.
     Unknown,
     Done,
-    /// It has had no effect.
+    /// The request certainly had no effect.
     Refused,
 }
 
-/// One request.
+/// The model's record of one request: its times, its outcome, and the server process that served it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Call {
-    /// Its place in [`Model::calls`].
+    /// The call's index in [`Model::calls`].
     pub id: usize,
-    pub asked: Duration,
-    pub answered: Duration,
-    /// It has no effect after this time. A request without a response may still be on its way.
+    pub requested_at: Duration,
+    pub responded_at: Duration,
+    /// The time after which the request can no longer take effect. [`NEVER`] if it may still be in flight, as after a
+    /// timeout.
     pub ended: Duration,
     pub outcome: Outcome,
-    /// The master's process that served it. `None` if another member may have, or the master changed meanwhile.
+    /// A number for the master process that served the request. `None` if another member may have served it, or the
+    /// master changed meanwhile.
     pub master: Option<u64>,
-    /// Since when a healthy majority had been left alone, if that lasted until the response.
+    /// The time since which the cluster had had a healthy majority and no new fault. `None` unless that lasted until
+    /// the response.
     pub calm_since: Option<Duration>,
-    /// What it wrote with [`Hold::Lazy`] has been saved since.
+    /// Whether the master has since saved the request's [`Hold::Lazy`] writes.
     pub is_saved: bool,
 }
 
 impl Call {
-    /// What a read at a master would know now, without a request.
+    /// An imaginary read at a master at the time `now`, for querying the model without sending a request.
     pub fn look(now: Duration, master: Option<u64>, calm_since: Option<Duration>) -> Call {
         Call {
             id: usize::MAX,
-            asked: now,
-            answered: now,
+            requested_at: now,
+            responded_at: now,
             ended: now,
             outcome: Outcome::Done,
             master: master.or(Some(u64::MAX)),
@@ -114,43 +118,45 @@ impl Call {
         }
     }
 
-    /// The response shows the state of some moment between this time and [`Call::answered`].
+    /// The earliest time whose state the response may show. It is zero if a slave, which may lag behind, may have
+    /// served the request.
     pub fn shows_from(&self) -> Duration {
         if self.master.is_some() {
-            self.asked
+            self.requested_at
         } else {
             Duration::ZERO
         }
     }
 }
 
-/// All that clients have asked and seen.
+/// The reference model: all requests of the clients, and what their responses have shown.
 #[derive(Default)]
 pub(crate) struct Model {
     pub calls: Vec<Call>,
     facts: BTreeMap<Fact, Vec<Write>>,
-    /// By the name of their topic. A message that is sent back has a second entry, under the retry topic.
+    /// The sent messages, by topic name and number. A message that is sent back has a second entry, under the retry
+    /// topic.
     pub messages: BTreeMap<(&'static str, Message), Sent>,
-    /// Each state that a user was given.
+    /// Every state that a request gave to any user. [`Fact::User`] holds an index into this list.
     users: Vec<rights::User>,
     pub deliveries: Vec<Delivery>,
     pub changes: Vec<Change>,
-    /// Each receive, by its call.
+    /// The group and topic of each receive request, by call id.
     pub receives: BTreeMap<usize, Source>,
-    /// The broker that each call was meant for.
+    /// The index of the broker that each request was meant for, by call id.
     pub brokers: BTreeMap<usize, usize>,
-    /// By broker: when its master was last seen to have ended or changed.
+    /// By broker index, when its master was last seen to be down or replaced.
     pub master_lost_at: BTreeMap<usize, Duration>,
     losses: Arc<Losses>,
 }
 
 impl Model {
-    /// Enters a request before it is sent.
+    /// Records a request before it is sent.
     pub fn begin(&mut self, now: Duration) -> Call {
         let call = Call {
             id: self.calls.len(),
-            asked: now,
-            answered: NEVER,
+            requested_at: now,
+            responded_at: NEVER,
             ended: NEVER,
             outcome: Outcome::Unknown,
             master: None,

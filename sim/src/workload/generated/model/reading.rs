@@ -1,4 +1,5 @@
-//! All that one server shows, as rows of tables. Two readings are compared without knowing what a row means.
+//! A [`Reading`] is a snapshot of all state that one server's API shows, as tables of JSON values. Two readings can be
+//! compared without knowing what their entries mean.
 
 use std::collections::BTreeMap;
 
@@ -10,31 +11,32 @@ use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 use crate::world::NodeId;
 
-/// A row is exempt if the outcome of a change to it is unknown. The model judges its facts.
+/// The name of the checker that compares a master's state before and after. An entry is exempt if a change to it has an
+/// unknown outcome; the model's facts cover that entry.
 pub(crate) const UNCHANGED: &str = "a clean restart or a switch-over changes nothing that the API shows";
 
-/// The parts of a row's key are separated by spaces.
+/// The tables of a [`Reading`]. The parts of an entry's key are separated by spaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Table {
     Topics,
-    /// By topic: the log position of its last deletion.
+    /// The log position of each topic's last deletion, by topic.
     Deletions,
-    /// By topic, and by queue or lite topic.
+    /// End offsets, by topic and by queue id or lite topic.
     Ends,
     Groups,
-    /// By group and topic.
+    /// The bans of groups from topics, by group and topic.
     Bans,
-    /// By topic and group.
+    /// The request modes (pull or POP), by topic and group.
     Modes,
-    /// By `TOPIC@GROUP` and queue.
+    /// Committed offsets, by `TOPIC@GROUP` and queue id.
     Offsets,
-    /// By level.
+    /// The offset up to which delayed messages were delivered, by delay level.
     DelayProgress,
-    /// By group, client and topic: the queues.
+    /// The ids of the locked queues, by group, client and topic.
     Locks,
-    /// By client id, of the one group that clients join.
+    /// The members of the one group that clients join, by client id.
     Members,
-    /// Each with its `policies`.
+    /// The users by name, each with its ACL under `policies`.
     Users,
     Settings,
     /// A NameServer's key-value entries.
@@ -46,9 +48,9 @@ pub(crate) type Row = (Table, String);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[expect(clippy::enum_variant_names, reason = "NameServer is its name")]
 pub(crate) enum Server {
-    /// Of this broker, on this machine.
+    /// The master of the broker with this index, on this machine.
     Master(usize, NodeId),
-    /// It runs on a backup of this broker.
+    /// A broker that runs on a restored backup of the broker with this index.
     Restored(usize),
     NameServer(NodeId),
 }
@@ -57,7 +59,7 @@ pub(crate) enum Server {
 pub(crate) struct Reading {
     pub server: Server,
     pub rows: BTreeMap<Row, Value>,
-    /// The broker says that locks may have holders that it does not know.
+    /// Whether the broker reports that its list of queue locks may be incomplete.
     pub lacks_holders: bool,
 }
 
@@ -75,7 +77,7 @@ impl Reading {
         Reading { server, rows: BTreeMap::new(), lacks_holders: false }
     }
 
-    /// Null without such a row.
+    /// Returns the entry of `table` with this key, or JSON null if there is none.
     pub fn get(&self, table: Table, key: &str) -> &Value {
         self.rows.get(&(table, key.to_owned())).unwrap_or(&Value::Null)
     }
@@ -91,11 +93,12 @@ impl Reading {
 }
 
 impl Model {
-    /// A master has stopped in order or has handed over between two readings, while only consumers were at work.
+    /// Checks that a master's state is unchanged across a clean restart or a switch-over. Only consumers may have been
+    /// active between the two readings.
     pub fn saw_hand_over(&self, (first, before): &(Call, Reading), (second, after): &(Call, Reading)) -> Verdict {
         let is_open = |fact: &&Fact| {
             let has_failed = self.writers(fact).last().is_some_and(|(call, _)| call.outcome == Outcome::Unknown);
-            has_failed || self.may_change(fact, first.asked, second.answered)
+            has_failed || self.may_change(fact, first.requested_at, second.responded_at)
         };
         let unsettled = self.facts().filter(is_open);
         let unsettled = Vec::from_iter(unsettled.filter_map(|fact| before.server.row_of(fact)));
@@ -104,15 +107,17 @@ impl Model {
             let new = after.get(*table, key);
             let is_progress = *table == Table::DelayProgress || key.contains(TRANS_CONSUMER_GROUP);
             let is_kept = match table {
-                // A slave takes these only once its own log bears them out, and a new master reads on from there.
+                // A new master may be behind in delays and transactions: a slave adopts that progress only once its own
+                // log covers it.
                 Table::Offsets | Table::DelayProgress if is_progress && before.server != after.server => true,
                 Table::Bans | Table::Modes | Table::Users | Table::Entries => old == new,
                 // A consumer creates its group and its retry topic.
                 Table::Topics | Table::Groups => old == new || old.is_null(),
                 Table::Ends | Table::Offsets | Table::DelayProgress => old.as_u64() <= new.as_u64(),
-                // Each machine has its own.
+                // Settings belong to a machine, so another master's may differ.
                 Table::Settings => old == new || before.server != after.server,
-                // These end with a lease, a connection, and the deleted records.
+                // These may vanish: a lock with its lease, a member with its connection, and a deletion with the
+                // deleted records.
                 Table::Locks | Table::Members | Table::Deletions => true,
             };
             if !is_kept {
@@ -125,7 +130,7 @@ impl Model {
     }
 }
 
-/// Those of an array. Anything else has none.
+/// Iterates over the elements of a JSON array. Any other value yields nothing.
 pub(crate) fn items(array: &Value) -> impl Iterator<Item = &Value> {
     array.as_array().into_iter().flatten()
 }

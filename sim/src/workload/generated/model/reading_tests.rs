@@ -1,4 +1,5 @@
-//! Each rule about readings gets a history that it has to reject, and the nearest one that it has to allow.
+//! Tests the model's rules for snapshots of a server's state. Each rule gets a history that it must reject, and the
+//! nearest one that it must allow.
 
 use serde_json::{json, Value};
 
@@ -24,7 +25,8 @@ fn set(model: &mut Model, fact: Fact, value: i64) -> Call {
     call
 }
 
-/// Messages 0 and 1 are acknowledged at these offsets, and at the log positions 0 and 100.
+/// A model in which messages 0 and 1 were acknowledged at the queue offsets 0 and 1, and at the log positions 0 and
+/// 100.
 fn with_two_messages() -> Model {
     let mut model = Model::default();
     for offset in 0..2 {

@@ -1,4 +1,5 @@
-//! INV-CL-1: what a command for the whole cluster does to the facts of each replica group. One operator runs one at a time.
+//! The model's rules for cluster-wide commands, and their effect on each replica group (INV-CL-1). The commands run one
+//! at a time.
 
 use std::time::Duration;
 
@@ -7,21 +8,22 @@ use super::{exactly, Call, Fact, Hold, Model, Outcome, ABSENT, ANY, PRESENT};
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Edit {
     Put(i32),
-    /// It leaves out a replica group that lacks the row.
+    /// Sets the value only in the replica groups that already have the topic or consumer group.
     Update(i32),
     Delete,
 }
 
 impl Model {
-    /// Enters a call that takes no time, and overlaps no other.
+    /// Records a successful call that takes no time, and overlaps no other.
     pub fn instant(&mut self, now: Duration) -> Call {
-        let now = self.calls.last().map_or(now, |last| now.max(last.asked + Duration::from_nanos(1)));
-        let call = Call { answered: now, ended: now, outcome: Outcome::Done, master: Some(0), ..self.begin(now) };
+        let now = self.calls.last().map_or(now, |last| now.max(last.requested_at + Duration::from_nanos(1)));
+        let call = Call { responded_at: now, ended: now, outcome: Outcome::Done, master: Some(0), ..self.begin(now) };
         self.calls[call.id] = call;
         call
     }
 
-    /// After a command that has failed, a replica group may have its own row, the new one, or that of another group.
+    /// Records a cluster-wide command's effect on one replica group's fact. After a failed command any value is
+    /// allowed: the old one, the new one, or another group's.
     pub fn on_edit(&mut self, now: Duration, fact: Fact, edit: Edit, has_succeeded: bool) {
         let call = self.instant(now);
         let values = match edit {
@@ -33,7 +35,8 @@ impl Model {
         self.write(&call, fact, values, Hold::Saved);
     }
 
-    /// `broker init` copies what the source has, and deletes nothing.
+    /// Records the effect of `broker init` on a fact: it copies the value of `source` if that exists, and deletes
+    /// nothing.
     pub fn on_init(&mut self, now: Duration, fact: Fact, source: &Fact, has_succeeded: bool) {
         let call = self.instant(now);
         let values = match &self.values(source, &call)[..] {

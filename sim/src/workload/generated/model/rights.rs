@@ -1,4 +1,5 @@
-//! What docs/access-control.md says a user may do. It shares no code with the product.
+//! The model of access control, after docs/access-control.md and docs/reference/rights.md. It shares no code with the
+//! product.
 
 use std::collections::BTreeSet;
 
@@ -8,29 +9,29 @@ use super::{exactly, items, Call, Fact, Hold, Model, FACTS};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// An entry of a policy.
+/// One entry of a user's ACL policy: it allows or denies some actions on a resource.
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
     pub is_custom: bool,
     pub resource: &'static str,
     pub actions: &'static [&'static str],
     pub allows: bool,
-    /// The addresses that it is limited to, and whether the client's is among them.
+    /// The source IP range to which the entry is limited, if any, and whether the test client's address is in it.
     pub from: Option<(String, bool)>,
 }
 
-/// One of these actions on a resource.
+/// A right that a request needs: any one of the actions, on the resource.
 pub(crate) type Need = (&'static [&'static str], &'static str);
 
-/// No entry grants this.
+/// The need of a request that only a super user may make. No policy entry grants it.
 pub(crate) const SUPER_USER: Need = (&[], "");
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct User {
     pub name: String,
-    /// The newest first.
+    /// The user's valid secrets, newest first. There are two during a rotation, and none if the user does not exist.
     pub secrets: Vec<String>,
-    /// One that is not valid, or no longer.
+    /// A secret that must be refused: one that was never valid, or was replaced.
     pub wrong_secret: String,
     pub is_disabled: bool,
     pub entries: Vec<Entry>,
@@ -63,7 +64,8 @@ impl Entry {
             && self.from.as_ref().is_none_or(|(_, has_client)| *has_client)
     }
 
-    /// A dead-letter topic is as specific as its group.
+    /// The entry's precedence: custom before default, then exact before the longest prefix. A dead-letter topic ranks
+    /// like its group.
     fn rank(&self) -> (bool, usize) {
         let own = self.resource.len() + if self.resource.starts_with("Group:") { "%DLQ%".len() } else { 0 };
         (self.is_custom, if self.resource.ends_with('*') { own } else { usize::MAX })
@@ -71,7 +73,8 @@ impl Entry {
 }
 
 impl User {
-    /// Whether a request with this secret is served. `None` where the manual does not say.
+    /// Whether a request that is signed with `secret` and needs these rights is allowed. `None` where the manual does
+    /// not say.
     pub fn may(&self, secret: &str, needs: &[Need]) -> Option<bool> {
         let each: Vec<Option<bool>> = needs.iter().map(|need| self.has(*need)).collect();
         let is_refused = self.is_disabled || !self.secrets.iter().any(|it| it == secret) || each.contains(&Some(false));
@@ -89,7 +92,7 @@ impl User {
         (!(is_allowed && is_denied)).then_some(is_allowed)
     }
 
-    /// `None` without an entry.
+    /// Whether the user's policy allows `action` on `resource`. `None` if no entry decides that.
     fn decide(&self, action: &str, resource: &str) -> Option<bool> {
         let own = self.entry(action, resource);
         let Some(group) = resource.strip_prefix("Topic:%DLQ%") else { return own.map(|entry| entry.allows) };
@@ -113,13 +116,14 @@ impl User {
 }
 
 impl Model {
-    /// Enters a change, after which a broker has this user. One without a secret is deleted.
+    /// Records that `call` changes a user at a broker to this state. A user without a secret is a deleted one.
     pub fn write_user(&mut self, call: &Call, broker: usize, user: &User) {
         self.write(call, Fact::User(broker, user.name.clone()), exactly(self.users.len()), Hold::Saved);
         self.users.push(user.clone());
     }
 
-    /// Users and policies are listed by two requests, so each may show another of the possible states.
+    /// Checks a user's listed status and policies against the model. Two requests list them, so each may show a
+    /// different one of the possible states.
     pub(super) fn saw_user(&self, read: &Call, fact: &Fact, row: &Value) -> Verdict {
         let state = |index: i64| self.users.get(usize::try_from(index).ok()?).filter(|user| !user.secrets.is_empty());
         let states = Vec::from_iter(self.values(fact, read).iter().map(|index| state(*index.start())));
@@ -136,13 +140,15 @@ impl Model {
     }
 }
 
-/// What a listed user's entry for exactly this resource decides.
+/// Whether the policy entry for exactly `resource` in a listed user's JSON is an Allow. `None` if there is no such
+/// entry.
 pub(super) fn allows(user: &Value, resource: &str) -> Option<bool> {
     let mut entries = items(&user["policies"]).flat_map(|policy| items(&policy["entries"]));
     entries.find(|entry| entry["resource"] == resource).map(|entry| entry["decision"] == "Allow")
 }
 
-/// One line for each action of each entry, so that order and grouping do not count.
+/// Flattens policies into one line for each action of each entry, so that they compare equal regardless of order and
+/// grouping.
 fn rules(policies: &Value) -> BTreeSet<String> {
     let mut rules = BTreeSet::new();
     for policy in items(policies) {

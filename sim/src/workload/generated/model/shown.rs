@@ -1,4 +1,5 @@
-//! Where a [`Reading`] shows each [`Fact`]. The matches here have no default arm, so a new fact has to say how it is read back.
+//! Compares a [`Reading`], a snapshot of a server's state, with the model's [`Fact`]s. The matches here have no default
+//! arm, so that every new fact has to define how it is read back.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,8 @@ use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
 impl Server {
-    /// `None` if the fact is another server's, or no table has it.
+    /// The table and key under which this server's snapshot shows a fact. `None` if the fact belongs to another server,
+    /// or is in no table.
     pub(super) fn row_of(self, fact: &Fact) -> Option<Row> {
         let in_store = |broker: usize, table, key: String| (self.broker() == Some(broker)).then_some((table, key));
         let in_no_backup =
@@ -48,16 +50,17 @@ impl Server {
                 matches!(self, Server::Master(_, own) if own == *node).then(|| (Table::Settings, SETTING.to_owned()))
             }
             Fact::Entry(node) => (self == Server::NameServer(*node)).then(|| (Table::Entries, ENTRY.to_owned())),
-            // The queues show these.
+            // These facts are in no table. They are checked through the content of the queues.
             Fact::Deletion(_) | Fact::Decision(_) | Fact::Recall(_) | Fact::Record(..) => None,
-            // A receive shows these, and it changes what it reads.
+            // Only a receive would show these facts, and it would change the state that it reads.
             Fact::Reset(..) | Fact::Leases(..) | Fact::Handle(_) | Fact::Subscribed(..) => None,
         }
     }
 }
 
 impl Model {
-    /// A server has shown all that it has. With `has_lost_files`, the facts that only its machine keeps are not judged.
+    /// Checks a snapshot of a server's whole state against the model. With `has_lost_files`, skips the facts that only
+    /// that machine stores.
     pub fn saw_all(&self, read: &Call, reading: &Reading, has_lost_files: bool) -> Verdict {
         let is_lost = |fact: &Fact| has_lost_files && matches!(fact, Fact::Setting(_) | Fact::Entry(_));
         self.facts().filter(|fact| !is_lost(fact)).try_for_each(|fact| self.saw_fact(read, reading, fact))?;
@@ -80,7 +83,7 @@ impl Model {
             Fact::IsDisabled(_) => if_present((row["consumeEnable"] == false).into()),
             Fact::IsBanned(..) => (number(row) > 0).into(),
             Fact::Pops(..) => if_present((row["mode"] == "POP").into()),
-            // The broker moves the offsets of a POP group.
+            // Skip POP groups, whose offsets the broker advances itself.
             Fact::Offset(group, ..) if POPPERS.contains(&group.name) => return Ok(()),
             Fact::Offset(..) | Fact::Entry(_) => number(row),
             Fact::Member(..) => if_present(1),
@@ -112,12 +115,13 @@ impl Model {
         self.saw(read, fact, value)
     }
 
-    /// A lock is listed for as long as its holder trusts it.
+    /// Checks that a queue lock may be missing from the master's list. It must be listed for as long as its holder
+    /// relies on it.
     fn saw_no_lock(&self, read: &Call, claim: &Fact) -> Verdict {
         let calls = |locks: bool| self.writers(claim).filter(move |(_, it)| **it == exactly(locks)).map(|it| it.0);
         let is_trusted = |lock: &Call| {
-            let is_granted = lock.outcome == Outcome::Done && lock.answered < read.shows_from();
-            is_granted && read.answered < lock.asked + LOCK_TRUST && calls(false).all(|it| it.ended < lock.asked)
+            let is_granted = lock.outcome == Outcome::Done && lock.responded_at < read.shows_from();
+            is_granted && read.responded_at < lock.requested_at + LOCK_TRUST && calls(false).all(|it| it.ended < lock.requested_at)
         };
         match calls(true).any(is_trusted) {
             true => Err(Violation::new(LOCKS, format!("{claim:?} holds, and the master does not list it"))),
@@ -144,7 +148,7 @@ impl Model {
     }
 }
 
-/// Settings and attributes have their numbers as text.
+/// Reads a JSON number, or a number in a string as settings and attributes have it. Returns `ABSENT` for anything else.
 fn number(value: &Value) -> i64 {
     value.as_i64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(ABSENT)
 }

@@ -1,25 +1,27 @@
-//! When a group begins: with the first heartbeat that subscribes it to a topic.
+//! The model's rule for where a new consumer group starts: it must get everything sent after its first heartbeat that
+//! subscribes to the topic.
 
 use super::{Call, Fact, Model, Name, Outcome, ABSENT};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// INV-OFF-3. The model judges it at the master that took the heartbeat.
+/// The name of the checker of INV-OFF-3. It applies only at the master that received the heartbeat.
 pub(crate) const BEGUN: &str = "a new group is owed all that is sent after it has subscribed";
 
 impl Model {
-    /// A response has shown the offset of the group that subscribes and never consumes.
+    /// Checks the offset that a response gave for the group that subscribes but never consumes. It must exist, and skip
+    /// no message sent after the subscription.
     pub fn saw_start(&self, read: &Call, topic: Name, queue: u32, offset: i64) -> Verdict {
         let has_begun = |join: &&Call| {
             let is_seen =
-                join.outcome == Outcome::Done && join.master == read.master && join.answered < read.shows_from();
+                join.outcome == Outcome::Done && join.master == read.master && join.responded_at < read.shows_from();
             is_seen
                 && self.is_surely(&Fact::Queues(topic), &(i64::from(queue) + 1..=i64::MAX), join)
-                && !self.may_change(&Fact::Deletion(topic), join.asked, read.answered)
+                && !self.may_change(&Fact::Deletion(topic), join.requested_at, read.responded_at)
         };
         let fact = Fact::Subscription(topic);
         let joins = self.writers(&fact).map(|(join, _)| join);
-        let Some(began) = joins.filter(has_begun).map(|join| join.answered).min() else { return Ok(()) };
+        let Some(began) = joins.filter(has_begun).map(|join| join.responded_at).min() else { return Ok(()) };
         let object = |why: String| {
             Err(Violation::new(
                 BEGUN,
@@ -29,7 +31,7 @@ impl Model {
         if offset == ABSENT {
             return object("it has no offset".to_owned());
         }
-        for (number, sent) in self.sent_to(topic.name).filter(|(_, sent)| began < self.calls[sent.call].asked) {
+        for (number, sent) in self.sent_to(topic.name).filter(|(_, sent)| began < self.calls[sent.call].requested_at) {
             if sent
                 .places
                 .iter()

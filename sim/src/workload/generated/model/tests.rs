@@ -1,4 +1,4 @@
-//! Each rule gets a history that it has to reject, and the nearest one that it has to allow.
+//! Tests the model. Each rule gets a history that it must reject, and the nearest one that it must allow.
 
 mod bounds;
 mod exemptions;
@@ -13,12 +13,12 @@ fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
-/// A request to the one master of a calm cluster, which takes half a second.
+/// Records a request at second `at` that takes half a second, to the only master of a cluster without faults.
 fn call(model: &mut Model, at: u64, outcome: Outcome) -> Call {
-    let answered = seconds(at) + Duration::from_millis(500);
-    let ended = if outcome == Outcome::Unknown { NEVER } else { answered };
+    let responded_at = seconds(at) + Duration::from_millis(500);
+    let ended = if outcome == Outcome::Unknown { NEVER } else { responded_at };
     let begun = model.begin(seconds(at));
-    model.calls[begun.id] = Call { answered, ended, outcome, master: Some(1), calm_since: Some(seconds(0)), ..begun };
+    model.calls[begun.id] = Call { responded_at, ended, outcome, master: Some(1), calm_since: Some(seconds(0)), ..begun };
     model.calls[begun.id]
 }
 
@@ -200,7 +200,8 @@ fn a_lock_is_granted_exactly_if_it_is_free() {
     }
 }
 
-/// A member with name 0 in its set gets the message of this offset, with a lease of 10 s.
+/// Delivers the message at `offset` of lite topic 0 to the member "left", with a lease of 10 s. Returns the checker
+/// that rejects this, if any.
 fn gets_lite(model: &mut Model, at: u64, offset: u64) -> Option<&'static str> {
     let delivery = Delivery {
         call: done(model, at),

@@ -1,4 +1,5 @@
-//! [`read_back`] reads the tables and queue ends of a server. A [`Modelled`] workload does so after each start and election, and at its end.
+//! [`read_back`] takes a snapshot of a server's tables and queue ends. A [`Modelled`] workload compares one with its
+//! model after each restart and election, and at its end.
 
 mod modelled;
 mod recorder;
@@ -18,12 +19,12 @@ use super::rows::servers::NAMESPACE;
 use crate::client::Remote;
 
 const CALL_LIMIT: Duration = Duration::from_secs(4);
-/// Requests in one write. They fit the smallest `inFlightBytesPerSession` that a plan draws.
+/// The most requests pipelined in one write. They fit the smallest `inFlightBytesPerSession` that a plan can have.
 const AT_ONCE: usize = 6;
-/// Codes that say that there is nothing to show.
+/// The response codes that mean an empty result and not an error.
 const NOTHING: [i32; 3] = [response::TOPIC_NOT_EXIST, response::CONSUMER_NOT_ONLINE, response::QUERY_NOT_FOUND];
 
-/// It changes nothing at the server. The error says which request has failed.
+/// Takes a snapshot of a server's state, using only read-only requests. The error says which request failed.
 pub(crate) async fn read_back(remote: &mut Remote, server: Server) -> Result<Reading, String> {
     let mut reading = Reading::new(server);
     if server.broker().is_some() {
@@ -84,7 +85,7 @@ async fn read_tables(remote: &mut Remote, reading: &mut Reading) -> Result<(), S
     Ok(())
 }
 
-/// Of every topic that the reading has, the broker's own too.
+/// Adds the end offsets of all queues and lite topics to `reading`, for every topic in it, including system topics.
 async fn read_ends(remote: &mut Remote, reading: &mut Reading) -> Result<(), String> {
     let mut requests = Vec::new();
     for (topic, config) in reading.table(Table::Topics) {
@@ -128,7 +129,8 @@ fn body<T: DeserializeOwned + Default>(answer: &Command) -> Result<T, String> {
     }
 }
 
-/// Adds the rows of objects that are nested `depth` deep.
+/// Flattens `depth` levels of nested JSON objects into entries of `table`. An entry's key is its path, joined by
+/// spaces.
 fn add(reading: &mut Reading, table: Table, depth: usize, nested: Value) {
     let mut pending = vec![(Vec::new(), nested)];
     while let Some((path, value)) = pending.pop() {

@@ -1,4 +1,4 @@
-//! When the servers of a stage are read back.
+//! Decides when a workload takes snapshots of the servers' state, and compares them with its model.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -21,31 +21,32 @@ use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
 
-/// Soon after an election, before clients overwrite what it may have lost.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// The interval for detecting a new master. It is short, so that the master is read before clients overwrite what it
+/// may have lost.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// A workload that tells a [`Model`] of its requests.
+/// A workload that records its requests in a [`Model`], against which the servers' state can be checked.
 pub(crate) trait Modelled: Sized {
     fn stage(&self) -> &Stage;
 
-    /// Those whose facts it knows.
+    /// The indexes of the brokers whose state the model tracks.
     fn modelled_brokers(&self) -> Range<usize>;
 
-    /// What a read at a broker's master would know now.
+    /// An imaginary read at a broker's master at this moment, for querying the model without sending a request.
     fn look_at(&self, broker: usize) -> Call;
 
     fn with_model<T>(&self, rule: impl FnOnce(&mut Model) -> T) -> T;
 
-    /// Runs `work`, and meanwhile reads back each new master and each NameServer that has restarted.
+    /// Runs `work`, and meanwhile checks the state of each new master and each restarted NameServer against the model.
     async fn watch<T>(&self, work: impl Future<Output = T>) -> T {
-        match select(pin!(work), pin!(read_newcomers(self))).await {
+        match select(pin!(work), pin!(read_new_processes(self))).await {
             Either::Left((result, _)) => result,
             Either::Right((never, _)) => match never {},
         }
     }
 
-    /// Reads back all servers of a cluster that has settled.
+    /// Checks the state of all servers against the model. The cluster must have recovered from its faults.
     async fn read_all_back(&self) -> Verdict {
         for index in 0..servers(self).len() {
             insist(self, || servers(self)[index]).await?;
@@ -53,13 +54,14 @@ pub(crate) trait Modelled: Sized {
         Ok(())
     }
 
-    /// The same for one master.
+    /// Checks the state of one broker's master against the model, and returns the read and the snapshot.
     async fn read_master_back(&self, broker: usize) -> Result<(Call, Reading), Violation> {
         insist(self, || Server::Master(broker, self.stage().present_master(broker))).await
     }
 }
 
-/// A number for the process that is a broker's master now.
+/// A number that identifies a broker's current master process. It changes with each restart and election. `None` if no
+/// master is running.
 pub(crate) fn master_process(stage: &Stage, broker: usize) -> Option<u64> {
     let node = stage.present_master(broker);
     let is_master = stage.plan.failover.is_none() || stage.status(node)?.standing.phase == MemberPhase::Master;
@@ -68,7 +70,8 @@ pub(crate) fn master_process(stage: &Stage, broker: usize) -> Option<u64> {
     (is_master && stage.world.is_alive(node)).then_some(process)
 }
 
-/// The masters, and the NameServers that were given an entry.
+/// The servers to check: the masters, and the NameServers without a lasting fault to which the workload wrote a
+/// key-value entry.
 fn servers(workload: &impl Modelled) -> Vec<Server> {
     let stage = workload.stage();
     let masters = workload.modelled_brokers().map(|broker| Server::Master(broker, stage.present_master(broker)));
@@ -77,7 +80,7 @@ fn servers(workload: &impl Modelled) -> Vec<Server> {
     masters.chain(nameservers.map(Server::NameServer)).collect()
 }
 
-/// `None` while it does not serve.
+/// A number that identifies a server's current process. `None` while the server is not serving.
 fn process(stage: &Stage, server: Server) -> Option<u64> {
     match server {
         Server::Master(broker, node) => master_process(stage, broker)
@@ -87,11 +90,11 @@ fn process(stage: &Stage, server: Server) -> Option<u64> {
     }
 }
 
-async fn read_newcomers(workload: &impl Modelled) -> Infallible {
+async fn read_new_processes(workload: &impl Modelled) -> Infallible {
     let stage = workload.stage();
     let mut known = BTreeMap::from_iter(servers(workload).into_iter().map(|it| (it, process(stage, it))));
     loop {
-        stage.world.sleep(LOOK_EVERY).await;
+        stage.world.sleep(POLL_INTERVAL).await;
         for server in servers(workload) {
             let present = process(stage, server);
             if present.is_none() || known.get(&server) == Some(&present) {
@@ -122,7 +125,8 @@ async fn insist(workload: &impl Modelled, server: impl Fn() -> Server) -> Result
     }
 }
 
-/// All requests of a reading count as one call, which one process has served.
+/// Takes a snapshot of a server's state, and returns all its requests as one call. Fails if the process or its role
+/// changed meanwhile.
 async fn read(workload: &impl Modelled, server: Server) -> Result<(Call, Reading), String> {
     let stage = workload.stage();
     let address = match server {
@@ -138,7 +142,7 @@ async fn read(workload: &impl Modelled, server: Server) -> Result<(Call, Reading
         return Err("its process or its role has changed".to_owned());
     }
     let calm_since = first.calm_since.filter(|_| first.calm_since == last.calm_since);
-    Ok((Call { asked: first.asked, calm_since, ..last }, reading))
+    Ok((Call { requested_at: first.requested_at, calm_since, ..last }, reading))
 }
 
 fn judge(workload: &impl Modelled, call: &Call, reading: &Reading) -> Verdict {

@@ -1,4 +1,5 @@
-//! The model of a workload that makes its requests itself, without the rows of the generated one.
+//! A [`Recorder`] gives the reference model to workloads other than the generated one, which build their requests
+//! themselves.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -23,19 +24,19 @@ impl Recorder {
         self.model.into_inner()
     }
 
-    /// Enters a request to a broker's master before it is sent.
+    /// Records a request to a broker's master in the model, before it is sent.
     pub fn begin(&self, broker: usize) -> Call {
         let call = self.with_model(|model| model.begin(self.stage.world.now()));
         self.with_model(|model| model.brokers.insert(call.id, broker));
         Call { master: master_process(&self.stage, broker), calm_since: self.look_at(broker).calm_since, ..call }
     }
 
-    /// Enters its outcome. Unless it has succeeded, it may take effect at any later time.
+    /// Records the outcome of the request `begun`. A request that did not succeed may take effect at any later time.
     pub fn end(&self, broker: usize, begun: Call, has_succeeded: bool) -> Call {
-        let answered = self.stage.world.now();
+        let responded_at = self.stage.world.now();
         let call = Call {
-            answered,
-            ended: if has_succeeded { answered } else { NEVER },
+            responded_at,
+            ended: if has_succeeded { responded_at } else { NEVER },
             outcome: if has_succeeded { Outcome::Done } else { Outcome::Unknown },
             master: begun.master.filter(|_| begun.master == master_process(&self.stage, broker)),
             ..begun

@@ -1,4 +1,4 @@
-//! The operations of `admin/`, by their command lines. They have the rules of the requests that they stand for.
+//! The steps that run CLI commands (`src/admin/`). The model checks each by the rules of the requests that it makes.
 
 use metaq::proto::body::permission::{READ, WRITE};
 use serde_json::Value;
@@ -9,7 +9,7 @@ use super::super::model::{exactly, Call, Fact, Hold, Kind, Name, Outcome, Place,
 use super::super::{HEALTH_IS_TRUE, QUEUES};
 use super::reading::{self, saw_lookup};
 use super::sending::{self, key_of, DEAD_LETTERS};
-use super::servers::{is_damaged, setting_value, SETTING, SETTING_BASE};
+use super::servers::{may_have_lost_files, setting_value, SETTING, SETTING_BASE};
 use super::{groups, offsets, topics, GROUPS, POPPERS, PULLERS};
 use crate::checkers::Violation;
 use crate::history::Message;
@@ -24,12 +24,13 @@ fn number(value: &Value) -> i64 {
     value.as_i64().unwrap_or(ABSENT)
 }
 
-/// A message of a result, by its key.
+/// The number of the message in one entry of a command's output, parsed from the message's key.
 fn message_of(row: &Value) -> Option<Message> {
     row["key"].as_str()?.strip_prefix('K')?.parse().ok()
 }
 
-/// Commands find a topic by its route, and read only queues that can be read.
+/// The preconditions of a command that reads the step's topic. Commands find a topic by its route, and read only
+/// readable queues.
 fn of_readable(c: &Client) -> Intent {
     Intent::new().needs_readable(c.topic, Name { name: "nobody", ..c.topic })
 }
@@ -46,10 +47,11 @@ pub async fn change_topic(c: &mut Client) -> Taken {
             c.command(puts.needs_topic(topic), "topic update", &words).await.map(drop)
         }
         _ => {
-            // A definition removes no queue.
+            // `cluster apply` never removes queues, so request the maximum number.
             let text = format!(r#"{{"topics":[{{"name":"{name}","queues":{QUEUES},"perm":"rw"}}]}}"#);
             let (call, changes) = c.command(topics::puts(topic, QUEUES, READ | WRITE), "cluster apply", &text).await?;
-            // With nothing to change it saves nothing, so an earlier change that failed can still be lost.
+            // If the command changed nothing it also saved nothing, so the same value from an earlier failed change can
+            // still be lost.
             if rows(&changes).next().is_none() {
                 c.model(|model| model.calls[call.id].outcome = Outcome::Unknown);
             }
@@ -58,7 +60,7 @@ pub async fn change_topic(c: &mut Client) -> Taken {
     }
 }
 
-/// It deletes the topic at every broker that the NameServers know.
+/// Runs `metaq topic delete`, which deletes the topic at every broker that the NameServers know.
 pub async fn delete_topic(c: &mut Client) -> Taken {
     let brokers = c.run.stage.members.len();
     let all = (0..brokers).map(|broker| Name { broker, ..c.topic });
@@ -116,7 +118,8 @@ pub async fn move_group(c: &mut Client) -> Taken {
     Ok(())
 }
 
-/// It fails for a group that has no offsets in the topic, or whose members subscribe to it.
+/// Runs `metaq group forget`. It may fail: it refuses a group that has no offsets in the topic, or whose members
+/// subscribe to it.
 pub async fn forget(c: &mut Client) -> Taken {
     let topic = c.topic.name;
     let group = c.group(&PULLERS);
@@ -124,7 +127,7 @@ pub async fn forget(c: &mut Client) -> Taken {
         .run
         .brokers()
         .flat_map(|broker| (0..QUEUES).map(move |queue| Fact::Offset(Name { broker, ..group }, topic, queue)));
-    // Without failover, a master that restarts takes back what a slave still has.
+    // Without failover, a restarted master may restore the forgotten offsets from a slave that still has them.
     let plan = &c.run.stage.plan;
     let hold = if plan.failover.is_none() && plan.slaves > 0 { Hold::Lazy } else { Hold::Saved };
     let intent =
@@ -168,40 +171,40 @@ pub async fn tail(c: &mut Client) -> Taken {
     let topic = c.topic;
     let (call, result) = c.command(of_readable(c), "tail", &format!("{} --from begin", topic.name)).await?;
     let seen = saw_messages(c, &call, topic.name, &result)?;
-    // Every topic has its first queue, whatever the route says of the others.
+    // Require only the messages of queue 0, which every route has. A stale route may lack the other queues.
     let in_first = |places: &[Place]| places.iter().any(|place| place.queue == 0 && place.broker == topic.broker);
     let lacking = c.model(|model| {
-        model.owed(topic, &call).find(|(it, sent)| in_first(&sent.places) && !seen.contains(it)).map(|it| it.0)
+        model.required(topic, &call).find(|(it, sent)| in_first(&sent.places) && !seen.contains(it)).map(|it| it.0)
     });
     lacking.map_or(Ok(()), |it| Err(Violation::new(KEPT, format!("`metaq tail` lacks #{it} of {topic:?}")).into()))
 }
 
 pub async fn find(c: &mut Client) -> Taken {
-    let Some((wanted, _)) = sending::choose(c, |_, sent| sent.kind == Kind::Plain) else { return Ok(()) };
-    let words = format!("{} --key {}", c.topic.name, key_of(wanted));
+    let Some((target, _)) = sending::choose(c, |_, sent| sent.kind == Kind::Plain) else { return Ok(()) };
+    let words = format!("{} --key {}", c.topic.name, key_of(target));
     let look = c.look();
-    let is_owed = c.model(|model| model.owed(c.topic, &look).any(|(owed, _)| owed == wanted));
-    let (call, found) = c.command(of_readable(c).may_fail(!is_owed), "message find", &words).await?;
-    let is_found = rows(&found).any(|row| message_of(row) == Some(wanted));
-    saw_lookup(c, &call, wanted, is_found)
+    let is_required = c.model(|model| model.required(c.topic, &look).any(|(required, _)| required == target));
+    let (call, found) = c.command(of_readable(c).may_fail(!is_required), "message find", &words).await?;
+    let is_found = rows(&found).any(|row| message_of(row) == Some(target));
+    saw_lookup(c, &call, target, is_found)
 }
 
 pub async fn explain(c: &mut Client) -> Taken {
     let topic = c.topic;
-    let Some((wanted, sent)) = sending::choose(c, |_, sent| sent.broker.is_some()) else { return Ok(()) };
+    let Some((target, sent)) = sending::choose(c, |_, sent| sent.broker.is_some()) else { return Ok(()) };
     let look = c.look();
-    let is_owed = c.model(|model| model.must_show(topic, wanted, &sent, &look));
-    let words = format!("{} --key {}", topic.name, key_of(wanted));
-    let (call, found) = c.command(of_readable(c).may_fail(!is_owed), "message explain", &words).await?;
+    let is_required = c.model(|model| model.must_show(topic, target, &sent, &look));
+    let words = format!("{} --key {}", topic.name, key_of(target));
+    let (call, found) = c.command(of_readable(c).may_fail(!is_required), "message explain", &words).await?;
     for row in rows(&found) {
         let state = row["state"].as_str().unwrap_or_default();
         if state != "stored" {
-            c.model(|model| model.saw_state(&call, topic, wanted, &sent, state))?;
+            c.model(|model| model.saw_state(&call, topic, target, &sent, state))?;
             continue;
         }
         let place =
             Place { broker: topic.broker, queue: number(&row["queue"]) as u32, offset: number(&row["offset"]) as u64 };
-        c.model(|model| model.saw_message(&call, topic.name, wanted, place))?;
+        c.model(|model| model.saw_message(&call, topic.name, target, place))?;
         for reader in rows(&row["groups"]) {
             let Some(name) = PULLERS.into_iter().find(|name| reader["group"] == *name) else { continue };
             let offset = place.offset as i64;
@@ -227,12 +230,12 @@ pub async fn decide(c: &mut Client) -> Taken {
     Ok(c.model(|model| model.saw_decision(it))?)
 }
 
-/// Each dead letter is listed as open, as redriven or as discarded.
+/// Redrives, discards or lists a group's dead letters. The listings must show each one as open, redriven or discarded.
 pub async fn dead_letters(c: &mut Client) -> Taken {
     let (group, name) = DEAD_LETTERS;
     let topic = Name { name, ..c.topic };
     let look = c.look();
-    if c.model(|model| model.owed(topic, &look).next().is_none()) {
+    if c.model(|model| model.required(topic, &look).next().is_none()) {
         return Ok(());
     }
     let undrained = || Intent::new().assumes(Fact::IsDrained(topic.broker), ABSENT..=0);
@@ -240,12 +243,12 @@ pub async fn dead_letters(c: &mut Client) -> Taken {
         0 => c.command(undrained(), "dlq redrive", group).await.map(drop),
         1 => c.command(undrained(), "dlq discard", group).await.map(drop),
         _ => {
-            // A letter that is discarded meanwhile is in the second list.
+            // List the discarded letters last, so that one that is discarded between the two commands is not missed.
             let (call, kept) = c.command(Intent::new(), "dlq show", &format!("{group} --max 500")).await?;
             let words = format!("{group} --max 500 --state discarded");
             let (later, discarded) = c.command(Intent::new(), "dlq show", &words).await?;
             let seen = [saw_messages(c, &call, name, &kept)?, saw_messages(c, &later, name, &discarded)?].concat();
-            let lacking = c.model(|model| model.owed(topic, &call).map(|(it, _)| it).find(|it| !seen.contains(it)));
+            let lacking = c.model(|model| model.required(topic, &call).map(|(it, _)| it).find(|it| !seen.contains(it)));
             lacking.map_or(Ok(()), |it| Err(Violation::new(KEPT, format!("`metaq dlq show` lacks #{it}")).into()))
         }
     }
@@ -256,7 +259,7 @@ pub async fn configure(c: &mut Client) -> Taken {
     let master = c.run.stage.present_master(c.topic.broker);
     if c.dice.chance(500) {
         let value = c.dice.below(100) as i64;
-        // With failover it changes every member.
+        // With failover, the command also changes the setting at the other members of the replica group.
         let members = c.run.stage.members[c.topic.broker].iter();
         let intent = members.fold(Intent::new(), |intent, node| intent.may_set(Fact::Setting(*node), exactly(value)));
         let intent = intent.sets(Fact::Setting(master), value).may_fail(!c.run.stage.plan.lasting.is_empty());
@@ -265,7 +268,7 @@ pub async fn configure(c: &mut Client) -> Taken {
     }
     let (call, settings) = c.command_with(Intent::new(), "cluster config", &[&broker, "--key", SETTING]).await?;
     let value = setting_value(rows(&settings).find(|row| row["key"] == SETTING).and_then(|row| row["value"].as_str()));
-    match is_damaged(c, master) || call.master.is_none() {
+    match may_have_lost_files(c, master) || call.master.is_none() {
         true => Ok(()),
         false => Ok(c.model(|model| model.saw(&call, &Fact::Setting(master), value))?),
     }
@@ -284,7 +287,8 @@ pub async fn grant(c: &mut Client) -> Taken {
     c.command(Intent::new().sets(Fact::Right(topic), allows), "acl create", &words).await.map(drop)
 }
 
-/// A cluster in which nothing is broken comes to be healthy, and one with a broken member does not say that all is well.
+/// Runs `metaq cluster health`. Without lasting faults no check may keep failing, and with a dead server not all may be
+/// ok.
 pub async fn health(c: &mut Client) -> Taken {
     let (call, findings) = c.command_with(Intent::new(), "cluster health", &[]).await?;
     let stage = &c.run.stage;
@@ -299,14 +303,15 @@ pub async fn health(c: &mut Client) -> Taken {
         None if rows(&findings).all(|row| row["state"] == "ok") => return works_at_once(c, &call).await,
         _ => return Ok(()),
     };
-    Err(Stop::Failed { what, patience: Some(c.run.route_patience()) })
+    Err(Stop::Failed { what, retry_for: Some(c.run.route_timeout()) })
 }
 
-/// INV-OP-4: unless a fault has come since `health`, a valid send and a valid pull succeed at their first try.
+/// Checks INV-OP-4: unless a fault has occurred since the command `health`, a valid send and a valid pull succeed at
+/// the first attempt.
 async fn works_at_once(c: &mut Client, health: &Call) -> Taken {
     for outcome in [sending::send(c).await, reading::pull(c).await] {
         match outcome {
-            Err(Stop::Failed { what, patience: Some(_) }) if c.run.calm_since() == health.calm_since => {
+            Err(Stop::Failed { what, retry_for: Some(_) }) if c.run.calm_since() == health.calm_since => {
                 return Err(Violation::new(HEALTH_IS_TRUE, format!("after `healthy`, {what}")).into());
             }
             Err(broken @ Stop::Broken(_)) => return Err(broken),
@@ -316,8 +321,8 @@ async fn works_at_once(c: &mut Client, health: &Call) -> Taken {
     Ok(())
 }
 
-/// Commands that change nothing, and of which only the success is judged. `{t}`, `{g}` and `{b}` stand for a topic, a group and
-/// a broker.
+/// Read-only commands with their arguments, of which only the success is checked. `{t}`, `{g}` and `{b}` are replaced
+/// by a topic, a group and a broker.
 const REPORTS: [(&str, &str); 20] = [
     ("topic list", ""),
     ("topic stats", "{t}"),

@@ -1,4 +1,4 @@
-//! The settings of consumer groups.
+//! The steps that create, change, delete and read consumer groups.
 
 use metaq::proto::body::{to_vec, SubscriptionGroupConfig, SubscriptionGroupWrapper};
 use metaq::proto::remoting::{request, Command};
@@ -79,7 +79,7 @@ fn saw_group(c: &Client, call: &Call, group: Name, seen: Option<&SubscriptionGro
     })
 }
 
-/// `None` only asks.
+/// Bans a group from the step's topic or lifts the ban, and checks the response. With `None`, only reads the ban.
 pub async fn set_ban(c: &mut Client, group: Name, is_banned: Option<bool>) -> Taken {
     let fact = Fact::IsBanned(group, c.topic.name);
     let mut request =
@@ -100,7 +100,8 @@ pub async fn ban(c: &mut Client) -> Taken {
     set_ban(c, group, is_banned).await
 }
 
-/// The mode tells only clients that ask for their queues how to consume.
+/// Sets or reads a group's request mode (pull or POP), or queries its assignment. The mode affects only clients that
+/// query their assignment.
 pub async fn mode(c: &mut Client) -> Taken {
     let topic = c.topic;
     let group = c.group(&PULLERS);

@@ -1,4 +1,5 @@
-//! The client library, which goes by routes: a producer that has just started, and push consumers that stay.
+//! The steps that use the client library, which finds brokers by their routes: short-lived producers, and push
+//! consumers that run until the end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use metaq::client::{self, Action, ConsumeFrom, Durability, OrderlyAction, PushCo
 
 use super::super::client::{Client, Taken};
 use super::super::model::{exactly, tag_of, Call, Fact, Kind, Name, Outcome, Place, Sent, NEVER};
-use super::super::{Run, LOOK_EVERY, QUEUES, TOPICS};
+use super::super::{Run, POLL_INTERVAL, QUEUES, TOPICS};
 use super::sending::{key_of, needs_any_broker};
 use super::topics;
 use crate::client::body_of;
@@ -18,32 +19,35 @@ use crate::plan::broker_name;
 use crate::scenarios::Verdict;
 use crate::world::NodeId;
 
-/// It counts from when the consumer has all queues, and only in a topic that no client has changed since its start.
-/// With a spare broker, the topic must never have refused reads. A message at the offset of a lost one is exempt.
-const OWED: &str = "a push consumer gets every message that is sent while it runs";
+/// The name of the checker of push consumers. It covers messages sent after the consumer has all queues, in topics that
+/// no client has changed since the consumer started. With a spare broker, the topic must never have refused reads. A
+/// message that reuses the offset of a lost one is exempt.
+const DELIVERED: &str = "a push consumer gets every message that is sent while it runs";
 
-/// The library gives no attempt up sooner.
+/// The library's shortest timeout for a send attempt. A send that completes sooner was not retried after a timeout.
 const ONE_ATTEMPT: Duration = Duration::from_millis(500);
 const SUBSCRIBERS_MAX: usize = 3;
-/// A consumer has chosen its offset in a queue so long after it took that queue.
+/// The time within which a consumer chooses its starting offset after it is assigned a queue.
 const STARTED: Duration = Duration::from_secs(1);
-/// A route, a rebalance, a lock of a lost master, and a long poll.
+/// The timeout for a push consumer to get its messages. It covers a route update, a rebalance, the expiry of a lost
+/// master's lock, and a long poll.
 const DELIVERY: Duration = Duration::from_secs(120);
 
 /// A push consumer of all topics, alone in its group.
 pub(in super::super) struct Subscriber {
     pub group: String,
-    /// Its machine, and the life of its process.
+    /// The consumer's machine, and the incarnation of its process.
     process: (NodeId, u64),
     started: Duration,
-    /// By topic: from when on it has had all queues.
+    /// By topic, the time from which the consumer has had all queues.
     since: BTreeMap<&'static str, Duration>,
     got: BTreeSet<Message>,
 }
 
 pub async fn produce(c: &mut Client) -> Taken {
     let topic = c.topic;
-    // Without a route it would create the topic at the spare broker, of which consumers learn too late.
+    // Skip the step during faults: without a route the producer would create the topic at the spare broker, which
+    // consumers notice too late.
     if c.run.script.has_spare && c.run.calm_since().is_none() {
         return Ok(());
     }
@@ -67,10 +71,10 @@ pub async fn produce(c: &mut Client) -> Taken {
         "the library's send ends with {:?}",
         sent.as_ref().map(|sent| sent.durability).map_err(ToString::to_string)
     );
-    // An attempt that it has given up may be stored too, or still be on its way.
-    let is_first_attempt = c.now() < pending.call.asked + ONE_ATTEMPT;
-    let has_ended = is_done && is_first_attempt && c.run.calm_since().is_some_and(|since| since <= pending.call.asked);
-    let call = c.end(pending, outcome, (has_ended, false), (what, c.run.route_patience()))?;
+    // An attempt that the library abandoned may be stored too, or still be in flight.
+    let is_first_attempt = c.now() < pending.call.requested_at + ONE_ATTEMPT;
+    let has_ended = is_done && is_first_attempt && c.run.calm_since().is_some_and(|since| since <= pending.call.requested_at);
+    let call = c.end(pending, outcome, (has_ended, false), (what, c.run.route_timeout()))?;
 
     let sent = sent.expect("it is done");
     let place = place_of(&c.run, &sent.queue, sent.offset);
@@ -78,7 +82,7 @@ pub async fn produce(c: &mut Client) -> Taken {
     if has_ended {
         all.iter().for_each(|topic| topics::settle_creation(c, &call, *topic, false));
     }
-    // The broker that took it may be another one than the step's.
+    // The library may have chosen another broker than the step's, so the serving master is unknown.
     let call = Call { master: None, ..call };
     c.model(|model| {
         model.saw_message(&call, topic.name, number, place)?;
@@ -133,7 +137,7 @@ impl Run {
                 None => consumer = self.start(&library, index, style).await,
                 Some(consumer) => self.note_queues(index, consumer),
             }
-            world.sleep(2 * LOOK_EVERY).await;
+            world.sleep(2 * POLL_INTERVAL).await;
         }
         library.close().await;
     }
@@ -185,14 +189,14 @@ impl Run {
                     && shared.model.is_surely(&Fact::Queues(Name { broker, name }), &exactly(own), &look)
             });
             if has_all {
-                shared.subscribers[index].since.entry(name).or_insert(look.asked + STARTED);
+                shared.subscribers[index].since.entry(name).or_insert(look.requested_at + STARTED);
             }
         }
     }
 
-    /// Waits until every subscriber has what it is owed.
+    /// Waits until every running push consumer has received all messages that it must get.
     pub(in super::super) async fn subscribers_get_all(&self) -> Verdict {
-        self.stage.wait(DELIVERY, OWED, || self.lacking().map_or(Ok(()), Err)).await
+        self.stage.wait(DELIVERY, DELIVERED, || self.lacking().map_or(Ok(()), Err)).await
     }
 
     fn lacking(&self) -> Option<String> {
@@ -214,8 +218,8 @@ impl Run {
                     continue;
                 }
                 for (number, sent) in model.sent_to(name).filter(|(number, _)| !subscriber.got.contains(number)) {
-                    let is_owed = model.must_show(at(sent.broker.unwrap_or(0)), number, sent, &look);
-                    if is_owed && !passed.contains(&number) && model.calls[sent.call].asked >= *since {
+                    let is_required = model.must_show(at(sent.broker.unwrap_or(0)), number, sent, &look);
+                    if is_required && !passed.contains(&number) && model.calls[sent.call].requested_at >= *since {
                         return Some(format!("the group {} lacks #{number} of {name}", subscriber.group));
                     }
                 }

@@ -1,4 +1,4 @@
-//! Clients join and leave a group, hang up, and lock queues.
+//! The steps in which clients join and leave a group, disconnect, and lock queues.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,10 +18,10 @@ use crate::plan::broker_name;
 
 pub const MEMBERS: &str = "members";
 pub const LOCKERS: &str = "lockers";
-/// The group of gRPC's clients that only come and go.
+/// The group of the gRPC clients that only connect and disconnect, and never receive.
 pub const VISITORS: &str = "visitors";
-/// A broker has noticed a closed connection after so long.
-const NOTICED: Duration = Duration::from_millis(300);
+/// The time within which a broker notices a closed connection.
+const DISCONNECT_DELAY: Duration = Duration::from_millis(300);
 
 pub async fn join(c: &mut Client) -> Taken {
     let id = c.session_id();
@@ -33,7 +33,7 @@ pub async fn join(c: &mut Client) -> Taken {
 
 pub async fn leave(c: &mut Client) -> Taken {
     if c.dice.chance(500) {
-        return hang_up(c).await;
+        return disconnect(c).await;
     }
     let id = c.session_id();
     let fact = Fact::Member(c.topic.broker, id.clone());
@@ -41,24 +41,24 @@ pub async fn leave(c: &mut Client) -> Taken {
     c.ask(intent, requests::unregister(&id, None, Some(MEMBERS))).await.map(drop)
 }
 
-async fn hang_up(c: &mut Client) -> Taken {
-    let Some(id) = c.hang_up() else { return Ok(()) };
+async fn disconnect(c: &mut Client) -> Taken {
+    let Some(id) = c.disconnect() else { return Ok(()) };
     let fact = Fact::Member(c.topic.broker, id);
-    // A connection from the time of faults may be gone without the broker's knowledge.
+    // The broker may not notice the close of a connection that was in use during the faults.
     let is_noticed = c.model(|model| model.writers(&fact).all(|(call, _)| call.calm_since.is_some()));
     let hold = if is_noticed { Hold::Connected } else { Hold::Perhaps };
     let master = c.run.stage.present_master(c.topic.broker);
     let pending = c.begin(Intent::new().writes(fact, exactly(ABSENT), hold), Some(master));
-    c.sleep(NOTICED).await;
+    c.sleep(DISCONNECT_DELAY).await;
     c.end(pending, Outcome::Done, (is_noticed, false), ("hanging up".to_owned(), RECOVERY)).map(drop)
 }
 
 impl Client {
-    /// Closes its sessions.
+    /// Closes the connections over which this client has joined groups, at all brokers.
     pub async fn leave_all(&mut self) {
         for broker in self.run.brokers() {
             self.topic.broker = broker;
-            let _ = hang_up(self).await;
+            let _ = disconnect(self).await;
         }
     }
 }
@@ -71,7 +71,7 @@ pub async fn list_members(c: &mut Client) -> Taken {
     let mut listed =
         BTreeSet::from_iter(connections.into_iter().flat_map(|it| it.connection_set).map(|it| it.client_id));
     if !listed.is_empty() && c.dice.chance(500) {
-        // It fails if the last member has just left.
+        // This second request may fail, if the last member has just left.
         let (second, answer) = c.ask(Intent::new().may_fail(true), requests::members(MEMBERS)).await?;
         listed = serde_json::from_value(json(&answer)?["consumerIdList"].take()).unwrap_or_default();
         call = second;
@@ -95,10 +95,10 @@ pub async fn lock(c: &mut Client) -> Taken {
     let (call, answer) = c.ask(Intent::new().to(To::AnyMember).sets(fact.clone(), true), request).await?;
     let is_granted = !body::<LockBatchResponseBody>(&answer)?.lock_ok_mq_set.is_empty();
     c.model(|model| {
-        // A second copy of the request may still be granted.
+        // A refusal is final only if the network cannot have duplicated the request. A duplicate may still be granted.
         if !is_granted {
             model.calls[call.id].outcome =
-                if call.ended == call.answered { Outcome::Refused } else { Outcome::Unknown };
+                if call.ended == call.responded_at { Outcome::Refused } else { Outcome::Unknown };
         }
         Ok(model.saw_lock(&call, (topic, queue), &id, is_granted)?)
     })
@@ -110,13 +110,14 @@ pub async fn unlock(c: &mut Client) -> Taken {
     let id = c.id();
     let request = requests::unlock(LOCKERS, &id, [requests::queue(&broker_name(topic.broker), topic.name, queue)]);
     let fact = Fact::Claim(topic, queue, id);
-    // An unlock counts only if its connection is no older than that of the lock.
+    // With failover the unlock may be ignored, because it takes effect only if its connection is no older than that of
+    // the lock.
     let is_simple = c.run.stage.plan.failover.is_none();
     let hold = if is_simple { Hold::Connected } else { Hold::Perhaps };
     c.ask(Intent::new().writes(fact, exactly(false), hold), request).await.map(drop)
 }
 
-/// What a gRPC client does beside sending and receiving.
+/// Makes one of a gRPC client's other calls: a heartbeat, its settings, an assignment query, or its termination.
 pub async fn visit_grpc(c: &mut Client) -> Taken {
     let topic = c.topic;
     let group = Name { name: VISITORS, ..topic };

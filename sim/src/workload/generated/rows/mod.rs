@@ -1,4 +1,5 @@
-//! The operations. Each makes its request with an [`Intent`](super::intent::Intent), and shows the response to the model.
+//! The operations that steps run. Each describes its request with an [`Intent`](super::intent::Intent), and checks the
+//! response against the model.
 
 pub(super) mod commands;
 pub(super) mod groups;
@@ -22,11 +23,11 @@ use crate::checkers::Violation;
 
 /// Groups that pull and commit.
 pub(super) const PULLERS: [&str; 2] = ["pullers", "copiers"];
-/// Groups that receive by POP. The last one does so in order.
+/// The groups that receive by POP. The last one is a FIFO group.
 pub(super) const POPPERS: [&str; 3] = ["poppers", "helpers", "fifo-poppers"];
 pub(super) const GROUPS: [&str; 5] = [PULLERS[0], PULLERS[1], POPPERS[0], POPPERS[1], POPPERS[2]];
 
-/// A field of a response; `ABSENT` without it.
+/// Parses a numeric header field of a response. Returns `ABSENT` if the field is missing.
 fn number(answer: &Command, field: &str) -> i64 {
     answer.ext(field).and_then(|text| text.parse().ok()).unwrap_or(ABSENT)
 }
@@ -35,7 +36,7 @@ fn body<T: DeserializeOwned>(answer: &Command) -> Result<T, Violation> {
     from_slice(&answer.body).map_err(|error| Violation::new(FACTS, format!("a response cannot be read: {error}")))
 }
 
-/// The body of a response that has no type in the library's API.
+/// Parses a response's body as untyped JSON, for bodies that have no type in the library's API.
 fn json(answer: &Command) -> Result<serde_json::Value, Violation> {
     serde_json::from_slice(&answer.body)
         .map_err(|error| Violation::new(FACTS, format!("a response is no JSON: {error}")))

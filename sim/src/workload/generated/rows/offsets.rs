@@ -1,4 +1,4 @@
-//! Consumer offsets are committed, read, reset and cloned.
+//! The steps that commit, read, reset and clone consumer offsets.
 
 use metaq::proto::body::{ConsumerOffsetSerializeWrapper, ResetOffsetBody};
 use metaq::proto::remoting::{request, response, Command};
@@ -13,7 +13,7 @@ use super::{body, number, GROUPS, PULLERS};
 use crate::checkers::Violation;
 use crate::kit::requests::{self, Pull};
 
-/// No queue of a run gets so long.
+/// An offset beyond the end of every queue of a run. A commit of it must be refused.
 const BEYOND: u64 = 5_000;
 
 pub async fn commit(c: &mut Client) -> Taken {
@@ -30,7 +30,8 @@ pub async fn commit(c: &mut Client) -> Taken {
     let intent = Intent::new().needs_topic(topic).assumes_queue(topic, queue).assumes_group(group);
     let intent = intent.writes(fact.clone(), exactly(offset), Hold::Lazy);
     let (call, answer) = c.ask(intent, requests::commit(group.name, topic.name, queue, offset)).await?;
-    // After a reset, commits count again once the group has pulled from there (INV-ORD-3).
+    // A remark means that the commit may be ignored: after a reset, commits take effect only once the group has pulled
+    // from the new offset (INV-ORD-3).
     if answer.remark.is_some() {
         c.model(|model| model.write(&call, fact, exactly(offset), Hold::Perhaps));
     }
@@ -72,7 +73,7 @@ async fn read_all_offsets(c: &mut Client) -> Taken {
     Ok(())
 }
 
-/// A round of a pulling consumer: it asks for its offset, and pulls from there with a commit.
+/// Acts as a pull consumer once: queries the committed offset, then pulls from there with a commit in the request.
 pub async fn consume(c: &mut Client) -> Taken {
     let topic = c.topic;
     let group = c.group(&PULLERS);
@@ -82,14 +83,15 @@ pub async fn consume(c: &mut Client) -> Taken {
     let intent = Intent::new().needs_readable(topic, group).assumes_queue(topic, queue).may_set(fact.clone(), PRESENT);
     let pull = Pull { commit: Some(from), ..Pull::new(group.name, topic.name, queue, from) };
     let (call, _, next) = pull_with(c, intent, pull).await?;
-    // A pull outside of its queue may have made the broker correct the offset.
+    // Narrow the write to `from` only if the pull was in range. Otherwise the broker may have corrected the offset.
     if next.is_some() {
         c.model(|model| model.write(&call, fact, exactly(from), Hold::Perhaps));
     }
     Ok(())
 }
 
-/// What a reset of these queues does, before its response tells the offsets.
+/// The preconditions and possible effects of an offset reset of these queues, before its response gives the new
+/// offsets.
 pub fn resets(topic: Name, group: Name, queues: std::ops::Range<u32>) -> Intent {
     let intent = Intent::new().needs_topic(topic).assumes_group(group);
     let intent = intent.may_set(Fact::Reset(group, topic.name), ANY).may_set(Fact::Leases(group, topic.name), ANY);
@@ -100,7 +102,7 @@ pub async fn reset(c: &mut Client) -> Taken {
     let topic = c.topic;
     let group = c.group(&GROUPS);
     let (queue, offset) = somewhere(c);
-    // Without a target, it goes to the end.
+    // `target` is the expected new offset, or `None` for a reset to the end of the queue.
     let (request, queues, target) = match c.dice.below(3) {
         0 => (requests::reset(group.name, topic.name, queue as i32, Some(offset), 0), queue..queue + 1, Some(offset)),
         1 => (requests::reset(group.name, topic.name, -1, None, 0), 0..QUEUES, Some(0)),
@@ -127,7 +129,8 @@ pub async fn reset(c: &mut Client) -> Taken {
     Ok(())
 }
 
-/// The source and the destination of a clone, and what it does before that is known.
+/// Picks the source and the destination group for cloning offsets. Also returns the request's intent, which allows any
+/// new offsets until [`settle_clone`] narrows them.
 pub fn clones(c: &mut Client) -> (Name, Name, Intent) {
     let topic = c.topic;
     let source = c.group(&PULLERS);
@@ -136,7 +139,7 @@ pub fn clones(c: &mut Client) -> (Name, Name, Intent) {
     (source, to, (0..QUEUES).fold(intent, |intent, queue| intent.may_set(Fact::Offset(to, topic.name, queue), PRESENT)))
 }
 
-/// The destination has what the source had, where that had an offset.
+/// Records the result of cloning offsets: group `to` has the offset of `source` in each queue where `source` had one.
 pub fn settle_clone(c: &Client, call: &Call, source: Name, to: Name) {
     let topic = c.topic;
     c.model(|model| {

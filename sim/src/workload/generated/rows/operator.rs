@@ -1,4 +1,5 @@
-//! What an operator does to a cluster that works: restarts, promotions, drains, a replacement, and the bucket's commands.
+//! The steps of an operator on a healthy cluster: restarts, promotions, drains, a broker's replacement, and object
+//! storage commands.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -15,7 +16,7 @@ use super::super::client::{Client, Stop, Taken, IN_TIME};
 use super::super::intent::{Intent, To};
 use super::super::model::{Call, Fact, Kind, Name, Outcome, ANY, KEPT, NEVER};
 use super::super::read_back::Modelled;
-use super::super::{LOOK_EVERY, QUEUES, TOPICS};
+use super::super::{POLL_INTERVAL, QUEUES, TOPICS};
 use super::{body, lite, reading, POPPERS};
 use crate::checkers::Violation;
 use crate::client::Remote;
@@ -30,12 +31,12 @@ use crate::scenarios::Verdict;
 use crate::workload::{all_take_messages, tier};
 use crate::{marks, sometimes};
 
-/// A slave has its master's offsets and tables after so long.
+/// The time within which a slave copies its master's offsets and tables.
 const COPIED: Duration = Duration::from_secs(3);
-/// `broker replace` waits a minute for clients, and has a few steps more.
+/// How long `broker replace` takes: it waits a minute for clients, and has a few more steps.
 pub const REPLACEMENT: Duration = Duration::from_secs(70);
 
-/// Takes the operator's one turn.
+/// Runs `work`, unless another operator's step is running. In that case this step is skipped.
 async fn operate(c: &mut Client, work: impl AsyncFnOnce(&mut Client) -> Taken) -> Taken {
     if std::mem::replace(&mut c.run.shared().is_operating, true) {
         return Ok(());
@@ -45,7 +46,8 @@ async fn operate(c: &mut Client, work: impl AsyncFnOnce(&mut Client) -> Taken) -
     result
 }
 
-/// Nothing has to succeed from the beginning of `work` until the broker takes sends again.
+/// Runs an operator's `work` that interrupts the step's broker. No request has to succeed until that broker accepts
+/// sends again.
 async fn disturb(c: &mut Client, work: impl AsyncFnOnce(&mut Client) -> Verdict) -> Taken {
     operate(c, async |c| {
         let stage = c.run.stage.clone();
@@ -55,7 +57,7 @@ async fn disturb(c: &mut Client, work: impl AsyncFnOnce(&mut Client) -> Verdict)
         if stage.plan.failover.is_some() {
             stage.become_whole().await?;
         }
-        all_take_messages(&stage.cluster(), &[c.topic.broker], c.run.route_patience(), IN_TIME).await?;
+        all_take_messages(&stage.cluster(), &[c.topic.broker], c.run.route_timeout(), IN_TIME).await?;
         c.run.shared().disturbed_until = c.now();
         Ok(())
     })
@@ -69,14 +71,14 @@ pub fn save_time(c: &Client) -> Duration {
 
 fn note_saved(c: &Client) {
     let look = c.look();
-    let saved_before = look.asked.saturating_sub(save_time(c));
+    let saved_before = look.requested_at.saturating_sub(save_time(c));
     if look.calm_since.is_some_and(|since| since < saved_before) {
-        let is_saved = |call: &&mut Call| call.master == look.master && call.answered < saved_before;
+        let is_saved = |call: &&mut Call| call.master == look.master && call.responded_at < saved_before;
         c.model(|model| model.calls.iter_mut().filter(is_saved).for_each(|call| call.is_saved = true));
     }
 }
 
-/// The master ends in any way that the layout promises to survive, and starts again.
+/// Stops or crashes the master in a random way that loses no data under the plan's settings, and starts it again.
 pub async fn restart(c: &mut Client) -> Taken {
     let plan = &c.run.stage.plan;
     let survives_all = plan.failover.is_some() || plan.is_sync_flush();
@@ -91,22 +93,22 @@ pub async fn restart_after(c: &mut Client, end: End) -> Taken {
         let down_us = c.dice.between(1, 2_000_000);
         let outage = Fault::Outage(OutageFault::Outage { machine, end, disk: DiskFate::Kept, down_us });
         outage.apply(&stage.world);
-        c.sleep(outage.lasts() + LOOK_EVERY).await;
+        c.sleep(outage.lasts() + POLL_INTERVAL).await;
         sometimes!("an operator restarted a master under the model");
         Ok(())
     })
     .await
 }
 
-/// A command that has to succeed although the cluster is not calm.
+/// Runs a CLI command, and retries it until it succeeds or times out, even while the cluster is disturbed.
 async fn order(c: &mut Client, intent: impl Fn() -> Intent, command: &'static str, words: &[&str]) -> Verdict {
-    let deadline = c.now() + c.run.route_patience();
+    let deadline = c.now() + c.run.route_timeout();
     loop {
         match c.command_with(intent(), command, words).await {
             Ok(_) => return Ok(()),
             Err(Stop::Broken(violation)) => return Err(violation),
             Err(Stop::Failed { what, .. }) if c.now() > deadline => return Err(Violation::new(IN_TIME, what)),
-            Err(Stop::Failed { .. }) => c.sleep(4 * LOOK_EVERY).await,
+            Err(Stop::Failed { .. }) => c.sleep(4 * POLL_INTERVAL).await,
         }
     }
 }
@@ -116,9 +118,10 @@ pub async fn switch_over(c: &mut Client) -> Taken {
     disturb(c, async |c| order(c, Intent::new, "broker promote", &[&broker]).await).await
 }
 
-/// The master of a SYNC_MASTER's group stops, a slave takes its place, and it comes back as a slave.
+/// Stops or kills a SYNC_MASTER, promotes a slave with `broker promote`, and restarts the old master as a slave.
 pub async fn promote_by_hand(c: &mut Client) -> Taken {
-    // docs/limits.md: to such a slave, the messages in that segment have expired.
+    // Skip the step if a slave has lost its oldest segment, whose messages it treats as expired
+    // (docs/reference/rare-limits.md).
     let stage = &c.run.stage;
     let damaged = stage.watch().damaged.filter(|node| stage.members[c.topic.broker].contains(node));
     let master = stage.present_master(c.topic.broker);
@@ -173,7 +176,7 @@ async fn undrain(c: &mut Client) -> Verdict {
     order(c, || Intent::new().sets(Fact::IsDrained(broker), false), "broker undrain", &[&broker_name(broker)]).await
 }
 
-/// Once the command is through, no route leads a producer to the broker.
+/// Runs `broker drain`, checks that the routes stop offering the broker to producers, and undrains it.
 pub async fn drain(c: &mut Client) -> Taken {
     operate(c, async |c| {
         let broker = c.topic.broker;
@@ -185,19 +188,20 @@ pub async fn drain(c: &mut Client) -> Taken {
             match route.queue_datas.iter().any(|it| it.broker_name == name && it.perm & WRITE != 0) {
                 true => Err(Stop::Failed {
                     what: format!("{name} is drained, and writable"),
-                    patience: Some(c.run.route_patience()),
+                    retry_for: Some(c.run.route_timeout()),
                 }),
                 false => Ok(()),
             }
         })
         .await?;
-        c.sleep(4 * LOOK_EVERY).await;
+        c.sleep(4 * POLL_INTERVAL).await;
         Ok(undrain(c).await?)
     })
     .await
 }
 
-/// Moves the first broker's traffic to the spare one. Groups here leave their lag, so the operator does not wait for that.
+/// Runs `broker replace` to move the first broker's traffic to the spare one. Does not wait for consumers to catch up,
+/// which this workload's groups never do.
 pub async fn replace(c: &mut Client) -> Taken {
     let old = broker_name(0);
     let new = broker_name(c.run.brokers().end);
@@ -210,10 +214,10 @@ pub async fn replace(c: &mut Client) -> Taken {
         c.run.shared().has_replaced = true;
         let world = c.run.stage.world.clone();
         let is_watching = Rc::new(Cell::new(false));
-        let (teller, told, node) = (world.clone(), Rc::clone(&is_watching), c.node);
+        let (tracer, watching, node) = (world.clone(), Rc::clone(&is_watching), c.node);
         let note = move |line: &str| {
-            teller.note(node, "history", &[], line);
-            told.set(told.get() || line.starts_with("watching"));
+            tracer.note(node, "history", &[], line);
+            watching.set(watching.get() || line.starts_with("watching"));
         };
         let words = [&old, "--with", &new, "--plan", file, "--ordered", "ignore"];
         let command = metaq::simulated::run(world.env(node), c.run.connection(), ("broker replace", &words), note);
@@ -222,8 +226,8 @@ pub async fn replace(c: &mut Client) -> Taken {
 
         let pending = c.begin(Intent::new().may_set(Fact::IsDrained(0), ANY), None);
         match select(pin!(command), pin!(c.run.stage.wait(3 * REPLACEMENT, IN_TIME, has_moved))).await {
-            // Clients may have given the two brokers tables that contradict each other.
-            Either::Left((Err(error), _)) => c.tell(&format!("`broker replace` fails with {error:#}")),
+            // A failure is allowed: clients may have given the two brokers tables that contradict each other.
+            Either::Left((Err(error), _)) => c.trace(&format!("`broker replace` fails with {error:#}")),
             Either::Left((Ok(_), _)) => {}
             Either::Right((moved, _)) => moved?,
         }
@@ -237,13 +241,14 @@ pub async fn replace(c: &mut Client) -> Taken {
     .await
 }
 
-/// No object is missing or corrupt once the bucket works again.
+/// Runs `metaq tier check`, which must find no missing or corrupt object once the bucket works again.
 pub async fn check_bucket(c: &mut Client) -> Taken {
     let words = if c.dice.chance(500) { "--deep" } else { "" };
     operate(c, async |c| c.command(Intent::new(), "tier check", words).await.map(drop)).await
 }
 
-/// A backup has all that was acknowledged before its flush.
+/// Flushes the first broker to the bucket, restores the backup on a new machine, and checks that it has everything
+/// acknowledged before the flush.
 pub async fn restore(c: &mut Client) -> Taken {
     if c.run.shared().has_restored {
         return Ok(());
@@ -256,7 +261,7 @@ pub async fn restore(c: &mut Client) -> Taken {
         let stage = c.run.stage.clone();
         let restored = tier::restores::start_newest(&stage).await?;
         let mut remote = Remote::new(stage.world.env(c.node), stage.address(restored.node));
-        let read = Call { answered: c.now(), ..flush };
+        let read = Call { responded_at: c.now(), ..flush };
         let reading = restored.read_back(&stage).await?;
         c.model(|model| model.saw_flushed_backup(&read, &before, &reading))?;
         for topic in c.run.topics(0).chain([Name { broker: 0, name: lite::PARENT }]) {
@@ -266,7 +271,7 @@ pub async fn restore(c: &mut Client) -> Taken {
             };
             let is_lacking = |number, kind| kind == Kind::Plain && !found.contains(&number);
             if let Some(number) =
-                c.model(|model| model.owed(topic, &read).find(|(it, sent)| is_lacking(*it, sent.kind)).map(|it| it.0))
+                c.model(|model| model.required(topic, &read).find(|(it, sent)| is_lacking(*it, sent.kind)).map(|it| it.0))
             {
                 return Err(Violation::new(KEPT, format!("the restored broker lacks #{number} of {topic:?}")).into());
             }

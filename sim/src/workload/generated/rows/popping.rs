@@ -1,4 +1,4 @@
-//! POP consumers receive, acknowledge, hide and give up, on either protocol.
+//! The steps of POP consumers, on either protocol: receive, acknowledge, change the invisible time, and dead-letter.
 
 use std::time::Duration;
 
@@ -19,10 +19,10 @@ use crate::plan::broker_name;
 use crate::sometimes;
 
 pub const INVISIBLE_MS: [u64; 2] = [2_000, 4_000];
-/// The field with which metaq says that a remoting ack has had no effect.
+/// The response field with which metaq reports that a remoting ack had no effect.
 pub const STALE: &str = "staleHandle";
 
-/// Returns the indexes of the new deliveries.
+/// Receives from the step's topic as `group`, over remoting. Returns the indexes of the new deliveries in the model.
 pub async fn receive_as(c: &mut Client, group: Name, poll_ms: u64) -> Taken<Vec<usize>> {
     let topic = c.topic;
     let is_ordered = Some(&group.name) == POPPERS.last();
@@ -84,10 +84,11 @@ pub async fn receive_grpc(c: &mut Client) -> Taken {
     let group = c.group(&POPPERS[..1]);
     let invisible_ms = *c.dice.pick(&INVISIBLE_MS);
     let poll_ms = *c.dice.pick(&[0, 0, 1_000]);
-    // One that waits covers all brokers, and a call of the model concerns one. The flows have such receives.
+    // With several brokers, do not wait: a long poll covers all brokers, but a call in the model concerns one. The flow
+    // workload tests such receives.
     let poll_ms = if c.run.stage.members.len() == 1 { poll_ms } else { 0 };
     let request = calls::receive(group.name, topic.name, &broker_name(topic.broker), Some(invisible_ms), poll_ms);
-    // A forwarded receive that its master's loss cuts short ends without messages, and without an error.
+    // Be lenient: a forwarded receive whose master is lost returns no messages and no error.
     let intent = Intent::new().needs_readable(topic, group).lenient().assumes_group(group);
     let intent = intent.receives(Source { group: group.name, topic: topic.name, is_grpc: true });
     let receive = async |sdk: &mut Sdk| Some((code::OK, sdk.receive(&request).await?));
@@ -111,17 +112,18 @@ pub async fn receive_grpc(c: &mut Client) -> Taken {
     got(c, batch.collect()).map(drop)
 }
 
-/// What is done with a handle.
+/// A request that a consumer makes with a receipt handle.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Use {
     Ack,
     BatchAck,
     Hide(u64),
-    /// gRPC only.
+    /// Forwards the message to the dead-letter queue. Only gRPC has this call; over remoting it becomes an ack.
     GiveUp,
 }
 
-/// A handle works during its lease, and no longer.
+/// Sends `action` with the handle of delivery `index`. If the broker refuses the handle as stale, checks that its lease
+/// may be over.
 pub async fn use_handle(c: &mut Client, index: usize, action: Use) -> Taken {
     let Delivery { group, topic, number, place, handle, is_grpc, .. } =
         c.model(|model| model.deliveries[index].clone());
@@ -130,7 +132,7 @@ pub async fn use_handle(c: &mut Client, index: usize, action: Use) -> Taken {
     let value = if let Use::Hide(ms) = action { ms as i64 } else { ABSENT };
     let intent = Intent::new().to(To::AnyMember).assumes_queue(c.topic, queue).assumes_group(group);
     let intent = intent.sets(fact.clone(), value);
-    c.tell(&format!("uses a handle of #{number}"));
+    c.trace(&format!("uses a handle of #{number}"));
     let (call, is_stale) = if is_grpc {
         let intent = intent.answered_by(&[code::INVALID_RECEIPT_HANDLE]);
         let (call, code) = match action {
@@ -147,7 +149,7 @@ pub async fn use_handle(c: &mut Client, index: usize, action: Use) -> Taken {
         };
         let (call, answer) = c.ask(intent.answered_by(&[response::NO_MESSAGE]), request).await?;
         if action == Use::BatchAck {
-            // Its response does not say whether it has counted.
+            // The response to a batch ack does not say whether the ack took effect.
             c.model(|model| model.calls[call.id].outcome = Outcome::Unknown);
         }
         (call, answer.code != response::SUCCESS || answer.ext(STALE).is_some())
@@ -186,9 +188,10 @@ pub async fn hide(c: &mut Client) -> Taken {
     use_any(c, action).await
 }
 
-/// A consumer asks for more time, and the group receives when the first time is over. Then the consumer fails the message.
+/// Extends a message's invisible time, and receives again when the original time is over, which must not return the
+/// message. Then fails the message and receives once more.
 pub async fn extend(c: &mut Client) -> Taken {
-    // Steps are drawn many times, and this one takes seconds.
+    // This step takes seconds and is drawn many times, so each client runs it in full only once.
     if std::mem::replace(&mut c.has_extended, true) {
         return hide(c).await;
     }
@@ -205,7 +208,7 @@ pub async fn extend(c: &mut Client) -> Taken {
     receive_as(c, group, 200).await.map(drop)
 }
 
-/// These change nothing.
+/// Sends a peek, a notification or a polling info request. None of them may change a lease or an attempt number.
 pub async fn peek(c: &mut Client) -> Taken {
     let topic = c.topic;
     let group = c.group(&POPPERS[..2]);

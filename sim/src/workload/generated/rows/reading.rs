@@ -1,4 +1,4 @@
-//! Pulls, and the other ways to look into a queue.
+//! The steps that read queues: pulls, offset queries and message lookups.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ use crate::manual::RECOVERY;
 
 const ANSWERS: [i32; 3] = [response::PULL_NOT_FOUND, response::PULL_RETRY_IMMEDIATELY, response::PULL_OFFSET_MOVED];
 
-/// The number of a message that has come whole.
+/// Returns the number of the message in a record, after checking that its body and tag are intact.
 pub fn whole(record: &RecordView<'_>) -> Result<Message, Violation> {
     let number = message_of(record).map_err(|what| Violation::new(SHOWN, what))?;
     match properties::find(&record.properties(), TAGS) == Some(tag_of(number)) {
@@ -31,7 +31,7 @@ pub fn whole(record: &RecordView<'_>) -> Result<Message, Violation> {
     }
 }
 
-/// The messages in a response's body, with their places.
+/// The messages in a response's body, each with its queue and offset.
 pub fn records(broker: usize, answer: &Command) -> Result<Vec<(Message, Place)>, Violation> {
     let read = iterate(&answer.body, BodyCrc::Verify).map(|record| {
         let record = record.map_err(|error| Violation::new(SHOWN, format!("a record is corrupt: {error}")))?;
@@ -40,7 +40,8 @@ pub fn records(broker: usize, answer: &Command) -> Result<Vec<(Message, Place)>,
     read.collect()
 }
 
-/// Makes a pull of the step's topic, and judges it. Returns the messages, and where to go on unless the queue has ended.
+/// Sends a pull, and checks the response against the model. Returns the call, the messages, and the next offset unless
+/// the queue has ended.
 pub async fn pull_with(
     c: &mut Client,
     intent: Intent,
@@ -51,10 +52,11 @@ pub async fn pull_with(
     request.code = *c.dice.pick(&[request::PULL_MESSAGE, request::PULL_MESSAGE, request::LITE_PULL_MESSAGE]);
     let (call, answer) = c.ask(intent.answered_by(&ANSWERS), request).await?;
 
-    // A member that has relayed the pull makes this response up, so that the client pulls again.
+    // A relaying member makes up this response when it loses the master, so that the client pulls again. It says
+    // nothing about the queue.
     if answer.remark.as_deref().is_some_and(|remark| remark.starts_with("the master was lost")) {
-        let patience = call.calm_since.map(|_| RECOVERY);
-        return Err(Stop::Failed { what: "a relayed pull has lost its master".to_owned(), patience });
+        let retry_for = call.calm_since.map(|_| RECOVERY);
+        return Err(Stop::Failed { what: "a relayed pull has lost its master".to_owned(), retry_for });
     }
     let next = number(&answer, "nextBeginOffset") as u64;
     let found = records(topic.broker, &answer)?;
@@ -74,7 +76,7 @@ pub async fn pull_with(
     Ok((call, found.into_iter().map(|(number, _)| number).collect(), goes_on.then_some(next)))
 }
 
-/// A queue, and an offset in it that is mostly near its end.
+/// Picks a random queue of the step's topic, and an offset in it that is usually near its end.
 pub fn somewhere(c: &mut Client) -> (u32, u64) {
     let queue = *c.dice.pick(&[0, 0, 0, 1, 1, 2, 3]);
     let look = c.look();
@@ -98,7 +100,7 @@ pub async fn pull(c: &mut Client) -> Taken {
     pull_as(c, Intent::new().to(To::AnyMember)).await
 }
 
-/// A slave may send its reader on to the master.
+/// Pulls from the master or a slave. The pull may fail, because a slave may redirect its reader to the master.
 pub async fn pull_at_slave(c: &mut Client) -> Taken {
     pull_as(c, Intent::new().to(To::AnyReader).may_fail(true)).await
 }
@@ -130,12 +132,13 @@ pub async fn ends(c: &mut Client) -> Taken {
     }
 }
 
-/// A lookup of a message has found it or not. The index may be a moment behind.
+/// Checks the result of a message lookup. If a stored message was not found, the step is retried, because the index may
+/// lag briefly.
 pub fn saw_lookup(c: &Client, call: &Call, number: Message, is_found: bool) -> Taken {
-    let is_owed = c.model(|model| model.owed(c.topic, call).any(|(owed, _)| owed == number));
-    match is_owed && !is_found {
+    let is_required = c.model(|model| model.required(c.topic, call).any(|(required, _)| required == number));
+    match is_required && !is_found {
         true => {
-            Err(Stop::Failed { what: format!("#{number} is not found"), patience: call.calm_since.map(|_| RECOVERY) })
+            Err(Stop::Failed { what: format!("#{number} is not found"), retry_for: call.calm_since.map(|_| RECOVERY) })
         }
         false => Ok(()),
     }
@@ -143,24 +146,24 @@ pub fn saw_lookup(c: &Client, call: &Call, number: Message, is_found: bool) -> T
 
 pub async fn find(c: &mut Client) -> Taken {
     let topic = c.topic;
-    let Some((wanted, sent)) = sending::choose(c, |_, sent| sent.kind == Kind::Plain) else { return Ok(()) };
+    let Some((target, sent)) = sending::choose(c, |_, sent| sent.kind == Kind::Plain) else { return Ok(()) };
     let request = match sent.position.filter(|_| c.dice.chance(400)) {
         Some(position) => Command::request(request::VIEW_MESSAGE_BY_ID).with("offset", &position.to_string()),
         None => [("maxNum", "8"), ("beginTimestamp", "0"), ("endTimestamp", "9000000000000")].into_iter().fold(
-            Command::request(request::QUERY_MESSAGE).with("topic", topic.name).with("key", &key_of(wanted)),
+            Command::request(request::QUERY_MESSAGE).with("topic", topic.name).with("key", &key_of(target)),
             |request, (name, value)| request.with(name, value),
         ),
     };
     let (call, answer) = c.ask(Intent::new().answered_by(&[response::QUERY_NOT_FOUND]), request).await?;
     // The log keeps the records of a deleted topic, so a lookup may find more than the queues have.
     let found = records(topic.broker, &answer)?;
-    match found.iter().find(|(number, _)| *number != wanted) {
-        Some((other, _)) => Err(Violation::new(SHOWN, format!("a lookup of #{wanted} finds #{other}")).into()),
-        None => saw_lookup(c, &call, wanted, !found.is_empty()),
+    match found.iter().find(|(number, _)| *number != target) {
+        Some((other, _)) => Err(Violation::new(SHOWN, format!("a lookup of #{target} finds #{other}")).into()),
+        None => saw_lookup(c, &call, target, !found.is_empty()),
     }
 }
 
-/// All messages lie between the beginning of time and its end.
+/// Searches a queue by timestamp. Time 0 must give offset 0, and a time far in the future the end of the queue.
 pub async fn search(c: &mut Client) -> Taken {
     let topic = c.topic;
     let queue = c.dice.below(QUEUES.into()) as u32;

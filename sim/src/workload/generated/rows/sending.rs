@@ -1,4 +1,5 @@
-//! Every kind of send, and what follows one: a recall, a decision, a consumer's send-back.
+//! The steps for every kind of send, and for the requests that follow one: a recall, a commit or rollback, and a
+//! consumer's send-back.
 
 use std::time::Duration;
 
@@ -19,10 +20,10 @@ use crate::kit::calls;
 use crate::kit::requests::{self, SendMessage};
 
 const SELLERS: &str = "sellers";
-/// Each group that sends messages back, and the topic that they go to.
+/// The group that sends messages back for a retry, and its retry topic. `DEAD_LETTERS` is the same for dead letters.
 pub const RETRIES: (&str, &str) = (PULLERS[0], "%RETRY%pullers");
 pub const DEAD_LETTERS: (&str, &str) = ("buriers", "%DLQ%buriers");
-/// The first of `messageDelayLevel`.
+/// The first two delays of `messageDelayLevel`.
 const LEVELS: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(5)];
 
 pub fn key_of(number: Message) -> String {
@@ -119,7 +120,8 @@ async fn over_remoting(c: &mut Client, Manner { kind, is_batch, creates, is_tena
     if is_tenant {
         intent = intent.by_tenant(topic);
     }
-    // A message that waits goes to another queue if its own has been removed.
+    // Only a plain message has a known queue. A delayed, timed or half message goes to another queue if its own was
+    // removed.
     let sent =
         Sent { kind, broker: Some(topic.broker), queue: (kind == Kind::Plain).then_some(queue), ..Sent::default() };
     let intent = numbers.iter().fold(intent, |intent, number| intent.sends(topic.name, *number, sent.clone()));
@@ -145,16 +147,16 @@ async fn over_remoting(c: &mut Client, Manner { kind, is_batch, creates, is_tena
 
 fn acknowledged(c: &Client, call: &Call, number: Message, (position, offset, handle): (Option<u64>, u64, &str)) {
     c.run.stage.world.note(c.node, "acknowledged", &[number, offset], c.topic.name);
-    c.run.stage.must_keep(call.asked, number, None);
+    c.run.stage.must_keep(call.requested_at, number, None);
     c.model(|model| {
         let sent = model.messages.get_mut(&(c.topic.name, number)).expect("its intent has entered it");
         sent.position = position;
-        sent.told_offset = offset;
+        sent.acknowledged_offset = offset;
         handle.clone_into(&mut sent.handle);
     });
 }
 
-/// What a send asks for that leaves the choice of the broker to others.
+/// The preconditions of a send for which the client library or a gRPC server chooses the broker.
 pub fn needs_any_broker(c: &Client) -> Intent {
     let all = c.run.brokers().map(|broker| Name { broker, ..c.topic });
     let intent = all.fold(Intent::new(), Intent::needs_writable);
@@ -198,7 +200,7 @@ pub async fn send_grpc(c: &mut Client) -> Taken {
     Ok(())
 }
 
-/// One of the step's topic's acknowledged messages.
+/// Picks a random acknowledged message of the step's topic that satisfies `is_fit`, favouring recent ones.
 pub fn choose(c: &mut Client, is_fit: impl Fn(Message, &Sent) -> bool) -> Option<(Message, Sent)> {
     let topic = c.topic;
     let candidates = c.model(|model| {
@@ -211,25 +213,26 @@ pub fn choose(c: &mut Client, is_fit: impl Fn(Message, &Sent) -> bool) -> Option
     c.recent(candidates)
 }
 
-/// It has to succeed while the message has two seconds to wait.
+/// Recalls a timed message. The recall must succeed if the message is due in two seconds or more.
 pub async fn recall(c: &mut Client) -> Taken {
     let topic = c.topic;
     let Some((number, sent)) = choose(c, |_, sent| matches!(sent.kind, Kind::Timed(_))) else { return Ok(()) };
     let Kind::Timed(wait) = sent.kind else { return Ok(()) };
-    let is_late = c.model(|model| model.calls[sent.call].asked) + wait < c.now() + Duration::from_secs(2);
+    let is_late = c.model(|model| model.calls[sent.call].requested_at) + wait < c.now() + Duration::from_secs(2);
     let intent = needs_any_broker(c).lenient().to(To::AnyMember).may_fail(is_late).sets(Fact::Recall(number), true);
-    c.tell(&format!("recalling #{number}"));
+    c.trace(&format!("recalling #{number}"));
     match sent.position {
         Some(_) => c.ask(intent, requests::recall(topic.name, &sent.handle)).await.map(drop),
         None => c.call(intent, calls::recall(topic.name, &sent.handle)).await.map(drop),
     }
 }
 
-/// A decision has to succeed if it is the transaction's first, and its topic has existed since the half message.
+/// The intent of a commit or rollback. It must succeed if it is the transaction's first, and the topic has existed
+/// since the half message.
 pub fn decides(c: &Client, (number, half): (Message, &Sent), commits: bool) -> Intent {
     let is_first = c.model(|model| model.writers(&Fact::Decision(number)).next().is_none());
     let now = c.now();
-    let may_be_deleted = c.model(|model| model.may_change(&Fact::Deletion(c.topic), model.calls[half.call].asked, now));
+    let may_be_deleted = c.model(|model| model.may_change(&Fact::Deletion(c.topic), model.calls[half.call].requested_at, now));
     let intent = needs_any_broker(c).lenient().may_fail(!is_first || may_be_deleted);
     intent.writes(Fact::Decision(number), exactly(commits), Hold::Saved)
 }
@@ -243,7 +246,7 @@ pub async fn decide(c: &mut Client) -> Taken {
         let decision = if commits { TRANSACTION_COMMIT } else { TRANSACTION_ROLLBACK };
         let id = calls::id_of(number);
         let request =
-            requests::end_transaction(SELLERS, &id, half.told_offset as i64, position as i64, decision, false);
+            requests::end_transaction(SELLERS, &id, half.acknowledged_offset as i64, position as i64, decision, false);
         c.ask(intent, request).await?;
     } else {
         let request = calls::end_transaction(c.topic.name, number, &half.handle, commits, false);
@@ -252,7 +255,8 @@ pub async fn decide(c: &mut Client) -> Taken {
     Ok(c.model(|model| model.saw_decision(number))?)
 }
 
-/// The message comes to the group's retry topic a second later, or to its dead letters at once.
+/// Sends a message back as a consumer would. It goes to the group's retry topic a second later, or to its dead-letter
+/// queue at once.
 pub async fn send_back(c: &mut Client) -> Taken {
     let topic = c.topic;
     let (level, kind, (group, to)) =

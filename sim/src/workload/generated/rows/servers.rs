@@ -1,4 +1,4 @@
-//! Settings, rights, a NameServer's entries, and the reports of tools.
+//! The steps for broker settings, rights, a NameServer's key-value entries, and read-only admin requests.
 
 use metaq::proto::remoting::{own_request, request, response, Command};
 use serde_json::json;
@@ -12,19 +12,20 @@ use crate::kit::{changes, requests, users};
 use crate::plan::broker_name;
 use crate::world::NodeId;
 
-/// No run comes near any of its values here.
+/// The broker setting that steps change. Its values here are far above what any run reaches, so they have no effect.
 pub const SETTING: &str = "popOpenMax";
 pub const SETTING_BASE: i64 = 700_000;
-/// The one key-value entry of each NameServer.
+/// The namespace of the one key-value entry that steps write at each NameServer.
 pub const NAMESPACE: &str = "generated";
 pub const ENTRY: &str = "key";
 
-/// What a machine has saved is gone with its disk.
-pub fn is_damaged(c: &Client, node: NodeId) -> bool {
+/// Whether `node` is the one machine whose disk may lose fsynced data in this run, and with it saved settings.
+pub fn may_have_lost_files(c: &Client, node: NodeId) -> bool {
     c.run.stage.watch().damaged == Some(node)
 }
 
-/// The value of [`Fact::Setting`] for the text of the setting.
+/// Converts the text of [`SETTING`] to the value of [`Fact::Setting`]. Returns `ABSENT` for a value that no step has
+/// set.
 pub fn setting_value(text: Option<&str>) -> i64 {
     let value = text.and_then(|text| text.parse::<i64>().ok()).map_or(ABSENT, |value| value - SETTING_BASE);
     Some(value).filter(|value| (0..100).contains(value)).unwrap_or(ABSENT)
@@ -42,7 +43,7 @@ pub async fn read_settings(c: &mut Client) -> Taken {
     let (call, answer) = c.ask(Intent::new(), Command::request(request::GET_BROKER_CONFIG)).await?;
     let text = String::from_utf8_lossy(&answer.body);
     let value = setting_value(text.lines().find_map(|line| line.strip_prefix(SETTING)?.strip_prefix('=')));
-    match is_damaged(c, master) {
+    match may_have_lost_files(c, master) {
         true => Ok(()),
         false => Ok(c.model(|model| model.saw(&call, &Fact::Setting(master), value))?),
     }
@@ -55,7 +56,7 @@ pub async fn grant(c: &mut Client) -> Taken {
     c.ask(Intent::new().sets(Fact::Right(c.topic), allows), request).await.map(drop)
 }
 
-/// The rate is such that the user's sends seldom wait.
+/// Sets or reads the ordinary user's send rate limit. The rates are so high that sends are seldom throttled.
 pub async fn limit(c: &mut Client) -> Taken {
     let fact = Fact::SendRate(c.topic.broker);
     if c.dice.chance(500) {
@@ -72,10 +73,10 @@ pub async fn limit(c: &mut Client) -> Taken {
 pub async fn read_changes(c: &mut Client) -> Taken {
     let (call, answer) = c.ask(Intent::new().to(To::Master), changes::list()).await?;
     let record = changes::read(&answer);
-    let owed = c.model(|model| model.owed_changes(c.topic.broker, &call));
-    match owed.into_iter().find(|((request, name), owed)| record.count(request, name) < *owed) {
-        Some(((request, name), owed)) if record.is_whole() => {
-            let finding = format!("the record has {} of {owed} {request} for {name}", record.count(request, &name));
+    let required = c.model(|model| model.required_changes(c.topic.broker, &call));
+    match required.into_iter().find(|((request, name), required)| record.count(request, name) < *required) {
+        Some(((request, name), required)) if record.is_whole() => {
+            let finding = format!("the record has {} of {required} {request} for {name}", record.count(request, &name));
             Err(Violation::new(RECORDED, finding).into())
         }
         _ => Ok(()),
@@ -83,7 +84,7 @@ pub async fn read_changes(c: &mut Client) -> Taken {
 }
 
 pub async fn entry(c: &mut Client) -> Taken {
-    // Such a name leads to another NameServer, which has other entries.
+    // Skip the step: a stale DNS name may lead to another NameServer, which has other entries.
     if c.run.stage.plan.has_fault("stale_names") {
         return Ok(());
     }
@@ -103,7 +104,7 @@ pub async fn entry(c: &mut Client) -> Taken {
         _ => {
             let (call, answer) =
                 c.ask(intent.answered_by(&[response::QUERY_NOT_FOUND]), about(request::GET_KV_CONFIG)).await?;
-            match is_damaged(c, node) {
+            match may_have_lost_files(c, node) {
                 true => Ok(()),
                 false => Ok(c.model(|model| model.saw(&call, &fact, number(&answer, "value")))?),
             }
@@ -111,7 +112,7 @@ pub async fn entry(c: &mut Client) -> Taken {
     }
 }
 
-/// Requests to a broker that change nothing, and of which only the success is judged.
+/// The codes of read-only requests to a broker, of which only the success is checked.
 const BROKER_REPORTS: [i32; 26] = [
     request::GET_BROKER_RUNTIME_INFO,
     request::GET_EARLIEST_MSG_STORETIME,
@@ -141,7 +142,7 @@ const BROKER_REPORTS: [i32; 26] = [
     own_request::PROBE_PEERS,
 ];
 
-/// The same of a NameServer.
+/// The codes of read-only requests to a NameServer, of which only the success is checked.
 const NAMESERVER_REPORTS: [i32; 10] = [
     request::GET_BROKER_CLUSTER_INFO,
     request::GET_ALL_TOPIC_LIST_FROM_NAMESERVER,
@@ -155,7 +156,7 @@ const NAMESERVER_REPORTS: [i32; 10] = [
     own_request::GET_UNROUTED_BROKERS,
 ];
 
-/// A request with the fields of all reports.
+/// Builds a read-only request with this code. It has every header field that any of those requests needs.
 fn report(c: &mut Client, code: i32) -> Command {
     let cluster = &c.run.stage.clients.config.broker_cluster_name;
     let broker = broker_name(c.topic.broker);

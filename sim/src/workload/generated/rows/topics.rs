@@ -1,4 +1,4 @@
-//! Topics are created, changed, deleted and looked up.
+//! The steps that create, change, delete and look up topics.
 
 use metaq::proto::body::permission::{READ, WRITE};
 use metaq::proto::body::{to_vec, TopicConfig, TopicConfigSerializeWrapper, TopicRouteData};
@@ -18,7 +18,8 @@ pub fn puts(topic: Name, queues: u32, perm: i32) -> Intent {
     with_queues.sets(Fact::RefusesSends(topic), perm & WRITE == 0).sets(Fact::RefusesReads(topic), perm & READ == 0)
 }
 
-/// A deletion takes the topic's messages, and all that groups have in it.
+/// Adds the effects of a topic's deletion to `intent`: it removes the messages, and the groups' offsets, modes and
+/// leases in the topic.
 pub fn deletes(intent: Intent, topic: Name) -> Intent {
     let facts = [Fact::Queues, Fact::RefusesSends, Fact::RefusesReads, Fact::Deletion];
     let mut intent = facts.into_iter().fold(intent, |intent, fact| intent.sets(fact(topic), ABSENT));
@@ -32,13 +33,14 @@ pub fn deletes(intent: Intent, topic: Name) -> Intent {
         .fold(intent, |intent, name| intent.may_set(Fact::Leases(Name { name, ..topic }, topic.name), ANY))
 }
 
-/// A send that names a template creates a missing topic.
+/// Adds to `intent` that the send creates the topic if it is missing, as a send with a `defaultTopic` does.
 pub fn may_create(intent: Intent, topic: Name) -> Intent {
     let intent = intent.assumes_no_deletion(topic);
     created(topic).into_iter().fold(intent, |intent, (fact, value)| intent.writes(fact, exactly(value), Hold::Creation))
 }
 
-/// After [`may_create`]. `has_stored`: the message went to this broker.
+/// Refines the effects from [`may_create`] once the send is acknowledged. `has_stored` says that the message went to
+/// this topic's broker.
 pub fn settle_creation(c: &Client, call: &Call, topic: Name, has_stored: bool) {
     c.model(|model| {
         created(topic).iter().for_each(|(fact, _)| model.retract(call, fact));
@@ -103,7 +105,8 @@ pub async fn read_topic(c: &mut Client) -> Taken {
     Ok(saw_topic(c, &call, config.map(|it| (it.write_queue_nums.into(), it.perm)))?)
 }
 
-/// `seen`: its queues and its permission.
+/// Checks a response about the step's topic against the model. `seen` is its number of queues and its permission, or
+/// `None` if it does not exist.
 pub fn saw_topic(c: &Client, call: &Call, seen: Option<(i64, i32)>) -> Verdict {
     let topic = c.topic;
     c.model(|model| {
@@ -114,7 +117,8 @@ pub fn saw_topic(c: &Client, call: &Call, seen: Option<(i64, i32)>) -> Verdict {
     })
 }
 
-/// Each NameServer comes to show the topic's queues.
+/// Queries the topic's route at a random NameServer. After the faults, it must eventually show the right number of
+/// queues.
 pub async fn route(c: &mut Client) -> Taken {
     let topic = c.topic;
     let nameserver = c.dice.below(c.run.stage.controllers.len() as u64) as usize;
@@ -130,14 +134,14 @@ pub async fn route(c: &mut Client) -> Taken {
         return Ok(());
     }
     let what = format!("NameServer {nameserver} shows {shown} queues of {topic:?}");
-    Err(Stop::Failed { what, patience: Some(c.run.route_patience()) })
+    Err(Stop::Failed { what, retry_for: Some(c.run.route_timeout()) })
 }
 
 pub async fn route_grpc(c: &mut Client) -> Taken {
     c.call(Intent::new().assumes_queue(c.topic, 0), calls::route(c.topic.name)).await.map(drop)
 }
 
-/// None of these may take a message that is young, and whose topic exists.
+/// Sends one of the broker's clean-up requests. None of them may delete an unexpired message of an existing topic.
 pub async fn clean(c: &mut Client) -> Taken {
     let codes = [request::CLEAN_EXPIRED_CONSUMEQUEUE, request::DELETE_EXPIRED_COMMITLOG, request::CLEAN_UNUSED_TOPIC];
     let code = *c.dice.pick(&codes);

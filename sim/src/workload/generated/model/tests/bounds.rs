@@ -1,4 +1,4 @@
-//! Both bounds of leases and attempts.
+//! Tests the model's lower and upper bounds for lease times and attempt numbers.
 
 use super::super::attempts::COUNTED;
 use super::*;
@@ -18,13 +18,13 @@ fn delivery(call: Call, attempts: i64) -> Delivery {
     }
 }
 
-/// The group gets message 1, with a lease of 10 s.
+/// Delivers message 1 at second `at`, with a lease of 10 s. Returns the checker that rejects this, if any.
 pub(super) fn gets(model: &mut Model, at: u64, attempts: i64) -> Option<&'static str> {
     let receive = done(model, at);
     rejecter(model.saw_delivery(delivery(receive, attempts)))
 }
 
-/// Message 1 has come for the first time.
+/// A model in which message 1 was first delivered at second `at`.
 pub(super) fn leased_at(at: u64) -> Model {
     let mut model = Model::default();
     send(&mut model, 1, 1, Kind::Plain);
@@ -44,8 +44,8 @@ fn the_last_acknowledged_invisible_time_is_owed() {
         (vec![(Unknown, 2_000), (Done, 30_000)], 20, None),
     ] {
         let model = &mut leased_at(2);
-        for (&(outcome, ms), asked) in changes.iter().zip(3..) {
-            let change = call(model, asked, outcome);
+        for (&(outcome, ms), requested_at) in changes.iter().zip(3..) {
+            let change = call(model, requested_at, outcome);
             model.write(&change, Fact::Handle(0), exactly(ms), Hold::Saved);
         }
         let ack = done(model, at);

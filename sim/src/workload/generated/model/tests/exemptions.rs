@@ -1,4 +1,4 @@
-//! What the model still rejects after the loss of records or of a master.
+//! Tests that the loss of records or of a master exempts only what it must, and that the model still rejects the rest.
 
 use super::bounds::{gets, leased_at};
 use super::*;

@@ -1,4 +1,5 @@
-//! Members of lite groups subscribe, receive and acknowledge, on either protocol. Any client acts as any remoting member.
+//! The steps in which members of lite groups subscribe, receive and acknowledge, on either protocol. Over remoting, any
+//! client may act under any member's id.
 
 use std::time::Duration;
 
@@ -19,7 +20,8 @@ use crate::plan::broker_name;
 use crate::sometimes;
 
 const MEMBERS: [&str; 2] = ["left", "right"];
-/// All gRPC clients as one. Brokers repeat their sets to masters, so the model knows only what they have ever asked for.
+/// The member id under which the model merges all gRPC clients. Brokers resend their subscriptions to the masters, so
+/// the model tracks only what was ever subscribed.
 const SDKS: &str = "sdks";
 const ADD: &str = "PARTIAL_ADD";
 const REMOVE: &str = "PARTIAL_REMOVE";
@@ -37,7 +39,8 @@ fn texts(names: &[u32]) -> Vec<&'static str> {
     names.iter().map(|name| NAMES[*name as usize]).collect()
 }
 
-/// A master keeps a set in memory. A whole set takes no name from another member of an exclusive group, so it may lack one.
+/// The effects of a change to a member's set of lite topics, which the master keeps only in memory. In an exclusive
+/// group, only a partial add takes a lite topic from another member, so a replaced set may lack one.
 fn changes_set(c: &Client, (group, id): (Name, &'static str), action: &str, names: &[u32]) -> Intent {
     let mut intent = Intent::new().to(To::AnyMember).needs_topic(parent(c));
     for name in 0..NAMES.len() as u32 {
@@ -66,7 +69,7 @@ pub async fn subscribe(c: &mut Client) -> Taken {
     change_set(c, who, action, &names).await
 }
 
-/// An addition with an offset option.
+/// Subscribes to a lite topic with an offset option, which moves the group's position in it.
 pub async fn move_group(c: &mut Client) -> Taken {
     let (group, id) = (c.group(&[EXCLUSIVE]), *c.dice.pick(&MEMBERS));
     let names = [any_name(c)];
@@ -86,7 +89,7 @@ pub async fn receive(c: &mut Client) -> Taken {
     acknowledge_some(c, batch).await
 }
 
-/// One member takes all names, and receives. Returns the indexes of the new deliveries.
+/// Subscribes one member to all lite topics, and receives. Returns the indexes of the new deliveries in the model.
 pub async fn receive_all(c: &mut Client, group: Name) -> Taken<Vec<usize>> {
     if group.name != WILDCARD {
         change_set(c, (group, MEMBERS[0]), ADD, &Vec::from_iter(0..NAMES.len() as u32)).await?;
@@ -116,7 +119,8 @@ async fn receive_as(c: &mut Client, (group, id): (Name, &'static str), poll_ms: 
     got(c, (group, id), batch.collect())
 }
 
-/// A gRPC client may change its set, and then receives.
+/// Receives for a lite group over gRPC, sometimes after changing the subscription, and acknowledges some of the
+/// messages.
 pub async fn consume_grpc(c: &mut Client) -> Taken {
     let group = c.group(&GROUPS);
     if group.name != WILDCARD && c.dice.chance(600) {
@@ -156,14 +160,16 @@ pub async fn consume_grpc(c: &mut Client) -> Taken {
     acknowledge_some(c, batch).await
 }
 
-/// The broker that a message came from, which a receive does not choose, and its offset within the name.
+/// Parses a receipt handle into the index of the broker that the message came from, and its offset in the lite topic. A
+/// gRPC receive does not choose the broker.
 fn origin(c: &Client, handle: &str) -> Option<(usize, u64)> {
     let words = Vec::from_iter(handle.split(' '));
     let broker = (0..c.run.stage.members.len()).find(|broker| words.get(5) == Some(&&*broker_name(*broker)))?;
     Some((broker, words.get(7)?.parse().ok()?))
 }
 
-/// It goes to every master of the parent.
+/// Makes a random change to a lite subscription over gRPC. The request is passed on to every master of the parent
+/// topic.
 async fn subscribe_grpc(c: &mut Client, group: Name) -> Taken {
     let names = some_names(c);
     let request = SyncLiteSubscriptionRequest {
@@ -178,7 +184,7 @@ async fn subscribe_grpc(c: &mut Client, group: Name) -> Taken {
         let facts = names.iter().map(|name| Fact::Subscribed(Name { broker, ..group }, SDKS, *name));
         intent = facts.fold(intent, |intent, fact| intent.may_set(fact, exactly(true)));
     }
-    // One master may take what another refuses, so a refusal does not retract it.
+    // Treat a refusal as a normal result, so that the writes stay possible: one master may accept what another refuses.
     c.call(intent.answered_by(&[code::TOPIC_NOT_FOUND, code::FORBIDDEN]), request).await.map(drop)
 }
 
@@ -197,7 +203,7 @@ fn got(c: &Client, (group, id): (Name, &'static str), batch: Vec<Delivery>) -> T
     Ok(indexes)
 }
 
-/// Mostly all, and else the first few.
+/// Acknowledges none, the first or all of the deliveries in `batch`, at random.
 async fn acknowledge_some(c: &mut Client, batch: Vec<usize>) -> Taken {
     let count = *c.dice.pick(&[0, 1, 32, 32]);
     for index in batch.into_iter().take(count) {
@@ -206,7 +212,7 @@ async fn acknowledge_some(c: &mut Client, batch: Vec<usize>) -> Taken {
     Ok(())
 }
 
-/// Acknowledges or hides what any member has received.
+/// Acknowledges a recent lite delivery of any member, or changes its invisible time.
 pub async fn ack(c: &mut Client) -> Taken {
     let broker = c.topic.broker;
     let is_here = |(_, it): &(usize, &Delivery)| (it.topic, it.place.broker) == (PARENT, broker);

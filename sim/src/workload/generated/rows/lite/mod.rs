@@ -1,4 +1,5 @@
-//! Lite topics: one parent at each broker, three names, and a lite group of each kind. The model knows a name by its number.
+//! The steps for lite topics: one parent topic at each broker, three lite topics, and a lite group of each kind. The
+//! model identifies a lite topic by its index in [`NAMES`].
 
 mod consuming;
 
@@ -25,7 +26,7 @@ const SHARED: &str = "sharers";
 const EXCLUSIVE: &str = "owners";
 const WILDCARD: &str = "workers";
 pub const GROUPS: [&str; 3] = [SHARED, EXCLUSIVE, WILDCARD];
-/// No message becomes a dead letter.
+/// The retry limit of the lite groups. It is so high that no message becomes a dead letter.
 const RETRIES: i32 = 1_000;
 
 fn parent(c: &Client) -> Name {
@@ -54,7 +55,7 @@ pub async fn put_group(c: &mut Client, name: &'static str) -> Taken {
     c.ask(intent, requests::put_group(&config)).await.map(drop)
 }
 
-/// The names begin new lives, at offset 0.
+/// Deletes the parent topic and creates it again, so that its lite topics restart at offset 0.
 pub async fn recreate(c: &mut Client) -> Taken {
     let parent = parent(c);
     let deletes = Intent::new().sets(Fact::Queues(parent), ABSENT).sets(Fact::Deletion(parent), ABSENT);
@@ -72,7 +73,7 @@ pub async fn send(c: &mut Client) -> Taken {
     let intent = Intent::new().to(To::AnyMember).needs_writable(parent).sends(PARENT, number, sent);
     let (call, _) = c.ask(intent, lite::send(PARENT, NAMES[name as usize], number)).await?;
     c.run.stage.world.note(c.node, "acknowledged", &[number], PARENT);
-    c.run.stage.must_keep(call.asked, number, None);
+    c.run.stage.must_keep(call.requested_at, number, None);
     Ok(())
 }
 
@@ -88,11 +89,11 @@ pub async fn send_grpc(c: &mut Client) -> Taken {
     let intent = parents.fold(Intent::new(), Intent::needs_writable).lenient().sends(PARENT, number, sent);
     let send = async |sdk: &mut Sdk| Some((sdk.call(&request).await?.status?.code, ()));
     let (call, ..) = c.over_grpc::<SendMessageRequest, _>(intent, send).await?;
-    c.run.stage.must_keep(call.asked, number, None);
+    c.run.stage.must_keep(call.requested_at, number, None);
     Ok(())
 }
 
-/// The messages of a response, each with its place in its name.
+/// The messages of a response, each with its lite topic and its offset in that lite topic.
 pub fn places(broker: usize, answer: &Command) -> Result<Vec<(lite::Delivered, Place)>, Violation> {
     let delivered = lite::delivered(answer).map_err(|finding| Violation::new(SHOWN, finding))?;
     delivered.into_iter().map(|it| place(broker, &it.name, it.offset).map(|place| (it, place))).collect()
@@ -110,7 +111,7 @@ pub async fn pull(c: &mut Client) -> Taken {
     pull_from(c, Intent::new().to(To::AnyMember), name, from).await.map(drop)
 }
 
-/// Judges one pull of a name, and returns its messages.
+/// Pulls lite topic number `name` from offset `from`, checks the response against the model, and returns its messages.
 pub async fn pull_from(c: &mut Client, intent: Intent, name: u32, from: u64) -> Taken<Vec<Message>> {
     let parent = parent(c);
     let intent = intent.needs_topic(parent);
@@ -118,8 +119,8 @@ pub async fn pull_from(c: &mut Client, intent: Intent, name: u32, from: u64) -> 
         intent.answered_by(&[response::PULL_NOT_FOUND, response::PULL_OFFSET_MOVED, response::PULL_RETRY_IMMEDIATELY]);
     let (call, answer) = c.ask(intent, lite::pull(AUDITORS, PARENT, NAMES[name as usize], from)).await?;
     if answer.remark.as_deref().is_some_and(|remark| remark.starts_with("the master was lost")) {
-        let patience = call.calm_since.map(|_| RECOVERY);
-        return Err(Stop::Failed { what: "a relayed pull has lost its master".to_owned(), patience });
+        let retry_for = call.calm_since.map(|_| RECOVERY);
+        return Err(Stop::Failed { what: "a relayed pull has lost its master".to_owned(), retry_for });
     }
     let found = places(parent.broker, &answer)?;
     let is_dense = found.iter().zip(from..).all(|((_, place), offset)| (place.queue, place.offset) == (name, offset));
@@ -136,7 +137,7 @@ pub async fn pull_from(c: &mut Client, intent: Intent, name: u32, from: u64) -> 
     Ok(found.into_iter().map(|(it, _)| it.message).collect())
 }
 
-/// `metaq topic lite`
+/// Runs `metaq topic lite`, and checks the end offset that it reports for each lite topic.
 pub async fn report(c: &mut Client) -> Taken {
     let parent = parent(c);
     let (call, shown) = c.command(Intent::new().needs_topic(parent), "topic lite", PARENT).await?;
