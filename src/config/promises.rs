@@ -76,6 +76,13 @@ pub(crate) fn put_in_effect(running: &BrokerSettings, saved: &BrokerSettings) ->
     keys::merged(running, saved, &PROMISES.map(|(key, _)| key))
 }
 
+pub(crate) const DELAY_LEVELS: &str = "messageDelayLevel";
+
+/// The saved delay levels, if the broker runs with other ones until it opens its store again.
+pub(crate) fn pending_delay_levels<'a>(running: &Values, saved: &'a Values) -> Option<&'a String> {
+    saved.get(DELAY_LEVELS).filter(|levels| running.get(DELAY_LEVELS) != Some(levels))
+}
+
 /// Whether a member would break a promise of its master. A key that one of them lacks does not count.
 pub(crate) fn is_less(own: &Values, of_master: &Values) -> bool {
     PROMISES.iter().any(|(key, promise)| {

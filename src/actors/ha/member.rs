@@ -1,6 +1,6 @@
 //! The part of [`HaState`] that exists only with automatic failover. The `Replica` and the `FailoverAgent` share it.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::sync::Mutex;
 
 use tokio::sync::Notify;
@@ -23,6 +23,8 @@ pub(crate) struct Followed {
     pub forced_epoch: i32,
     /// Whether this slave is in the in-sync set, and so has saved every confirmed change of its group's settings.
     pub is_in_set: bool,
+    /// This slave has saved other delay levels than the ones that it runs with.
+    pub has_pending_levels: bool,
 }
 
 /// How far a slave has adopted the settings that its replica group shares, since it opened its store.
@@ -47,6 +49,10 @@ pub(super) struct MemberState {
     left_behind: Mutex<Option<PhysicalOffset>>,
     has_fetched: AtomicBool,
     settings_copy: Mutex<SettingsCopy>,
+    /// The last epoch for which the slave has compared its delay levels with the master's, and may go on with its own.
+    levels_checked_epoch: AtomicI32,
+    /// No table is copied until the `Replica` has compared this log with the master's.
+    tables_await_comparison: AtomicBool,
     turned: Notify,
 }
 
@@ -116,6 +122,30 @@ impl HaState {
 
     pub(crate) fn settings_copy(&self) -> SettingsCopy {
         self.member().map(|member| *lock(&member.settings_copy)).unwrap_or_default()
+    }
+
+    pub(crate) fn set_tables_await_comparison(&self, awaits: bool) {
+        let Some(member) = self.member() else { return };
+        let awaited = member.tables_await_comparison.swap(awaits, Ordering::AcqRel);
+        if awaits && !awaited {
+            self.signal().notify();
+        }
+    }
+
+    pub(super) fn tables_await_comparison(&self) -> bool {
+        self.member().is_some_and(|member| member.tables_await_comparison.load(Ordering::Acquire))
+    }
+
+    pub(crate) fn set_levels_checked(&self, epoch: i32) {
+        let Some(member) = self.member() else { return };
+        let is_new = member.levels_checked_epoch.swap(epoch, Ordering::AcqRel) != epoch;
+        if is_new && self.followed().is_some_and(|followed| followed.has_pending_levels) {
+            self.signal().notify();
+        }
+    }
+
+    pub(crate) fn are_levels_checked(&self, epoch: i32) -> bool {
+        self.member().is_some_and(|member| member.levels_checked_epoch.load(Ordering::Acquire) == epoch)
     }
 
     /// Like [`HaState::begin_epoch`], but with the epoch number that the controllers have assigned.

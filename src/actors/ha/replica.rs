@@ -297,9 +297,17 @@ impl Following {
     /// Makes a member outside the in-sync set wait until it runs with its group's settings. It must copy no record
     /// before, because its consume queues store delivery times computed from its delay levels.
     async fn await_group_settings(&self) {
-        if self.followed.is_some_and(|followed| !followed.is_in_set) {
+        let Some(followed) = self.followed else { return };
+        // The settings come with the tables, so waiting for them would never end if those wait for this task.
+        let cannot_wait = || self.is_stopped() || self.ha.tables_await_comparison();
+        if !followed.is_in_set {
             self.publish_state(FollowState::Connecting);
-            self.until(|| self.is_stopped() || self.ha.settings_copy() == SettingsCopy::InEffect).await;
+            self.until(|| cannot_wait() || self.ha.settings_copy() == SettingsCopy::InEffect).await;
+        }
+        // The new master may already run with the delay levels that this member has only saved.
+        if followed.has_pending_levels {
+            self.publish_state(FollowState::Connecting);
+            self.until(|| cannot_wait() || self.ha.are_levels_checked(followed.hello.epoch)).await;
         }
     }
 

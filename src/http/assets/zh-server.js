@@ -84,6 +84,7 @@ export const SENTENCES = [
   ["deleted user {} on {+}", "已在 {1} 上删除用户 {0}"],
   ["changed the rights of user {} on {+}", "已在 {1} 上修改用户 {0} 的权限"],
   ["changed {} on {} at {}; in effect now", "已修改 {1}（{2}）的 {0}，立即生效"],
+  ["the slaves of {} copy {}; restart them too", "{0} 的从节点会复制 {1}，请同时重启这些从节点"],
   ["saved {} on {} at {}; restart the server for it to take effect", "已保存 {1}（{2}）的 {0}，重启后生效"],
   ["{} is drained: producers stop sending to it when they refresh their routes, by default within 30 s",
     "{0} 已停写：生产者刷新路由后（默认 30 秒内）不再向它发送"],

@@ -125,12 +125,41 @@ fn a_member_that_was_down_copies_delayed_messages_with_the_levels_of_its_group()
     assert_late_message_waits_at(&trio, away);
 }
 
-/// Promotes a node that has copied a message of the first of [`LEVELS`].
+#[test]
+#[ignore = "long tier"]
+fn a_member_that_restarts_after_its_master_keeps_that_masters_delays() {
+    let mut trio = Trio::start(&[]);
+    trio.send("first");
+    let changed = trio.until(&["cluster", "config", "set", NAME, LEVELS], |ran| ran.code == Some(0));
+    assert!(changed.err.contains("restart them too"), "{changed:?}");
+    let early = (trio.master() + 1) % 3;
+    let late = (early + 1) % 3;
+    restart(&mut trio, early);
+    promote(&trio, early);
+    trio.until("send Orders late --delay 1", |ran| ran.code == Some(0));
+    trio.group_when(|group| group.set.len() == 3);
+    trio.send("copied");
+    restart(&mut trio, late);
+    assert_late_message_waits_at(&trio, late);
+}
+
+fn restart(trio: &mut Trio, node: usize) {
+    trio.stop(node);
+    trio.start_node(node);
+    trio.whole();
+}
+
 #[track_caller]
-fn assert_late_message_waits_at(trio: &Trio, node: usize) {
+fn promote(trio: &Trio, node: usize) {
     let group = trio.group_when(|_| true);
     let (id, _) = group.members.iter().find(|(_, member)| member.address == trio.nodes[node].broker).unwrap();
     trio.done(&["broker", "promote", NAME, "--id", &id.to_string(), "--yes"]);
+}
+
+/// Promotes a node that has copied a message of the first of [`LEVELS`].
+#[track_caller]
+fn assert_late_message_waits_at(trio: &Trio, node: usize) {
+    promote(trio, node);
     trio.until("send Orders soon --delay 2", |ran| ran.code == Some(0));
     eventually_blocking(|| trio.bodies().contains("soon"));
     assert!(!trio.bodies().contains("late"), "the copied message waits for the group's level");

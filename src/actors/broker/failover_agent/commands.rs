@@ -8,6 +8,7 @@ use crate::actors::broker::members::members_of;
 use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
 use crate::actors::ha::Followed;
 use crate::broker::role::MASTER_ID;
+use crate::config::promises::pending_delay_levels;
 use crate::env::{spawn, Canary};
 use crate::ha::group::ReplicaGroup;
 use crate::ha::leadership;
@@ -39,7 +40,10 @@ impl Agent {
                 replication.replica.stop().await;
                 tracing::info!(master = master.address, epoch = hello.epoch, "following the elected master");
                 let is_in_set = failover.standing().group.is_some_and(|group| group.set.contains(&hello.id));
-                replication.ha.set_followed(Followed { hello, unsure_epoch, forced_epoch, is_in_set });
+                let settings = node.settings();
+                let has_pending_levels = pending_delay_levels(&settings.promises, &settings.stored_promises).is_some();
+                let followed = Followed { hello, unsure_epoch, forced_epoch, is_in_set, has_pending_levels };
+                replication.ha.set_followed(followed);
                 following::start(replication, slave_sync, master, None);
             }
             Command::AwaitElection => {

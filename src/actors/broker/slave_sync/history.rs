@@ -72,12 +72,14 @@ async fn check_history(ha: &HaState, connection: &ConnectionHandle) -> Result<()
         if is_known {
             break;
         }
+        ha.set_tables_await_comparison(true);
         if let FollowState::Refusing(why) = following {
             bail!(why);
         }
         ensure!(!retry.is_over(), "this log is not yet known to be a copy of the master's");
         retry.pause().await;
     }
+    ha.set_tables_await_comparison(false);
     Ok(())
 }
 

@@ -116,6 +116,12 @@ async fn change(cluster: &Cluster, server: Server, changes: &Settings) -> Result
         );
     }
 
+    for (key, effect) in changes.keys().zip(&effects) {
+        if has_failover && target.id == Some(0) && *effect == "restart" && promises::is_promised(key) {
+            note!(cluster, "the slaves of {} copy {key}; restart them too", target.name);
+        }
+    }
+
     let replaced = |key: &str| error_texts::replaced_setting(&remark, key);
     for (warning, _) in changes.keys().filter_map(|key| replaced(key)) {
         note!(cluster, "warning: {} at {}: {warning}", target.name, target.address);

@@ -172,7 +172,8 @@ impl Mirror {
                 Err(error) => (Err(error), RETRY_LATER),
             };
             failures = if outcome.is_ok() { 0 } else { failures.saturating_add(1) };
-            if pause != RETRY_SOON {
+            let awaits_reopening = self.parts.replication.ha.settings_copy() == SettingsCopy::AwaitsReopening;
+            if pause != RETRY_SOON && !awaits_reopening {
                 trouble.note("copy topics, groups and offsets from the master", &outcome);
             }
             if outcome.is_err() {
@@ -223,7 +224,7 @@ impl Mirror {
             if self.round.count() != session.round || !is_current {
                 return Ok(());
             }
-            let mut effects = self.take_over(fetched, &mut held).await?;
+            let mut effects = self.take_over(fetched, session.source.epoch, &mut held).await?;
             if is_whole {
                 effects.extend([Effect::PersistTopics, Effect::PersistGroups, Effect::PersistModes]);
             }
@@ -244,7 +245,7 @@ impl Mirror {
     }
 
     /// Applies the fetched tables, and returns the effects that save them.
-    async fn take_over(&self, fetched: Fetched, held: &mut HeldProgress) -> Result<Vec<Effect>> {
+    async fn take_over(&self, fetched: Fetched, epoch: i32, held: &mut HeldProgress) -> Result<Vec<Effect>> {
         let Fetched { news, topics, groups, modes, locks, users, offsets, progress, deleted, expired, .. } = fetched;
         let MetadataSyncArguments { node, log, tables, .. } = &self.parts;
         let mut effects = Vec::new();
@@ -259,6 +260,7 @@ impl Mirror {
             }
             settings::finish_first_copy(node, ha)?;
         }
+        settings::check_delay_levels(node, ha, &news, epoch)?;
         if let Some(users) = users {
             users::replace(node, users).await?;
         }

@@ -68,6 +68,19 @@ pub(super) fn finish_first_copy(node: &Node, ha: &HaState) -> Result<()> {
     Ok(())
 }
 
+/// Makes this slave open its store again if the master of `epoch` runs with delay levels that the slave has only saved.
+/// Otherwise the slave's consume queues would give that master's messages the old delays.
+pub(super) fn check_delay_levels(node: &Node, ha: &HaState, news: &News, epoch: i32) -> Result<()> {
+    let settings = node.settings();
+    let pending = promises::pending_delay_levels(&settings.promises, &settings.stored_promises);
+    if pending.is_some() && pending == news.promises.get(promises::DELAY_LEVELS) {
+        ha.set_settings_copy(SettingsCopy::AwaitsReopening);
+        bail!("this member first opens its store again, with the delay levels of its master");
+    }
+    ha.set_levels_checked(epoch);
+    Ok(())
+}
+
 /// Changes and saves one setting, as an operator's request would.
 async fn take(tables: &Tables, key: &str, value: &str) -> Result<()> {
     let mut text = String::new();
