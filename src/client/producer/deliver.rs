@@ -113,8 +113,9 @@ impl Inner {
             }
             let is_elected = failure != Failure::Final && self.client.has_failover(&queue.broker_name);
             // With no other broker to turn to, the send waits for the election as it does for a route.
-            let awaits_master = is_elected && (!others || matches!(target, Target::Queue(_)));
-            if awaits_master && met_no_master(&error) {
+            let has_failed_before = failed.iter().any(|attempt| attempt.broker == queue.broker_name);
+            let awaits_master = is_elected && (!others || has_failed_before || matches!(target, Target::Queue(_)));
+            if is_elected && met_no_master(&error) {
                 attempts.refund();
             }
             if awaits_master {
@@ -125,7 +126,7 @@ impl Inner {
             tracing::debug!(topic = packet.topic, broker = queue.broker_name, %error, "a send attempt failed");
             let took = now.saturating_sub(began);
             failed.push(Attempt { broker: queue.broker_name.clone(), took, error: error.clone() });
-            match attempts.failed(failure, clock.monotonic(), others) {
+            match attempts.failed(failure, clock.monotonic(), others && !awaits_master) {
                 Some(pause) if pause.is_zero() => {}
                 Some(pause) => clock.sleep(pause).await,
                 None => return Err(SendError { error, attempts: failed }),

@@ -216,6 +216,26 @@ fn gr_9_three_nodes_grow_one_by_one_and_a_host_is_vacated() {
 
 #[test]
 #[ignore = "long tier"]
+fn a_send_waits_for_the_elections_when_all_masters_die_at_once() {
+    let mut trio = Trio::new(&[]);
+    let hosts = [1, 2, 3].map(|n| format!("127.{}.14.{n}", 1 + std::process::id() % 250));
+    for (n, host) in hosts.iter().enumerate() {
+        trio.nodes[n].broker = format!("{host}:11311");
+        trio.nodes[n].process = Some(trio.up(n, &["--peers", &trio.nameservers, "--groups", "3"]));
+    }
+    trio.until("cluster health", |ran| ran.err.ends_with("healthy\n"));
+    trio.done(&["topic", "create", "Orders"]);
+    for host in &hosts[1..] {
+        trio.until(&format!("cluster vacate {host}"), |ran| ran.says("has no master"));
+    }
+    assert_eq!(trio.rows("cluster groups", "{master}").matches(&hosts[0]).count(), 3);
+
+    trio.kill(0);
+    trio.done(&["send", "Orders", "during the elections", "--timeout", "25s"]);
+}
+
+#[test]
+#[ignore = "long tier"]
 fn sh_13_health_begins_with_the_host_that_is_down() {
     let mut trio = Trio::new(&[]);
     let hosts = [1, 2, 3].map(|n| format!("127.{}.13.{n}", 1 + std::process::id() % 250));
