@@ -37,12 +37,17 @@ impl GroupSettings {
     /// Reads `config/groupSettings.json`, and overrides the member's `own` settings with its values. Writes nothing.
     pub(crate) fn load_into(env: &Env, own: &mut InEffect) -> Result<GroupSettings> {
         let root = PathBuf::from(&own.settings.config.store_path_root_dir);
-        let mut values = Values::new();
-        if files(&root).iter().any(|path| env.disk.exists(path)) {
-            values = Saved::open::<Content>(env, &root)?.1.settings;
-            override_own(own, &values);
-        }
+        let values = GroupSettings::read(env, &root)?;
+        override_own(own, &values);
         Ok(GroupSettings { env: env.clone(), root, values: Mutex::new(values), saving: Default::default() })
+    }
+
+    /// The values that are saved in the store at `root`. It writes nothing.
+    pub(crate) fn read(env: &Env, root: &Path) -> Result<Values> {
+        if !files(root).iter().any(|path| env.disk.exists(path)) {
+            return Ok(Values::new());
+        }
+        Ok(Saved::open::<Content>(env, root)?.1.settings)
     }
 
     /// Deletes `config/groupSettings.json`, when the store leaves failover.

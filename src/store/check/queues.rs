@@ -115,7 +115,7 @@ pub(super) struct QueueChecker {
     queues: Vec<Queue>,
     by_name: HashMap<String, BTreeMap<i32, usize>>,
     /// Records of queues that have no files, by topic: topics deleted while their records are still in the log.
-    without_queue: BTreeMap<String, u64>,
+    without_queue: BTreeMap<(String, i32), u64>,
     windows: Windows,
 }
 
@@ -199,7 +199,7 @@ impl QueueChecker {
                 self.compare(queue, number, entry, stored, report)?;
             }
             Some(queue) => self.compare(queue, view.queue_offset().0, entry, stored, report)?,
-            None => *self.without_queue.entry(topic.into_owned()).or_default() += 1,
+            None => *self.without_queue.entry((topic.into_owned(), view.queue_id())).or_default() += 1,
         }
         let light = properties::find(&properties, properties::INNER_MULTI_DISPATCH).unwrap_or_default();
         let offsets = properties::find(&properties, properties::INNER_MULTI_QUEUE_OFFSET).unwrap_or_default();
@@ -314,9 +314,9 @@ impl QueueChecker {
             self.check_front(queue, report)?;
             self.check_behind(queue, report)?;
         }
-        for (topic, records) in &self.without_queue {
+        for ((topic, queue), records) in &self.without_queue {
             let what = format!(
-                "{records} records of topic {topic} have no consume queue: it was deleted or has yet to be rebuilt"
+                "queue {queue} of topic {topic} has {records} records and no folder: it was deleted or has yet to be rebuilt"
             );
             report.add(Severity::Note, Path::new("consumequeue"), 0, what);
         }

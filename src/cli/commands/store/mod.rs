@@ -68,7 +68,7 @@ struct CheckArgs {
     /// Commit log directory, if it is not in the store (storePathCommitLog)
     #[arg(long, value_name = "DIR")]
     commit_log: Option<PathBuf>,
-    /// The broker's delay levels (messageDelayLevel), if they were changed
+    /// The broker's delay levels (messageDelayLevel), if they were changed and are not saved in the store
     #[arg(long, value_name = "LEVELS")]
     delay_levels: Option<String>,
     /// Require a property checksum at the end of each record (enabledAppendPropCRC)
@@ -92,12 +92,16 @@ pub fn run(args: StoreArgs) -> Result<ExitCode> {
 }
 
 fn check(args: CheckArgs) -> Result<ExitCode> {
-    let disk = real::env().disk;
-    let file = StoreSettings::read(&*disk, args.config.as_deref())?;
+    let env = real::env();
+    let disk = env.disk.clone();
+    let mut file = StoreSettings::read(&*disk, args.config.as_deref())?;
     let directory = &match args.directory {
         Some(directory) => directory,
         None => file.root()?,
     };
+    if let Err(error) = file.add_saved(&env, directory, args.config.is_some()) {
+        tell!("warning: the settings that are saved in the store are left out: {error:#}");
+    }
     let log_directory = args.commit_log.or(file.commit_log()).unwrap_or_else(|| directory.join("commitlog"));
     if !disk.exists(&log_directory) && !disk.exists(&directory.join("consumequeue")) {
         bail!("there is no store in {}: neither `commitlog` nor `consumequeue`", directory.display());

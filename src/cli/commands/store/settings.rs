@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use crate::actors::failover::GroupSettings;
 use crate::actors::settings_file::SettingsFile;
 use crate::config::properties;
-use crate::env::Disk;
+use crate::env::{Disk, Env};
 
 /// Where a store lies and how it was written.
 #[derive(Default)]
@@ -20,6 +21,19 @@ impl StoreSettings {
         let text = SettingsFile::read_given(disk, path);
         let text = text.with_context(|| format!("settings file {} cannot be read", path.display()))?;
         Ok(StoreSettings(properties::parse(&text).into_iter().collect()))
+    }
+
+    /// Adds what the broker would read from its store at `root`: its own saved settings unless it `has_file`, and those of
+    /// its replica group.
+    pub(super) fn add_saved(&mut self, env: &Env, root: &Path, has_file: bool) -> Result<()> {
+        if !has_file {
+            let path = root.join("config").join("broker.properties");
+            let text = SettingsFile::read_if_there(&*env.disk, &path);
+            let text = text.with_context(|| format!("settings file {} cannot be read", path.display()))?;
+            self.0.extend(properties::parse(&text));
+        }
+        self.0.extend(GroupSettings::read(env, root)?);
+        Ok(())
     }
 
     pub(super) fn root(&self) -> Result<PathBuf> {

@@ -66,6 +66,11 @@ async fn op_10_store_check_asks_for_the_delay_levels_and_reads_broker_conf() {
     let whole = run(&["store", "check", "-c", text(&file)]);
     assert!(whole.code == Some(0) && whole.says("1 record"));
     assert_eq!(run(&["store", "check", "-c", text(&file), "--delay-levels", "1h 3h"]).code, Some(1), "the flag wins");
+
+    put(root, "config/broker.properties", b"messageDelayLevel=1h 2h\n");
+    assert_eq!(run(&args).code, Some(0), "a request has saved the levels");
+    put(root, "config/groupSettings.json", br#"{"settings":{"messageDelayLevel":"1h 3h"}}"#);
+    assert_eq!(run(&args).code, Some(1), "the replica group's levels win");
 }
 
 #[tokio::test]
