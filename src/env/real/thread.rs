@@ -44,6 +44,8 @@ pub(super) async fn offload(work: BoxFuture<'static, ()>) {
     let (_waiting, dropped) = oneshot::channel::<()>();
     let runtime = Handle::current();
     let scope = TaskScope::current();
+    // The span names the replica group in the log.
+    let work = Box::pin(tracing::Instrument::in_current_span(work));
     let ended = tokio::task::spawn_blocking(move || drop(runtime.block_on(select(dropped, scope.enter(work))))).await;
     if let Some(panic) = ended.err().and_then(|error| error.try_into_panic().ok()) {
         std::panic::resume_unwind(panic);
