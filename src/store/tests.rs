@@ -14,7 +14,7 @@ const SEGMENT: u64 = 4096;
 const RECORD: u64 = 100;
 
 /// Opens a log that is synced and confirmed. Each store time stands for a record of queue 0 of `T`, and `None` for zeros.
-async fn open_log(owner: LogOwner, times: &[Option<i64>]) -> (TempDir, Opened) {
+fn open_log(owner: LogOwner, times: &[Option<i64>]) -> (TempDir, Opened) {
     let host = "127.0.0.1:10911".parse().unwrap();
     let message = NewRecord {
         topic: "T",
@@ -55,22 +55,22 @@ async fn open_log(owner: LogOwner, times: &[Option<i64>]) -> (TempDir, Opened) {
     };
     let file = env.disk.open(&paths::checkpoint(root.path()), OpenMode::CreateNew).unwrap();
     file.write_at(0, &checkpoint.encode()).unwrap();
-    let opened = admit(&env, options, owner).await.unwrap().open(&env).await.unwrap();
+    let opened = real::block_on(async { admit(&env, options, owner).await.unwrap().open(&env).await.unwrap() });
     (root, opened)
 }
 
 /// A slave copies the rest again. With a hole in its log, it could be elected without those messages.
-#[tokio::test]
-async fn only_a_master_keeps_the_confirmed_records_behind_zeros() {
+#[test]
+fn only_a_master_keeps_the_confirmed_records_behind_zeros() {
     for (owner, end) in [(LogOwner::Master, 3 * RECORD), (LogOwner::Slave, RECORD)] {
-        let (_root, opened) = open_log(owner, &[Some(10), None, Some(30)]).await;
+        let (_root, opened) = open_log(owner, &[Some(10), None, Some(30)]);
         assert_eq!(opened.store.end().0, end, "{owner:?}");
     }
 }
 
-#[tokio::test]
-async fn a_message_comes_after_a_moment_by_its_time_or_by_its_place_in_the_log() {
-    let (_root, opened) = open_log(LogOwner::Master, &[10, 20, 20, 30].map(Some)).await;
+#[test]
+fn a_message_comes_after_a_moment_by_its_time_or_by_its_place_in_the_log() {
+    let (_root, opened) = open_log(LogOwner::Master, &[10, 20, 20, 30].map(Some));
     let queue = opened.store.queue("T", 0).unwrap();
     for (time, records_then, first) in [(5, 4, 0), (20, 4, 3), (30, 4, 4), (20, 2, 2), (99, 1, 1)] {
         let found = opened.store.first_after(&queue, Millis(time), records_then * RECORD).unwrap();

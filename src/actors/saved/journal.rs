@@ -174,13 +174,10 @@ mod tests {
     use super::*;
     use crate::broker::topics::{TopicRules, TopicTable};
     use crate::broker::Effect;
-    use crate::env::{real, Millis, OpenMode};
+    use crate::env::real::{self, block_on};
+    use crate::env::{Millis, OpenMode};
     use crate::proto::body::TopicConfig;
     use crate::proto::message::system::BootOptions;
-
-    fn block_on<T>(future: impl std::future::Future<Output = T>) -> T {
-        tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
-    }
 
     /// Opens a topic table that uses its journal from the first topic on.
     fn open(root: &TempDir) -> (Saved, RefCell<TopicTable>) {

@@ -46,3 +46,9 @@ pub(crate) fn open_files_max() -> usize {
         _ => usize::MAX,
     }
 }
+
+/// Runs a test's future on a runtime of its own.
+#[cfg(test)]
+pub(crate) fn block_on<T>(future: impl std::future::Future<Output = T>) -> T {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(future)
+}
