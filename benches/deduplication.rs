@@ -1,5 +1,4 @@
 //! What knowing sends by their keys costs, with a million keys known: `cargo bench --bench deduplication`.
-#![allow(missing_docs, reason = "criterion's macro makes a public function without a text")]
 
 use std::hint::black_box;
 use std::time::Duration;

@@ -1,5 +1,4 @@
 //! What deciding on one message costs: `cargo bench --bench filter --features filter-modules`.
-#![allow(missing_docs, reason = "criterion's macro makes a public function without a text")]
 
 use std::hint::black_box;
 

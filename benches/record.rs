@@ -1,5 +1,4 @@
 //! Encoding and reading records.
-#![allow(missing_docs, reason = "criterion's macro makes a public function without a text")]
 
 use std::hint::black_box;
 

@@ -34,9 +34,11 @@
 
 // The modules are in layers: each uses only those above it. tests/tidy.rs checks that.
 mod maps;
+#[warn(missing_docs)]
 pub mod env;
 pub mod proto;
 #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "some private items serve only the command line"))]
+#[warn(missing_docs)]
 pub mod config;
 #[cfg_attr(not(feature = "tokio"), allow(dead_code, unused_imports, reason = "some items serve only the command line"))]
 mod access;
@@ -61,6 +63,7 @@ pub mod audit;
     not(feature = "tokio"),
     allow(dead_code, unused_imports, reason = "some private items serve only the command line")
 )]
+#[warn(missing_docs)]
 pub mod client;
 #[cfg(feature = "operations")]
 #[cfg_attr(

@@ -2,7 +2,7 @@
 //! switches only at awaits, so it cannot see these.
 //!
 //! The product's own files are compiled here against `loom`'s atomics and locks, in place of `src/sync.rs`.
-#![allow(dead_code, missing_docs, reason = "the models use a part of each file")]
+#![allow(dead_code, reason = "the models use a part of each file")]
 
 #[path = "../../src/broker/flow/budget.rs"]
 mod budget;

@@ -2,7 +2,6 @@
 //! map to stored records.
 //!
 //! A `oneof` is declared as optional fields, which is the same on the wire. Enums are `i32`, with constants in [`kinds`].
-#![allow(missing_docs, reason = "the names are those of the protocol")]
 
 pub(crate) mod authority;
 pub mod code;
