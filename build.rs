@@ -1,7 +1,12 @@
-//! Finds the commit that `metaq --version` prints.
+//! Finds the commit that `metaq --version` prints, and lets the linker fold identical code if it can.
 
+use std::env;
+use std::io::Write;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
+
+/// LLD, gold and mold take this flag. GNU ld and Apple's linker refuse it.
+const FOLD_IDENTICAL_CODE: &str = "-Wl,--icf=all";
 
 fn main() {
     // Each run of this script recompiles the library, so a commit that changes none of these does not start one. After it, an
@@ -11,6 +16,23 @@ fn main() {
     }
     let commit = packaged_commit().or_else(checked_out_commit);
     println!("cargo::rustc-env=METAQ_COMMIT={}", commit.as_deref().and_then(|id| id.get(..12)).unwrap_or("unknown"));
+
+    let is_release = env::var("PROFILE").is_ok_and(|profile| profile == "release");
+    if is_release && link_empty_program(FOLD_IDENTICAL_CODE).is_some() {
+        println!("cargo::rustc-link-arg-bins={FOLD_IDENTICAL_CODE}");
+    }
+}
+
+/// Links with the target, linker and flags of this build. Returns `None` if that fails.
+fn link_empty_program(linker_flag: &str) -> Option<()> {
+    let mut rustc = Command::new(env::var_os("RUSTC")?);
+    rustc.args(["-", "--target", &env::var("TARGET").ok()?, "--out-dir", &env::var("OUT_DIR").ok()?]);
+    rustc.args(env::var("CARGO_ENCODED_RUSTFLAGS").ok()?.split('\x1f').filter(|flag| !flag.is_empty()));
+    rustc.args(env::var("RUSTC_LINKER").map(|linker| format!("-Clinker={linker}")));
+    rustc.arg(format!("-Clink-arg={linker_flag}"));
+    let mut running = rustc.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()?;
+    let written = running.stdin.take()?.write_all(b"fn main() {}");
+    (running.wait().ok()?.success() && written.is_ok()).then_some(())
 }
 
 /// `cargo package` records the commit in the package.

@@ -35,3 +35,12 @@ install_packages() {
   done
   [ ${#missing[@]} = 0 ] || { apt-get update -qq && apt-get install -y -qq --no-install-recommends "${missing[@]}"; }
 }
+
+# Installs packages from conda-forge into the folder that the first argument names, unless it exists.
+install_from_conda() { [ -d "$1" ] || micromamba create --quiet --yes --prefix "$PWD/$1" --channel conda-forge "${@:2}"; }
+
+# Runs cargo-deny with deny.toml.
+cargo_deny() {
+  install_from_conda target/cargo-deny cargo-deny=0.19.0
+  target/cargo-deny/bin/cargo-deny --locked "$@"
+}
