@@ -23,7 +23,7 @@ use crate::proto::marks::{Edit, KeptFields, MissedChange, Row, PENDING_CHANGES_M
 use crate::proto::roster::Listed;
 
 /// How long a replica group that runs gets to catch up, and the controllers' leader to respond.
-const PATIENCE: Duration = Duration::from_secs(4);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// What a command needs of each replica group.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -105,7 +105,7 @@ impl Cluster {
     /// Gives the groups that matter a moment for their pending changes, and for an election if their masters are needed.
     async fn once_caught_up(&self, matters: impl Fn(&String) -> bool, needs: Needs) -> Result<KnownGroups> {
         let schedule = || Retry::every(&self.env.clock, Duration::from_millis(100));
-        let mut retry = schedule().within(PATIENCE);
+        let mut retry = schedule().within(CATCH_UP_TIMEOUT);
         let election = schedule().within(ELECTION_LIMIT);
         loop {
             let known = self.admin.known_groups().await?;
@@ -338,7 +338,7 @@ impl Cluster {
     /// A leader that hangs is replaced long before the request would time out.
     async fn store_at(&self, leader: &str, missed: &MissedChange) -> Result<()> {
         let stored = pin!(self.admin.defer_change(leader, missed));
-        match select(stored, self.env.clock.sleep(PATIENCE)).await {
+        match select(stored, self.env.clock.sleep(CATCH_UP_TIMEOUT)).await {
             Either::Left((outcome, _)) => Ok(outcome?),
             Either::Right(_) => Err(Failure::unreachable(format!("the leader {leader} does not respond")).into()),
         }

@@ -1,7 +1,7 @@
 //! The protocol by which a slave copies its master's tables under automatic failover (INV-FO-8).
 //!
-//! The master numbers each change that must survive a failover with a *stamp*. A slave's long poll, a [`Question`],
-//! names the stamp up to which it has saved the tables, and the response is [`News`]. Topics and groups come as deltas
+//! The master numbers each change that must survive a failover with a *stamp*. A slave's long poll, a [`TableChangeRequest`],
+//! names the stamp up to which it has saved the tables, and the response is [`TableChanges`]. Topics and groups come as deltas
 //! if the master still has those and they fit a page. Offsets and delay progress change with every message, so they get
 //! no stamp, and the slave decides how often to fetch them.
 
@@ -37,7 +37,7 @@ pub(crate) struct TableMarks {
 /// A slave's long poll for changes of its master's tables: the body of WAIT_TABLE_CHANGE.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Question {
+pub(crate) struct TableChangeRequest {
     pub id: u64,
     pub start: u64,
     /// Only the master of this epoch responds.
@@ -51,7 +51,7 @@ pub(crate) struct Question {
     pub subscriptions: Option<u32>,
 }
 
-impl Question {
+impl TableChangeRequest {
     /// Whether a master responds now to this long poll, which has waited for `waited_ms`.
     pub(crate) fn is_due(&self, stamp: u64, marks: &TableMarks, waited_ms: u64) -> bool {
         let has_moved = self.seen.as_ref() != Some(marks);
@@ -88,7 +88,7 @@ impl<V: Serialize> Delta<V> {
 /// number `stamp`.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct News {
+pub(crate) struct TableChanges {
     pub stamp: u64,
     pub marks: TableMarks,
     /// Where the master's log begins.
@@ -129,8 +129,8 @@ mod tests {
     #[test]
     fn a_stamp_is_told_at_once_and_progress_after_the_slaves_rest() {
         let seen = TableMarks { run: i64::MIN, offsets: 3, ..TableMarks::default() };
-        let question = Question { start: u64::MAX, stamp: 4, seen: Some(seen), rest_ms: 900, ..Question::default() };
-        assert_eq!(from_slice::<Question>(&to_vec(&question)).unwrap(), question);
+        let question = TableChangeRequest { start: u64::MAX, stamp: 4, seen: Some(seen), rest_ms: 900, ..TableChangeRequest::default() };
+        assert_eq!(from_slice::<TableChangeRequest>(&to_vec(&question)).unwrap(), question);
         let moved = TableMarks { offsets: 4, ..seen };
         assert!(question.is_due(5, &seen, 0));
         assert!(!question.is_due(4, &moved, 899) && question.is_due(4, &moved, 900));

@@ -21,7 +21,7 @@ pub(super) struct Contact {
     pub heartbeat: Heartbeat,
     /// When the first heartbeat of this broker start arrived.
     pub since: Millis,
-    heard: Millis,
+    last_heartbeat: Millis,
     connection: u64,
     closed: bool,
 }
@@ -49,7 +49,7 @@ impl Contacts {
             self.count += 1;
         }
         let since = since.unwrap_or(now);
-        let contact = Contact { heartbeat: heartbeat.clone(), since, heard: now, connection, closed: false };
+        let contact = Contact { heartbeat: heartbeat.clone(), since, last_heartbeat: now, connection, closed: false };
         let of_name = self.all.entry(heartbeat.name.clone()).or_default();
         // A broker that reopens its store keeps its connection but gets a new start number, so its earlier start has
         // ended.
@@ -66,7 +66,7 @@ impl Contacts {
     /// Removes the brokers whose last heartbeat is older than the timeout.
     pub(super) fn sweep(&mut self, now: Millis) {
         self.all.retain(|_, of_name| {
-            of_name.retain(|_, contact| now.since(contact.heard) < self.timeout_ms);
+            of_name.retain(|_, contact| now.since(contact.last_heartbeat) < self.timeout_ms);
             !of_name.is_empty()
         });
         self.count = self.all.values().map(BTreeMap::len).sum();
@@ -81,7 +81,7 @@ impl Contacts {
     }
 
     fn lives(&self, contact: &Contact, now: Millis) -> bool {
-        !contact.closed && now.since(contact.heard) < self.timeout_ms
+        !contact.closed && now.since(contact.last_heartbeat) < self.timeout_ms
     }
 
     /// Returns the reports of the group's live members, by member id. A member is live if the start (incarnation) that
@@ -96,7 +96,7 @@ impl Contacts {
     pub(super) fn is_latest_start(&self, name: &str, start: u64, now: Millis) -> bool {
         let Some(own) = self.get(name, start) else { return false };
         let mut of_store = self.all[name].values().filter(|it| it.heartbeat.store == own.heartbeat.store);
-        of_store.all(|it| it.heard <= own.heard || !self.lives(it, now))
+        of_store.all(|it| it.last_heartbeat <= own.last_heartbeat || !self.lives(it, now))
     }
 
     fn living_of(&self, name: &str, now: Millis) -> impl Iterator<Item = &Contact> {

@@ -153,7 +153,7 @@ impl Judge {
         // So leave a gap between requests.
         let is_waiting =
             |watch: &Watch| watch.hand_over.is_some_and(|(_, until)| now < until.plus(HAND_OVER_REQUEST_MS));
-        if !self.has_listened(now) || self.watches.values().any(is_waiting) {
+        if !self.has_run_for_a_timeout(now) || self.watches.values().any(is_waiting) {
             return None;
         }
         let load = self.load(groups);
@@ -190,7 +190,7 @@ impl Judge {
     }
 
     /// Whether every living broker has had the time to send a heartbeat.
-    fn has_listened(&self, now: Millis) -> bool {
+    fn has_run_for_a_timeout(&self, now: Millis) -> bool {
         !self.has_paused(now) && now.since(self.awake_since) >= self.timeout_ms
     }
 
@@ -235,7 +235,7 @@ impl Judge {
     }
 
     fn election(&self, groups: &Groups, name: &str, group: &Group, now: Millis) -> Option<Step> {
-        if !self.has_listened(now) {
+        if !self.has_run_for_a_timeout(now) {
             return None;
         }
         let ballot = self.ballot(name, group, now);
@@ -243,8 +243,8 @@ impl Judge {
             return ballot.replacement(&self.load(groups));
         }
         let watch = self.watches.get(name).filter(|watch| watch.epoch == group.epoch)?;
-        let patience = STUCK_ELECTION_EVERY_MS << if ballot.master_is_promoting() { watch.interrupted_promotions.min(8) } else { 0 };
-        if ballot.stuck_ms() >= 2 * self.timeout_ms && now.since(watch.epoch_since) >= patience {
+        let election_timeout_ms = STUCK_ELECTION_EVERY_MS << if ballot.master_is_promoting() { watch.interrupted_promotions.min(8) } else { 0 };
+        if ballot.stuck_ms() >= 2 * self.timeout_ms && now.since(watch.epoch_since) >= election_timeout_ms {
             let successor = ballot.successor(&self.load(groups));
             return successor.map(|id| Step::Elect { version: group.version, id, forced: false });
         }
@@ -278,17 +278,17 @@ impl Judge {
 
     fn adoption_step(&self, groups: &Groups, name: &str, now: Millis, drawn: u64) -> Option<Step> {
         let (adoption, complete_since) = self.adoption(groups, name, now);
-        let is_due = self.has_listened(now) && now.since(complete_since?) >= self.timeout_ms;
+        let is_due = self.has_run_for_a_timeout(now) && now.since(complete_since?) >= self.timeout_ms;
         adoption.group(groups.get(name), drawn).filter(|_| is_due).map(|group| Step::Adopt(Box::new(group)))
     }
 
     /// Whether the broker lacks the newest version of its group, so that its long-polling heartbeat must get its
     /// response ([`Judge::answer`]) at once.
-    pub(crate) fn has_news(&self, groups: &Groups, heartbeat: &Heartbeat) -> bool {
+    pub(crate) fn has_newer_group(&self, groups: &Groups, heartbeat: &Heartbeat) -> bool {
         newer_group(groups, heartbeat).is_some()
     }
 
-    /// Builds the response to a heartbeat, once [`Judge::has_news`] is true or the heartbeat's `wait_ms` has passed.
+    /// Builds the response to a heartbeat, once [`Judge::has_newer_group`] is true or the heartbeat's `wait_ms` has passed.
     /// `leads` says that this controller is the Raft leader and has applied an entry of its own term.
     pub(crate) fn answer(&self, groups: &Groups, heartbeat: &Heartbeat, leads: bool, now: Millis) -> HeartbeatAnswer {
         let mut answer =

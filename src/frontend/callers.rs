@@ -13,7 +13,7 @@ use crate::broker::BrokerError;
 use crate::env::{Canary, ConnectionId, ConnectionSlot, Party};
 
 /// How long a send that wants a response waits for its user's rate. Clients give up after 3 s.
-pub(super) const SEND_PATIENCE: Duration = Duration::from_secs(2);
+pub(super) const SEND_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// The same for a one-way send, whose refusal nobody learns of. What waits has about so many bytes at most.
 pub(super) fn one_way_patience(caller: Option<&Caller>) -> Duration {

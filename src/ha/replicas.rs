@@ -148,11 +148,11 @@ impl Replicas {
 
     /// Whether enough slaves for a quorum have reported within the last `within_ms` milliseconds.
     pub fn hears_enough(&self, within_ms: u64, now: Millis) -> bool {
-        1 + self.heard(within_ms, now) >= self.needed
+        1 + self.responsive_slaves(within_ms, now) >= self.needed
     }
 
     /// Returns the number of slaves, without learners, that have reported within the last `within_ms` milliseconds.
-    pub(crate) fn heard(&self, within_ms: u64, now: Millis) -> usize {
+    pub(crate) fn responsive_slaves(&self, within_ms: u64, now: Millis) -> usize {
         let is_responsive = |slave: &&Slave| slave.counts && slave.acked.is_some() && now.since(slave.last_report) <= within_ms;
         self.slaves.values().filter(is_responsive).count()
     }

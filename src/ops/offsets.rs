@@ -49,7 +49,7 @@ pub(crate) fn commit(
         None if tables.has_ledger(group, &queue) => {
             return Ok(Commit::Late { kept: tables.offsets().committed_offset(group, topic, queue_id).unwrap_or(0) });
         }
-        None => offset = tables.offsets().owed_from(group, &queue, offset).map_or(offset, |unconsumed| unconsumed.start),
+        None => offset = tables.offsets().required_from(group, &queue, offset).map_or(offset, |unconsumed| unconsumed.start),
     }
     let is_tools_beginning = client.is_none() && holder.is_some() && offset == min(log, topic, queue_id).0 as i64;
     let mut effects = Vec::new();

@@ -18,7 +18,7 @@ use crate::store::tier::restore::Restore;
 use crate::store::tier::{Backup, Objects, Origin, TierError};
 
 /// How long each call outlasts a bucket that is unavailable.
-const PATIENCE: Duration = Duration::from_secs(300);
+const BUCKET_RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// A backup in the bucket.
 #[derive(Clone, Debug)]
@@ -85,13 +85,13 @@ impl Backups {
         let objects = open_objects(env, settings)?.context("the settings have no tieredStoreUrl")?;
         let mut all = Vec::new();
         let mut unusable = Vec::new();
-        for listed in objects.clone().with_patience(PATIENCE).list("").await? {
+        for listed in objects.clone().with_retry_timeout(BUCKET_RETRY_TIMEOUT).list("").await? {
             let Some((id, name)) = listed.name.split_once('/') else { continue };
             let (Ok(id), Some(name @ Name::Backup { .. })) = (u64::from_str_radix(id, 16), Name::parse(name)) else {
                 continue;
             };
             let object = Object { name, len: listed.len };
-            match read(&objects.of(id).with_patience(PATIENCE), object).await {
+            match read(&objects.of(id).with_retry_timeout(BUCKET_RETRY_TIMEOUT), object).await {
                 Ok(backup @ Backup { time, start, end, .. }) => {
                     let epochs = Epochs::decode(backup.epochs.as_bytes())?;
                     all.push(FoundBackup { id, object, time, start, end, origin: backup.origin(), epochs });
@@ -100,7 +100,7 @@ impl Backups {
                     unusable.push((listed.name.replace("backup/", ""), flaw.to_string()))
                 }
                 // Its broker has just deleted it.
-                Err(error) if error.is_damage() => {}
+                Err(error) if error.is_missing_or_corrupt() => {}
                 Err(error) => return Err(error.into()),
             }
         }
@@ -160,9 +160,9 @@ impl Backups {
         progress: &mut (dyn FnMut(u64) + Send),
     ) -> Result<Vec<String>> {
         let takes_over = purpose == Purpose::TakeOver;
-        let skips_damage = purpose == Purpose::Salvage;
+        let skips_corrupt = purpose == Purpose::Salvage;
         let env = &self.env;
-        let objects = self.objects.of(found.id).with_patience(PATIENCE);
+        let objects = self.objects.of(found.id).with_retry_timeout(BUCKET_RETRY_TIMEOUT);
         let backup = read(&objects, found.object).await?;
         let mut options = store_options(&self.settings.config, env);
         if self.settings.leaves_segment_size_open() {
@@ -183,7 +183,7 @@ impl Backups {
             id: found.id,
             name: found.name(),
             backup: &backup,
-            skips_damage,
+            skips_corrupt,
         }
         .run(&restored, progress)
         .await?)

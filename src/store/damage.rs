@@ -143,7 +143,7 @@ impl Store {
                 Some(behind) => Ok(behind),
                 None => {
                     crate::sometimes!("scrubbing found a corrupt record");
-                    self.note_damage(PhysicalOffset(at));
+                    self.report_corruption(PhysicalOffset(at));
                     scanner.next_record(at)
                 }
             }) {
@@ -160,14 +160,14 @@ impl Store {
         let segments = self.log.segments();
         if at.0 >= self.log.min() && at.0 < self.log.end() {
             if let Ok(None) = Scanner::new(&segments).behind(at.0) {
-                self.note_damage(at);
+                self.report_corruption(at);
             }
         }
     }
 
     /// Reports the record at `at` as corrupt, and requests its repair. Returns whether readers should wait for the
     /// repair.
-    pub(crate) fn note_damage(&self, at: PhysicalOffset) -> bool {
+    pub(crate) fn report_corruption(&self, at: PhysicalOffset) -> bool {
         let Some(on_corruption) = self.corrupt_records.on_corruption.get().filter(|_| !self.env.canary(Canary::DamageSkipped)) else {
             return false;
         };

@@ -45,7 +45,7 @@ pub(crate) struct Holds {
     promises: OnceLock<Box<dyn Promises>>,
     delays: Mutex<Option<Delays>>,
     /// Delayed and half messages below this position block retention, and are to be copied to the log's end.
-    wanted: AtomicU64,
+    copy_below: AtomicU64,
     /// Whether the last attempt to copy the messages that block retention failed.
     moving_fails: AtomicBool,
     /// A callback that requests new copies of the open half messages that block retention.
@@ -76,7 +76,7 @@ impl Holds {
 
     /// Registers the callback that runs when open half messages block retention, and must be written again. Only the
     /// first call has an effect.
-    pub(crate) fn on_wanted_halves(&self, roll: Box<dyn Fn() + Send + Sync>) {
+    pub(crate) fn on_blocking_halves(&self, roll: Box<dyn Fn() + Send + Sync>) {
         let _ = self.roll_halves.set(roll);
     }
 
@@ -89,8 +89,8 @@ impl Holds {
     }
 
     /// The position below which delayed and half messages block retention, and are to be copied to the log's end.
-    pub(crate) fn wanted(&self) -> PhysicalOffset {
-        PhysicalOffset(self.wanted.load(Ordering::Acquire))
+    pub(crate) fn copy_below(&self) -> PhysicalOffset {
+        PhysicalOffset(self.copy_below.load(Ordering::Acquire))
     }
 
     /// Records whether the last attempt to copy the messages that block retention failed.
@@ -153,14 +153,14 @@ impl Store {
             }
         };
         let oldest = delayed.iter().chain(&half).map(|entry| entry.physical).min();
-        let wanted = &seen.segments[..count];
-        let held = wanted.iter().position(|segment| oldest.is_some_and(|oldest| oldest < end(segment)));
-        let Some((held, last)) = held.zip(wanted.last()) else { return count };
+        let expired = &seen.segments[..count];
+        let held = expired.iter().position(|segment| oldest.is_some_and(|oldest| oldest < end(segment)));
+        let Some((held, last)) = held.zip(expired.last()) else { return count };
         crate::sometimes!(
             delayed.iter().any(|entry| entry.physical < end(last)),
             "a message in a delay level held its segment"
         );
-        self.holds.wanted.fetch_max(end(last).0, Ordering::AcqRel);
+        self.holds.copy_below.fetch_max(end(last).0, Ordering::AcqRel);
         if let Some(roll) = self.holds.roll_halves.get().filter(|_| half.is_some_and(|it| it.physical < end(last))) {
             crate::sometimes!("an open half message held its segment");
             roll();

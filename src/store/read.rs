@@ -419,7 +419,7 @@ impl<'a> Scan<'a> {
         if !found || verifies && !is_whole(&self.out[before..], queue, self.next) {
             self.out.truncate(before);
             let is_there = physical >= self.store.min() && physical < self.store.confirmed();
-            if is_there && self.store.note_damage(physical) {
+            if is_there && self.store.report_corruption(physical) {
                 return Err(StoreError::Damaged { at: physical });
             }
             self.missing = true;

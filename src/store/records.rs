@@ -64,7 +64,7 @@ impl Store {
             return Err(StoreError::NoRecord { at });
         }
         if self.verifies(at) && is_corrupt(&out[start..]) {
-            self.note_damage(at);
+            self.report_corruption(at);
             out.truncate(start);
             return Err(StoreError::NoRecord { at });
         }

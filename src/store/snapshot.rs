@@ -115,7 +115,7 @@ mod tests {
     const KIND: Kind = Kind { magic: *b"metaqTST", version: 1 };
 
     #[test]
-    fn a_damaged_or_foreign_snapshot_is_refused() {
+    fn a_corrupt_or_foreign_snapshot_is_refused() {
         let bytes = encode(KIND, &vec![("topic".to_owned(), 7_u64)]).unwrap();
         for at in 0..bytes.len() {
             let mut corrupt = bytes.clone();

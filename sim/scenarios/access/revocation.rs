@@ -52,7 +52,7 @@ pub const REVOCATION: Scenario = Scenario {
 /// In seconds.
 const FAULTS_END: u64 = 20;
 /// How long the administrator repeats a request.
-const PATIENCE: Duration = Duration::from_secs(90);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(90);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
@@ -143,7 +143,7 @@ impl Administrator {
     async fn ask(&self, command: Command, enough: impl Fn(&Command) -> bool) -> Result<Command, Violation> {
         let world = &self.world;
         let mut remote = Remote::new(world.env(self.node), format!("{}:{BROKER_PORT}", world.ip(self.master)));
-        let end = world.now() + PATIENCE;
+        let end = world.now() + RETRY_TIMEOUT;
         let mut last = None;
         while world.now() < end {
             if let Ok(answer) = remote.call(command.clone(), Duration::from_secs(5)).await {

@@ -20,7 +20,7 @@ use crate::workload::pop::seen::{Call, Delivery, Seen, Use};
 use crate::world::{NodeId, World};
 
 /// Longer than a SYNC_MASTER waits for its slaves.
-pub(super) const PATIENCE: Duration = Duration::from_secs(4);
+pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// What the group's consumers share.
 pub(super) struct Shared {
@@ -80,7 +80,7 @@ pub(super) struct Consumer {
 
 impl Consumer {
     pub fn new(shared: &Arc<Shared>, node: NodeId) -> Consumer {
-        Consumer { shared: Arc::clone(shared), patience: PATIENCE, node, remote: None }
+        Consumer { shared: Arc::clone(shared), patience: CALL_TIMEOUT, node, remote: None }
     }
 
     /// The next request goes to the present master.

@@ -7,7 +7,7 @@ use futures::future::join;
 use futures::FutureExt;
 use metaq::proto::remoting::request;
 
-use super::consumer::{Ask, PATIENCE};
+use super::consumer::{Ask, CALL_TIMEOUT};
 use super::group::{expect, gets, PopGroup};
 use crate::faults::{Calls, DiskFault, Fault, FramesOf, Limit, ProcessFault, WireFault};
 use crate::kit::replication::calm::configure;
@@ -116,7 +116,7 @@ async fn a_change_can_be_repeated(group: &PopGroup, script: &mut Script) -> Verd
     script.step(NEXT_RESPONSE, &[]).await;
     holder.patience = IMPATIENT;
     holder.change(&batch[0], 3_000).await;
-    holder.patience = PATIENCE;
+    holder.patience = CALL_TIMEOUT;
     expect("a repeated change with the old handle", holder.change(&batch[0], 3_000).await, Some(true))?;
     gets(&mut rival, Ask { wait_ms: 2_000, ..Ask::of(1, 1_000) }, "a receive during a longer lease", &[]).await?;
     holder.ack(&batch).await;
@@ -192,7 +192,7 @@ async fn fifo(world: World, plan: Arc<Plan>) -> Verdict {
     script.step(NEXT_RESPONSE, &[]).await;
     holder.patience = IMPATIENT;
     let first = holder.receive(batch_of(0, 1)).await;
-    holder.patience = PATIENCE;
+    holder.patience = CALL_TIMEOUT;
     gets(&mut rival, batch_of(0, 2), "a receive with another attempt id", &[]).await?;
     let batch = match first {
         Some(batch) => batch,

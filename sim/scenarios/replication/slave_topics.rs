@@ -60,7 +60,7 @@ const TOPIC: &str = "again";
 const QUEUES: u32 = 4;
 const SAME: &str = "slaves show what their master shows";
 /// Several faults of 40 s may follow each other.
-const PATIENCE: Duration = Duration::from_secs(180);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(180);
 const LIMIT: Duration = Duration::from_secs(2);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
@@ -142,7 +142,7 @@ async fn delete(cluster: &Cluster) -> Verdict {
 async fn insist(cluster: &Cluster, command: Command) -> Verdict {
     let world = &cluster.world;
     let address = format!("{}:{BROKER_PORT}", world.ip(cluster.brokers[0]));
-    let deadline = world.now() + PATIENCE;
+    let deadline = world.now() + RETRY_TIMEOUT;
     let call = async || Remote::new(world.env(cluster.admin), address.as_str()).call(command.clone(), LIMIT).await;
     // A topic is not created while an earlier request still deletes it.
     while !call().await.is_ok_and(|answer| answer.code != response::SYSTEM_BUSY) {

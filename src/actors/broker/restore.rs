@@ -40,7 +40,7 @@ pub(super) fn read_awaiting_repair<'a>(
     bytes: &'a mut Vec<u8>,
 ) -> Result<RecordView<'a>, Unmoved> {
     let is_repaired_soon = |why: &DueError| {
-        matches!(why, DueError::Damaged) && log.store.note_damage(position) || log.store.awaits_repair(position)
+        matches!(why, DueError::Damaged) && log.store.report_corruption(position) || log.store.awaits_repair(position)
     };
     read(log, position, bytes).map_err(|unmoved| match unmoved {
         Unmoved::Ever(why) if is_repaired_soon(&why) => {

@@ -125,9 +125,9 @@ impl State {
                 }
                 self.respond(connection, turn);
                 self.decide(&heartbeat.name, turn);
-                let has_news = self.judge.has_news(groups, &heartbeat);
+                let has_newer_group = self.judge.has_newer_group(groups, &heartbeat);
                 self.polls.insert(connection, (heartbeat, reply));
-                if has_news {
+                if has_newer_group {
                     self.respond(connection, turn);
                 }
             }
@@ -153,7 +153,7 @@ impl State {
             }
             Message::Reports(reply) => drop(reply.send(self.judge.reports(turn.saved, now))),
             Message::Applied => {
-                self.respond_where(turn, |judge, heartbeat| judge.has_news(groups, heartbeat));
+                self.respond_where(turn, |judge, heartbeat| judge.has_newer_group(groups, heartbeat));
                 self.decide_all(turn);
             }
             Message::Proposed(name) => {

@@ -41,7 +41,7 @@ pub(crate) struct Inner {
     pub(super) standing: Published<Standing>,
     pub(super) links: Arc<Links>,
     /// The member id that this broker requests: its setting `brokerId`, if that is above 0.
-    pub(super) wanted_id: Option<u64>,
+    pub(super) configured_id: Option<u64>,
     /// The state of the rules for handing the master's role over, as of the `FailoverAgent`'s last tick.
     pub(super) succession: Mutex<Succession>,
     pub(crate) group_settings: GroupSettings,
@@ -78,7 +78,7 @@ impl Failover {
             name: settings.config.broker_name.clone(),
             standing: Default::default(),
             links: Links::new(env, settings.controllers(), interval),
-            wanted_id: Some(settings.config.broker_id).filter(|id| *id > 0),
+            configured_id: Some(settings.config.broker_id).filter(|id| *id > 0),
             succession: Mutex::default(),
             group_settings,
             promises_less: AtomicBool::new(false),

@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_damage_lasts_after_a_minute() {
+    fn the_same_corruption_lasts_after_a_minute() {
         let corruption = MasterCorruption::default();
         let at = PhysicalOffset(7);
         assert!(!corruption.lasts(at, b"bytes of it", Millis(0)));
@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_ends_where_a_record_says_that_it_begins() {
+    fn corruption_ends_where_a_record_says_that_it_begins() {
         let at = 5_000_u64;
         let mut bytes = vec![7; 300];
         assert_eq!(next_record(&bytes, at, 1_000), None, "more is to come");

@@ -148,11 +148,11 @@ impl Place {
 
 /// A broker runs so many reads from its bucket for one connection.
 const SEARCHES_MAX: usize = 4;
-const SEARCH_PATIENCE: std::time::Duration = std::time::Duration::from_secs(30);
+const SEARCH_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 
 /// A broker whose bucket is slow says that it is busy, and goes on loading.
 pub(in crate::admin) async fn search(cluster: &Cluster, queue: &MessageQueue, time: Millis) -> Result<i64> {
-    let mut retry = Retry::every(&cluster.env.clock, SEARCH_PATIENCE / 100).within(SEARCH_PATIENCE);
+    let mut retry = Retry::every(&cluster.env.clock, SEARCH_TIMEOUT / 100).within(SEARCH_TIMEOUT);
     loop {
         match cluster.admin.search_offset(queue, time).await {
             Err(error) if error.code() == Some(response::SYSTEM_BUSY) && !retry.is_over() => retry.pause().await,

@@ -10,7 +10,7 @@ mod mixed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::broker::groups::start::Wish;
+use crate::broker::groups::start::RequestedStart;
 use crate::broker::{ConnectionId, Effect, Report};
 use crate::env::Millis;
 use crate::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
@@ -392,12 +392,12 @@ impl ConsumerGroups {
 
     /// The start position that a remoting member subscribed to the topic asks for. gRPC members are left out: the gRPC
     /// endpoint sets their group's start position.
-    pub(crate) fn wish(&self, group: &str, topic: &str) -> Option<Wish> {
+    pub(crate) fn wish(&self, group: &str, topic: &str) -> Option<RequestedStart> {
         let group = self.groups.get(group)?;
         group.members.values().filter(|member| !member.is_grpc).find_map(|member| {
             let version = member.subscriptions.get(topic)?.data.sub_version;
             let model = if member.broadcasts { MessageModel::Broadcasting } else { MessageModel::Clustering };
-            Some(Wish::of(model, member.consume_type, group.consume_from_where, version))
+            Some(RequestedStart::of(model, member.consume_type, group.consume_from_where, version))
         })
     }
 

@@ -226,7 +226,7 @@ impl DelayScheduler {
     /// Call it after [`DelayScheduler::on_entries`] with the same entries. If none of them was due, appends to `moving`
     /// those whose records are below the log position `wanted`: they move to the timer so that retention can delete
     /// their segment. Each needs a result, like a due entry.
-    pub(crate) fn take_wanted(
+    pub(crate) fn take_for_retention(
         &mut self,
         number: i32,
         now: Now,

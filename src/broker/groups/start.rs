@@ -80,7 +80,7 @@ pub(super) fn check_policy(group: &SubscriptionGroupConfig, wall: Millis) -> Res
 
 /// Where a member wants to begin consuming, as far as its heartbeat shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Wish {
+pub(crate) enum RequestedStart {
     /// Begin at the time of the subscription, which clients send as its `version`.
     Last {
         version: i64,
@@ -89,15 +89,15 @@ pub(crate) enum Wish {
     Broadcasts,
 }
 
-impl Wish {
-    pub(crate) fn of(model: MessageModel, kind: ConsumeType, from: ConsumeFromWhere, version: i64) -> Wish {
+impl RequestedStart {
+    pub(crate) fn of(model: MessageModel, kind: ConsumeType, from: ConsumeFromWhere, version: i64) -> RequestedStart {
         match (model, kind, from) {
-            (MessageModel::Broadcasting, ..) => Wish::Broadcasts,
+            (MessageModel::Broadcasting, ..) => RequestedStart::Broadcasts,
             // Java's pull consumers report CONSUME_FROM_LAST_OFFSET whatever their policy is.
-            (_, ConsumeType::ConsumeActively, _) => Wish::Unknown,
-            (.., ConsumeFromWhere::ConsumeFromLastOffset) => Wish::Last { version },
+            (_, ConsumeType::ConsumeActively, _) => RequestedStart::Unknown,
+            (.., ConsumeFromWhere::ConsumeFromLastOffset) => RequestedStart::Last { version },
             // Go's client 2.0.0 reports CONSUME_FROM_FIRST_OFFSET whatever its policy is.
-            _ => Wish::Unknown,
+            _ => RequestedStart::Unknown,
         }
     }
 }
@@ -115,16 +115,16 @@ pub(crate) struct Moment {
 
 /// Computes a group's start position in a topic from its first member's request, `wish`. The operator's `policy`
 /// overrides that.
-pub(crate) fn new_start(policy: Option<StartPolicy>, wish: Wish, moment: Moment) -> GroupStart {
+pub(crate) fn new_start(policy: Option<StartPolicy>, wish: RequestedStart, moment: Moment) -> GroupStart {
     let Moment { wall, log_end, has_offsets } = moment;
     let at = |time, readers| GroupStart { time, log_end, with_young: false, readers, deletion: None };
     match (policy, wish) {
-        (_, Wish::Broadcasts) => at(wall, Readers::Broadcasting),
-        (None, Wish::Unknown) => at(wall, Readers::Choosing),
+        (_, RequestedStart::Broadcasts) => at(wall, Readers::Broadcasting),
+        (None, RequestedStart::Unknown) => at(wall, Readers::Choosing),
         (Some(StartPolicy::Time(time)), _) => at(time.plus(-1), Readers::Told),
-        (Some(StartPolicy::End), Wish::Last { version }) => at(subscribed_at(version, wall), Readers::Told),
+        (Some(StartPolicy::End), RequestedStart::Last { version }) => at(subscribed_at(version, wall), Readers::Told),
         (Some(StartPolicy::End), _) => at(wall, Readers::Told),
-        (None, Wish::Last { version }) if !has_offsets => {
+        (None, RequestedStart::Last { version }) if !has_offsets => {
             GroupStart { with_young: true, ..at(subscribed_at(version, wall), Readers::Told) }
         }
         (None | Some(StartPolicy::Begin), _) => at(BEFORE_ALL, Readers::Told),
@@ -159,7 +159,7 @@ pub(crate) fn shifted(start: GroupStart, shift_ms: i64) -> GroupStart {
 
 /// Whether a group's existing start position `own` is kept when a further member brings `new`. It is replaced only if
 /// the broker has more control over where the new member begins.
-pub(crate) fn stands(own: &GroupStart, new: &GroupStart) -> bool {
+pub(crate) fn is_kept_over(own: &GroupStart, new: &GroupStart) -> bool {
     let rank = |start: &GroupStart| match start.readers {
         Readers::Broadcasting => 0,
         Readers::Choosing => 1,
@@ -175,7 +175,7 @@ pub(crate) fn merged(own: Option<GroupStart>, new: GroupStart) -> GroupStart {
     match (own.readers, new.readers) {
         (_, Readers::Broadcasting) => own,
         (Readers::Broadcasting, _) => GroupStart { deletion: own.deletion, ..new },
-        _ if stands(&own, &new) => GroupStart { time: own.time.min(new.time), ..own },
+        _ if is_kept_over(&own, &new) => GroupStart { time: own.time.min(new.time), ..own },
         _ => GroupStart { time: own.time.min(new.time), log_end: own.log_end, deletion: own.deletion, ..new },
     }
 }
@@ -281,18 +281,18 @@ mod tests {
 
     #[test]
     fn a_policy_overrides_every_wish_but_a_broadcasting_members() {
-        for wish in [Wish::Last { version: 0 }, Wish::Unknown] {
+        for wish in [RequestedStart::Last { version: 0 }, RequestedStart::Unknown] {
             let policies = [StartPolicy::Begin, StartPolicy::End, StartPolicy::Time(Millis(50))];
             let starts = policies.map(|policy| new_start(Some(policy), wish, NOW));
             assert_eq!(starts.map(|start| start.time), [BEFORE_ALL, WALL, Millis(49)]);
             assert!(starts.iter().all(|start| start.readers == Readers::Told && !start.with_young));
         }
-        assert_eq!(new_start(Some(StartPolicy::Begin), Wish::Broadcasts, NOW).readers, Readers::Broadcasting);
+        assert_eq!(new_start(Some(StartPolicy::Begin), RequestedStart::Broadcasts, NOW).readers, Readers::Broadcasting);
     }
 
     #[test]
     fn inv_off_3_a_group_that_began_at_an_unknown_time_is_owed_everything() {
-        let start = new_start(None, Wish::Last { version: WALL.0 }, Moment { has_offsets: true, ..NOW });
+        let start = new_start(None, RequestedStart::Last { version: WALL.0 }, Moment { has_offsets: true, ..NOW });
         assert_eq!([start.time, shifted(start, 40).time], [BEFORE_ALL; 2]);
     }
 
@@ -304,20 +304,20 @@ mod tests {
 
     #[test]
     fn the_earliest_time_wins_in_any_order() {
-        let start = |ago: i64| new_start(None, Wish::Last { version: WALL.0 - ago }, NOW);
+        let start = |ago: i64| new_start(None, RequestedStart::Last { version: WALL.0 - ago }, NOW);
         assert_eq!([merged(Some(start(5)), start(9)), merged(Some(start(9)), start(5))], [start(9); 2]);
-        let broadcasts = new_start(None, Wish::Broadcasts, Moment { wall: Millis(1), ..NOW });
+        let broadcasts = new_start(None, RequestedStart::Broadcasts, Moment { wall: Millis(1), ..NOW });
         assert_eq!([merged(Some(broadcasts), start(5)), merged(Some(start(5)), broadcasts)], [start(5); 2]);
         for (ago, earliest) in [(1, start(5)), (9, start(9))] {
-            let chooses = new_start(None, Wish::Unknown, Moment { wall: WALL.plus(-ago), ..NOW });
+            let chooses = new_start(None, RequestedStart::Unknown, Moment { wall: WALL.plus(-ago), ..NOW });
             assert_eq!([merged(Some(chooses), start(5)), merged(Some(start(5)), chooses)], [earliest; 2]);
         }
-        assert!(stands(&start(5), &start(9)), "a further member of the same kind changes nothing");
+        assert!(is_kept_over(&start(5), &start(9)), "a further member of the same kind changes nothing");
     }
 
     #[test]
     fn starts_have_a_limit_and_outlast_their_topic_by_a_day() {
-        let start = new_start(None, Wish::Unknown, NOW);
+        let start = new_start(None, RequestedStart::Unknown, NOW);
         let mut table = table_with(&[("a", start), ("b", start), ("c", start)], 2);
         let topics = |table: &GroupTable| Vec::from_iter(table.get("g").unwrap().starts().map(|it| it.0.to_owned()));
         assert_eq!(topics(&table), ["a", "b"]);
@@ -336,7 +336,7 @@ mod tests {
 
     #[test]
     fn a_deletion_leaves_the_starts_in_other_topics_alone() {
-        let start = new_start(None, Wish::Unknown, NOW);
+        let start = new_start(None, RequestedStart::Unknown, NOW);
         let mut table = table_with(&[("deleted", start), ("kept", start)], 2);
         table.on_topics_deleted(&BTreeSet::from(["deleted"]), WALL, &mut Vec::new());
         let group = table.get("g").unwrap();
@@ -345,7 +345,7 @@ mod tests {
 
     #[test]
     fn a_slave_has_exactly_its_masters_groups_and_starts() {
-        let start = new_start(None, Wish::Unknown, NOW);
+        let start = new_start(None, RequestedStart::Unknown, NOW);
         let out = &mut Vec::new();
         let mut master = table_with(&[("a", start), ("b", start)], 2);
         let mut slave = table_with(&[("a", start), ("b", start)], 2).with_role(Role::slave(1));

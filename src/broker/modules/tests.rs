@@ -76,7 +76,7 @@ proptest! {
     }
 
     #[test]
-    fn a_damaged_module_is_refused_or_ends(at: prop::sample::Index, byte: u8, body: Vec<u8>) {
+    fn a_corrupt_module_is_refused_or_ends(at: prop::sample::Index, byte: u8, body: Vec<u8>) {
         let mut wasm = wat::parse_str(CONTAINS).unwrap();
         *at.get_mut(&mut wasm) = byte;
         if let Ok(mut sandbox) = Sandbox::new(&wasm) {

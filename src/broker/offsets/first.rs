@@ -16,7 +16,7 @@ const PASSED_KEPT_MS: u64 = 86_400_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Choice {
     /// The offset of the first message that the group must get.
-    pub owed_from: i64,
+    pub required_from: i64,
     pub remedy: Remedy,
 }
 
@@ -90,7 +90,7 @@ impl OffsetTable {
             // This member is already reading the queue: some applications query the offset before each pull.
             (_, Some((_, activity))) if activity.is_of(member, joined) => None,
             (Some(Choice { remedy: Remedy::Reset, .. }), _) | (_, None) => choice,
-            (_, Some((owed_from, _))) => Some(Choice { owed_from, remedy: Remedy::Move }),
+            (_, Some((required_from, _))) => Some(Choice { required_from, remedy: Remedy::Move }),
         };
         let Some(choice) = choice else { return };
         if let Some(position) = self.position(group, key, out) {
@@ -114,12 +114,12 @@ impl OffsetTable {
             return None;
         }
         let position = self.get_mut(group, queue).filter(|position| position.committed().is_none())?;
-        let Choice { owed_from, remedy } = *position.choice.take().filter(|choice| offset > choice.owed_from)?;
+        let Choice { required_from, remedy } = *position.choice.take().filter(|choice| offset > choice.required_from)?;
         crate::sometimes!(remedy != Remedy::Count, "a member that chose its first offset was moved back");
         match remedy {
-            Remedy::Reset => self.reset(group, queue, owed_from, &mut Vec::new()),
-            Remedy::Move => return Some(owed_from),
-            Remedy::Count => self.count_passed(group, queue.0, offset - owed_from, now),
+            Remedy::Reset => self.reset(group, queue, required_from, &mut Vec::new()),
+            Remedy::Move => return Some(required_from),
+            Remedy::Count => self.count_passed(group, queue.0, offset - required_from, now),
         }
         None
     }

@@ -15,7 +15,7 @@ pub(crate) struct HandOver {
 
 impl HandOver {
     /// The first run of consecutive unacknowledged offsets at or after `from`.
-    pub(super) fn owed_from(&self, from: i64) -> Range<i64> {
+    pub(super) fn required_from(&self, from: i64) -> Range<i64> {
         if !self.received.contains(&from) {
             return from..i64::MAX;
         }
@@ -33,7 +33,7 @@ mod tests {
     #[test]
     fn only_acknowledged_messages_are_passed_over() {
         let hand_over = HandOver { received: 2..10, open: vec![4, 5, 7] };
-        let runs = [1, 2, 5, 6, 8, 11].map(|from| hand_over.owed_from(from));
+        let runs = [1, 2, 5, 6, 8, 11].map(|from| hand_over.required_from(from));
         assert_eq!(runs, [1..i64::MAX, 4..6, 5..6, 7..8, 10..i64::MAX, 11..i64::MAX]);
     }
 }

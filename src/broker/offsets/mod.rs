@@ -148,8 +148,8 @@ impl OffsetTable {
         now: Millis,
         out: &mut Vec<Effect>,
     ) -> Commit {
-        if let Some(owed_from) = self.check_choice(group, queue, by, offset, now) {
-            self.reset(group, queue, owed_from, out);
+        if let Some(required_from) = self.check_choice(group, queue, by, offset, now) {
+            self.reset(group, queue, required_from, out);
         }
         let by = if self.canaries.has(Canary::LateCommitCounts) { Who::Other } else { by };
         let holder = holder.filter(|_| !self.canaries.has(Canary::FencingOff));
@@ -167,8 +167,8 @@ impl OffsetTable {
     /// that offset. Otherwise the pull's commit is applied, and the pulling member becomes the queue's owner.
     pub fn pull(&mut self, step: PullStep<'_>, now: Millis, out: &mut Vec<Effect>) -> Option<i64> {
         let PullStep { group, topic, queue_id, holder, .. } = step;
-        if let Some(owed_from) = self.check_choice(group, (topic, queue_id), step.by, step.from, now) {
-            return Some(owed_from);
+        if let Some(required_from) = self.check_choice(group, (topic, queue_id), step.by, step.from, now) {
+            return Some(required_from);
         }
         let holder = holder.filter(|_| !self.canaries.has(Canary::FencingOff));
         let keep = self.keeps_until(now);
@@ -284,8 +284,8 @@ impl OffsetTable {
     /// The range of offsets that a pull at `from` may read, if POP consumers of the group have already acknowledged
     /// some.
     #[inline]
-    pub(crate) fn owed_from(&self, group: &str, queue: &QueueKey, from: i64) -> Option<Range<i64>> {
-        self.has_handed_over.then(|| self.get(group, (&queue.topic, queue.queue_id))?.owed_from(from))?
+    pub(crate) fn required_from(&self, group: &str, queue: &QueueKey, from: i64) -> Option<Range<i64>> {
+        self.has_handed_over.then(|| self.get(group, (&queue.topic, queue.queue_id))?.required_from(from))?
     }
 
     /// Whether a recent reset of this queue is still protected against older commits.

@@ -134,7 +134,7 @@ impl Position {
     /// Switches the queue from POP to pulling by `member`. A reset in progress overrides the earlier acknowledgements.
     pub(super) fn hand_over(&mut self, member: &Arc<str>, hand_over: HandOver, now: Millis) {
         if self.reset.is_none() {
-            self.committed = Some(hand_over.owed_from(hand_over.received.start).start);
+            self.committed = Some(hand_over.required_from(hand_over.received.start).start);
             self.hand_over = Some(Box::new(hand_over));
         }
         self.active(member, now).on_pull(member, now);
@@ -144,8 +144,8 @@ impl Position {
         self.hand_over.take().map(|boxed| *boxed)
     }
 
-    pub(super) fn owed_from(&self, from: i64) -> Option<Range<i64>> {
-        Some(self.hand_over.as_ref()?.owed_from(from))
+    pub(super) fn required_from(&self, from: i64) -> Option<Range<i64>> {
+        Some(self.hand_over.as_ref()?.required_from(from))
     }
 
     /// The committed offset. A negative one counts as none.
@@ -187,7 +187,7 @@ impl Position {
         }
         let is_rewind = by == Who::Other && self.committed > Some(offset);
         self.hand_over.take_if(|it| is_rewind || !it.received.contains(&offset));
-        let offset = self.owed_from(offset).map_or(offset, |owed| owed.start);
+        let offset = self.required_from(offset).map_or(offset, |owed| owed.start);
         self.check_commit(offset, by, holder);
         self.is_untouched = false;
         self.is_rewound |= self.committed > Some(offset);

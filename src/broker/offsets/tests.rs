@@ -29,7 +29,7 @@ fn facts(min: i64, max: i64) -> QueueFacts {
 fn what_a_group_passes_over_without_a_reset_is_counted_for_a_day() {
     let mut table = OffsetTable::new(1, 100);
     let (queue, member) = (QueueKey::new("T", 0), Arc::from("a"));
-    let choice = Choice { owed_from: 2, remedy: Remedy::Count };
+    let choice = Choice { required_from: 2, remedy: Remedy::Count };
     table.leave_choice("chooses", &queue, (&member, Millis(0)), Some(choice), &mut Vec::new());
     table.commit("chooses", ("T", 0), 5, (Who::Member(&member), None), Millis(0), &mut Vec::new());
 

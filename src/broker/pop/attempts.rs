@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn attempts_fit_a_records_properties_and_damage_only_loses_some() {
+    fn attempts_fit_a_records_properties_and_corruption_only_loses_some() {
         let attempt =
             |number| Attempt { number, id: u64::MAX, token: Token::default(), runs: Run::of([(7, 1), (9, 2)]) };
         let many = Vec::from_iter((0..5_000).map(attempt));

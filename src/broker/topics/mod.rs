@@ -253,7 +253,7 @@ impl TopicTable {
         wall: Millis,
         out: &mut Vec<Effect>,
     ) -> Result<Arc<TopicView>, BrokerError> {
-        if self.is_doomed(send.topic) {
+        if self.awaits_deletion(send.topic) {
             return Err(BrokerError::TopicNotExist { topic: send.topic.to_owned() });
         }
         if let Some(topic) = self.topics.get(send.topic) {
@@ -399,7 +399,7 @@ impl TopicTable {
     }
 
     fn refuse_deleting(&self, topic: &str) -> Result<(), BrokerError> {
-        match self.is_doomed(topic) || self.deleting.contains_key(topic) {
+        match self.awaits_deletion(topic) || self.deleting.contains_key(topic) {
             true => Err(BrokerError::TopicBeingDeleted { topic: topic.to_owned() }),
             false => Ok(()),
         }
@@ -438,7 +438,7 @@ impl TopicTable {
                 self.shared.unseeded.insert(Arc::clone(&name));
             }
         }
-        if !self.is_doomed(&name) {
+        if !self.awaits_deletion(&name) {
             self.directory.publish(Arc::clone(&name), Arc::clone(&view));
         }
         match view.reserve_ms() {

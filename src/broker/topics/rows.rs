@@ -35,7 +35,7 @@ impl TopicTable {
     /// The topics to register with the NameServers: all but those that are about to be deleted.
     pub(crate) fn routed_rows(&self) -> Rows {
         let mut rows = self.rows();
-        rows.topics.retain(|topic| !self.is_doomed(topic.name()));
+        rows.topics.retain(|topic| !self.awaits_deletion(topic.name()));
         rows
     }
 
@@ -45,7 +45,7 @@ impl TopicTable {
         let mut rows = Rows { version: self.version, topics: Vec::new() };
         let mut removed = Vec::new();
         for name in self.changes.since(seen)? {
-            match self.topics.get(name).filter(|_| !self.is_doomed(name)) {
+            match self.topics.get(name).filter(|_| !self.awaits_deletion(name)) {
                 Some(topic) => rows.topics.push(Arc::clone(topic)),
                 None => removed.push(name.to_string()),
             }

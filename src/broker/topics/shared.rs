@@ -19,7 +19,7 @@ pub(super) struct Shared {
 
 impl TopicTable {
     /// Sets the topics whose deletion this replica group has missed, and hides them until they are deleted here too.
-    pub(crate) fn set_doomed(&mut self, doomed: BTreeSet<String>, out: &mut Vec<Effect>) {
+    pub(crate) fn set_awaiting_deletion(&mut self, doomed: BTreeSet<String>, out: &mut Vec<Effect>) {
         let before = std::mem::replace(&mut self.shared.doomed, doomed);
         let changed =
             before.symmetric_difference(&self.shared.doomed).filter_map(|name| self.topics.get(name.as_str()));
@@ -33,7 +33,7 @@ impl TopicTable {
         }
     }
 
-    pub(crate) fn is_doomed(&self, topic: &str) -> bool {
+    pub(crate) fn awaits_deletion(&self, topic: &str) -> bool {
         self.shared.doomed.contains(topic)
     }
 

@@ -74,7 +74,7 @@ fn a_member_gets_its_group_at_once_if_it_has_not_seen_this_version() {
     let version = bench.group().version;
     for (store, seen, is_news) in [(2, version - 1, true), (2, version, false), (4, 0, false)] {
         let heartbeat = Heartbeat { seen, ..heartbeat(store, store) };
-        assert_eq!(bench.judge.has_news(&bench.groups, &heartbeat), is_news, "{heartbeat:?}");
+        assert_eq!(bench.judge.has_newer_group(&bench.groups, &heartbeat), is_news, "{heartbeat:?}");
         for leads in [false, true] {
             let answer = bench.judge.answer(&bench.groups, &heartbeat, leads, bench.now);
             assert_eq!(answer.group.as_ref(), is_news.then(|| bench.group()));

@@ -17,7 +17,7 @@ use super::calls::Call;
 use super::exchange::Responder;
 use super::group_start;
 use super::links::{Forwarder, SHORT_LIMIT_MS};
-use super::places::{self, Manner, Master, Place};
+use super::places::{self, ConsumeKind, Master, Place};
 use super::receive::{from_one, nothing, while_wanted, POLL_MS_MAX};
 use crate::actors::state::lock;
 use crate::broker::pop::Hide;
@@ -106,7 +106,7 @@ async fn readable(call: &Call, topic: &str) -> Result<(Vec<(String, Place)>, usi
 pub(super) async fn receive(
     call: &Call,
     of: Consuming<'_>,
-    (wanted, manner): (&ReceiveRequest<'_>, Manner),
+    (wanted, consume_kind): (&ReceiveRequest<'_>, ConsumeKind),
     named: &str,
     responder: &mut Responder,
 ) -> Result<(), Status> {
@@ -114,7 +114,7 @@ pub(super) async fn receive(
     let sources = &call.client.sources;
     let deadline = node.now().plus(wanted.wait_ms as i64);
     sources.make_room_for(of);
-    if manner != Manner::Lite {
+    if consume_kind != ConsumeKind::Lite {
         sources.with(of, named, |source| source.is_quiet &= !source.has_failed);
     }
     loop {
@@ -125,16 +125,16 @@ pub(super) async fn receive(
         }
         if let ([(name, place)], 1) = (&masters[..], brokers) {
             let wanted = ReceiveRequest { wait_ms: deadline.since(node.now()), ..wanted.clone() };
-            return from_one(call, of, (&wanted, manner), (name, place), responder).await;
+            return from_one(call, of, (&wanted, consume_kind), (name, place), responder).await;
         }
         masters.sort_by_cached_key(|(name, _)| (sources.with(of, name, |source| source.served_at), name != named));
         // First, so that a busy broker cannot keep the quiet ones unwatched.
-        masters.iter().try_for_each(|(name, place)| watch_if_quiet(call, of, manner, name, place))?;
+        masters.iter().try_for_each(|(name, place)| watch_if_quiet(call, of, consume_kind, name, place))?;
         for (name, place) in &masters {
             if wanted.wait_ms > 0 && sources.with(of, name, |source| source.is_quiet) {
                 continue;
             }
-            let Err(status) = take(call, of, (wanted, manner), (name, place), responder).await else {
+            let Err(status) = take(call, of, (wanted, consume_kind), (name, place), responder).await else {
                 let served_at = node.env.clock.monotonic();
                 sources.with(of, name, |it| {
                     *it = Source { served_at, has_begun: true, is_watched: it.is_watched, ..Source::default() }
@@ -148,10 +148,10 @@ pub(super) async fn receive(
                 source.has_begun |= !has_failed;
                 source.pause = if has_failed { AGAIN } else { source.pause };
             });
-            if has_failed && (name == named || manner == Manner::Lite) {
+            if has_failed && (name == named || consume_kind == ConsumeKind::Lite) {
                 return Err(status);
             }
-            watch_if_quiet(call, of, manner, name, place)?;
+            watch_if_quiet(call, of, consume_kind, name, place)?;
         }
         let left = Duration::from_millis(deadline.since(node.now()));
         if left.is_zero() {
@@ -166,19 +166,19 @@ pub(super) async fn receive(
 async fn take(
     call: &Call,
     of: Consuming<'_>,
-    (wanted, manner): (&ReceiveRequest<'_>, Manner),
+    (wanted, consume_kind): (&ReceiveRequest<'_>, ConsumeKind),
     (broker_name, place): (&str, &Place),
     responder: &mut Responder,
 ) -> Result<(), Status> {
-    let manner = if manner == Manner::Lite { manner } else { places::manner(call, place, of.group).await? };
-    let at_once = ReceiveRequest { wait_ms: 0, is_ordered: manner != Manner::Plain, ..wanted.clone() };
-    from_one(call, of, (&at_once, manner), (broker_name, place), responder).await
+    let consume_kind = if consume_kind == ConsumeKind::Lite { consume_kind } else { places::consume_kind(call, place, of.group).await? };
+    let at_once = ReceiveRequest { wait_ms: 0, is_ordered: consume_kind != ConsumeKind::Plain, ..wanted.clone() };
+    from_one(call, of, (&at_once, consume_kind), (broker_name, place), responder).await
 }
 
 fn watch_if_quiet(
     call: &Call,
     of: Consuming<'_>,
-    manner: Manner,
+    consume_kind: ConsumeKind,
     broker_name: &str,
     place: &Place,
 ) -> Result<(), Status> {
@@ -191,7 +191,7 @@ fn watch_if_quiet(
         by: call.forwarder(),
         key: [of.group, of.topic, broker_name].map(str::to_owned),
         place: place.clone(),
-        manner,
+        consume_kind,
     };
     spawn(async move {
         watch.run(pause).await;
@@ -205,7 +205,7 @@ struct Watch {
     by: Forwarder,
     key: Key,
     place: Place,
-    manner: Manner,
+    consume_kind: ConsumeKind,
 }
 
 /// How a notification ends.
@@ -263,7 +263,7 @@ impl Watch {
             return News::Silence;
         }
         // At a master of 0.4.0, a notification would begin a new group at the oldest message.
-        if self.manner != Manner::Lite && !client.sources.with(of, broker_name, |source| source.has_begun) {
+        if self.consume_kind != ConsumeKind::Lite && !client.sources.with(of, broker_name, |source| source.has_begun) {
             return News::Messages;
         }
         // What a lost attempt has leased is invisible, so only a receive finds it.
@@ -291,12 +291,12 @@ impl Watch {
             wait_ms,
             from_first: false,
             expression: (ExpressionType::Tag, ""),
-            is_ordered: self.manner != Manner::Plain,
+            is_ordered: self.consume_kind != ConsumeKind::Plain,
             attempt_id: None,
         };
-        let result = match self.manner {
-            Manner::Lite => pop::lite::has_news(pop_context, &wanted, client.holder).await,
-            Manner::Plain | Manner::Fifo => {
+        let result = match self.consume_kind {
+            ConsumeKind::Lite => pop::lite::has_ready_names(pop_context, &wanted, client.holder).await,
+            ConsumeKind::Plain | ConsumeKind::Fifo => {
                 pop::has_messages(pop_context, &pop_context.log.cold_reads.lane(None), &wanted).await
             }
         };
@@ -315,14 +315,14 @@ impl Watch {
             queue_id: -1,
             max_msg_nums: 1,
             poll_time: wait_ms as i64,
-            order: self.manner != Manner::Plain,
+            order: self.consume_kind != ConsumeKind::Plain,
             attempt_id: None,
         };
         let command = Command::request(request::NOTIFICATION).with_ext(&header);
-        let command = match self.manner {
-            Manner::Lite => command.with(IS_LITE_CONSUMER, "true").with(LITE_CLIENT, &client.name),
+        let command = match self.consume_kind {
+            ConsumeKind::Lite => command.with(IS_LITE_CONSUMER, "true").with(LITE_CLIENT, &client.name),
             // Apache's broker counts the poll time from `bornTime`.
-            Manner::Plain | Manner::Fifo => {
+            ConsumeKind::Plain | ConsumeKind::Fifo => {
                 command.with(INIT_MODE, "1").with("bornTime", &client.backend.node.wall().0.to_string())
             }
         };

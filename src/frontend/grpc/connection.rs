@@ -39,7 +39,7 @@ const HANDSHAKE_LIMIT: Duration = Duration::from_secs(20);
 /// How often a connection checks its peer's progress.
 const TICK: Duration = Duration::from_secs(5);
 /// Ticks between pings, and for how many a ping may go unanswered or responses unread.
-const PATIENCE_TICKS: u32 = 6;
+const TIMEOUT_TICKS: u32 = 6;
 
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
@@ -289,14 +289,14 @@ impl Task {
 
         // A peer that vanished would keep its Telemetry stream, and get back-checks there.
         ticks.silent += 1;
-        if ticks.silent > 2 * PATIENCE_TICKS {
+        if ticks.silent > 2 * TIMEOUT_TICKS {
             return Err(End::Silent);
-        } else if ticks.silent == PATIENCE_TICKS {
+        } else if ticks.silent == TIMEOUT_TICKS {
             connection.want_ping();
         }
 
         ticks.stalled = if responses.is_stalled() { ticks.stalled + 1 } else { 0 };
-        match ticks.stalled > if responses.is_short() { 1 } else { PATIENCE_TICKS } {
+        match ticks.stalled > if responses.is_short() { 1 } else { TIMEOUT_TICKS } {
             true => Err(End::Stalled),
             false => Ok(()),
         }

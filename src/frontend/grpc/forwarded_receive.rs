@@ -15,7 +15,7 @@ use super::arrival;
 use super::calls::Call;
 use super::exchange::Responder;
 use super::links::{successful, unreadable, Forwarder, Link, WRITE_LIMIT_MS};
-use super::places::{self, Manner, Master};
+use super::places::{self, ConsumeKind, Master};
 use super::receive::{deliver, nothing, while_wanted, Attempt};
 use crate::actors::state::lock;
 use crate::broker::pop::{Hide, HELD_AFTER_LOSS_MS};
@@ -36,7 +36,7 @@ pub(super) async fn receive(
     call: &Call,
     of: Consuming<'_>,
     wanted: &ReceiveRequest<'_>,
-    manner: Manner,
+    consume_kind: ConsumeKind,
     master: &Master,
     responder: &mut Responder,
 ) -> Result<Attempt, Status> {
@@ -45,12 +45,12 @@ pub(super) async fn receive(
     let (answer, answered) = oneshot::channel();
     let (delivered, is_delivered) = oneshot::channel();
     // Simple consumers send no attempt id.
-    let own_id = || (manner != Manner::Lite).then(|| format!("{:016x}", call.node().env.rng.next_u64()));
+    let own_id = || (consume_kind != ConsumeKind::Lite).then(|| format!("{:016x}", call.node().env.rng.next_u64()));
     let attempt_id = wanted.attempt_id.filter(|id| !id.is_empty()).map(str::to_owned).or_else(own_id);
     let is_sent = AtomicBool::new(false);
     let polled = async {
         let link = responses.with_room(true, client.link(master)).await?;
-        spawn(Poll::new(call, wanted, attempt_id.as_deref(), manner, master)?.run(link, answer, is_delivered));
+        spawn(Poll::new(call, wanted, attempt_id.as_deref(), consume_kind, master)?.run(link, answer, is_delivered));
         is_sent.store(true, Ordering::Relaxed);
         answered.await.map_err(|_| nothing())?
     };
@@ -58,7 +58,7 @@ pub(super) async fn receive(
     let replaced = pin!(places::replaced(call.backend(), master));
     let outcome = while_wanted(call, responder, select(polled, replaced)).await?;
     let is_clear = matches!(&outcome, Either::Left((Ok(answer), _)) if answer.code != response::SYSTEM_ERROR);
-    let may_have_leased = is_sent.load(Ordering::Relaxed) && !is_clear && manner != Manner::Lite;
+    let may_have_leased = is_sent.load(Ordering::Relaxed) && !is_clear && consume_kind != ConsumeKind::Lite;
     if let Some(attempt_id) = attempt_id.as_deref().filter(|_| may_have_leased) {
         crate::sometimes!("the attempt id of a failed forwarded receive was kept");
         client.lost_attempts.note(call, of, &master.name, attempt_id);
@@ -73,7 +73,7 @@ pub(super) async fn receive(
         return Err(nothing());
     }
     let is_refused = response.code != response::SUCCESS;
-    if is_refused && manner == Manner::Lite && response.reason() == Some(Reason::LiteNotSubscribed) {
+    if is_refused && consume_kind == ConsumeKind::Lite && response.reason() == Some(Reason::LiteNotSubscribed) {
         return Ok(Attempt::NotSubscribed);
     }
     let response = successful(response)?;
@@ -81,7 +81,7 @@ pub(super) async fn receive(
         permit.overdraw(response.body.len());
         permit
     });
-    let messages = messages(of, manner, &master.name, &response)?;
+    let messages = messages(of, consume_kind, &master.name, &response)?;
     let written = deliver(call, wanted, &messages, responder).await?;
     let _ = delivered.send(());
     let receipts: Vec<_> = messages.into_iter().map(|(handle, _)| handle.receipt).collect();
@@ -99,7 +99,7 @@ struct Poll {
     by: Forwarder,
     master: Master,
     header: PopMessage<'static>,
-    manner: Manner,
+    consume_kind: ConsumeKind,
     is_renewed: bool,
     /// The attempt id is the client's, not this broker's.
     has_clients_id: bool,
@@ -111,7 +111,7 @@ impl Poll {
         call: &Call,
         wanted: &ReceiveRequest<'_>,
         attempt_id: Option<&str>,
-        manner: Manner,
+        consume_kind: ConsumeKind,
         master: &Master,
     ) -> Result<Poll, Status> {
         let _charge = call.backend().grpc.keep(POLL_BYTES + wanted.expression.1.len())?;
@@ -135,7 +135,7 @@ impl Poll {
             attempt_id: attempt_id.map(owned),
         };
         let has_clients_id = wanted.attempt_id.is_some_and(|id| !id.is_empty());
-        Ok(Poll { by: call.forwarder(), master: master.clone(), header, manner, is_renewed, has_clients_id, _charge })
+        Ok(Poll { by: call.forwarder(), master: master.clone(), header, consume_kind, is_renewed, has_clients_id, _charge })
     }
 
     /// It ends with the client at the latest. Then the link closes, and with it the master's poll.
@@ -154,7 +154,7 @@ impl Poll {
             }
             let response = link.call(by, command, header.poll_time as u64 + WRITE_LIMIT_MS).await;
             let leased =
-                response.iter().flat_map(|response| messages(of, self.manner, &master.name, response)).flatten();
+                response.iter().flat_map(|response| messages(of, self.consume_kind, &master.name, response)).flatten();
             let receipts: Vec<_> = leased.map(|(handle, _)| handle.receipt).collect();
             drop(answer.send(response));
             if is_delivered.await.is_err() {
@@ -167,7 +167,7 @@ impl Poll {
 
     fn command(&self) -> Command {
         let header = &self.header;
-        if self.manner != Manner::Lite {
+        if self.consume_kind != ConsumeKind::Lite {
             return Command::request(request::POP_MESSAGE).with_ext(header);
         }
         Command::request(request::POP_LITE_MESSAGE).with_ext(&PopLiteMessage {
@@ -195,7 +195,7 @@ impl Poll {
 /// The records of a POP response with their handles.
 fn messages<'a>(
     of: Consuming<'_>,
-    manner: Manner,
+    consume_kind: ConsumeKind,
     broker_name: &str,
     response: &'a Command,
 ) -> Result<Vec<(ReceiptHandle, RecordView<'a>)>, Status> {
@@ -203,7 +203,7 @@ fn messages<'a>(
     let starts = fields.start_offset_info.as_deref().unwrap_or_default();
     let message = |record: RecordView<'a>| {
         let stored_in = record.topic();
-        let lite = lite::place_of(&record).filter(|_| manner == Manner::Lite);
+        let lite = lite::place_of(&record).filter(|_| consume_kind == ConsumeKind::Lite);
         let (queue_id, offset) = lite.map_or((record.queue_id(), record.queue_offset().0), |place| (0, place.offset));
         let is_origin = |origin: &Origin| origin.topic(of.group, of.topic) == stored_in;
         let origin = [Origin::RetryV1, Origin::RetryV2].into_iter().find(is_origin).unwrap_or(Origin::Topic);

@@ -325,34 +325,34 @@ pub(super) async fn group_config(
 
 /// How a group consumes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Manner {
+pub(super) enum ConsumeKind {
     Plain,
     Fifo,
     Lite,
 }
 
-impl Manner {
-    const ALL: [Manner; 3] = [Manner::Plain, Manner::Fifo, Manner::Lite];
+impl ConsumeKind {
+    const ALL: [ConsumeKind; 3] = [ConsumeKind::Plain, ConsumeKind::Fifo, ConsumeKind::Lite];
 
-    fn of(group: &SubscriptionGroupConfig) -> Manner {
+    fn of(group: &SubscriptionGroupConfig) -> ConsumeKind {
         match LiteGroup::of(group) {
-            Some(_) => Manner::Lite,
-            None if group.consume_message_orderly => Manner::Fifo,
-            None => Manner::Plain,
+            Some(_) => ConsumeKind::Lite,
+            None if group.consume_message_orderly => ConsumeKind::Fifo,
+            None => ConsumeKind::Plain,
         }
     }
 }
 
 /// By the group's settings at this place.
-pub(super) async fn manner(call: &Call, place: &Place, group: &str) -> Result<Manner, Status> {
+pub(super) async fn consume_kind(call: &Call, place: &Place, group: &str) -> Result<ConsumeKind, Status> {
     let (Backend { node, grpc, .. }, Place::There(master)) = (call.backend(), place) else {
-        return Ok(Manner::of(group_here(call.backend(), group).await?.config()));
+        return Ok(ConsumeKind::of(group_here(call.backend(), group).await?.config()));
     };
     let key = (request::GET_SUBSCRIPTIONGROUP_CONFIG, master.name.clone(), group.to_owned());
     if let Some(known) = grpc.facts.get(&key, node.now()) {
-        return Ok(Manner::ALL[known as usize]);
+        return Ok(ConsumeKind::ALL[known as usize]);
     }
-    let manner = Manner::of(&group_there(call, master, group).await?);
-    grpc.facts.put(key, node.now(), manner as i32);
-    Ok(manner)
+    let consume_kind = ConsumeKind::of(&group_there(call, master, group).await?);
+    grpc.facts.put(key, node.now(), consume_kind as i32);
+    Ok(consume_kind)
 }

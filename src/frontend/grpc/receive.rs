@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 use super::acks::Consuming;
 use super::calls::{self, Call};
 use super::exchange::{Cancelled, Responder};
-use super::places::{self, Manner, Place};
+use super::places::{self, ConsumeKind, Place};
 use super::status::invisible_ms;
 use super::{all_masters, arrival, forwarded_receive, group_start, lite, members};
 use crate::broker::pop::{Hide, BATCH_MAX, HELD_AFTER_LOSS_MS};
@@ -85,18 +85,18 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
     let broker_name = queue.broker.as_ref().map(|broker| &broker.name).filter(|name| !name.is_empty());
     let broker_name = broker_name.unwrap_or(&settings.config.broker_name);
     let sources = &call.client.sources;
-    let (place, manner) = if !request.auto_renew && sources.is_lite_group(of.group) {
-        (None, Manner::Lite)
+    let (place, consume_kind) = if !request.auto_renew && sources.is_lite_group(of.group) {
+        (None, ConsumeKind::Lite)
     } else {
         group_start::on_subscription(call, of).await;
         let place = places::place(call.backend(), of.topic, broker_name).await?;
-        let manner = places::manner(call, &place, of.group).await?;
-        (Some(place), manner)
+        let consume_kind = places::consume_kind(call, &place, of.group).await?;
+        (Some(place), consume_kind)
     };
     let asked_ms = request.long_polling_timeout.as_ref().map_or(POLL_MS_MAX, Time::ms).clamp(0, POLL_MS_MAX) as u64;
     // A push consumer has a receive for each broker.
     let covers_all = !request.auto_renew
-        && (manner == Manner::Lite || asked_ms > 0 && all_masters::are_several(call, of.topic).await);
+        && (consume_kind == ConsumeKind::Lite || asked_ms > 0 && all_masters::are_several(call, of.topic).await);
 
     let substitute = call.client.lost_attempts.substitute_of([of.group, of.topic, broker_name], request.attempt_id());
     let left_ms = call.deadline.map_or(u64::MAX, |deadline| deadline.since(call.node().now()));
@@ -109,18 +109,18 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
         wait_ms: asked_ms.min(left_ms - MARGIN_MS.min(left_ms / 2)),
         from_first: false,
         expression,
-        is_ordered: manner != Manner::Plain,
+        is_ordered: consume_kind != ConsumeKind::Plain,
         attempt_id: substitute.as_deref().or(request.attempt_id.as_deref()),
     };
     if let Some(attempt_id) = wanted.attempt_id {
         call.client.renewals.end_attempt(of, broker_name, attempt_id);
     }
-    if manner == Manner::Lite {
+    if consume_kind == ConsumeKind::Lite {
         sources.note_lite_group(of.group);
     }
     match place.filter(|_| !covers_all) {
-        Some(place) => from_one(call, of, (&wanted, manner), (broker_name, &place), responder).await,
-        None => Box::pin(all_masters::receive(call, of, (&wanted, manner), broker_name, responder)).await,
+        Some(place) => from_one(call, of, (&wanted, consume_kind), (broker_name, &place), responder).await,
+        None => Box::pin(all_masters::receive(call, of, (&wanted, consume_kind), broker_name, responder)).await,
     }
 }
 
@@ -128,7 +128,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
 pub(super) async fn from_one(
     call: &Call,
     of: Consuming<'_>,
-    (wanted, manner): (&ReceiveRequest<'_>, Manner),
+    (wanted, consume_kind): (&ReceiveRequest<'_>, ConsumeKind),
     (broker_name, place): (&str, &Place),
     responder: &mut Responder,
 ) -> Result<(), Status> {
@@ -143,7 +143,7 @@ pub(super) async fn from_one(
         let again = ReceiveRequest { wait_ms: 0, attempt_id: Some(&attempt_id), ..wanted.clone() };
         let source = [of.group, of.topic, broker_name];
         lost.substitute(source, wanted.attempt_id, &attempt_id);
-        let Err(status) = Box::pin(attempt(call, of, (&again, manner), (broker_name, place), responder)).await else {
+        let Err(status) = Box::pin(attempt(call, of, (&again, consume_kind), (broker_name, place), responder)).await else {
             return Ok(());
         };
         lost.cancel_substitute(source, wanted.attempt_id, &attempt_id);
@@ -152,7 +152,7 @@ pub(super) async fn from_one(
             return Err(status);
         }
     }
-    attempt(call, of, (wanted, manner), (broker_name, place), responder).await
+    attempt(call, of, (wanted, consume_kind), (broker_name, place), responder).await
 }
 
 /// How a receive at one broker has ended, unless with a status for the client.
@@ -165,17 +165,17 @@ pub(super) enum Attempt {
 async fn attempt(
     call: &Call,
     of: Consuming<'_>,
-    (wanted, manner): (&ReceiveRequest<'_>, Manner),
+    (wanted, consume_kind): (&ReceiveRequest<'_>, ConsumeKind),
     (broker_name, place): (&str, &Place),
     responder: &mut Responder,
 ) -> Result<(), Status> {
-    if manner == Manner::Lite {
+    if consume_kind == ConsumeKind::Lite {
         pop::lite::refuse_filter(wanted.expression.1)?;
         Box::pin(lite::catch_up(call, of, broker_name, place, false)).await?;
     }
     let received = match place {
-        Place::Here => here(call, of, wanted, manner, broker_name, responder).await,
-        Place::There(master) => Box::pin(forwarded_receive::receive(call, of, wanted, manner, master, responder)).await,
+        Place::Here => here(call, of, wanted, consume_kind, broker_name, responder).await,
+        Place::There(master) => Box::pin(forwarded_receive::receive(call, of, wanted, consume_kind, master, responder)).await,
     };
     match received? {
         Attempt::Delivered => Ok(()),
@@ -191,7 +191,7 @@ async fn here(
     call: &Call,
     of: Consuming<'_>,
     wanted: &ReceiveRequest<'_>,
-    manner: Manner,
+    consume_kind: ConsumeKind,
     broker_name: &str,
     responder: &mut Responder,
 ) -> Result<Attempt, Status> {
@@ -199,11 +199,11 @@ async fn here(
     let connection = &call.connection;
     // Nothing is leased to a peer that does not read.
     let poll = connection.responses.with_room(true, async {
-        match manner {
-            Manner::Lite => {
+        match consume_kind {
+            ConsumeKind::Lite => {
                 Box::pin(pop::lite::receive(pop_context, &connection.lane, wanted, call.client.holder)).await
             }
-            Manner::Plain | Manner::Fifo => pop::receive(pop_context, &connection.lane, wanted).await,
+            ConsumeKind::Plain | ConsumeKind::Fifo => pop::receive(pop_context, &connection.lane, wanted).await,
         }
     });
     let delivery = match while_wanted(call, responder, poll).await? {

@@ -8,7 +8,7 @@ use futures::future::join_all;
 
 use super::calls::Call;
 use super::group_start;
-use super::places::{self, Manner};
+use super::places::{self, ConsumeKind};
 use crate::access::{Actions, Need};
 use crate::proto::grpc::kinds::{address_scheme, message_type, permission};
 use crate::proto::grpc::{
@@ -124,16 +124,16 @@ pub(super) async fn query_assignment(
     let readable = places::holders(&route).into_iter().filter(|holder| holder.readable() > 0);
     let asked = readable.filter_map(|holder| Some((holder, holder.place(call.node())?)));
     let asked: Vec<_> = asked.collect();
-    let told = join_all(asked.iter().map(|(_, place)| places::manner(call, place, group))).await;
+    let told = join_all(asked.iter().map(|(_, place)| places::consume_kind(call, place, group))).await;
 
     // A master that does not respond keeps its assignments, so that consumers keep what they have received from it.
     let fallback = told.iter().find(|told| told.is_ok()).or(told.first()).cloned();
     let no_queue = || Status::refusal(code::FORBIDDEN, format!("topic `{topic}` has no readable queue"));
     let fallback = fallback.ok_or_else(no_queue)??;
     let mut assignments = Vec::new();
-    for ((holder, _), manner) in asked.iter().zip(told) {
+    for ((holder, _), consume_kind) in asked.iter().zip(told) {
         let broker = Broker { name: holder.queues.broker_name.clone(), id: 0, endpoints: endpoints.clone() };
-        let ids = if manner.unwrap_or(fallback) == Manner::Fifo { 0..holder.readable() } else { -1..0 };
+        let ids = if consume_kind.unwrap_or(fallback) == ConsumeKind::Fifo { 0..holder.readable() } else { -1..0 };
         let permission = permission_of(true, holder.writable() > 0);
         assignments
             .extend(ids.map(|id| Assignment { message_queue: Some(queue(&request.topic, id, permission, &broker)) }));

@@ -26,7 +26,7 @@ use crate::broker::flow::SessionFlow;
 use crate::broker::send::SendRequest;
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
-use crate::frontend::callers::{pace, SEND_PATIENCE};
+use crate::frontend::callers::{pace, SEND_WAIT_MAX};
 use crate::ops::send::{Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
 use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::inbound::{self, Checked, Limits};
@@ -228,7 +228,7 @@ fn check(call: &mut Call, topic: &str, request: &SendMessageRequest) -> Result<V
 async fn await_turn(call: &Call, message: &Checked) -> Result<(), BrokerError> {
     let node = call.node();
     let half_left = call.deadline.map(|deadline| Duration::from_millis(deadline.since(node.now()) / 2));
-    let patience = half_left.map_or(SEND_PATIENCE, |half| half.min(SEND_PATIENCE));
+    let patience = half_left.map_or(SEND_WAIT_MAX, |half| half.min(SEND_WAIT_MAX));
     let wait = pace(node, &call.meter, call.caller(), message.body.len() + message.properties.len(), patience)?;
     if !wait.is_zero() {
         node.env.clock.sleep(wait).await;

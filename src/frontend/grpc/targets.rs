@@ -17,7 +17,7 @@ use crate::proto::body::TopicRouteData;
 use crate::proto::grpc::{code, Status};
 
 /// A master that takes longer for a send counts as silent. That has to be known before the client's next attempt.
-const PATIENCE_MS: u64 = 1_000;
+const SILENT_AFTER_MS: u64 = 1_000;
 
 /// The link to a master, or `None` if that is this broker.
 type Way = Result<Option<Arc<Link>>, Status>;
@@ -132,7 +132,7 @@ impl<'a> Targets<'a> {
         let avoided = &self.call.backend().grpc.avoided;
         let half_ms = self.call.deadline.map_or(u64::MAX, |deadline| deadline.since(node.now()) / 2);
         // One client with a very short deadline must not have a master avoided for all.
-        let patience = Duration::from_millis(half_ms.clamp(PATIENCE_MS / 4, PATIENCE_MS));
+        let patience = Duration::from_millis(half_ms.clamp(SILENT_AFTER_MS / 4, SILENT_AFTER_MS));
         match select(send, node.env.clock.sleep(patience)).await {
             Either::Left((outcome, _)) => outcome,
             Either::Right(((), send)) => {

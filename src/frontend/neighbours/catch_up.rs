@@ -104,7 +104,7 @@ async fn delete(Parts { node, tables, .. }: &Parts, pending: &PendingChange) -> 
         Row::Topic(topic) if tables.topics().is_system(topic) => return Ok(Progress::NothingToDo),
         Row::Topic(topic) => {
             // The `FailoverAgent` hides the topic when it sees the pending change. Until then a send could create it again.
-            anyhow::ensure!(tables.topics().is_doomed(topic), "the topic is not hidden yet");
+            anyhow::ensure!(tables.topics().awaits_deletion(topic), "the topic is not hidden yet");
             let was_here = tables.topics().get(topic).is_some();
             // Also for a missing topic: an earlier attempt may have failed to save its deletion.
             delete_topics(node, tables, &[topic]).await?;

@@ -12,7 +12,7 @@ use crate::access::Meter;
 use crate::actors::state::lock;
 use crate::broker::flow::Permit;
 use crate::env::Clock;
-use crate::frontend::callers::SEND_PATIENCE;
+use crate::frontend::callers::SEND_WAIT_MAX;
 use crate::proto::remoting::RawFrame;
 
 /// Above this the connection is not read, which slows a sender that does not wait for responses.
@@ -65,7 +65,7 @@ impl Paced {
         self.bytes += frame.len();
         self.sends.push_back(Waiting {
             due: clock.monotonic() + wait,
-            is_late: wait > SEND_PATIENCE,
+            is_late: wait > SEND_WAIT_MAX,
             sender,
             frame,
             _permit: permit,

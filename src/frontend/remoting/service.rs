@@ -24,7 +24,7 @@ use crate::broker::groups::GroupView;
 use crate::broker::pull::Expressions;
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
-use crate::frontend::callers::{one_way_patience, pace, Callers, SEND_PATIENCE};
+use crate::frontend::callers::{one_way_patience, pace, Callers, SEND_WAIT_MAX};
 use crate::frontend::metrics::Stopwatch;
 use crate::frontend::Backend;
 use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
@@ -267,7 +267,7 @@ impl BrokerService {
             meter.count_send(frame.len);
             return true;
         }
-        let patience = if head.is_oneway() { one_way_patience(caller) } else { SEND_PATIENCE };
+        let patience = if head.is_oneway() { one_way_patience(caller) } else { SEND_WAIT_MAX };
         match pace(&self.backend.node, meter, caller, frame.len, patience) {
             Ok(Duration::ZERO) if !connection.paced.has_sends_of(meter) => true,
             wait => {

@@ -6,7 +6,7 @@ use crate::ha::group::ReplicaGroup;
 use crate::store::epoch::Lineage;
 
 /// Another slave that was asked to leave the old master.
-pub(crate) struct Asked {
+pub(crate) struct OtherSlave {
     pub address: String,
     pub id: u64,
     /// The slave's log after it left the old master; `None` if it did not confirm leaving.
@@ -26,14 +26,14 @@ pub(crate) enum Doubt {
 }
 
 /// The ids of the slaves that take part in the promotion.
-pub(crate) fn participants(own_id: u64, others: &[Asked]) -> BTreeSet<u64> {
+pub(crate) fn participants(own_id: u64, others: &[OtherSlave]) -> BTreeSet<u64> {
     others.iter().filter(|other| other.log.is_some() && other.id != own_id).map(|other| other.id).collect()
 }
 
 /// All reasons why promoting the slave `own_id`, whose log is `own`, could lose an acknowledged message.
-pub(crate) fn doubts(own_id: u64, own: &Lineage, others: &[Asked], group: &ReplicaGroup) -> Vec<Doubt> {
+pub(crate) fn doubts(own_id: u64, own: &Lineage, others: &[OtherSlave], group: &ReplicaGroup) -> Vec<Doubt> {
     let mut doubts = Vec::new();
-    for Asked { address, log, .. } in others {
+    for OtherSlave { address, log, .. } in others {
         match log {
             None => doubts.push(Doubt::NotLeft { address: address.clone() }),
             Some(log) => {
@@ -65,8 +65,8 @@ mod tests {
         Epochs::default().up_to(PhysicalOffset(end))
     }
 
-    fn slave(id: u64, end: Option<u64>) -> Asked {
-        Asked { address: format!("s{id}"), id, log: end.map(log) }
+    fn slave(id: u64, end: Option<u64>) -> OtherSlave {
+        OtherSlave { address: format!("s{id}"), id, log: end.map(log) }
     }
 
     #[test]
@@ -92,7 +92,7 @@ mod tests {
     fn a_newer_epoch_ranks_above_a_longer_log() {
         let longer = Epochs::decode(b"1\n0\n1000-0\n").unwrap().up_to(PhysicalOffset(200));
         let newer = Epochs::decode(b"2\n0\n1000-0\n2000-50\n").unwrap().up_to(PhysicalOffset(100));
-        let other = |log: &Lineage| [Asked { log: Some(log.clone()), ..slave(2, None) }];
+        let other = |log: &Lineage| [OtherSlave { log: Some(log.clone()), ..slave(2, None) }];
         let group = ReplicaGroup::default();
         assert_eq!(doubts(1, &longer, &other(&newer), &group), [Doubt::NewerLog { address: "s2".into(), end: 100 }]);
         assert_eq!(doubts(1, &newer, &other(&longer), &group), []);

@@ -22,7 +22,7 @@ pub(crate) struct Start<'a> {
     pub address: String,
     pub ha_address: String,
     /// The `brokerId` that the operator has set, if that is above 0.
-    pub wanted_id: Option<u64>,
+    pub configured_id: Option<u64>,
     /// Whether the broker has opened its store as a master because of its settings, not by an election.
     pub is_manual_master: bool,
     /// The ids of the slaves that the broker knows from when it ran without failover.
@@ -58,7 +58,7 @@ impl Start<'_> {
                 sync_flush: config.flush_disk_type == FlushDiskType::SyncFlush,
                 min_in_sync: config.min_in_sync_replicas as usize,
             },
-            id: record.id.or(self.wanted_id.filter(|_| !self.is_manual_master)),
+            id: record.id.or(self.configured_id.filter(|_| !self.is_manual_master)),
             clean_start: clean.map(|clean| clean.start),
             ..Application::default()
         };

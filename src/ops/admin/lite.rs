@@ -35,7 +35,7 @@ struct IncarnationProgress {
 }
 
 /// The scope of a report on lite topics: a parent topic, and optionally one lite topic and one group.
-pub(crate) struct Question {
+pub(crate) struct LiteQuery {
     pub parent: String,
     pub name: Option<String>,
     pub group: Option<String>,
@@ -122,7 +122,7 @@ fn incarnation_progress(tables: &Tables, incarnations: &[&IncarnationView], grou
 pub(crate) fn lite_report(
     tables: &Tables,
     store: &Store,
-    query: &Question,
+    query: &LiteQuery,
     may_see: impl Fn(&str) -> bool,
 ) -> Result<LiteReport, BrokerError> {
     let parent = &*query.parent;
@@ -163,7 +163,7 @@ fn add_incarnations(
     tables: &Tables,
     incarnations: &[&IncarnationView],
     groups: &[(&str, LiteGroup<'_>)],
-    query: &Question,
+    query: &LiteQuery,
 ) {
     let lists_all_groups = query.name.is_some() && !groups.is_empty();
     let row = |incarnation: &IncarnationView| LiteRow {

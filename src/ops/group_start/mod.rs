@@ -13,7 +13,7 @@ use futures::future::join_all;
 pub(crate) use self::rule::{Requester, First};
 use super::pull::new_group;
 use crate::actors::state::{Lane, Log, Node, Tables};
-use crate::broker::groups::start::{merged, new_start, stands, Moment, Wish, BEFORE_ALL};
+use crate::broker::groups::start::{merged, new_start, is_kept_over, Moment, RequestedStart, BEFORE_ALL};
 use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::lite::LiteGroup;
 use crate::broker::{BrokerError, Effect, QueueKey};
@@ -63,7 +63,7 @@ impl Starts<'_> {
         for member in &data.consumer_data_set {
             let wishes = member.subscription_data_set.iter().map(|it| {
                 let wish =
-                    Wish::of(member.message_model, member.consume_type, member.consume_from_where, it.sub_version);
+                    RequestedStart::of(member.message_model, member.consume_type, member.consume_from_where, it.sub_version);
                 (it.topic.as_str(), wish)
             });
             self.record(groups, &member.group_name, wishes, out);
@@ -95,7 +95,7 @@ impl Starts<'_> {
         if self.takes_start(topic) {
             let mut groups = tables.groups();
             groups.find_or_create(group, node.wall(), &mut effects);
-            self.record(&mut groups, group, [(topic, Wish::Last { version })].into_iter(), &mut effects);
+            self.record(&mut groups, group, [(topic, RequestedStart::Last { version })].into_iter(), &mut effects);
         }
         let saved = tables.apply(effects);
         self.set_offsets(lane, group, topic).await?;
@@ -116,13 +116,13 @@ impl Starts<'_> {
         self,
         groups: &mut GroupTable,
         group: &str,
-        wishes: impl Iterator<Item = (&'t str, Wish)>,
+        wishes: impl Iterator<Item = (&'t str, RequestedStart)>,
         out: &mut Vec<Effect>,
     ) {
         let Some(view) = groups.get(group).filter(|_| self.node.role.takes_writes()).cloned() else { return };
         let starts = wishes.filter_map(|(topic, wish)| Some((topic, self.start_for(&view, topic, wish)?)));
         let new =
-            Vec::from_iter(starts.filter(|(topic, new)| view.start_in(topic).is_none_or(|own| !stands(&own, new))));
+            Vec::from_iter(starts.filter(|(topic, new)| view.start_in(topic).is_none_or(|own| !is_kept_over(&own, new))));
         if !new.is_empty() {
             groups.begin(group, &new, starts_max(self.node), out);
         }
@@ -130,10 +130,10 @@ impl Starts<'_> {
 
     /// Returns the start (subscription time and log position) of a group that first subscribes to `topic` now. Returns
     /// `None` if no start is recorded for such a group or topic.
-    fn start_for(self, group: &GroupView, topic: &str, wish: Wish) -> Option<GroupStart> {
+    fn start_for(self, group: &GroupView, topic: &str, wish: RequestedStart) -> Option<GroupStart> {
         // A lite group always begins at the first message, and system groups are shared by tools, so neither gets a
         // recorded start.
-        let is_tool = system::is_system_group(group.name()) && !matches!(wish, Wish::Last { .. });
+        let is_tool = system::is_system_group(group.name()) && !matches!(wish, RequestedStart::Last { .. });
         if !self.takes_start(topic) || is_tool || LiteGroup::of(group.config()).is_some() {
             return None;
         }
@@ -172,7 +172,7 @@ impl Starts<'_> {
         let view = self.tables.group_directory.get(group)?;
         view.start_in(topic).or_else(|| {
             let wish = self.tables.clients().consumers.wish(group, topic);
-            self.start_for(&view, topic, wish.or(self.has_advanced(group, topic).then_some(Wish::Last { version: 0 }))?)
+            self.start_for(&view, topic, wish.or(self.has_advanced(group, topic).then_some(RequestedStart::Last { version: 0 }))?)
         })
     }
 
@@ -262,12 +262,12 @@ impl Starts<'_> {
         let view = tables.group_directory.get(group)?;
         let wish = tables.clients().consumers.wish(group, topic);
         // A pull consumer that assigns queues to itself has no subscription in its heartbeat.
-        if let Some(wish) = wish.or(matches!(requester, Requester::Member { .. }).then_some(Wish::Unknown)) {
+        if let Some(wish) = wish.or(matches!(requester, Requester::Member { .. }).then_some(RequestedStart::Unknown)) {
             let mut effects = Vec::new();
             self.record(&mut tables.groups(), group, [(topic, wish)].into_iter(), &mut effects);
             tables.submit(effects);
         }
-        let by_policy = || view.start_policy().and_then(|_| self.start_for(&view, topic, Wish::Unknown));
+        let by_policy = || view.start_policy().and_then(|_| self.start_for(&view, topic, RequestedStart::Unknown));
         self.stored(group, topic).filter(|start| start.readers != Readers::Broadcasting).or_else(by_policy)
     }
 

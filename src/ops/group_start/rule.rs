@@ -157,7 +157,7 @@ impl Starts<'_> {
         let firsts = self.firsts(lane, group, &queues, Requester::Other).await?;
         let has_offsets = self.has_offsets(group, topic);
         let position = |(queue, first): (QueueKey, First)| match first {
-            First::At(offset) | First::Open(Some(Choice { owed_from: offset, .. })) => Some((queue.queue_id, offset)),
+            First::At(offset) | First::Open(Some(Choice { required_from: offset, .. })) => Some((queue.queue_id, offset)),
             First::Open(None) => {
                 has_offsets.then(|| (queue.queue_id, offsets::min(self.log, topic, queue.queue_id).0 as i64))
             }
@@ -191,12 +191,12 @@ impl Starts<'_> {
                 (Some(offset), _) => First::At(offset),
                 (None, None) => First::Open(None),
                 (None, Some(start)) => {
-                    let owed_from = self.first_after_start(lane, queue, &start).await?;
+                    let required_from = self.first_after_start(lane, queue, &start).await?;
                     let is_late = self.node.wall().since(start.time) > FIRST_REBALANCE_MS;
                     match start.readers == Readers::Told || start.deletion.is_some() {
-                        true => First::At(owed_from),
-                        false if commits => First::Open(Some(Choice { owed_from, remedy: Remedy::Reset })),
-                        false => First::Open(is_late.then_some(Choice { owed_from, remedy: Remedy::Count })),
+                        true => First::At(required_from),
+                        false if commits => First::Open(Some(Choice { required_from, remedy: Remedy::Reset })),
+                        false => First::Open(is_late.then_some(Choice { required_from, remedy: Remedy::Count })),
                     }
                 }
             });

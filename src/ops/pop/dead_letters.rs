@@ -19,7 +19,7 @@ use crate::ops::send::tags_code;
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{encode_record, ids, parse, BodyCrc, NewRecord, Parsed};
 use crate::proto::QueueOffset;
-use crate::store::lite::Wanted;
+use crate::store::lite::LiteReadRequest;
 use crate::store::{Presence, StoreError, Wait};
 
 /// Moves a leased message to the dead-letter topic at its consumer's request. The dead letter is stored when this
@@ -148,8 +148,8 @@ impl Mover {
         // no longer being dead-lettered, and gets no dead letter.
         if let Some(incarnation) = tables.ledgers.read(|book| Some(book.numbered(number)?.incarnation()?.id)).flatten()
         {
-            let wanted = Wanted { incarnation, from: offset, to: offset + 1, messages_max: 1, bytes_max: 0 };
-            let read = lane.run(move || store.read_lite(Wait::ForDevice, wanted)).await?;
+            let request = LiteReadRequest { incarnation, from: offset, to: offset + 1, messages_max: 1, bytes_max: 0 };
+            let read = lane.run(move || store.read_lite(Wait::ForDevice, request)).await?;
             let presence = match read.offsets[..] {
                 [_, ..] => Presence::Found,
                 [] if read.next == offset => Presence::Unconfirmed,

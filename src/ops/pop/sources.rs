@@ -195,7 +195,7 @@ impl Sources {
         Ok(match starts.first(lane, self.group.name(), &source.key, Requester::Other).await? {
             First::At(offset) => offset as u64,
             First::Open(_) if from_first || source.origin != Origin::Topic => log.store.oldest(&source.queue).0,
-            First::Open(Some(choice)) => choice.owed_from as u64,
+            First::Open(Some(choice)) => choice.required_from as u64,
             First::Open(None) => source.queue.max().0,
         })
     }

@@ -111,7 +111,7 @@ impl Pull {
             None => offsets.pull(step, node.now(), &mut effects),
             Some(start) => pull_outlived(&mut offsets, start, step, node.now(), &mut effects),
         };
-        let unacked = offsets.owed_from(request.group, &key, parameters.from).filter(|_| client.is_some());
+        let unacked = offsets.required_from(request.group, &key, parameters.from).filter(|_| client.is_some());
         drop(offsets);
         tables.submit(effects);
 

@@ -114,8 +114,8 @@ impl QueueFiles {
         end: u64,
         block: &mut EntryBlock,
     ) -> io::Result<()> {
-        let wanted = end.saturating_sub(from).min(EntryBlock::CAPACITY as u64) as usize;
-        let bytes = &mut block.bytes[..wanted * CQ_UNIT_SIZE];
+        let count = end.saturating_sub(from).min(EntryBlock::CAPACITY as u64) as usize;
+        let bytes = &mut block.bytes[..count * CQ_UNIT_SIZE];
         block.len = self.read_as(wait, queue, from * CQ_UNIT_SIZE as u64, bytes)? / CQ_UNIT_SIZE;
         Ok(())
     }

@@ -295,15 +295,15 @@ impl ConsumeQueue {
         block: &mut EntryBlock,
     ) -> io::Result<()> {
         block.len = 0;
-        let wanted = end.saturating_sub(from).min(EntryBlock::CAPACITY as u64) as usize;
-        if wanted == 0 {
+        let count = end.saturating_sub(from).min(EntryBlock::CAPACITY as u64) as usize;
+        if count == 0 {
             return Ok(());
         }
         let in_files = {
             let tail = self.tail();
             let in_files = tail.first().saturating_sub(from);
             if in_files == 0 {
-                block.len = tail.copy(from, wanted, &mut block.bytes);
+                block.len = tail.copy(from, count, &mut block.bytes);
                 return Ok(());
             }
             in_files

@@ -18,7 +18,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 pub(crate) use ends::Ends;
 pub(super) use load::forget_table;
-pub(crate) use read::{LiteRead, Wanted};
+pub(crate) use read::{LiteRead, LiteReadRequest};
 pub(super) use save::check;
 use table::Table;
 pub(crate) use table::{Change, IncarnationView};

@@ -12,7 +12,7 @@ use crate::store::{Store, Wait};
 
 /// A request to read a range of offsets from one incarnation of a lite topic.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Wanted {
+pub(crate) struct LiteReadRequest {
     pub incarnation: u64,
     pub from: u64,
     /// The exclusive end of the range of offsets.
@@ -38,7 +38,7 @@ impl Store {
     /// # Errors
     /// Only if nothing was read. With [`Wait::Never`], a read that needs an index file fails as
     /// [cold](StoreError::is_cold).
-    pub(crate) fn read_lite(&self, wait: Wait, request: Wanted) -> Result<LiteRead, StoreError> {
+    pub(crate) fn read_lite(&self, wait: Wait, request: LiteReadRequest) -> Result<LiteRead, StoreError> {
         let mut read = LiteRead { next: request.from, ..LiteRead::default() };
         let (entries, end) = self
             .lite_entries(wait, request)
@@ -69,7 +69,7 @@ impl Store {
     /// A lite topic's first offset from `from` on that retention has not deleted. It may block on reading index files.
     pub(crate) fn first_lite_offset(&self, incarnation: u64, mut from: u64) -> io::Result<u64> {
         loop {
-            let request = Wanted { incarnation, from, to: u64::MAX, messages_max: 1, bytes_max: 0 };
+            let request = LiteReadRequest { incarnation, from, to: u64::MAX, messages_max: 1, bytes_max: 0 };
             let (entries, end) = self.lite_entries(Wait::ForDevice, request)?;
             match entries.first() {
                 Some(entry) if entry.position < self.log.min() => from = entry.offset + 1,
@@ -89,8 +89,8 @@ impl Store {
 
     /// Returns a lite topic's oldest remaining index entries from the requested offset on, and the offset up to which
     /// its entries have been written to index files.
-    fn lite_entries(&self, wait: Wait, request: Wanted) -> io::Result<(Vec<Entry>, u64)> {
-        let Wanted { incarnation, from, messages_max, .. } = request;
+    fn lite_entries(&self, wait: Wait, request: LiteReadRequest) -> io::Result<(Vec<Entry>, u64)> {
+        let LiteReadRequest { incarnation, from, messages_max, .. } = request;
         let (mut oldest, in_runs) = {
             let table = self.lite.table();
             if table.is_loading {
@@ -116,7 +116,7 @@ impl Store {
         Some(*run).filter(|run| run.end > incarnation && run.start >= self.log.min())
     }
 
-    fn find_in(&self, run: Run, Wanted { incarnation, from, messages_max, .. }: Wanted) -> io::Result<Vec<Entry>> {
+    fn find_in(&self, run: Run, LiteReadRequest { incarnation, from, messages_max, .. }: LiteReadRequest) -> io::Result<Vec<Entry>> {
         let folder = self.lite_folder();
         match run.open(&*self.env.disk, &folder).and_then(|file| file.find(incarnation, from, messages_max)) {
             Err(_) if run.start < self.log.min() || self.env.canary(Canary::LiteCorruptRunSkipped) => Ok(Vec::new()),
@@ -148,7 +148,7 @@ impl Store {
         }
         out.truncate(start);
         let at = PhysicalOffset(entry.position);
-        if self.note_damage(at) {
+        if self.report_corruption(at) {
             return Err(StoreError::Damaged { at });
         }
         tracing::warn!(position = at.0, "skipped a corrupt message of a lite topic");

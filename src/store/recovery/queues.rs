@@ -123,17 +123,17 @@ impl QueueReplay {
             self.known = false;
             return Ok(true);
         }
-        let wanted = files.base(extent.min.min(newest) * UNIT)..=files.base(newest * UNIT);
+        let needed = files.base(extent.min.min(newest) * UNIT)..=files.base(newest * UNIT);
         let mut there = 0;
-        for base in self.bases.iter().filter(|base| wanted.contains(base)) {
+        for base in self.bases.iter().filter(|base| needed.contains(base)) {
             // The newest file may be short, as long as it has the last entry.
-            there += u64::from(base == wanted.end() || self.is_filled(files, *base)?);
+            there += u64::from(base == needed.end() || self.is_filled(files, *base)?);
         }
-        let complete = there == (wanted.end() - wanted.start()) / files.file_size() + 1;
+        let complete = there == (needed.end() - needed.start()) / files.file_size() + 1;
         if complete {
             // Extend a short last file now. It may never be written again, and RocketMQ does not start with a short
             // file.
-            files.complete(&self.queue, *wanted.end())?;
+            files.complete(&self.queue, *needed.end())?;
         }
         Ok(complete && self.on_disk(files, newest)?.is_some_and(|last| last.end().0 == extent.last_end))
     }

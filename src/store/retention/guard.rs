@@ -221,7 +221,7 @@ impl DiskGuard {
     /// unexpired ones, but only enough to bring the fullest partition down to its limit, since consumers may not have
     /// read them.
     pub(crate) fn deletable(&self, seen: &Observation<'_>, reason: DeleteReason) -> usize {
-        let mut wanted = match reason {
+        let mut bytes_to_free = match reason {
             DeleteReason::Forced => self.bytes_over(seen),
             _ => 0,
         };
@@ -229,14 +229,14 @@ impl DiskGuard {
         let mut count = 0;
         for segment in &seen.segments[..most] {
             let expired = segment.modified.plus(self.policy.reserved_ms) <= seen.now;
-            if !expired && wanted == 0 {
+            if !expired && bytes_to_free == 0 {
                 crate::sometimes!(
                     reason == DeleteReason::Forced && count > 0,
                     "forced cleaning stopped at the disk's limit"
                 );
                 break;
             }
-            wanted = wanted.saturating_sub(segment.len);
+            bytes_to_free = bytes_to_free.saturating_sub(segment.len);
             count += 1;
         }
         count

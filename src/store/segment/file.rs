@@ -37,8 +37,8 @@ impl SegmentFile {
     }
 
     fn new(env: &Env, path: PathBuf) -> SegmentFile {
-        let wanted = if env.buggify(BuggifySite::FewOpenQueueFiles) { 1 } else { usize::MAX };
-        let (cache, key) = env.descriptors().add_segment(wanted);
+        let open_max = if env.buggify(BuggifySite::FewOpenQueueFiles) { 1 } else { usize::MAX };
+        let (cache, key) = env.descriptors().add_segment(open_max);
         SegmentFile {
             disk: Arc::clone(&env.disk),
             path,

@@ -240,7 +240,7 @@ fn read(
     match store.stored_record_at(entry.physical, bytes) {
         Ok(()) if is_whole(bytes, queue, offset) => Ok(Ok(entry.physical.0)),
         Ok(()) | Err(StoreError::NoRecord { .. }) => {
-            store.note_damage(entry.physical);
+            store.report_corruption(entry.physical);
             Ok(Err(UNREADABLE))
         }
         Err(error) => Err(error),

@@ -44,7 +44,7 @@ impl From<SnapshotError> for TierError {
 
 impl TierError {
     /// Whether the bucket responded, but the object is missing or corrupt.
-    pub(crate) fn is_damage(&self) -> bool {
+    pub(crate) fn is_missing_or_corrupt(&self) -> bool {
         matches!(
             self,
             TierError::Bucket { error: BucketError::Missing, .. } | TierError::Flawed { flaw: Flaw::Corrupt(_), .. }
@@ -55,7 +55,7 @@ impl TierError {
     /// a consumer group past them.
     pub(crate) fn holding(mut self, messages: &str) -> TierError {
         if let (true, TierError::Bucket { object, .. } | TierError::Flawed { object, .. }) =
-            (self.is_damage(), &mut self)
+            (self.is_missing_or_corrupt(), &mut self)
         {
             *object += &format!(", which has {messages}");
         }
@@ -98,7 +98,7 @@ impl Objects {
         Objects { prefix: format!("{}{id:016x}/", self.prefix).into(), ..self.clone() }
     }
 
-    pub(crate) fn with_patience(self, retry_timeout: Duration) -> Objects {
+    pub(crate) fn with_retry_timeout(self, retry_timeout: Duration) -> Objects {
         Objects { retry_timeout, ..self }
     }
 
@@ -229,7 +229,7 @@ impl Objects {
         let mut retry = Retry::every(&self.env.clock, Duration::from_secs(2)).within(self.retry_timeout);
         loop {
             match attempt().await {
-                Err(error) if error.may_pass() && !error.is_damage() && !retry.is_over() => {
+                Err(error) if error.may_pass() && !error.is_missing_or_corrupt() && !retry.is_over() => {
                     tracing::warn!("{error}; trying again");
                     retry.pause().await;
                 }

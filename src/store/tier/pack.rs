@@ -236,7 +236,7 @@ impl Packer {
                 self.records.push(Packed { at: (at - self.range.from) as u32, size: entry.size, block });
                 Ok(Some(record.store_timestamp()))
             }
-            _ if self.store.note_damage(entry.physical) => Err(StoreError::Damaged { at: entry.physical }),
+            _ if self.store.report_corruption(entry.physical) => Err(StoreError::Damaged { at: entry.physical }),
             _ => {
                 self.content.truncate(start);
                 Ok(None)

@@ -36,7 +36,7 @@ pub(crate) struct Restore<'a> {
     pub name: String,
     pub backup: &'a Backup,
     /// Whether to skip uploaded objects of messages that are missing or corrupt, instead of failing.
-    pub skips_damage: bool,
+    pub skips_corrupt: bool,
 }
 
 impl Restore<'_> {
@@ -52,11 +52,11 @@ impl Restore<'_> {
         let folders = [root.clone(), self.options.commit_log_dir.clone(), paths::config_dir(root)];
         // The marker file names the log directory and the backup, so that an interrupted restore can recognize its
         // files.
-        let skips = if self.skips_damage { "may lack objects\n" } else { "" };
+        let skips = if self.skips_corrupt { "may lack objects\n" } else { "" };
         let marker = format!("{}\n{}\n{skips}", self.options.commit_log_dir.display(), self.name);
         let done = match disk.read_to_end(&paths::restoring(root), MARKER_BYTES_MAX).map(String::from_utf8) {
             Ok(Ok(found)) if found.lines().next() == marker.lines().next() => {
-                self.clear_unfinished(found == marker && !self.skips_damage)?
+                self.clear_unfinished(found == marker && !self.skips_corrupt)?
             }
             _ => self.check_empty(&folders).map(|()| self.backup.start)?,
         };
@@ -183,18 +183,18 @@ impl Restore<'_> {
         while let Some((object, has_pieces, read)) = reads.next().await {
             let bytes = match read {
                 // A backup's tail object cannot be skipped, because it may end within a record.
-                Err(error) if error.is_damage() && matches!(object.name, Name::Tail { .. }) => {
+                Err(error) if error.is_missing_or_corrupt() && matches!(object.name, Name::Tail { .. }) => {
                     return Err(TierError::Other(format!(
                         "{error}; take a backup whose log ends at or before {}",
                         stretch.start
                     )));
                 }
-                Err(error) if error.is_damage() && self.skips_damage => {
+                Err(error) if error.is_missing_or_corrupt() && self.skips_corrupt => {
                     crate::sometimes!("a restore skipped a damaged object");
                     skipped.push(format!("{error}; {}", self.content_of(object, has_pieces).await));
                     continue;
                 }
-                Err(error) if error.is_damage() => {
+                Err(error) if error.is_missing_or_corrupt() => {
                     return Err(TierError::Other(format!(
                         "{error}; take an earlier backup, or go on with --skip-damaged"
                     )));

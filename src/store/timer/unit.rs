@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn units_come_back_and_damaged_ones_do_not() {
+    fn units_come_back_and_corrupt_ones_do_not() {
         let mark = TimerCheckpoint { scan_from: PhysicalOffset(1 << 40), next: QueueOffset(9) };
         let pending = Pending {
             kind: PendingKind::Deliver,

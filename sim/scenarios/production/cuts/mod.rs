@@ -39,7 +39,7 @@ const SHORT_WAIT: Duration = Duration::from_secs(7);
 const LONG_WAIT: Duration = Duration::from_secs(130);
 const DOWN_FOR: Duration = Duration::from_secs(5);
 /// For the first election, and for leases that a lost response has left.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 pub(super) const SINGLE_CUT: Scenario = Scenario {
@@ -145,7 +145,7 @@ impl Trial {
     /// Puts the masters where the row has them, and creates what the clients need.
     async fn prepare(&mut self, traffic: &Traffic) -> Result<()> {
         self.world.sleep(Duration::from_secs(4)).await;
-        self.within(PATIENCE, async || self.check_whole().await).await?;
+        self.within(WAIT_TIMEOUT, async || self.check_whole().await).await?;
         let health = self.metaq("cluster health", &[]).await?;
         let leader = health.iter().find(|row| row["what"] == "leader").context("no controller leads")?;
         let mut places = self.hosts.nodes.clone();
@@ -158,7 +158,7 @@ impl Trial {
                 self.metaq("broker promote", &[&broker_name(group), "--id", &member["memberId"].to_string()]).await?;
             }
         }
-        self.within(PATIENCE, async || self.check_whole().await).await?;
+        self.within(WAIT_TIMEOUT, async || self.check_whole().await).await?;
         self.metaq("user create", &[USER, &security::secret_of(USER)]).await?;
         self.metaq("acl grant", &[USER, "Pub,Sub", "Topic:*", "Group:*"]).await?;
         for lane in &traffic.lanes {
@@ -257,12 +257,12 @@ impl Trial {
     async fn finish(&self, traffic: &Traffic) -> Verdict {
         traffic.book.borrow_mut().has_stopped = true;
         self.world.open_all_links();
-        self.within(PATIENCE, async || self.check_whole().await).await.map_err(finding_of(WHOLE))?;
+        self.within(WAIT_TIMEOUT, async || self.check_whole().await).await.map_err(finding_of(WHOLE))?;
         let is_delivered = async || {
             let lacking = traffic.book.borrow().undelivered();
             ensure!(lacking.is_empty(), "consumers lack {lacking:?}");
             Ok(())
         };
-        self.within(PATIENCE, is_delivered).await.map_err(finding_of(KEPT))
+        self.within(WAIT_TIMEOUT, is_delivered).await.map_err(finding_of(KEPT))
     }
 }

@@ -265,8 +265,8 @@ impl State {
 
     /// Puts due messages into their real queues, and moving ones into the timer topic.
     async fn deliver(&mut self, Round { due, moving }: Round) {
-        let wanted = self.log.store.holds.wanted();
-        let makes_room = !moving.is_empty() || due.iter().any(|due| due.entry.position < wanted);
+        let copy_below = self.log.store.holds.copy_below();
+        let makes_room = !moving.is_empty() || due.iter().any(|due| due.entry.position < copy_below);
         let mut outcomes = match makes_room {
             true => self.deliveries.make_room(due).await,
             false => self.deliveries.deliver(due).await,
@@ -275,7 +275,7 @@ impl State {
             let moved = self.deliveries.make_room(moving.into_iter().map(Moving).collect()).await;
             outcomes.extend(moved.into_iter().map(|(Moving(due), outcome)| (due, outcome)));
         }
-        let fails = |(due, outcome): &(Due, Outcome)| *outcome == Outcome::Failed && due.entry.position < wanted;
+        let fails = |(due, outcome): &(Due, Outcome)| *outcome == Outcome::Failed && due.entry.position < copy_below;
         self.log.store.holds.set_moving_fails(outcomes.iter().any(fails));
         let now = self.now();
         let mut effects = Vec::new();
@@ -350,8 +350,8 @@ impl State {
         }
         let mut effects = Vec::new();
         self.tables.delays().on_entries(level, now, range, &entries, &mut round.due, &mut effects);
-        let wanted = self.log.store.holds.wanted();
-        self.tables.delays().take_wanted(level, now, &entries, wanted, &mut round.moving);
+        let copy_below = self.log.store.holds.copy_below();
+        self.tables.delays().take_for_retention(level, now, &entries, copy_below, &mut round.moving);
         self.tables.submit(effects);
         if entries.is_empty() {
             let to = myself.clone();

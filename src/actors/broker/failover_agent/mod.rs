@@ -228,7 +228,7 @@ impl Parts {
             succession: *lock(&failover.succession),
             address: node.route_address(),
             ha_address: node.route_ha_address(),
-            wanted_id: failover.wanted_id,
+            configured_id: failover.configured_id,
             is_manual_master: node.role.broker_id() == MASTER_ID,
             manual_slaves: replication.group.get().slaves,
             log_min: log.store.min().0,

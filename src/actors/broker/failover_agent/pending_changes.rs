@@ -20,7 +20,7 @@ pub(super) fn put_in_force(Parts { node, tables, .. }: &Parts, pending_changes: 
     }
     node.access.withhold(users);
     let mut effects = Vec::new();
-    tables.topics().set_doomed(doomed, &mut effects);
+    tables.topics().set_awaiting_deletion(doomed, &mut effects);
     tables.submit(effects);
     if !pending_changes.is_empty() {
         tables.neighbours.wake();

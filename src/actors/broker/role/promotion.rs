@@ -36,7 +36,7 @@ use crate::broker::role::{Step, MASTER_ID};
 use crate::broker::Effect;
 use crate::env::Canary;
 use crate::ha::group::ReplicaGroup;
-use crate::ha::leadership::promotion::{doubts, participants, Asked};
+use crate::ha::leadership::promotion::{doubts, participants, OtherSlave};
 use crate::ha::leadership::Event;
 use crate::proto::controller::Group;
 use crate::proto::remoting::requests::{LeaveMasterResponse, Supersede};
@@ -189,7 +189,7 @@ impl PromotionArguments {
         others.remove(&node.route_address());
         let logs = join_all(others.keys().map(|other| leave_master(node, replication, other))).await;
         let asked: Vec<_> =
-            others.into_iter().zip(logs).map(|((address, id), log)| Asked { address, id, log }).collect();
+            others.into_iter().zip(logs).map(|((address, id), log)| OtherSlave { address, id, log }).collect();
         let own_id = node.role.broker_id();
         let own = replication.ha.epochs().up_to(log.store.end());
         let mut group = replication.group.get();

@@ -74,7 +74,7 @@ impl Check {
             self.rebuild().await?;
         }
         let (id, expected) = self.catalog(|catalog| (catalog.id, needed(catalog).collect::<Vec<_>>())).await?;
-        let objects = self.tier.objects.of(id).with_patience(BUCKET_RETRY_TIMEOUT);
+        let objects = self.tier.objects.of(id).with_retry_timeout(BUCKET_RETRY_TIMEOUT);
         self.report(|report| report.objects = expected.len() as u64);
         let listed = objects.list("").await?;
         let by_name =
@@ -89,7 +89,7 @@ impl Check {
         let mut corrupt = BTreeMap::new();
         while let Some((name, result)) = results.next().await {
             match result {
-                Err(error) if error.is_damage() => drop(corrupt.insert(name, error)),
+                Err(error) if error.is_missing_or_corrupt() => drop(corrupt.insert(name, error)),
                 result => result?,
             }
             self.report(|report| report.checked += 1);
@@ -184,7 +184,7 @@ impl Check {
         let id = id
             .ok_or_else(|| TierError::Other("no record of the catalog can be read, so its id is unknown".to_owned()))?;
         let progress = |checked, objects| self.report(|report| (report.checked, report.objects) = (checked, objects));
-        let objects = self.tier.objects.of(id).with_patience(BUCKET_RETRY_TIMEOUT);
+        let objects = self.tier.objects.of(id).with_retry_timeout(BUCKET_RETRY_TIMEOUT);
         let catalog = rebuild(&self.parts.log.store, &objects, id, progress).await?;
         self.actor.adopt(catalog).await?;
         self.report(|report| (report.is_rebuilt, report.checked) = (true, 0));

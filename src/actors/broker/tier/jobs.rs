@@ -122,7 +122,7 @@ impl Job {
         let mut missing = None;
         for object in self.parts.log.store.tier.catalog(newest).unwrap_or_default() {
             match self.objects.read(object.name, 0..object.len.min(64), |_| Ok(())).await {
-                Err(error) if error.is_damage() => missing = missing.or(Some(error)),
+                Err(error) if error.is_missing_or_corrupt() => missing = missing.or(Some(error)),
                 found => {
                     return found.map(|()| missing.iter().for_each(|it| self.tier.note(Concern::Damage, Some(it))))
                 }
@@ -190,7 +190,7 @@ impl Job {
                 Ok(Head::decode_all(&bytes, from, run)?.1.into_iter().map(entry).collect::<RangeContent>())
             };
             match self.objects.read(index.name, 0..index.len, decode).await {
-                Err(error) if error.is_damage() && is_overdue => expiry.on_index(&range, None),
+                Err(error) if error.is_missing_or_corrupt() && is_overdue => expiry.on_index(&range, None),
                 content => expiry.on_index(&range, Some(&content?)),
             }
         }

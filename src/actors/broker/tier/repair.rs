@@ -53,22 +53,22 @@ impl Job {
             None => Ok(Vec::new()),
         };
         let known = match known {
-            Err(error) if error.is_damage() => return Ok(None),
+            Err(error) if error.is_missing_or_corrupt() => return Ok(None),
             known => known?,
         };
         let job = self.clone();
         let made = async move {
             let mut packer = Packer::plan(&store, range.from..range.to, run, |topic| job.class_of(topic))?;
             packer.block_bytes = block_bytes;
-            let mut wanted = None;
+            let mut repaired = None;
             while let Some((pack, bytes)) = packer.next_pack()? {
-                wanted = wanted.or((pack == name).then_some(bytes));
+                repaired = repaired.or((pack == name).then_some(bytes));
             }
             let idle = known.iter().map(|it| (it.queue.clone(), it.next));
             let (index, made, queues) = packer.finish_with(idle.collect(), range.newest)?;
             Ok(match is_index {
                 true => (made == range).then_some(index),
-                false => wanted.filter(|_| queues == known && range.packs.iter().all(|pack| made.packs.contains(pack))),
+                false => repaired.filter(|_| queues == known && range.packs.iter().all(|pack| made.packs.contains(pack))),
             })
         };
         offload(&*self.parts.node.env.disk, made).await

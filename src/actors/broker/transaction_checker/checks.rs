@@ -103,14 +103,14 @@ impl State {
     }
 
     /// Rewrites the open half messages in segments that retention wants to delete. Sends no back-checks.
-    pub(super) async fn roll_wanted(&mut self) {
-        let wanted = self.log.store.holds.wanted();
-        if self.is_slave() || wanted <= self.log.store.min() || self.load().await.is_err() {
+    pub(super) async fn roll_blocking_halves(&mut self) {
+        let copy_below = self.log.store.holds.copy_below();
+        if self.is_slave() || copy_below <= self.log.store.min() || self.load().await.is_err() {
             return;
         }
         self.follow();
         loop {
-            let mut halves = self.halves_below(wanted);
+            let mut halves = self.halves_below(copy_below);
             if !self.prepare_giving_up(&mut halves).await {
                 return self.log.store.holds.set_moving_fails(true);
             }

@@ -212,7 +212,7 @@ impl Actor for TransactionChecker {
             writing: Trouble::default(),
         };
         let actor = myself.clone();
-        state.log.store.holds.on_wanted_halves(Box::new(move || drop(actor.cast(TransactionMessage::Round))));
+        state.log.store.holds.on_blocking_halves(Box::new(move || drop(actor.cast(TransactionMessage::Round))));
         // Recover before anything else is appended, while a commit that lost its op record is still the log's last
         // record.
         state.load().await?;
@@ -264,7 +264,7 @@ impl State {
                 let is_for_retention = self.pending.is_empty();
                 self.round().await;
                 if is_for_retention {
-                    self.roll_wanted().await;
+                    self.roll_blocking_halves().await;
                 }
                 self.store_missing_ops_when_elected(&myself).await;
             }

@@ -129,7 +129,7 @@ impl Quorum {
     /// Whether any slave other than a learner has reported in the last `within_ms`.
     pub(crate) fn hears_a_slave(&self, within_ms: u64) -> bool {
         let now = self.now();
-        self.replicas().heard(within_ms, now) > 0
+        self.replicas().responsive_slaves(within_ms, now) > 0
     }
 
     /// How many replicas are in sync, the master included.

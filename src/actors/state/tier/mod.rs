@@ -227,7 +227,7 @@ impl Tier {
     /// Records the result of a client's read from the bucket, for the status.
     pub(crate) fn note_read<T>(&self, result: &Result<T, TierError>) {
         match result {
-            Err(error) if error.is_damage() => self.note(Concern::Damage, Some(error)),
+            Err(error) if error.is_missing_or_corrupt() => self.note(Concern::Damage, Some(error)),
             result => self.note(Concern::Reads, result.as_ref().err()),
         }
     }

@@ -10,7 +10,7 @@ use crate::broker::lite::Contact;
 use crate::broker::pop::Hide;
 use crate::broker::pull::{flag, ReadStatus};
 use crate::broker::BrokerError;
-use crate::ops::admin::lite::{lite_report, Question};
+use crate::ops::admin::lite::{lite_report, LiteQuery};
 use crate::ops::pop::lite::{self, LitePull, Subscribe};
 use crate::ops::pop::{Delivery, ReceiveRequest};
 use crate::proto::body::from_slice;
@@ -43,7 +43,7 @@ pub(super) async fn subscribe(call: &Call) -> Result<Response, Refused> {
 pub(super) async fn report(call: &Call) -> Result<Response, Refused> {
     let GetLiteTopics { topic, lite_topic, group } = GetLiteTopics::decode(&call.ext()?)?;
     let [name, group] = [lite_topic, group].map(|text| text.map(Cow::into_owned));
-    let question = Question { parent: topic.into_owned(), name, group };
+    let question = LiteQuery { parent: topic.into_owned(), name, group };
     let backend = Arc::clone(&call.backend);
     let may_see = may_see_group(call);
     let report = call.lane.run(move || lite_report(&backend.tables, &backend.log.store, &question, may_see)).await?;

@@ -276,7 +276,7 @@ pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
         let pop_context = call.backend.pop_context();
         let result = match call.command.ext(LITE_CLIENT).filter(|_| call.command.ext(IS_LITE_CONSUMER) == Some("true"))
         {
-            Some(client_id) => pop::lite::has_news(pop_context, &wanted, holder(call, client_id)).await,
+            Some(client_id) => pop::lite::has_ready_names(pop_context, &wanted, holder(call, client_id)).await,
             None => pop::has_messages(pop_context, &call.lane, &wanted).await,
         };
         match result {

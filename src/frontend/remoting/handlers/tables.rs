@@ -3,7 +3,7 @@
 use super::exports::{asked, page};
 use super::{json, Call, Refused};
 use crate::actors::broker::slave_sync::stamps;
-use crate::broker::table_copy::Question;
+use crate::broker::table_copy::TableChangeRequest;
 use crate::frontend::Backend;
 use crate::proto::body::from_slice;
 use crate::proto::pages::PAGE_BYTES;
@@ -12,7 +12,7 @@ use crate::proto::remoting::Response;
 /// 70030
 pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
     let Backend { node, log, tables, replication, .. } = &*call.backend;
-    let question: Question = from_slice(&call.command.body)?;
+    let question: TableChangeRequest = from_slice(&call.command.body)?;
     Ok(json(&stamps::news((node, log, tables, replication), &question, || call.connection.is_closed()).await?))
 }
 

@@ -72,7 +72,7 @@ fn a_store_asks_for_the_id_that_it_has_had_and_else_for_that_of_its_settings() {
         (record(Stage::MovingIn), true, None),
     ] {
         let mut driver = Driver::opening_with(record, |start| {
-            start.wanted_id = Some(4);
+            start.configured_id = Some(4);
             start.is_manual_master = is_manual_master;
         });
         assert_eq!(driver.application(Facts::default()).id, expected);

@@ -86,7 +86,7 @@ impl Driver {
             succession: Default::default(),
             address: "host1:10911".to_owned(),
             ha_address: "host1:10912".to_owned(),
-            wanted_id: None,
+            configured_id: None,
             is_manual_master: false,
             manual_slaves: [].into(),
             log_min: 0,

@@ -8,7 +8,7 @@ mod subscribe;
 use std::sync::Arc;
 
 pub(crate) use pull::{pull, LitePull};
-pub(crate) use receive::{has_news, receive};
+pub(crate) use receive::{has_ready_names, receive};
 pub(crate) use subscribe::{subscribe, Subscribe};
 
 use super::sources::readable_topic;
@@ -19,7 +19,7 @@ use crate::broker::lite::Reader;
 use crate::broker::pop::Holder;
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
-use crate::store::lite::{LiteRead, Wanted};
+use crate::store::lite::{LiteRead, LiteReadRequest};
 use crate::store::{StoreError, Wait};
 
 fn parent(PopContext { node, tables, .. }: PopContext<'_>, name: &str) -> Result<Arc<TopicView>, BrokerError> {
@@ -43,11 +43,11 @@ fn reader(parent: &TopicView, group: &GroupView, member: Option<Holder>) -> Read
 
 /// Reads messages of a lite topic. Moves to a blocking thread if the read needs an index file, or records that are not
 /// in the page cache.
-async fn read(log: &Log, lane: &Lane, wanted: Wanted) -> Result<LiteRead, StoreError> {
-    match log.store.read_lite(Wait::Never, wanted) {
+async fn read(log: &Log, lane: &Lane, request: LiteReadRequest) -> Result<LiteRead, StoreError> {
+    match log.store.read_lite(Wait::Never, request) {
         Err(error) if error.is_cold() => {
             let store = Arc::clone(&log.store);
-            lane.run(move || store.read_lite(Wait::ForDevice, wanted)).await
+            lane.run(move || store.read_lite(Wait::ForDevice, request)).await
         }
         read => read,
     }

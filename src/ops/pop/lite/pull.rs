@@ -9,7 +9,7 @@ use crate::actors::state::{store_failure, Lane};
 use crate::broker::pull::ReadStatus;
 use crate::broker::{BrokerError, QueueKey};
 use crate::proto::message::lite;
-use crate::store::lite::Wanted;
+use crate::store::lite::LiteReadRequest;
 
 /// The maximum long-polling time of a pull, whatever the request asks for.
 const WAIT_MS_MAX: u64 = 300_000;
@@ -89,14 +89,14 @@ async fn attempt(pop_context: PopContext<'_>, lane: &Lane, request: &LitePull<'_
     };
     let config = &node.settings().config;
     let bytes_max = request.bytes_max.filter(|bytes| *bytes > 0).map_or(u32::MAX, |bytes| bytes as u32);
-    let wanted = Wanted {
+    let lite_read = LiteReadRequest {
         incarnation: incarnation.id,
         from,
         to: max,
         messages_max: (request.messages_max.max(1) as u32).min(config.max_transfer_count_on_message_in_memory) as usize,
         bytes_max: bytes_max.min(config.max_transfer_bytes_on_message_in_memory) as usize,
     };
-    let read = super::read(log, lane, wanted).await.map_err(|error| store_failure(&error))?;
+    let read = super::read(log, lane, lite_read).await.map_err(|error| store_failure(&error))?;
     match read.offsets.first() {
         Some(first) if *first > from => nothing(ReadStatus::OffsetTooSmall, *first),
         None if read.next > from => nothing(ReadStatus::OffsetTooSmall, read.next),

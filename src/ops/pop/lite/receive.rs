@@ -20,7 +20,7 @@ use crate::broker::pop::{Book, Holder, Incarnation, Offer, Pick, Terms, BATCH_MA
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::{Canary, Millis};
 use crate::proto::message::receipt::Origin;
-use crate::store::lite::{IncarnationView, LiteRead, Wanted};
+use crate::store::lite::{IncarnationView, LiteRead, LiteReadRequest};
 
 /// How long a lite topic is skipped after it could not be read, or FIFO leases were not allowed.
 const PAUSE_MS: i64 = 1_000;
@@ -112,7 +112,7 @@ pub(crate) async fn receive(
 
 /// Waits until one of the client's lite topics is marked as ready, which does not guarantee a message. Leases nothing,
 /// and returns `false` on timeout.
-pub(crate) async fn has_news(
+pub(crate) async fn has_ready_names(
     pop_context: PopContext<'_>,
     request: &ReceiveRequest<'_>,
     client: Holder,
@@ -277,14 +277,14 @@ impl Scan<'_> {
         count: usize,
     ) -> Result<Option<LiteRead>, BrokerError> {
         let messages_max = self.messages.min(count);
-        let wanted = Wanted {
+        let lite_read = LiteReadRequest {
             incarnation: incarnation.id,
             from: offsets.start,
             to: offsets.end,
             messages_max,
             bytes_max: self.bytes,
         };
-        let read = super::read(self.pop_context.log, self.lane, wanted).await.map_err(|error| store_failure(&error))?;
+        let read = super::read(self.pop_context.log, self.lane, lite_read).await.map_err(|error| store_failure(&error))?;
         if read.next == offsets.start {
             self.later(&incarnation.name, RESCAN_MS);
             return Ok(None);

@@ -12,7 +12,7 @@ use crate::broker::BrokerError;
 use crate::env::Canary;
 use crate::proto::body::lite::{LiteAction, Start};
 use crate::proto::message::{lite, record, BodyCrc};
-use crate::store::lite::{IncarnationView, Wanted};
+use crate::store::lite::{IncarnationView, LiteReadRequest};
 
 const CLIENT_ID_BYTES_MAX: usize = 255;
 
@@ -155,8 +155,8 @@ async fn first_stored_from(
     let mut high = log.store.confirmed_lite_end(incarnation);
     while low < high {
         let middle = low + (high - low) / 2;
-        let wanted = Wanted { incarnation: incarnation.id, from: middle, to: high, messages_max: 1, bytes_max: 0 };
-        let read = super::read(log, lane, wanted).await.map_err(|error| store_failure(&error))?;
+        let lite_read = LiteReadRequest { incarnation: incarnation.id, from: middle, to: high, messages_max: 1, bytes_max: 0 };
+        let read = super::read(log, lane, lite_read).await.map_err(|error| store_failure(&error))?;
         let found = record::iterate(&read.records, BodyCrc::Trust).flatten().next();
         match found.is_some_and(|record| record.store_timestamp().0 >= time) {
             true => high = middle,

@@ -91,7 +91,7 @@ fn a_walk_trusts_bodies_and_properties_before_the_position_to_verify() {
 }
 
 #[test]
-fn the_search_behind_damage_takes_only_a_whole_record_in_its_place() {
+fn the_search_behind_corruption_takes_only_a_whole_record_in_its_place() {
     let len = record(0).len() as u64;
     let segments = log(&[&record(1), &zeroed(len, IN_BODY..IN_BODY + 1), &record(2 * len)]);
     let mut scanner = Scanner::new(&segments);
@@ -101,7 +101,7 @@ fn the_search_behind_damage_takes_only_a_whole_record_in_its_place() {
 
 /// Corruption can truncate the log, so an I/O error must not be mistaken for it.
 #[test]
-fn a_failed_read_is_an_error_and_no_damage() {
+fn a_failed_read_is_an_error_and_no_corruption() {
     let segments = log(&[&record(0)]);
     segments.first().unwrap().file().unwrap().set_len(4200).unwrap();
     assert!(Scanner::new(&segments).record_by_record().behind(0).is_err());

@@ -10,7 +10,7 @@ use crate::actors::broker::slave_sync::users;
 use crate::actors::state::Node;
 use crate::broker::locks::SavedLocks;
 use crate::broker::log_progress::{take_transactions, LogProgress};
-use crate::broker::table_copy::{News, Question, StillMaster, TableMarks, HOLD_MS};
+use crate::broker::table_copy::{TableChanges, TableChangeRequest, StillMaster, TableMarks, HOLD_MS};
 use crate::env::Millis;
 use crate::net::ConnectionHandle;
 use crate::proto::body::group_history::StoredGroups;
@@ -47,7 +47,7 @@ impl Refusal {
 #[derive(Default)]
 pub(super) struct Fetched {
     /// The response to the long poll. Its `marks` are the table versions that the slave has after applying this poll.
-    pub news: News,
+    pub news: TableChanges,
     pub topics: Option<TopicConfigSerializeWrapper>,
     pub groups: Option<StoredGroups>,
     pub modes: Option<RequestModes>,
@@ -73,9 +73,9 @@ pub(super) struct Fetch<'a> {
 }
 
 impl Fetch<'_> {
-    pub(super) async fn run(&self, question: &Question) -> Result<Fetched> {
+    pub(super) async fn run(&self, question: &TableChangeRequest) -> Result<Fetched> {
         let long_poll = Command::request(own_request::WAIT_TABLE_CHANGE).with_body(to_vec(question));
-        let mut news: News = from_slice(&self.call(long_poll).await?.body)?;
+        let mut news: TableChanges = from_slice(&self.call(long_poll).await?.body)?;
         let marks = news.marks;
         let seen = question.seen.filter(|seen| seen.run == news.marks.run);
         let moved = |mark: fn(&TableMarks) -> u64| seen.is_none_or(|seen| mark(&seen) != mark(&marks));

@@ -25,7 +25,7 @@ use crate::actors::security::Upstream;
 use crate::actors::state::lock;
 use crate::broker::log_progress::{HeldProgress, LogProgress};
 use crate::broker::metadata_sync::{rest_ms, PROGRESS_EVERY_MS};
-use crate::broker::table_copy::Question;
+use crate::broker::table_copy::TableChangeRequest;
 use crate::broker::Effect;
 use crate::env::{pause_point, spawn, Canary, Changes, Millis};
 use crate::proto::body::DeletedTopics;
@@ -73,7 +73,7 @@ impl Source {
 struct Session {
     source: Source,
     round: u64,
-    question: Question,
+    question: TableChangeRequest,
     master: MasterConnection,
     rests_until: Millis,
     /// The start of this slave's log when it last fetched the offsets of the master's expired queues.
@@ -151,7 +151,7 @@ impl Mirror {
         let mut session = Session {
             source: source.clone(),
             round,
-            question: Question { id, start, epoch, ..Question::default() },
+            question: TableChangeRequest { id, start, epoch, ..TableChangeRequest::default() },
             master: MasterConnection::new(&self.parts.replication.ha, &address, CONNECT_LIMIT),
             rests_until: node.now(),
             numbered_at: None,

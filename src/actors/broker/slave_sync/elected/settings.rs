@@ -8,7 +8,7 @@ use anyhow::{bail, Result};
 use crate::actors::failover::Failover;
 use crate::actors::ha::{HaState, SettingsCopy};
 use crate::actors::state::{Node, SettingsError, Tables};
-use crate::broker::table_copy::News;
+use crate::broker::table_copy::TableChanges;
 use crate::config::{promises, properties, retirement};
 use crate::env::Canary;
 use crate::ha::member::messages::StartRefusal;
@@ -16,7 +16,7 @@ use crate::proto::body::permission::WRITE;
 use crate::store::Store;
 
 /// Applies the master's settings from `news`. When this returns `Ok`, they are saved.
-pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, news: &News) -> Result<()> {
+pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, news: &TableChanges) -> Result<()> {
     let own = node.settings();
     if news.writable.is_some_and(|writable| writable != own.config.is_writable()) {
         crate::sometimes!("a slave copied a drain or its end");
@@ -41,7 +41,7 @@ pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, ne
 
 /// Fails the broker if its new store is configured with another segment size than the master's, since it could not
 /// replicate the log.
-pub(super) fn check_segment_size(store: &Store, failover: &Failover, news: &News) -> Result<()> {
+pub(super) fn check_segment_size(store: &Store, failover: &Failover, news: &TableChanges) -> Result<()> {
     let own = store.segment_size();
     let Some(of_master) = news.segment_size else { return Ok(()) };
     if of_master == own || store.may_change_segment_size() {
@@ -70,7 +70,7 @@ pub(super) fn finish_first_copy(node: &Node, ha: &HaState) -> Result<()> {
 
 /// Makes this slave open its store again if the master of `epoch` runs with delay levels that the slave has only saved.
 /// Otherwise the slave's consume queues would give that master's messages the old delays.
-pub(super) fn check_delay_levels(node: &Node, ha: &HaState, news: &News, epoch: i32) -> Result<()> {
+pub(super) fn check_delay_levels(node: &Node, ha: &HaState, news: &TableChanges, epoch: i32) -> Result<()> {
     let settings = node.settings();
     let pending = promises::pending_delay_levels(&settings.promises, &settings.stored_promises);
     if pending.is_some() && pending == news.promises.get(promises::DELAY_LEVELS) {

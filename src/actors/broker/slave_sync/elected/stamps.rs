@@ -9,7 +9,7 @@ use futures::future::select;
 
 use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::{Log, Node, Replication, Tables};
-use crate::broker::table_copy::{News, Question, StillMaster};
+use crate::broker::table_copy::{TableChanges, TableChangeRequest, StillMaster};
 use crate::broker::BrokerError;
 
 /// How often a slave's long poll checks for changes that send no notification, and for a closed connection.
@@ -52,9 +52,9 @@ pub(crate) fn check_master(
 /// Serves a slave's long poll: records its acknowledgement, then waits until there are table changes to return.
 pub(crate) async fn news(
     (node, log, tables, replication): (&Node, &Log, &Tables, &Replication),
-    question: &Question,
+    question: &TableChangeRequest,
     is_closed: impl Fn() -> bool,
-) -> Result<News, BrokerError> {
+) -> Result<TableChanges, BrokerError> {
     let quorum = replication.ha.quorum();
     let began = node.now();
     let failover = node.member().ok_or(BrokerError::NotAMaster)?;
@@ -79,7 +79,7 @@ pub(crate) async fn news(
             let groups = seen.and_then(|seen| tables.groups().delta(seen.groups));
             let settings = node.settings();
             let subscriptions = lacks_subscriptions.then(|| tables.clients().consumers.kept.snapshot());
-            return Ok(News {
+            return Ok(TableChanges {
                 stamp,
                 marks,
                 log_min: log.store.min().0,
