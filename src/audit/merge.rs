@@ -48,7 +48,12 @@ pub struct Merged {
 pub fn merge(histories: &[Recorded]) -> Merged {
     let first_us = histories.iter().filter_map(first_event_us).min().unwrap_or(0);
     let number = histories.iter().enumerate().map(|(index, history)| (history.recorder, index)).collect();
-    let mut names = Renumbering { number, places: BTreeMap::new(), recorded_sends: recorded_sends(histories), untold: BTreeSet::new() };
+    let mut names = Renumbering {
+        number,
+        places: BTreeMap::new(),
+        recorded_sends: recorded_sends(histories),
+        untold: BTreeSet::new(),
+    };
     let mut merged = Merged::default();
     let mut raw: Vec<(usize, i64, Event)> = Vec::new();
     for (index, history) in histories.iter().enumerate() {

@@ -17,40 +17,25 @@ use crate::store::deduplication::WINDOW_MS_MAX;
 pub enum AttributeError {
     /// The key has neither `+` nor `-` before it.
     #[error("add/alter attribute format is wrong: {key}")]
-    Format {
-        key: String,
-    },
+    Format { key: String },
     /// No such attribute.
     #[error("unsupported key: {key}")]
-    Unsupported {
-        key: String,
-    },
+    Unsupported { key: String },
     /// The request has the same key twice.
     #[error("key duplication: {key}")]
-    Twice {
-        key: String,
-    },
+    Twice { key: String },
     /// The attribute can only be set when the topic is created.
     #[error("attempt to update an unchangeable attribute. key: {key}")]
-    Immutable {
-        key: String,
-    },
+    Immutable { key: String },
     /// The value is not valid for the attribute.
     #[error("value is not in set or range. key: {key} value: {value}")]
-    Value {
-        key: String,
-        value: String,
-    },
+    Value { key: String, value: String },
     /// A request that creates a topic or group tries to remove an attribute.
     #[error("only add attribute is supported while creating topic. key: {key}")]
-    RemoveOnCreate {
-        key: String,
-    },
+    RemoveOnCreate { key: String },
     /// The attribute to remove is not set.
     #[error("attempt to delete a nonexistent key: {key}")]
-    Absent {
-        key: String,
-    },
+    Absent { key: String },
     /// The broker would store the value without acting on it.
     #[error("{key}={value} is not supported: {why}")]
     Unserved {

@@ -23,17 +23,11 @@ pub enum Effect {
     /// Register with all NameServers now, with the topics as they are when this effect is performed.
     Register,
     /// Drop the queues of a deleted topic from the store.
-    DropQueues {
-        topic: Arc<str>,
-    },
+    DropQueues { topic: Arc<str> },
     /// Drop all offsets of a deleted topic.
-    ForgetTopicOffsets {
-        topic: Arc<str>,
-    },
+    ForgetTopicOffsets { topic: Arc<str> },
     /// Drop all offsets of a deleted group.
-    ForgetGroupOffsets {
-        group: Arc<str>,
-    },
+    ForgetGroupOffsets { group: Arc<str> },
     /// Send NOTIFY_CONSUMER_IDS_CHANGED, one-way, to each connection.
     NotifyIdsChanged {
         /// The group whose members or topics changed.
@@ -124,9 +118,7 @@ pub enum Report {
         checks: u32,
     },
     /// A back-check is due, but no producer of the group is connected.
-    NobodyToAsk {
-        group: Arc<str>,
-    },
+    NobodyToAsk { group: Arc<str> },
     /// Half messages were lost before their transactions were decided.
     HalfMessagesLost {
         /// The offset of the first lost half message.
@@ -136,16 +128,9 @@ pub enum Report {
         why: &'static str,
     },
     /// Messages that POP consumers had not acknowledged have expired or are corrupt.
-    OpenMessagesLost {
-        group: Arc<str>,
-        queue: super::QueueKey,
-        count: usize,
-    },
+    OpenMessagesLost { group: Arc<str>, queue: super::QueueKey, count: usize },
     /// A POP message stays unacknowledged because it cannot be stored in the dead-letter queue.
-    NoDeadLetter {
-        group: Arc<str>,
-        why: String,
-    },
+    NoDeadLetter { group: Arc<str>, why: String },
     /// A POP consumer keeps repeating the same request, so it probably cannot read the response.
     ResponseUnread {
         group: Arc<str>,
@@ -162,10 +147,7 @@ pub enum Report {
         puller: Arc<str>,
     },
     /// A group that is not ordered begins to receive a FIFO topic.
-    FifoTopicUnordered {
-        group: Arc<str>,
-        topic: Arc<str>,
-    },
+    FifoTopicUnordered { group: Arc<str>, topic: Arc<str> },
     /// A request was refused because a table has reached its size limit.
     TableFull {
         /// The name of the setting that limits the table.

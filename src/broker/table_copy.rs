@@ -129,7 +129,13 @@ mod tests {
     #[test]
     fn a_stamp_is_told_at_once_and_progress_after_the_slaves_rest() {
         let seen = TableMarks { run: i64::MIN, offsets: 3, ..TableMarks::default() };
-        let question = TableChangeRequest { start: u64::MAX, stamp: 4, seen: Some(seen), rest_ms: 900, ..TableChangeRequest::default() };
+        let question = TableChangeRequest {
+            start: u64::MAX,
+            stamp: 4,
+            seen: Some(seen),
+            rest_ms: 900,
+            ..TableChangeRequest::default()
+        };
         assert_eq!(from_slice::<TableChangeRequest>(&to_vec(&question)).unwrap(), question);
         let moved = TableMarks { offsets: 4, ..seen };
         assert!(question.is_due(5, &seen, 0));

@@ -161,7 +161,12 @@ impl Judge {
             let ballot = self.ballot(name, group, now);
             let whole_ms = self.watches.get(name)?.whole_since.map_or(0, |since| now.since(since));
             let may_spread = self.spreads_masters && whole_ms >= WHOLE_BEFORE_MOVE_MS;
-            Some((name, ballot.successor_if_vacated(&load).or_else(|| ballot.less_loaded_member(&load).filter(|_| may_spread))?))
+            Some((
+                name,
+                ballot
+                    .successor_if_vacated(&load)
+                    .or_else(|| ballot.less_loaded_member(&load).filter(|_| may_spread))?,
+            ))
         })?;
         crate::sometimes!("the controllers asked a master to move to another host");
         let watch = self.watches.get_mut(name)?;
@@ -243,7 +248,8 @@ impl Judge {
             return ballot.replacement(&self.load(groups));
         }
         let watch = self.watches.get(name).filter(|watch| watch.epoch == group.epoch)?;
-        let election_timeout_ms = STUCK_ELECTION_EVERY_MS << if ballot.master_is_promoting() { watch.interrupted_promotions.min(8) } else { 0 };
+        let election_timeout_ms = STUCK_ELECTION_EVERY_MS
+            << if ballot.master_is_promoting() { watch.interrupted_promotions.min(8) } else { 0 };
         if ballot.stuck_ms() >= 2 * self.timeout_ms && now.since(watch.epoch_since) >= election_timeout_ms {
             let successor = ballot.successor(&self.load(groups));
             return successor.map(|id| Step::Elect { version: group.version, id, forced: false });
@@ -412,10 +418,12 @@ impl Judge {
                     return Ok(Ordered::Await { epoch: group.epoch });
                 }
                 Ok(id) => Step::Elect { version, id, forced: force },
-                Err(refusal) => match id.or_else(|| ballot.forced_choice()).filter(|id| force && ballot.is_ready(*id)) {
-                    Some(id) => Step::Elect { version, id, forced: true },
-                    None => return Err(refusal),
-                },
+                Err(refusal) => {
+                    match id.or_else(|| ballot.forced_choice()).filter(|id| force && ballot.is_ready(*id)) {
+                        Some(id) => Step::Elect { version, id, forced: true },
+                        None => return Err(refusal),
+                    }
+                }
             },
         };
         Ok(Ordered::Propose(change(step)))

@@ -153,7 +153,8 @@ impl Replicas {
 
     /// Returns the number of slaves, without learners, that have reported within the last `within_ms` milliseconds.
     pub(crate) fn responsive_slaves(&self, within_ms: u64, now: Millis) -> usize {
-        let is_responsive = |slave: &&Slave| slave.counts && slave.acked.is_some() && now.since(slave.last_report) <= within_ms;
+        let is_responsive =
+            |slave: &&Slave| slave.counts && slave.acked.is_some() && now.since(slave.last_report) <= within_ms;
         self.slaves.values().filter(is_responsive).count()
     }
 

@@ -49,7 +49,9 @@ pub(crate) fn commit(
         None if tables.has_ledger(group, &queue) => {
             return Ok(Commit::Late { kept: tables.offsets().committed_offset(group, topic, queue_id).unwrap_or(0) });
         }
-        None => offset = tables.offsets().required_from(group, &queue, offset).map_or(offset, |unconsumed| unconsumed.start),
+        None => {
+            offset = tables.offsets().required_from(group, &queue, offset).map_or(offset, |unconsumed| unconsumed.start)
+        }
     }
     let is_tools_beginning = client.is_none() && holder.is_some() && offset == min(log, topic, queue_id).0 as i64;
     let mut effects = Vec::new();
@@ -98,9 +100,15 @@ pub(crate) fn unconsumed(store: &Store, offsets: &OffsetTable, group: &str, queu
 }
 
 /// Returns the ids of the queues that were removed from the topic before the group had consumed all their messages.
-pub(crate) fn unfinished_removed_queues(store: &Store, offsets: &OffsetTable, group: &str, topic: &TopicView) -> Vec<i32> {
-    let has_unconsumed =
-        |id: i32| store.queue(topic.name(), id as u32).is_some_and(|it| !unconsumed(store, offsets, group, &it).is_empty());
+pub(crate) fn unfinished_removed_queues(
+    store: &Store,
+    offsets: &OffsetTable,
+    group: &str,
+    topic: &TopicView,
+) -> Vec<i32> {
+    let has_unconsumed = |id: i32| {
+        store.queue(topic.name(), id as u32).is_some_and(|it| !unconsumed(store, offsets, group, &it).is_empty())
+    };
     offsets
         .offsets(group, topic.name())
         .map(|(id, _)| id)

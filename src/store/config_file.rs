@@ -38,10 +38,7 @@ pub enum ConfigLoadError {
         backup: String,
     },
     #[error("cannot read {}: {error}", path.display())]
-    Io {
-        path: PathBuf,
-        error: io::Error,
-    },
+    Io { path: PathBuf, error: io::Error },
 }
 
 /// Why a config file could not be saved. The version saved before is still there.

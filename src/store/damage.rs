@@ -168,7 +168,9 @@ impl Store {
     /// Reports the record at `at` as corrupt, and requests its repair. Returns whether readers should wait for the
     /// repair.
     pub(crate) fn report_corruption(&self, at: PhysicalOffset) -> bool {
-        let Some(on_corruption) = self.corrupt_records.on_corruption.get().filter(|_| !self.env.canary(Canary::DamageSkipped)) else {
+        let Some(on_corruption) =
+            self.corrupt_records.on_corruption.get().filter(|_| !self.env.canary(Canary::DamageSkipped))
+        else {
             return false;
         };
         let now = self.monotonic();

@@ -52,14 +52,10 @@ fn split_path(error: io::Error, otherwise: &Path) -> AtPath {
 pub enum OpenError {
     /// Another process, perhaps a Java broker, has the store open.
     #[error("store {} is in use by another process", .root.display())]
-    Locked {
-        root: PathBuf,
-    },
+    Locked { root: PathBuf },
     /// Another broker writes a folder of this store, such as that of the commit log.
     #[error("{} is in use by another broker", .directory.display())]
-    FolderLocked {
-        directory: PathBuf,
-    },
+    FolderLocked { directory: PathBuf },
     /// The folder holds data of Apache RocketMQ that metaq cannot serve.
     #[error("{} holds {what}, which metaq does not support", .path.display())]
     Unserved {
@@ -71,9 +67,7 @@ pub enum OpenError {
     },
     /// An option has an invalid value.
     #[error("{what}")]
-    Options {
-        what: String,
-    },
+    Options { what: String },
     /// A file in the commit log's directory has an unexpected name or size.
     #[error("{} {what}", .path.display())]
     Foreign {
@@ -92,9 +86,7 @@ pub enum OpenError {
     /// The store once had a commit log, but no segment is left. Starting a new log would permanently reset the offsets
     /// of all consumer groups.
     #[error("this store had messages, but {} holds no commit log segment", .directory.display())]
-    LogMissing {
-        directory: PathBuf,
-    },
+    LogMissing { directory: PathBuf },
     /// The store was closed with a longer log than its files hold.
     #[error("the commit log reached position {needed}, but the files in {} end at {limit}", .directory.display())]
     LogIncomplete {
@@ -207,39 +199,25 @@ pub enum StoreError {
     },
     /// A record is corrupt, and a copy is being fetched from another replica.
     #[error("the record at {} is corrupt; a repair from another replica is in progress", .at.0)]
-    Damaged {
-        at: PhysicalOffset,
-    },
+    Damaged { at: PhysicalOffset },
     /// The bytes to append are not a valid record.
     #[error("the bytes to append are not a record")]
     Malformed,
     /// The topic was deleted after the queue's handle was taken.
     #[error("queue {queue_id} of topic {topic} was deleted")]
-    QueueDeleted {
-        topic: Arc<str>,
-        queue_id: u32,
-    },
+    QueueDeleted { topic: Arc<str>, queue_id: u32 },
     /// The topic is not a valid directory name, or the queue id is above 2³¹ − 1.
     #[error("queue {queue_id} of topic `{topic}` is not a valid queue")]
-    NoSuchQueue {
-        topic: Arc<str>,
-        queue_id: u32,
-    },
+    NoSuchQueue { topic: Arc<str>, queue_id: u32 },
     /// Creating the queue would exceed `queues_max`.
     #[error("the store is at its limit of {limit} queues")]
-    TooManyQueues {
-        limit: usize,
-    },
+    TooManyQueues { limit: usize },
     /// A truncation would remove confirmed records, which consumers may have read.
     #[error("the log is confirmed up to {} and cannot be truncated below that", .confirmed.0)]
-    Confirmed {
-        confirmed: PhysicalOffset,
-    },
+    Confirmed { confirmed: PhysicalOffset },
     /// No readable record begins at this position.
     #[error("no message begins at position {} of the commit log", .at.0)]
-    NoRecord {
-        at: PhysicalOffset,
-    },
+    NoRecord { at: PhysicalOffset },
     /// The message has left the local log, and has to be loaded from the bucket first.
     #[error("message {} of queue {queue_id} of topic {topic} is being loaded from the bucket; try again", .offset.0)]
     InBucket {
@@ -250,9 +228,7 @@ pub enum StoreError {
     },
     /// The message has left the local log, and cannot be read from object storage at present.
     #[error("cannot read from the bucket: {what}")]
-    Bucket {
-        what: Arc<str>,
-    },
+    Bucket { what: Arc<str> },
     /// A read or write on the disk failed.
     #[error("cannot {action}: {error}")]
     Io {

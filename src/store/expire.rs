@@ -33,7 +33,9 @@ impl Store {
         guard.set_successor(self.successor());
         guard.on_pass(&seen, &mut effects);
         let (count, reason) = match effects.last() {
-            Some(&RetentionEffect::DeleteSegments { reason, .. }) => (self.deletable_count(guard, &seen, reason), Some(reason)),
+            Some(&RetentionEffect::DeleteSegments { reason, .. }) => {
+                (self.deletable_count(guard, &seen, reason), Some(reason))
+            }
             _ => (0, None),
         };
         if let Some(reason) = reason.filter(|_| count > 0) {

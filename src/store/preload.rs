@@ -116,7 +116,11 @@ impl Preload {
     /// Records an attempt to load `stretch`. Returns the oldest tracked stretch if it had to be evicted.
     fn on_tried(&mut self, stretch: u64, loaded: bool, now: Duration) -> Option<u64> {
         self.tried.retain(|tried| tried.stretch != stretch);
-        self.tried.push_back(LoadAttempt { stretch, loaded, until: now + if loaded { LOADED_TTL } else { FAILED_LOAD_BACKOFF } });
+        self.tried.push_back(LoadAttempt {
+            stretch,
+            loaded,
+            until: now + if loaded { LOADED_TTL } else { FAILED_LOAD_BACKOFF },
+        });
         (self.tried.len() > KNOWN_MAX).then(|| self.tried.pop_front())?.map(|oldest| oldest.stretch)
     }
 }

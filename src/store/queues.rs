@@ -67,7 +67,11 @@ impl Queues {
     }
 
     /// Removes and returns the queues of a topic that match the predicate.
-    pub(crate) fn remove_some(&self, topic: &str, should_remove: impl Fn(&ConsumeQueue) -> bool) -> Vec<Arc<ConsumeQueue>> {
+    pub(crate) fn remove_some(
+        &self,
+        topic: &str,
+        should_remove: impl Fn(&ConsumeQueue) -> bool,
+    ) -> Vec<Arc<ConsumeQueue>> {
         let mut inner = self.inner.write().unwrap_or_else(PoisonError::into_inner);
         let Some(queues) = inner.topics.get_mut(topic) else { return Vec::new() };
         let removed: Vec<_> = queues.values().filter(|queue| should_remove(queue)).cloned().collect();

@@ -282,7 +282,9 @@ impl Following {
                 return;
             }
             let why = end.to_string();
-            if why != last_logged && (self.followed.is_none() || self.now().since(began) > RETRY_AFTER.as_millis() as u64) {
+            if why != last_logged
+                && (self.followed.is_none() || self.now().since(began) > RETRY_AFTER.as_millis() as u64)
+            {
                 crate::sometimes!("a slave did not follow its master");
                 tracing::warn!(master = self.master.ha_address, why, "this slave does not follow its master; retrying");
                 last_logged = why;

@@ -21,8 +21,9 @@ const NAME: &str = "the reference model explains the history";
 pub fn follow(history: &[Event]) -> Result<(), Violation> {
     let sends = Sends::of(history);
     let mut queues: BTreeMap<&Queue, QueueReplay> = BTreeMap::new();
-    let observations =
-        || history.iter().enumerate().filter_map(|(index, event)| Some((index, event, sends.observation(index, event)?)));
+    let observations = || {
+        history.iter().enumerate().filter_map(|(index, event)| Some((index, event, sends.observation(index, event)?)))
+    };
     for (_, _, (message, queue, offset)) in observations() {
         queues.entry(queue).or_insert_with(|| QueueReplay::new(queue)).waiting.entry(offset).or_insert(message);
     }

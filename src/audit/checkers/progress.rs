@@ -54,8 +54,10 @@ pub fn offsets_committed(history: &[Timed], saved_within: Duration) -> Result<()
             Event::Offset(group, queue, returned) => {
                 let Some(progress) = groups.get(&(group, queue)) else { continue };
                 if *returned < progress.floor {
-                    let finding =
-                        format!("{group} committed {:?} in {queue}, but the broker returned {returned:?}", progress.floor);
+                    let finding = format!(
+                        "{group} committed {:?} in {queue}, but the broker returned {returned:?}",
+                        progress.floor
+                    );
                     return Err(Violation::new(NAME, finding));
                 }
                 if *returned > progress.tried && returned.is_some_and(|returned| returned > 0) {

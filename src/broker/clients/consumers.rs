@@ -122,14 +122,9 @@ pub enum Subscription<'a> {
     /// The group has no members.
     GroupUnknown,
     /// Nobody in the group subscribed to the topic.
-    TopicUnknown {
-        broadcasting: bool,
-    },
+    TopicUnknown { broadcasting: bool },
     /// The puller's own subscription; the group's newest if the puller is no member.
-    Found {
-        broadcasting: bool,
-        subscribed: &'a Subscribed,
-    },
+    Found { broadcasting: bool, subscribed: &'a Subscribed },
 }
 
 /// The consumers by group. A group without members does not exist.

@@ -146,7 +146,8 @@ impl Group {
     fn displace(&mut self, by: &Reader, names: &Names, changed: &mut Changed) -> usize {
         let mut lost = BTreeMap::<_, Names>::new();
         for name in names {
-            self.other_subscribers(by, name).for_each(|rival| _ = lost.entry(rival).or_default().insert(Arc::clone(name)));
+            self.other_subscribers(by, name)
+                .for_each(|rival| _ = lost.entry(rival).or_default().insert(Arc::clone(name)));
         }
         let mut fewer = 0;
         for (rival, names) in lost {

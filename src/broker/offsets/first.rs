@@ -114,7 +114,8 @@ impl OffsetTable {
             return None;
         }
         let position = self.get_mut(group, queue).filter(|position| position.committed().is_none())?;
-        let Choice { required_from, remedy } = *position.choice.take().filter(|choice| offset > choice.required_from)?;
+        let Choice { required_from, remedy } =
+            *position.choice.take().filter(|choice| offset > choice.required_from)?;
         crate::sometimes!(remedy != Remedy::Count, "a member that chose its first offset was moved back");
         match remedy {
             Remedy::Reset => self.reset(group, queue, required_from, &mut Vec::new()),

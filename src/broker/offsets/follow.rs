@@ -112,7 +112,8 @@ impl OffsetTable {
                 let at_master = master.offset_table.get(&Wrapper::key(topic, group));
                 queues.retain(|queue_id, position| {
                     position.keep_nothing();
-                    **group == *TRANS_CONSUMER_GROUP || at_master.is_some_and(|at_master| at_master.contains_key(queue_id))
+                    **group == *TRANS_CONSUMER_GROUP
+                        || at_master.is_some_and(|at_master| at_master.contains_key(queue_id))
                 });
                 !queues.is_empty()
             });

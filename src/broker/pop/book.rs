@@ -17,7 +17,7 @@ pub use snapshot::PopSnapshot;
 
 use super::attempts::Attempt;
 use super::checkpoints::{state_bytes, Checkpoints};
-use super::ledger::{Moment, Open, Scope, Phase};
+use super::ledger::{Moment, Open, Phase, Scope};
 use super::{Ledger, Number, Op, Place, Token, Turn};
 use crate::broker::offsets::Pace;
 use crate::broker::QueueKey;
@@ -157,7 +157,8 @@ impl Book {
 
     /// Drops the ledgers that match the predicate. Returns `true` if there were any.
     pub(crate) fn drop_where(&mut self, should_remove: impl Fn(&Ledger) -> bool) -> bool {
-        let numbers: Vec<Number> = self.iter().filter(|ledger| should_remove(ledger)).map(|ledger| ledger.number).collect();
+        let numbers: Vec<Number> =
+            self.iter().filter(|ledger| should_remove(ledger)).map(|ledger| ledger.number).collect();
         numbers.iter().for_each(|number| self.drop_ledger(*number));
         !numbers.is_empty()
     }

@@ -3,7 +3,7 @@
 
 use super::attempts::Attempt;
 use super::journal::Run;
-use super::ledger::{Moment, Open, Scope, Phase};
+use super::ledger::{Moment, Open, Phase, Scope};
 use super::{Book, Ledger, Number, Op, Place, Token, BATCH_MAX};
 use crate::broker::QueueKey;
 use crate::env::{Canaries, Canary, Millis};

@@ -70,9 +70,7 @@ pub enum Verdict {
     /// Respond now.
     Answer(Answer),
     /// Wait until the queue holds an entry at this offset, then read from there again.
-    Wait {
-        from: i64,
-    },
+    Wait { from: i64 },
 }
 
 /// The response to a pull, apart from the messages.

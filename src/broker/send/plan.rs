@@ -50,14 +50,9 @@ pub struct SendPlan<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target<'a> {
     /// The topic and queue that the request names.
-    Asked {
-        topic: &'a str,
-        queue_id: i32,
-    },
+    Asked { topic: &'a str, queue_id: i32 },
     /// A group's dead-letter topic, which has one queue and is created if it is missing.
-    DeadLetters {
-        topic: String,
-    },
+    DeadLetters { topic: String },
     /// The delay topic, where the message waits until it is due.
     Delayed {
         /// The queue of the message's delay level.

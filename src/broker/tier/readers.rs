@@ -51,7 +51,9 @@ impl Readers {
     /// Shrinks the read-ahead of a consumer whose block is neither cached nor being downloaded. The block may have been
     /// evicted unread.
     pub(crate) fn on_missed(&mut self, serial: u32, block: Range<u64>) {
-        for (_, (sequential_bytes, _)) in self.all.range_mut((serial, block.start)..=(serial, block.end.max(block.start))) {
+        for (_, (sequential_bytes, _)) in
+            self.all.range_mut((serial, block.start)..=(serial, block.end.max(block.start)))
+        {
             *sequential_bytes /= 4;
         }
     }

@@ -37,12 +37,16 @@ impl Retention {
 
     fn towards(self, desired_ms: i64, at_once: bool, now: Millis) -> Retention {
         // Each further shortening restarts the one-day delay.
-        let due = self.shorter.filter(|(ms, _)| *ms <= desired_ms).map_or(now.plus(SHORTENING_DELAY_MS), |(_, due)| due);
+        let due =
+            self.shorter.filter(|(ms, _)| *ms <= desired_ms).map_or(now.plus(SHORTENING_DELAY_MS), |(_, due)| due);
         crate::sometimes!(
             desired_ms < self.ms && !at_once && due <= now,
             "a shorter retention came into force after its day"
         );
-        crate::sometimes!(desired_ms >= self.ms && self.shorter.is_some(), "a shortening of the retention was cancelled");
+        crate::sometimes!(
+            desired_ms >= self.ms && self.shorter.is_some(),
+            "a shortening of the retention was cancelled"
+        );
         match desired_ms >= self.ms || at_once || due <= now {
             true => Retention::of(desired_ms),
             false => Retention { shorter: Some((desired_ms, due)), ..self },

@@ -331,7 +331,12 @@ impl TopicTable {
 
     /// Handles UPDATE_AND_CREATE_TOPIC and its list form: all updates take effect or none does. Each config's
     /// attributes are changes, `+key` or `-key`. An update that changes nothing causes no save or registration.
-    pub fn update(&mut self, requested: Vec<TopicConfig>, wall: Millis, out: &mut Vec<Effect>) -> Result<(), BrokerError> {
+    pub fn update(
+        &mut self,
+        requested: Vec<TopicConfig>,
+        wall: Millis,
+        out: &mut Vec<Effect>,
+    ) -> Result<(), BrokerError> {
         let mut new = Vec::new();
         for config in requested {
             let config = self.checked(config)?;
@@ -377,7 +382,9 @@ impl TopicTable {
         self.refuse_deleting(topic)?;
         self.refuse_opening_paused(&requested)?;
         let refuse = |what: String| Err(BrokerError::TopicConfig { what });
-        for (name, queues) in [("readQueueNums", requested.read_queue_nums), ("writeQueueNums", requested.write_queue_nums)] {
+        for (name, queues) in
+            [("readQueueNums", requested.read_queue_nums), ("writeQueueNums", requested.write_queue_nums)]
+        {
             if !(0..=QUEUES_MAX).contains(&queues) {
                 return refuse(format!("{name} of topic {topic} is {queues}, it must be 0 to {QUEUES_MAX}"));
             }

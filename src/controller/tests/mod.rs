@@ -121,7 +121,9 @@ impl Bench {
     /// Lets each broker act on the state of its group and send a heartbeat.
     fn send_heartbeats(&mut self) {
         for broker in &mut self.brokers {
-            if let Some(group) = self.groups.managed(&broker.name).filter(|_| !self.without_responses.contains(&broker.store)) {
+            if let Some(group) =
+                self.groups.managed(&broker.name).filter(|_| !self.without_responses.contains(&broker.store))
+            {
                 broker.report.version = group.version;
                 broker.report.epoch = group.epoch;
                 broker.application.take_if(|it| group.members.values().any(|member| member.start == it.member.start));

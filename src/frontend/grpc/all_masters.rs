@@ -170,7 +170,11 @@ async fn take(
     (broker_name, place): (&str, &Place),
     responder: &mut Responder,
 ) -> Result<(), Status> {
-    let consume_kind = if consume_kind == ConsumeKind::Lite { consume_kind } else { places::consume_kind(call, place, of.group).await? };
+    let consume_kind = if consume_kind == ConsumeKind::Lite {
+        consume_kind
+    } else {
+        places::consume_kind(call, place, of.group).await?
+    };
     let at_once = ReceiveRequest { wait_ms: 0, is_ordered: consume_kind != ConsumeKind::Plain, ..wanted.clone() };
     from_one(call, of, (&at_once, consume_kind), (broker_name, place), responder).await
 }

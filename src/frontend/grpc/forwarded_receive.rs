@@ -135,7 +135,15 @@ impl Poll {
             attempt_id: attempt_id.map(owned),
         };
         let has_clients_id = wanted.attempt_id.is_some_and(|id| !id.is_empty());
-        Ok(Poll { by: call.forwarder(), master: master.clone(), header, consume_kind, is_renewed, has_clients_id, _charge })
+        Ok(Poll {
+            by: call.forwarder(),
+            master: master.clone(),
+            header,
+            consume_kind,
+            is_renewed,
+            has_clients_id,
+            _charge,
+        })
     }
 
     /// It ends with the client at the latest. Then the link closes, and with it the master's poll.

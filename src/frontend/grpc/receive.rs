@@ -143,7 +143,8 @@ pub(super) async fn from_one(
         let again = ReceiveRequest { wait_ms: 0, attempt_id: Some(&attempt_id), ..wanted.clone() };
         let source = [of.group, of.topic, broker_name];
         lost.substitute(source, wanted.attempt_id, &attempt_id);
-        let Err(status) = Box::pin(attempt(call, of, (&again, consume_kind), (broker_name, place), responder)).await else {
+        let Err(status) = Box::pin(attempt(call, of, (&again, consume_kind), (broker_name, place), responder)).await
+        else {
             return Ok(());
         };
         lost.cancel_substitute(source, wanted.attempt_id, &attempt_id);
@@ -175,7 +176,9 @@ async fn attempt(
     }
     let received = match place {
         Place::Here => here(call, of, wanted, consume_kind, broker_name, responder).await,
-        Place::There(master) => Box::pin(forwarded_receive::receive(call, of, wanted, consume_kind, master, responder)).await,
+        Place::There(master) => {
+            Box::pin(forwarded_receive::receive(call, of, wanted, consume_kind, master, responder)).await
+        }
     };
     match received? {
         Attempt::Delivered => Ok(()),

@@ -63,7 +63,8 @@ impl Selection {
         let looked_at =
             entries(store, queue, from..end.min(from + if self.is_of_tags() { ENTRIES_MAX } else { RECORDS_MAX }));
         let Some((last, _)) = looked_at.last() else { return };
-        let matching = Vec::from_iter(looked_at.iter().filter(|(_, entry)| self.accepts(store, entry)).map(|(at, _)| at.0));
+        let matching =
+            Vec::from_iter(looked_at.iter().filter(|(_, entry)| self.accepts(store, entry)).map(|(at, _)| at.0));
         let waiting = end - from;
         let is_whole = last.0 + 1 == end;
         let estimate = (matching.len() as u64 * waiting).div_ceil(looked_at.len() as u64).max(1);

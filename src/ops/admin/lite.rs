@@ -52,7 +52,8 @@ pub(super) fn backlog_by_queue(
     let mut sums = BTreeMap::<i32, Backlog>::new();
     store.lite.each_piece(|incarnations| {
         let incarnations = of_parent(incarnations, lite.parent);
-        for (incarnation, progress) in incarnations.iter().zip(incarnation_progress(tables, &incarnations, group, lite)) {
+        for (incarnation, progress) in incarnations.iter().zip(incarnation_progress(tables, &incarnations, group, lite))
+        {
             let IncarnationProgress { backlog, consumes: true, .. } = progress else { continue };
             let sum = sums.entry(incarnation.last.queue_id).or_default();
             sum.unread += backlog.unread;
@@ -73,7 +74,9 @@ pub(super) fn without_subscriber(tables: &Tables, store: &Store, group: &str, pa
     store.lite.each_piece(|incarnations| {
         let incarnations = of_parent(incarnations, parent);
         let mut unclaimed = Vec::new();
-        for (incarnation, progress) in incarnations.iter().zip(incarnation_progress(tables, &incarnations, group, *lite)) {
+        for (incarnation, progress) in
+            incarnations.iter().zip(incarnation_progress(tables, &incarnations, group, *lite))
+        {
             match progress {
                 IncarnationProgress { consumes: true, .. } => {}
                 IncarnationProgress { has_offset: true, backlog, .. } => messages += backlog.unread + backlog.open,
@@ -95,7 +98,12 @@ fn of_parent<'a>(incarnations: &'a [IncarnationView], parent: &str) -> Vec<&'a I
 }
 
 /// Returns the group's progress in each of the given lite topics, in the same order.
-fn incarnation_progress(tables: &Tables, incarnations: &[&IncarnationView], group: &str, lite: LiteGroup<'_>) -> Vec<IncarnationProgress> {
+fn incarnation_progress(
+    tables: &Tables,
+    incarnations: &[&IncarnationView],
+    group: &str,
+    lite: LiteGroup<'_>,
+) -> Vec<IncarnationProgress> {
     let subscriptions = tables.ledgers.subscriptions();
     let subscribed = Vec::from_iter(
         incarnations.iter().map(|incarnation| subscriptions.is_subscribed(lite.parent, group, &incarnation.name)),
@@ -111,7 +119,11 @@ fn incarnation_progress(tables: &Tables, incarnations: &[&IncarnationView], grou
             let open = open.min(unread_from - lost_below) as i64;
             let backlog = Backlog { unread, open, stored_by: (unread + open > 0).then_some(incarnation.last.stored) };
             let has_offset = next.is_some();
-            IncarnationProgress { backlog, has_offset, consumes: lite.is_wildcard || is_subscribed.unwrap_or(has_offset) }
+            IncarnationProgress {
+                backlog,
+                has_offset,
+                consumes: lite.is_wildcard || is_subscribed.unwrap_or(has_offset),
+            }
         };
         incarnations.iter().copied().zip(subscribed).zip(lost_below).map(progress).collect()
     });

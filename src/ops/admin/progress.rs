@@ -226,7 +226,8 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
         all.extend(topics.map(|topic| Progress::of(topic, group, &offsets)));
         let received = offsets.topics_of(group).flat_map(|topic| received_topics(tables, group, topic));
         for name in received.map(|(_, name)| name).chain([names::retry_topic(group)]) {
-            let has_unconsumed = store.queues_of(&name).iter().any(|queue| !unconsumed(store, &offsets, group, queue).is_empty());
+            let has_unconsumed =
+                store.queues_of(&name).iter().any(|queue| !unconsumed(store, &offsets, group, queue).is_empty());
             if has_unconsumed && all.iter().all(|one| **one.topic() != name) {
                 all.extend(tables.topic_directory.get(&name).map(|topic| Progress::of(topic, group, &offsets)));
             }

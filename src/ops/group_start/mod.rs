@@ -10,10 +10,10 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 
-pub(crate) use self::rule::{Requester, First};
+pub(crate) use self::rule::{First, Requester};
 use super::pull::new_group;
 use crate::actors::state::{Lane, Log, Node, Tables};
-use crate::broker::groups::start::{merged, new_start, is_kept_over, Moment, RequestedStart, BEFORE_ALL};
+use crate::broker::groups::start::{is_kept_over, merged, new_start, Moment, RequestedStart, BEFORE_ALL};
 use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::lite::LiteGroup;
 use crate::broker::{BrokerError, Effect, QueueKey};
@@ -62,8 +62,12 @@ impl Starts<'_> {
     pub(super) fn on_heartbeat(self, groups: &mut GroupTable, data: &HeartbeatData, out: &mut Vec<Effect>) {
         for member in &data.consumer_data_set {
             let wishes = member.subscription_data_set.iter().map(|it| {
-                let wish =
-                    RequestedStart::of(member.message_model, member.consume_type, member.consume_from_where, it.sub_version);
+                let wish = RequestedStart::of(
+                    member.message_model,
+                    member.consume_type,
+                    member.consume_from_where,
+                    it.sub_version,
+                );
                 (it.topic.as_str(), wish)
             });
             self.record(groups, &member.group_name, wishes, out);
@@ -121,8 +125,9 @@ impl Starts<'_> {
     ) {
         let Some(view) = groups.get(group).filter(|_| self.node.role.takes_writes()).cloned() else { return };
         let starts = wishes.filter_map(|(topic, wish)| Some((topic, self.start_for(&view, topic, wish)?)));
-        let new =
-            Vec::from_iter(starts.filter(|(topic, new)| view.start_in(topic).is_none_or(|own| !is_kept_over(&own, new))));
+        let new = Vec::from_iter(
+            starts.filter(|(topic, new)| view.start_in(topic).is_none_or(|own| !is_kept_over(&own, new))),
+        );
         if !new.is_empty() {
             groups.begin(group, &new, starts_max(self.node), out);
         }
@@ -172,7 +177,11 @@ impl Starts<'_> {
         let view = self.tables.group_directory.get(group)?;
         view.start_in(topic).or_else(|| {
             let wish = self.tables.clients().consumers.wish(group, topic);
-            self.start_for(&view, topic, wish.or(self.has_advanced(group, topic).then_some(RequestedStart::Last { version: 0 }))?)
+            self.start_for(
+                &view,
+                topic,
+                wish.or(self.has_advanced(group, topic).then_some(RequestedStart::Last { version: 0 }))?,
+            )
         })
     }
 
@@ -180,7 +189,8 @@ impl Starts<'_> {
     /// yet.
     fn unset_queues(self, group: &str, topic: &str) -> Vec<QueueKey> {
         let tables = self.tables;
-        let broker_chooses = tables.is_master() && self.stored(group, topic).is_some_and(|it| it.readers == Readers::Told);
+        let broker_chooses =
+            tables.is_master() && self.stored(group, topic).is_some_and(|it| it.readers == Readers::Told);
         let Some(view) = tables.topic_directory.get(topic).filter(|_| broker_chooses) else { return Vec::new() };
         let mut queues = Vec::from_iter((0..view.read_queues()).map(|id| QueueKey::new(Arc::clone(view.name()), id)));
         queues.retain(|queue| tables.offsets().may_begin(group, queue));

@@ -157,7 +157,9 @@ impl Starts<'_> {
         let firsts = self.firsts(lane, group, &queues, Requester::Other).await?;
         let has_offsets = self.has_offsets(group, topic);
         let position = |(queue, first): (QueueKey, First)| match first {
-            First::At(offset) | First::Open(Some(Choice { required_from: offset, .. })) => Some((queue.queue_id, offset)),
+            First::At(offset) | First::Open(Some(Choice { required_from: offset, .. })) => {
+                Some((queue.queue_id, offset))
+            }
             First::Open(None) => {
                 has_offsets.then(|| (queue.queue_id, offsets::min(self.log, topic, queue.queue_id).0 as i64))
             }

@@ -10,7 +10,7 @@ use crate::broker::offsets::HandOver;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::Canary;
-use crate::ops::group_start::{Requester, First, Starts};
+use crate::ops::group_start::{First, Requester, Starts};
 use crate::ops::mixed_members::is_pulled;
 use crate::ops::offsets;
 use crate::proto::message::receipt::Origin;

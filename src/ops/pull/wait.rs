@@ -38,7 +38,9 @@ impl Pull {
         let Some(sub_version) = self.sub_version else { return };
         let member = (&*self.group, self.connection);
         let subscription = (&**self.topic.name(), sub_version);
-        if let Ok(filter) = pull::registered_filter(&self.settings.pull, member, subscription, &tables.clients().consumers) {
+        if let Ok(filter) =
+            pull::registered_filter(&self.settings.pull, member, subscription, &tables.clients().consumers)
+        {
             self.filter = filter;
         }
     }

@@ -53,9 +53,11 @@ impl Family {
                     family.files = 1;
                 }
                 Some(base) if base == family.end() && len == family.file_len => family.files += 1,
-                Some(_) => {
-                    report.corruption(&path, 0, "the file is not contiguous with the previous one, or differs in length")
-                }
+                Some(_) => report.corruption(
+                    &path,
+                    0,
+                    "the file is not contiguous with the previous one, or differs in length",
+                ),
             }
         }
         Ok((family.files > 0).then_some(family))

@@ -187,7 +187,11 @@ fn check_slots(
             let found = u32::from_be_bytes([raw[0], raw[1], raw[2], raw[3]]);
             if found != expected {
                 let at = at + (place * SLOT_SIZE) as u64;
-                report.corruption_if_closed(path, at, format!("the slot holds entry {found}, its newest is {expected}"));
+                report.corruption_if_closed(
+                    path,
+                    at,
+                    format!("the slot holds entry {found}, its newest is {expected}"),
+                );
             }
         }
         Ok(())

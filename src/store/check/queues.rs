@@ -290,7 +290,9 @@ impl QueueChecker {
                 corruption(12, format!("entry {number} has a delay of {is} ms, its delay level {should} ms"));
                 report.other_delays += 1;
             }
-            Some(code) => corruption(12, format!("entry {number} has tags code {code}, its record {}", expected.tags_code)),
+            Some(code) => {
+                corruption(12, format!("entry {number} has tags code {code}, its record {}", expected.tags_code))
+            }
             None => corruption(12, format!("entry {number} points to no unit in consumequeue_ext")),
         }
         Ok(())

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures::future::BoxFuture;
 
-use super::feed::{HashedRecord, Feed};
+use super::feed::{Feed, HashedRecord};
 use super::file::{newest_entry, walk_chain, IndexFile};
 use super::keys::IndexRecord;
 use super::layout::{IndexGeometry, IndexHeader};

@@ -116,7 +116,11 @@ impl Store {
         Some(*run).filter(|run| run.end > incarnation && run.start >= self.log.min())
     }
 
-    fn find_in(&self, run: Run, LiteReadRequest { incarnation, from, messages_max, .. }: LiteReadRequest) -> io::Result<Vec<Entry>> {
+    fn find_in(
+        &self,
+        run: Run,
+        LiteReadRequest { incarnation, from, messages_max, .. }: LiteReadRequest,
+    ) -> io::Result<Vec<Entry>> {
         let folder = self.lite_folder();
         match run.open(&*self.env.disk, &folder).and_then(|file| file.find(incarnation, from, messages_max)) {
             Err(_) if run.start < self.log.min() || self.env.canary(Canary::LiteCorruptRunSkipped) => Ok(Vec::new()),

@@ -35,9 +35,7 @@ impl RecoveryReport {
 #[non_exhaustive]
 pub enum Repair {
     /// An empty segment file was removed. A crash had come between creating and sizing it.
-    EmptySegmentRemoved {
-        path: PathBuf,
-    },
+    EmptySegmentRemoved { path: PathBuf },
     /// The last segment file was too short, and was extended to the segment size.
     SegmentSized {
         path: PathBuf,
@@ -47,9 +45,7 @@ pub enum Repair {
         is: u64,
     },
     /// A segment file after the log's end was removed.
-    SegmentRemoved {
-        path: PathBuf,
-    },
+    SegmentRemoved { path: PathBuf },
     /// The log ended with an incomplete record, which was truncated.
     TailCut {
         /// The log's end after the truncation.
@@ -83,10 +79,7 @@ pub enum Repair {
         is: u64,
     },
     /// Entries of a queue did not match their records, and were rewritten.
-    EntriesReplaced {
-        queue: QueueName,
-        count: u64,
-    },
+    EntriesReplaced { queue: QueueName, count: u64 },
     /// The log lacks records of a queue. Their offsets got placeholder entries.
     EntriesMissing {
         queue: QueueName,

@@ -56,9 +56,7 @@ pub enum RetentionWarning {
     },
     /// A part of `deleteWhen` is no hour and is left out.
     #[error("deleteWhen has `{part}`, which is not an hour from 00 to 23: it is ignored")]
-    NotAnHour {
-        part: String,
-    },
+    NotAnHour { part: String },
     /// `deleteWhen` names no hour at all.
     #[error("deleteWhen names no hour: 04 is used")]
     NoHour,

@@ -69,7 +69,8 @@ impl Follower {
         while self.next < end.0 {
             let read = read(store, &queue, self.next, &mut bytes)?;
             if let Err(flaw) = read.and_then(|at| self.on_record(store, at, &bytes)) {
-                self.state = CatalogState::Broken(format!("record {} of the catalog cannot be used: {flaw}", self.next));
+                self.state =
+                    CatalogState::Broken(format!("record {} of the catalog cannot be used: {flaw}", self.next));
                 self.part_count = 0;
                 self.hold = 0;
                 self.holds.clear();

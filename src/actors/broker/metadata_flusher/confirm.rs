@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::future::{BoxFuture, FutureExt, Shared};
 use tokio::sync::oneshot;
 
-use super::{Submission, FlusherArguments};
+use super::{FlusherArguments, Submission};
 use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::Done;

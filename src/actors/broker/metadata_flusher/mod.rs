@@ -217,13 +217,19 @@ impl State {
                     continue;
                 }
                 let saved = if is_topics { self.save_topics().await } else { self.save_groups().await };
-                gathered.iter_mut().filter(|submission| submission.wants(&effect)).for_each(|submission| submission.add(saved.clone()));
+                gathered
+                    .iter_mut()
+                    .filter(|submission| submission.wants(&effect))
+                    .for_each(|submission| submission.add(saved.clone()));
             }
         }
         for (effect, is_locks) in [(Effect::PersistLocks, true), (Effect::PersistModes, false)] {
             if gathered.iter().any(|submission| submission.wants(&effect)) {
                 let saved = if is_locks { self.save_locks().await } else { self.save_modes().await };
-                gathered.iter_mut().filter(|submission| submission.wants(&effect)).for_each(|submission| submission.add(saved.clone()));
+                gathered
+                    .iter_mut()
+                    .filter(|submission| submission.wants(&effect))
+                    .for_each(|submission| submission.add(saved.clone()));
             }
         }
         for submission in gathered.iter_mut() {
@@ -233,7 +239,10 @@ impl State {
         }
         if gathered.iter().any(Submission::wants_offsets) {
             let saved = self.save_offsets().await;
-            gathered.iter_mut().filter(|submission| submission.wants_offsets()).for_each(|submission| submission.add(saved.clone()));
+            gathered
+                .iter_mut()
+                .filter(|submission| submission.wants_offsets())
+                .for_each(|submission| submission.add(saved.clone()));
         }
     }
 

@@ -27,7 +27,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use tokio::sync::oneshot;
 
 pub use self::request::Accepted;
-use self::request::{unregistration, reach, register_on, report_fenced, Notice, Refused};
+use self::request::{reach, register_on, report_fenced, unregistration, Notice, Refused};
 use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::failover::Phase;

@@ -186,8 +186,11 @@ impl Topics {
         let shown = [boot.auto_create_topic, boot.trace_topic, boot.cluster_topic, boot.broker_topic];
         let table = tables.topics();
         let now = RegisteredTopics { changes: table.changes(), broker_id, permission, shown, is_confirmed: true };
-        let registered = registered.filter(|registered| (registered.broker_id, registered.permission, registered.shown) == (broker_id, permission, shown));
-        let changed = registered.and_then(|registered| Some((table.routed_since(registered.changes)?, registered.is_confirmed)));
+        let registered = registered.filter(|registered| {
+            (registered.broker_id, registered.permission, registered.shown) == (broker_id, permission, shown)
+        });
+        let changed =
+            registered.and_then(|registered| Some((table.routed_since(registered.changes)?, registered.is_confirmed)));
         // A change of the trace topic can take it out of the routes, which needs the whole table.
         match changed.filter(|((rows, _), _)| boot.trace_topic || !rows.has(boot.trace_topic_name)) {
             // A NameServer that does not confirm having the table removes topics only when it gets the whole table.

@@ -213,8 +213,12 @@ impl PromotionArguments {
         }
         let state_version = tables.topics().version().state_version;
         let header = Supersede { state_version, address: node.route_address().into() };
-        let response =
-            members::ask(&node.env, address, Command::request(own_request::SUPERSEDE).with_ext(&header), SUPERSEDE_LIMIT);
+        let response = members::ask(
+            &node.env,
+            address,
+            Command::request(own_request::SUPERSEDE).with_ext(&header),
+            SUPERSEDE_LIMIT,
+        );
         let late = node.env.clock.sleep(SUPERSEDE_LIMIT);
         pin_mut!(response);
         matches!(select(response, late).await, Either::Left((Some(_), _)))

@@ -68,7 +68,9 @@ impl Job {
             let (index, made, queues) = packer.finish_with(idle.collect(), range.newest)?;
             Ok(match is_index {
                 true => (made == range).then_some(index),
-                false => repaired.filter(|_| queues == known && range.packs.iter().all(|pack| made.packs.contains(pack))),
+                false => {
+                    repaired.filter(|_| queues == known && range.packs.iter().all(|pack| made.packs.contains(pack)))
+                }
             })
         };
         offload(&*self.parts.node.env.disk, made).await

@@ -69,7 +69,8 @@ pub(crate) async fn receive(
     let PopContext { node, tables, .. } = pop_context;
     let (messages_max, deadline) = request.admit(pop_context)?;
     super::refuse_filter(request.expression.1)?;
-    let terms = Terms { hide: request.hide, is_ordered: true, attempts_max: 0, attempt: attempt_of(request.attempt_id) };
+    let terms =
+        Terms { hide: request.hide, is_ordered: true, attempts_max: 0, attempt: attempt_of(request.attempt_id) };
     if terms.attempt.is_some() {
         pop_context.check_journal()?;
         tables.ledgers.change(|book| book.on_lite_attempt(&terms, node.now()))?;
@@ -284,7 +285,8 @@ impl Scan<'_> {
             messages_max,
             bytes_max: self.bytes,
         };
-        let read = super::read(self.pop_context.log, self.lane, lite_read).await.map_err(|error| store_failure(&error))?;
+        let read =
+            super::read(self.pop_context.log, self.lane, lite_read).await.map_err(|error| store_failure(&error))?;
         if read.next == offsets.start {
             self.later(&incarnation.name, RESCAN_MS);
             return Ok(None);

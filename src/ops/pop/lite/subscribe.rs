@@ -155,7 +155,8 @@ async fn first_stored_from(
     let mut high = log.store.confirmed_lite_end(incarnation);
     while low < high {
         let middle = low + (high - low) / 2;
-        let lite_read = LiteReadRequest { incarnation: incarnation.id, from: middle, to: high, messages_max: 1, bytes_max: 0 };
+        let lite_read =
+            LiteReadRequest { incarnation: incarnation.id, from: middle, to: high, messages_max: 1, bytes_max: 0 };
         let read = super::read(log, lane, lite_read).await.map_err(|error| store_failure(&error))?;
         let found = record::iterate(&read.records, BodyCrc::Trust).flatten().next();
         match found.is_some_and(|record| record.store_timestamp().0 >= time) {

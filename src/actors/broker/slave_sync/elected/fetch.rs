@@ -10,7 +10,7 @@ use crate::actors::broker::slave_sync::users;
 use crate::actors::state::Node;
 use crate::broker::locks::SavedLocks;
 use crate::broker::log_progress::{take_transactions, LogProgress};
-use crate::broker::table_copy::{TableChanges, TableChangeRequest, StillMaster, TableMarks, HOLD_MS};
+use crate::broker::table_copy::{StillMaster, TableChangeRequest, TableChanges, TableMarks, HOLD_MS};
 use crate::env::Millis;
 use crate::net::ConnectionHandle;
 use crate::proto::body::group_history::StoredGroups;

@@ -9,7 +9,7 @@ use futures::future::select;
 
 use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::{Log, Node, Replication, Tables};
-use crate::broker::table_copy::{TableChanges, TableChangeRequest, StillMaster};
+use crate::broker::table_copy::{StillMaster, TableChangeRequest, TableChanges};
 use crate::broker::BrokerError;
 
 /// How often a slave's long poll checks for changes that send no notification, and for a closed connection.
