@@ -71,7 +71,7 @@ impl SimBucket {
     }
 
     /// Returns the bucket client for one process.
-    pub(crate) fn door(self: &Arc<Self>, node: NodeId, life: Life, drive: Arc<Drive>) -> Arc<dyn Bucket> {
+    pub(crate) fn client_for(self: &Arc<Self>, node: NodeId, life: Life, drive: Arc<Drive>) -> Arc<dyn Bucket> {
         Arc::new(BucketClient { bucket: self.clone(), node, life, drive })
     }
 

@@ -9,7 +9,7 @@ use metaq::config::broker::FlushDiskType;
 
 use crate::faults::{kind, kinds, Draw, Fault, Harm, WireFault};
 use crate::interruptions::Interruptions;
-use crate::plan::{Client, Expect, Layout, Manner, Plan, Quality, Send, Timed};
+use crate::plan::{Client, Expect, Layout, Plan, Quality, Send, SendMode, Timed};
 use crate::random::Stream;
 use crate::security::Security;
 use crate::settings::DRAWN;
@@ -116,7 +116,7 @@ impl Draft {
     fn bursts(&mut self, mut random: Stream) {
         // A plan with expectations may count acknowledgements, so it gets no one-way sends and no oversized batches.
         let is_counted = !self.plan.expect.is_empty();
-        let manners = [Manner::Batched, Manner::Batched, Manner::Pipelined, Manner::Oneway];
+        let manners = [SendMode::Batched, SendMode::Batched, SendMode::Pipelined, SendMode::Oneway];
         let (manners, bytes_max) = if is_counted { (&manners[..3], 3_000) } else { (&manners[..], 5_000) };
         let per_mille = *random.pick(&[200, 600, 900]);
         let waits = |send: &Send| send.delay_level > 0 || send.timer_ms > 0;
@@ -126,7 +126,7 @@ impl Draft {
             for index in 1..sends.len() {
                 let bytes: u32 = sends[first..=index].iter().map(|send| send.bytes + 100).sum();
                 let manner = *random.pick(manners);
-                let is_illegal = manner == Manner::Batched && sends[index - 1..=index].iter().any(waits);
+                let is_illegal = manner == SendMode::Batched && sends[index - 1..=index].iter().any(waits);
                 if !random.chance(per_mille) || is_illegal || bytes > bytes_max {
                     first = index;
                     continue;

@@ -204,14 +204,14 @@ pub struct Send {
     pub recall_ms: u32,
     /// Whether this send waits for the previous one, or is batched or pipelined with it.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub manner: Manner,
+    pub manner: SendMode,
 }
 
 /// How a send follows the previous one. Except with `Alone`, it has no pause, and goes to the same broker in the same
 /// socket write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Manner {
+pub enum SendMode {
     /// The message is sent after the previous send has completed.
     #[default]
     Alone,

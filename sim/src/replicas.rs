@@ -52,7 +52,7 @@ pub async fn logs_become_equal(cluster: &Cluster, limit: Duration) -> Result<(),
 /// Acts as an operator after the faults, and wipes the store of a slave whose disk has ignored fsyncs in two cases. The
 /// slave refuses to follow its master, as it does when it has lost its epochs. Or it lacks the master's oldest segment,
 /// which it mistakes for expired.
-pub async fn empty_spoiled_slaves(cluster: Cluster) {
+pub async fn wipe_corrupt_slaves(cluster: Cluster) {
     let world = &cluster.world;
     loop {
         world.sleep(OPERATOR_ROUND).await;

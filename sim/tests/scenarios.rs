@@ -192,7 +192,7 @@ fn note_marks(run: &ChildRun) {
 fn every_mark_is_reached(reach: &Reach, tier: Tier) -> Result<(), Failed> {
     let is_missed = |mark: &&str| !REACHED.lock().unwrap().contains(*mark);
     let mut tried = BTreeSet::new();
-    for mark in reach.owed(tier) {
+    for mark in reach.required_marks(tier) {
         let Some(scenario) = reach.scenario(mark).and_then(scenarios::find) else { continue };
         for seed in 0..SEEDS_FOR_A_MARK {
             if is_missed(&mark) && tried.insert((scenario.name, seed)) {
@@ -200,7 +200,7 @@ fn every_mark_is_reached(reach: &Reach, tier: Tier) -> Result<(), Failed> {
             }
         }
     }
-    let missed = Vec::from_iter(reach.owed(tier).filter(is_missed));
+    let missed = Vec::from_iter(reach.required_marks(tier).filter(is_missed));
     if missed.is_empty() {
         return Ok(());
     }

@@ -16,7 +16,6 @@ const FAQ: &str = "\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for
 /// Why a request is refused. Its `Display` is the remark.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-#[allow(missing_docs, reason = "each variant's remark says what it is, its fields are the values in the remark")]
 pub enum BrokerError {
     // Lite topics.
     #[error("the broker has {limit} lite topics, which is its limit (maxLmqConsumeQueueNum)")]

@@ -20,7 +20,7 @@ use crate::kit::peer::{Peer, Retry};
 use crate::kit::requests;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
-use crate::stage::weather;
+use crate::stage::run_faults_and_heal;
 use crate::world::World;
 
 /// A lock that is lost.
@@ -145,7 +145,7 @@ async fn stale_routes(world: World, plan: Arc<Plan>) -> Verdict {
         world.sleep(Duration::from_secs(world.random("plan").between(100, 160))).await;
         Member::start(&world, &cluster, "member-1", &listening)
     };
-    let (healed, second) = join(weather(&cluster, &plan), joining).await;
+    let (healed, second) = join(run_faults_and_heal(&cluster, &plan), joining).await;
     healed?;
     let stored = sending.await.map_err(|_| Violation::new("clients live", "the producer was killed"))?;
     // A send may fail only while no NameServer has the route.

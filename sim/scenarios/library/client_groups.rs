@@ -18,7 +18,7 @@ use crate::kit::library::producers::{produce, produce_gathered};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
-use crate::stage::weather;
+use crate::stage::run_faults_and_heal;
 use crate::triggers::Moment;
 use crate::world::World;
 
@@ -172,7 +172,7 @@ async fn swarm(world: World, plan: Arc<Plan>) -> Verdict {
     let listening = world.random("plan").pick(&ways);
     let members = ["member-1", "member-2"].map(|name| Member::start(&world, &cluster, name, listening));
     let sending = produce(&world, &cluster, "producer-0", COUNT, Duration::from_millis(600));
-    weather(&cluster, &plan).await?;
+    run_faults_and_heal(&cluster, &plan).await?;
     sending.await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
     finish(&cluster, listening, members.into()).await?;
     sometimes!(!plan.faults.is_empty(), "the group recovered from a swarm of faults");
@@ -193,7 +193,7 @@ async fn storm(world: World, plan: Arc<Plan>, listening: Listening) -> Verdict {
         }
         members
     };
-    let story = join(weather(&cluster, &plan), joining).boxed_local();
+    let story = join(run_faults_and_heal(&cluster, &plan), joining).boxed_local();
     let (healed, members) = match select(story, audit_commits(&cluster, &listening).boxed_local()).await {
         Either::Left((ended, _)) => ended,
         Either::Right((violation, _)) => return Err(violation),

@@ -73,7 +73,7 @@ async fn expired(world: World, plan: Arc<Plan>) -> Verdict {
     let answer = admin.ask(requests::min_offset(TOPIC, 0)).await?;
     let first: u64 = answer.ext("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0);
     sometimes!(first > 0, "a group began below the first message of its queue");
-    Member::start(&world, &cluster, "member", &Listening::Told);
+    Member::start(&world, &cluster, "member", &Listening::ConsumedAtStart);
     until(&world, SETTLED * 2, async || are_committed(&cluster).await).await?;
     let offset = |event: &Event| match event {
         Event::Consumed(_, _, (_, offset)) => Some(*offset),

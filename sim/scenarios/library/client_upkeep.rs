@@ -141,7 +141,7 @@ async fn untold(world: World, plan: Arc<Plan>) -> Verdict {
     let config =
         SubscriptionGroupConfig { notify_consumer_ids_changed_enable: false, ..SubscriptionGroupConfig::new(GROUP) };
     admin_at(&cluster, 0).ask(requests::put_group(&config)).await?;
-    let join = |name| Member::start(&world, &cluster, name, &Listening::Told);
+    let join = |name| Member::start(&world, &cluster, name, &Listening::ConsumedAtStart);
     // A member may replace its consumer within its first 20 s, which is a rebalance too.
     join("member-0");
     world.sleep(REBALANCE + DISK_SLACK).await;

@@ -32,7 +32,8 @@ const LIMIT: Duration = Duration::from_secs(1);
 
 async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let _members = ["member-1", "member-2"].map(|name| Member::start(&world, &cluster, name, &Listening::Told));
+    let _members =
+        ["member-1", "member-2"].map(|name| Member::start(&world, &cluster, name, &Listening::ConsumedAtStart));
     world.history().add(NodeId::WORLD, Event::Healed);
     // Pulls are held for 15 s: some end with nothing between two messages.
     let (pace_ms, count) = *world.random("pace").pick(&[(20, 80), (1_000, 80), (1_000, 80), (40_000, 10)]);

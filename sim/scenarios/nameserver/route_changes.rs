@@ -21,7 +21,7 @@ use crate::kit::requests::{self, SendMessage};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
-use crate::stage::{begin_faults, GIVING_UP};
+use crate::stage::{begin_faults, TCP_TIMEOUT};
 use crate::triggers::{self, Moment};
 use crate::world::{NodeId, World};
 
@@ -270,12 +270,12 @@ impl Operator {
             let fault: Fault = serde_json::from_str(words).expect("a fault is noted as JSON");
             // After a cut a registration may hang until TCP gives up.
             let is_cut = matches!(fault, Fault::Net(_));
-            let over_at = *at + fault.lasts() + if is_cut { GIVING_UP + RETRY } else { REGISTERED };
+            let over_at = *at + fault.lasts() + if is_cut { TCP_TIMEOUT + RETRY } else { REGISTERED };
             world.sleep(over_at.saturating_sub(world.now())).await;
             // A broker notices that a NameServer has restarted, or has given its connection up, only when it registers next.
             let period = Duration::from_millis(self.cluster.config.register_name_server_period);
             let at_nameserver = is_cut || fault.machine().is_some_and(|machine| machine.starts_with("ns-"));
-            patience = patience.max(Some(if at_nameserver { period + GIVING_UP + RETRY } else { Duration::ZERO }));
+            patience = patience.max(Some(if at_nameserver { period + TCP_TIMEOUT + RETRY } else { Duration::ZERO }));
         }
         patience
     }

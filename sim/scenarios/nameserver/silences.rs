@@ -12,7 +12,7 @@ use crate::plan::Plan;
 use crate::routes::{watch_routes, STAYS};
 use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds, GIVING_UP};
+use crate::stage::{begin_faults, Bounds, TCP_TIMEOUT};
 use crate::workload::{all_take_messages, Workload};
 use crate::world::World;
 
@@ -38,7 +38,7 @@ impl Silence {
     /// When the broker must be in the route again. A registration may hang until TCP gives up.
     fn over_at(&self) -> Duration {
         let unnoticed = if self.loses_connection { self.period } else { Duration::ZERO };
-        self.during.end + GIVING_UP + RETRY + LOOK_EVERY + unnoticed
+        self.during.end + TCP_TIMEOUT + RETRY + LOOK_EVERY + unnoticed
     }
 
     /// The broker gets one more period to return if the NameServer lost the connection. Other scenarios allow more.
@@ -94,7 +94,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     workload.finished().await;
     faults::heal(&world);
     all_take_messages(&cluster, &[0], bounds.registered, "a healed broker takes messages").await?;
-    world.sleep(GIVING_UP + RETRY).await;
+    world.sleep(TCP_TIMEOUT + RETRY).await;
     cluster.find_all().await;
     judge(&plan, &world, workload.acknowledged())
 }

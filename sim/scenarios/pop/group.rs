@@ -22,7 +22,7 @@ use crate::kit::replication::calm::all_caught_up;
 use crate::kit::replication::slaves::{in_sync, offsets, promote_newest, replication_at, started, COPIED};
 use crate::kit::requests::{self, Pull};
 use crate::kit::script::{restart, Script};
-use crate::plan::{broker_name, Manner, Plan, Send};
+use crate::plan::{broker_name, Plan, Send, SendMode};
 use crate::routes::{master_is_routed, routes_are_true};
 use crate::scenarios::Verdict;
 use crate::stage::{Bounds, Stage};
@@ -120,7 +120,8 @@ impl PopGroup {
     pub async fn send(&self, queue: u32, count: u64, bytes: u32) -> Verdict {
         let cluster = &self.cluster;
         let world = &cluster.world;
-        let send = |_| Send { message: world.next_message(), bytes, queue, manner: Manner::Batched, ..Send::default() };
+        let send =
+            |_| Send { message: world.next_message(), bytes, queue, manner: SendMode::Batched, ..Send::default() };
         let sends: Vec<Send> = (0..count).map(send).collect();
         let mut producer = Producer::new(world.clone(), cluster.admin, &cluster.nameserver_addresses(), TOPIC);
         for burst in sends.chunks((3_000 / (bytes as usize + 100)).max(1)) {

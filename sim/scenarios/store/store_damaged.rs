@@ -38,7 +38,7 @@ async fn play(world: World) -> Verdict {
     world.restart(node);
     spoil(&world, node, &mut random);
     let log_is_whole = contents(&world, node, is_log) == log;
-    sometimes!(log_is_whole && world.disk(node).is_spoiled(), "a store with a whole log and other damage was opened");
+    sometimes!(log_is_whole && world.disk(node).is_corrupt(), "a store with a whole log and other damage was opened");
     let checked = check_store(&world.env(node).disk, &options().root, &CheckOptions::new(DelayLevels::default()));
     if readable(&world, node).await? == MESSAGES || !log_is_whole {
         return Ok(());
@@ -98,7 +98,7 @@ fn spoil(world: &World, node: NodeId, random: &mut Stream) {
         let Some(used) = bytes.iter().rposition(|byte| *byte != 0) else { continue };
         let at = random.between(0, used as u64);
         let spoiled = match random.chance(100) {
-            true => disk.spoil_sector(path, at),
+            true => disk.fail_sector(path, at),
             false => disk.flip_bit(path, at, random.below(8) as u8),
         };
         spoiled.expect("it is there");

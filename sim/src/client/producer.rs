@@ -11,7 +11,7 @@ use super::routes::CALL_LIMIT;
 use super::{body_of, ClientError, Routes};
 use crate::history::{Event, Place, Queue};
 use crate::kit::requests::{self, SendMessage};
-use crate::plan::{Manner, Send};
+use crate::plan::{Send, SendMode};
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
@@ -80,7 +80,7 @@ impl Producer {
             return 0;
         };
         burst.iter().for_each(|send| self.world.history().add(self.node, Event::Sending(send.message)));
-        let parts: Vec<&[Send]> = burst.chunk_by(|_, next| next.manner == Manner::Batched).collect();
+        let parts: Vec<&[Send]> = burst.chunk_by(|_, next| next.manner == SendMode::Batched).collect();
         let queues = route.queue_datas.iter().find(|data| data.broker_name == broker).map_or(1, queues_used);
         // The first message goes to the chosen queue, and the others to any queue of the same broker.
         let id_of = |send: &Send| (id + send.queue.abs_diff(burst[0].queue) as i32) % queues;
@@ -112,7 +112,7 @@ impl Producer {
 
     /// Records the outcome of a send in the history, and drops the cached route after a failure.
     fn ended(&mut self, send: &Send, event: Event) {
-        if matches!(event, Event::Refused(_) | Event::Unknown(_)) && send.manner != Manner::Oneway {
+        if matches!(event, Event::Refused(_) | Event::Unknown(_)) && send.manner != SendMode::Oneway {
             sometimes!(matches!(event, Event::Refused(_)), "a send was refused");
             sometimes!(matches!(event, Event::Unknown(_)), "a send ended without a clear answer");
             self.route = None;
@@ -185,7 +185,7 @@ impl Producer {
         let is_batch = sends.len() > 1;
         let request = SendMessage { properties, born_ms, is_batch, ..SendMessage::new(&self.topic, id) }.command(body);
         match sends[0].manner {
-            Manner::Oneway => request.oneway(),
+            SendMode::Oneway => request.oneway(),
             _ => request,
         }
     }

@@ -135,7 +135,7 @@ impl Drive {
         self.trace.note(self.node, "disk rots", &[at, u64::from(bit)], &path.display().to_string());
         let file = self.lock().tree.file(path)?;
         lock(&file).flip_bit(at, bit);
-        self.lock().tree.is_spoiled = true;
+        self.lock().tree.is_corrupt = true;
         Ok(())
     }
 

@@ -170,7 +170,7 @@ fn a_bad_sector_is_good_again_once_it_is_written() {
     simulate(1, |world| async move {
         let (node, env) = machine(&world);
         write(&*env.disk, "/a", &[7; 2048]);
-        world.disk(node).spoil_sector(path("/a"), 600).unwrap();
+        world.disk(node).fail_sector(path("/a"), 600).unwrap();
         let file = env.disk.open(path("/a"), OpenMode::Write).unwrap();
         let mut into = [0; 512];
         file.read_at(0, &mut into).unwrap();

@@ -225,9 +225,9 @@ impl Drive {
 
     /// Whether this disk may have corrupted or lost fsynced data within a file, also in another machine before a swap
     /// of disks.
-    pub fn is_spoiled(&self) -> bool {
+    pub fn is_corrupt(&self) -> bool {
         let tree = &self.lock().tree;
-        tree.has_lied || tree.is_spoiled
+        tree.has_lied || tree.is_corrupt
     }
 
     /// Whether a failed sync has ever undone writes, which readers may have seen.
@@ -250,7 +250,7 @@ impl Drive {
         self.note_fault("misdirected", count);
         let mut state = self.lock();
         state.faults.misdirected = count;
-        state.tree.is_spoiled = true;
+        state.tree.is_corrupt = true;
     }
 
     /// Makes the device drop the next `count` writes that reach it. The page cache stays correct.
@@ -258,15 +258,15 @@ impl Drive {
         self.note_fault("lost writes", count);
         let mut state = self.lock();
         state.faults.lost = count;
-        state.tree.is_spoiled = true;
+        state.tree.is_corrupt = true;
     }
 
     /// Makes the sector of a file at byte `at` unreadable, until it is written again.
-    pub fn spoil_sector(&self, path: &Path, at: u64) -> io::Result<()> {
+    pub fn fail_sector(&self, path: &Path, at: u64) -> io::Result<()> {
         let mut state = self.lock();
         let file = state.tree.file(path)?;
         let id = lock(&file).id;
-        state.tree.is_spoiled = true;
+        state.tree.is_corrupt = true;
         state.faults.bad_sectors.insert((id, at / SECTOR as u64));
         self.trace.note(self.node, "disk sector bad", &[id, at], &path.display().to_string());
         Ok(())

@@ -102,7 +102,7 @@ pub(super) struct Tree {
     /// Whether this disk has ever faked fsyncs.
     pub(super) has_lied: bool,
     /// Whether this disk has had flipped bits, bad sectors, or lost or misdirected writes.
-    pub(super) is_spoiled: bool,
+    pub(super) is_corrupt: bool,
     /// Whether a failed fsync has reverted writes on this disk.
     pub(super) has_undone_writes: bool,
 }
@@ -130,7 +130,7 @@ impl Tree {
             files: BTreeMap::new(),
             next: 1,
             has_lied: false,
-            is_spoiled: false,
+            is_corrupt: false,
             has_undone_writes: false,
         }
     }

@@ -5,8 +5,8 @@ use crate::world::{NodeId, World};
 
 /// Whether a disk has so far faked an fsync or corrupted data in the replica group of `name`, a machine or broker name.
 pub(crate) fn may_be_corrupt(world: &World, name: &str) -> bool {
-    let is_source = |(other, node): (String, NodeId)| may_share_log(name, &other) && world.disk(node).is_spoiled();
-    world.has_spoiled_data() && world.nodes_by_name().into_iter().any(is_source)
+    let is_source = |(other, node): (String, NodeId)| may_share_log(name, &other) && world.disk(node).is_corrupt();
+    world.has_corrupt_data() && world.nodes_by_name().into_iter().any(is_source)
 }
 
 /// False only if the names of two machines say that they belong to different replica groups.

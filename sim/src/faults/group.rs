@@ -16,7 +16,7 @@ pub trait Operator: Send + Sync {
     fn begin(&self, fault: &GroupFault) -> bool;
 
     /// Whether a machine may lose fsynced data in this way. If so, the loss is recorded as having happened.
-    fn may_damage(&self, _node: NodeId, _fate: DiskFate) -> bool {
+    fn may_lose_data(&self, _node: NodeId, _fate: DiskFate) -> bool {
         false
     }
 }

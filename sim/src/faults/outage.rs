@@ -181,7 +181,9 @@ impl DiskFate {
                 let number = world.random("derived file").draw();
                 data::derived_file(world, node, number).iter().for_each(|path| drop(world.disk(node).lose_file(path)));
             }
-            _ if world.operator().is_some_and(|operator| operator.may_damage(node, self)) => self.damage(world, node),
+            _ if world.operator().is_some_and(|operator| operator.may_lose_data(node, self)) => {
+                self.destroy_data(world, node)
+            }
             _ => {
                 tracing::info!(target: "metaq", "outage: the disk is kept, since the cluster could not make up for it")
             }
@@ -221,7 +223,7 @@ impl DiskFate {
     }
 
     /// Destroys fsynced data as this variant describes, without checking that another copy exists.
-    pub(crate) fn damage(self, world: &World, node: NodeId) {
+    pub(crate) fn destroy_data(self, world: &World, node: NodeId) {
         let disk = world.disk(node);
         let segments = Vec::from_iter(disk.peek_names(Path::new(LOG)).iter().map(|name| Path::new(LOG).join(name)));
         match (self, segments.first()) {

@@ -29,7 +29,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The desired state of one replica group's members on the three machines.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Wanted {
+pub(crate) struct DesiredState {
     pub runs: bool,
     /// Increases each time that the broker name is reused, so that its members get new folders.
     pub generation: u32,
@@ -43,7 +43,7 @@ pub(crate) struct Hosts {
     pub world: World,
     pub nodes: Vec<NodeId>,
     plan: Arc<Plan>,
-    wanted: Arc<Mutex<[Wanted; GROUPS]>>,
+    wanted: Arc<Mutex<[DesiredState; GROUPS]>>,
     /// By machine and replica group: the health probe of the member that was started last.
     probes: Arc<Mutex<BTreeMap<(NodeId, usize), HealthProbe>>>,
 }
@@ -62,7 +62,7 @@ impl Hosts {
         hosts
     }
 
-    pub fn wanted(&self) -> MutexGuard<'_, [Wanted; GROUPS]> {
+    pub fn wanted(&self) -> MutexGuard<'_, [DesiredState; GROUPS]> {
         self.wanted.lock().expect("no holder panics")
     }
 
@@ -129,12 +129,12 @@ impl Hosts {
     async fn keep_member(self, node: NodeId, group: usize) -> anyhow::Result<()> {
         let env = self.env(node, &broker_name(group));
         loop {
-            let runs = move |wanted: Wanted| wanted.runs && wanted.stopped_at != Some(node);
+            let runs = move |wanted: DesiredState| wanted.runs && wanted.stopped_at != Some(node);
             let generation = self.until(&env, group, runs).await.generation;
             let address = self.address(node, group);
             let member = BrokerHandle::start_with(&env, self.settings(node, group, generation)?, address).await?;
             self.probes.lock().expect("no holder panics").insert((node, group), member.health_probe());
-            let is_over = move |wanted: Wanted| !runs(wanted) || wanted.generation != generation;
+            let is_over = move |wanted: DesiredState| !runs(wanted) || wanted.generation != generation;
             let failure = match select(self.until(&env, group, is_over).boxed(), member.failed().boxed()).await {
                 Either::Left(_) => None,
                 Either::Right((why, _)) => Some(why),
@@ -155,7 +155,7 @@ impl Hosts {
         }
     }
 
-    async fn until(&self, env: &Env, group: usize, is_so: impl Fn(Wanted) -> bool) -> Wanted {
+    async fn until(&self, env: &Env, group: usize, is_so: impl Fn(DesiredState) -> bool) -> DesiredState {
         loop {
             let wanted = self.wanted()[group];
             if is_so(wanted) {

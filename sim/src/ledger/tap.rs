@@ -142,8 +142,8 @@ impl Tap {
         Box::pin(async move {
             let result = call.await;
             let tap = &waiting.0;
-            let is_spoiled = tap.drive.is_spoiled();
-            tap.ledger().is_doubted |= is_spoiled;
+            let is_corrupt = tap.drive.is_corrupt();
+            tap.ledger().is_doubted |= is_corrupt;
             if result.is_ok() {
                 tap.ledger().synced(&tap.drive, tap.world.now());
             }

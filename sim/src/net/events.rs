@@ -3,7 +3,9 @@
 use std::io;
 use std::time::Duration;
 
-use super::connection::{AckTiming, Segment, Socket, WayId, ACKNOWLEDGE_AFTER, UNACKED_TIMEOUT, RETRANSMIT_MAX, RETRANSMIT_MIN};
+use super::connection::{
+    AckTiming, Segment, Socket, WayId, ACKNOWLEDGE_AFTER, RETRANSMIT_MAX, RETRANSMIT_MIN, UNACKED_TIMEOUT,
+};
 use super::link::LinkState;
 use super::network::{Inner, Network};
 use crate::marks;
@@ -30,7 +32,9 @@ impl Network {
         if !way.watched {
             way.watched = true;
             let mark = way.sent;
-            self.later(self.agenda.now() + UNACKED_TIMEOUT, move |network, inner| network.check_progress(inner, id, mark));
+            self.later(self.agenda.now() + UNACKED_TIMEOUT, move |network, inner| {
+                network.check_progress(inner, id, mark)
+            });
         }
         self.schedule_first(inner, id, first);
     }
@@ -207,7 +211,9 @@ impl Network {
         if way.known_arrived >= mark {
             way.watched = true;
             let mark = way.sent;
-            self.later(self.agenda.now() + UNACKED_TIMEOUT, move |network, inner| network.check_progress(inner, id, mark));
+            self.later(self.agenda.now() + UNACKED_TIMEOUT, move |network, inner| {
+                network.check_progress(inner, id, mark)
+            });
             return;
         }
         self.trace.note(sender.node, "net gave up", &[id.0, id.1 as u64], "");

@@ -148,7 +148,7 @@ impl QuorumWatch {
 fn holds(world: &World, node: NodeId, record: &Stored, is_sync_flush: bool) -> bool {
     let disk = world.disk(node);
     let has = if is_sync_flush { record.is_durable_on(&disk) } else { record.is_cached_on(&disk) };
-    has || disk.has_lied() || disk.is_spoiled() || segments(&disk).first().is_some_and(|oldest| *oldest > record.at)
+    has || disk.has_lied() || disk.is_corrupt() || segments(&disk).first().is_some_and(|oldest| *oldest > record.at)
 }
 
 #[cfg(test)]

@@ -89,7 +89,7 @@ pub fn measure_for_kills(binary: &Path, kills: &Kills, measured: &mut Vec<Measur
 /// # Errors
 /// If a run fails.
 pub fn measure_for_marks(binary: &Path, reach: &Reach, measured: &mut Vec<Measured>) -> anyhow::Result<()> {
-    for mark in reach.owed(Tier::Long) {
+    for mark in reach.required_marks(Tier::Long) {
         let Some(scenario) = reach.scenario(mark) else { continue };
         for seed in 0..SEEDS_FOR_A_MARK {
             let run = Run::Seed(scenario.to_owned(), seed);

@@ -48,7 +48,7 @@ impl Reach {
     }
 
     /// The coverage marks that the runs of a test tier have to reach.
-    pub fn owed(&self, tier: Tier) -> impl Iterator<Item = &'static str> + '_ {
+    pub fn required_marks(&self, tier: Tier) -> impl Iterator<Item = &'static str> + '_ {
         marks::all().filter(move |mark| match self.0.get(*mark) {
             None => true,
             Some(By::Runs(listed, _)) => *listed <= tier,
@@ -69,7 +69,7 @@ impl Reach {
     pub fn update(&mut self, list: &List, measured: &[Measured]) -> Vec<&'static str> {
         self.0.retain(|listed, _| marks::all().any(|mark| mark == listed));
         let mut unreached = Vec::new();
-        for mark in Vec::from_iter(self.owed(Tier::Long)) {
+        for mark in Vec::from_iter(self.required_marks(Tier::Long)) {
             match runs_reaching(mark, list, measured) {
                 Some(by) => drop(self.0.insert(mark.to_owned(), by)),
                 None => unreached.push(mark),
@@ -129,8 +129,8 @@ mod tests {
     #[test]
     fn sm_12_a_mark_is_owed_unless_it_names_a_test_or_a_later_tier() {
         let reach = three_lines();
-        assert_eq!(Vec::from_iter(reach.owed(Tier::Quick).take(2)), [ALL[0], ALL[3]]);
-        assert_eq!(Vec::from_iter(reach.owed(Tier::Long).take(3)), [ALL[0], ALL[1], ALL[3]]);
+        assert_eq!(Vec::from_iter(reach.required_marks(Tier::Quick).take(2)), [ALL[0], ALL[3]]);
+        assert_eq!(Vec::from_iter(reach.required_marks(Tier::Long).take(3)), [ALL[0], ALL[1], ALL[3]]);
     }
 
     #[test]

@@ -30,7 +30,7 @@ pub struct Bounds {
 }
 
 /// The simulated TCP fails a connection within this time after its first unacknowledged byte.
-pub const GIVING_UP: Duration = Duration::from_secs(16);
+pub const TCP_TIMEOUT: Duration = Duration::from_secs(16);
 /// A NameServer expires a broker after this long without a registration. It scans for such brokers every 5 s.
 const EXPIRY: Duration = Duration::from_secs(120);
 const SCAN: Duration = Duration::from_secs(5);
@@ -47,9 +47,9 @@ impl Bounds {
         let period = Duration::from_millis(config.register_name_server_period);
         let attempt = Duration::from_millis(config.register_broker_timeout_ms);
         Bounds {
-            registered: period + attempt + GIVING_UP + SCAN,
-            expired: EXPIRY + SCAN * 2 + period + GIVING_UP,
-            delivered: START_LIMIT + GIVING_UP + CONSUMER_ROUND * 2 + DELAY_MAX,
+            registered: period + attempt + TCP_TIMEOUT + SCAN,
+            expired: EXPIRY + SCAN * 2 + period + TCP_TIMEOUT,
+            delivered: START_LIMIT + TCP_TIMEOUT + CONSUMER_ROUND * 2 + DELAY_MAX,
         }
     }
 }
@@ -98,7 +98,7 @@ impl Stage {
         self.cluster().find_all().await;
         judge(plan, world, workload.acknowledged())?;
         let history = MovedClocks::of(plan, world).without_excused(&promised(plan, world));
-        delayed_soon(&history, &plan.groups(), GIVING_UP + CONSUMER_ROUND * 2)
+        delayed_soon(&history, &plan.groups(), TCP_TIMEOUT + CONSUMER_ROUND * 2)
     }
 }
 

@@ -151,7 +151,7 @@ impl Stage {
     }
 
     /// Reports a workload's violation, if `verdict` is one.
-    pub fn object(&self, verdict: Verdict) {
+    pub fn report_violation(&self, verdict: Verdict) {
         if let Err(violation) = verdict {
             self.world.violated(violation);
         }
@@ -162,7 +162,7 @@ impl Stage {
         for work in self.plan.workloads.clone() {
             let stage = self.clone();
             madsim::task::spawn_local(async move {
-                stage.object(workload::run(&stage, work).await);
+                stage.report_violation(workload::run(&stage, work).await);
                 stage.progress().running -= 1;
             });
         }

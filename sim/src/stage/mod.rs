@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use self::failover::LOOK_EVERY;
-pub use self::fixed::{Bounds, GIVING_UP};
+pub use self::fixed::{Bounds, TCP_TIMEOUT};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, BROKER_PORT, GRPC_PORT, HA_PORT};
 use crate::faults::{self, Fault};
@@ -177,7 +177,7 @@ impl Stage {
 }
 
 /// Injects all of the plan's faults, heals the world, and waits until the routes list every broker again.
-pub async fn weather(cluster: &Cluster, plan: &Plan) -> Verdict {
+pub async fn run_faults_and_heal(cluster: &Cluster, plan: &Plan) -> Verdict {
     begin_faults(&cluster.world, plan);
     cluster.world.sleep(plan.faults_end()).await;
     triggers::end(&cluster.world).await;

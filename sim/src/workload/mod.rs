@@ -23,7 +23,7 @@ use crate::checkers::Violation;
 use crate::client::{Consumer, Producer, Seeker};
 use crate::cluster::{Cluster, TOPIC};
 use crate::history::Queue;
-use crate::plan::{Client, Manner, Plan, Send};
+use crate::plan::{Client, Plan, Send, SendMode};
 use crate::world::{NodeId, World};
 
 /// The name of the step that the generated workload reports when one of its changes was acknowledged.
@@ -55,7 +55,7 @@ impl Workload {
             let node = world.add_node(client.name());
             match client {
                 Client::Producer { sends, .. } => {
-                    let bursts = sends.chunk_by(|_, next| next.manner != Manner::Alone);
+                    let bursts = sends.chunk_by(|_, next| next.manner != SendMode::Alone);
                     let bursts: Bursts = bursts.map(<[Send]>::to_vec).collect();
                     let progress = Arc::new(Progress { total: bursts.len(), ..Progress::default() });
                     producers.push(progress.clone());

@@ -293,7 +293,7 @@ impl World {
             let rng = SimRng::new(self.random(&format!("node {} {}", node.0, n.incarnation)));
             Env::new(Arc::new(clock), Arc::new(net), Arc::new(disk), Arc::new(rng))
                 .with_faults(shared.faults.clone())
-                .with_bucket(shared.bucket.door(node, n.life.clone(), n.drive.clone()))
+                .with_bucket(shared.bucket.client_for(node, n.life.clone(), n.drive.clone()))
         })
     }
 
@@ -375,8 +375,8 @@ impl World {
     }
 
     /// Whether any disk has corrupted or lost synced data. Slaves may have replicated the corruption.
-    pub fn has_spoiled_data(&self) -> bool {
-        self.nodes().values().any(|node| node.drive.is_spoiled())
+    pub fn has_corrupt_data(&self) -> bool {
+        self.nodes().values().any(|node| node.drive.is_corrupt())
     }
 
     pub fn name(&self, node: NodeId) -> String {

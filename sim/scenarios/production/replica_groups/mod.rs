@@ -338,7 +338,7 @@ impl Operator {
                 self.founded.remove(&group);
                 self.hosts.world.sleep(Duration::from_secs(3)).await;
                 let wanted = &mut self.hosts.wanted()[group];
-                *wanted = hosts::Wanted { runs: false, generation: wanted.generation + 1, ..*wanted };
+                *wanted = hosts::DesiredState { runs: false, generation: wanted.generation + 1, ..*wanted };
             }
             1 => drop(self.command("topic create", &format!("{PLAIN} -q 2 --broker {name}")).await),
             _ => {

@@ -60,7 +60,7 @@ pub enum Listening {
     Concurrently(u64),
     /// A concurrent push consumer that records a message as consumed when its listener call begins. The call may still
     /// take long.
-    Told,
+    ConsumedAtStart,
     /// An orderly push consumer.
     Orderly(Owners),
     /// A pull consumer whose pulls run on a schedule. Some of its calls fail, and get their messages again.
@@ -163,7 +163,7 @@ async fn start(
             let listen = move |message| concurrently(world.clone(), node, Arc::clone(&random), failing, message);
             builder.max_reconsume_times(i32::MAX).concurrently(listen).await.map(Running::Push)
         }
-        Listening::Told => {
+        Listening::ConsumedAtStart => {
             let listen = move |message| consume_at_start(world.clone(), node, Arc::clone(&random), message);
             builder.concurrently(listen).await.map(Running::Push)
         }

@@ -13,10 +13,10 @@ use crate::cluster::Cluster;
 use crate::history::Event;
 use crate::judge::{as_sent, judge, unsafe_for};
 use crate::plan::{Plan, Timed};
-use crate::replicas::empty_spoiled_slaves;
+use crate::replicas::wipe_corrupt_slaves;
 use crate::routes::routes_are_true;
 use crate::scenarios::Verdict;
-use crate::stage::{begin_faults, Bounds, GIVING_UP};
+use crate::stage::{begin_faults, Bounds, TCP_TIMEOUT};
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
 use crate::{faults, sometimes, triggers};
@@ -35,7 +35,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     mark_unsynced(&cluster);
     begin_faults(&world, &plan);
     heal_after(&world, &plan, &workload).await;
-    let (operator, on_duty) = abortable(empty_spoiled_slaves(cluster.clone()));
+    let (operator, on_duty) = abortable(wipe_corrupt_slaves(cluster.clone()));
     world.spawn_here(operator.map(drop));
     routes_are_true(&cluster, bounds.registered).await?;
     let all: Vec<usize> = (0..plan.brokers).collect();
@@ -43,7 +43,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     deliveries(&cluster, &plan).await;
     // Allow more time if a repair is needed: corruption is found by a periodic scan, and an operator has to empty a
     // slave whose disk has faked fsyncs.
-    let needs_repair = world.has_spoiled_data() || cluster.slaves.iter().any(|it| world.disk(it.node).has_lied());
+    let needs_repair = world.has_corrupt_data() || cluster.slaves.iter().any(|it| world.disk(it.node).has_lied());
     slaves_are_copies(&cluster, if needs_repair { COPIED_WITHIN + bounds.delivered } else { COPIED }).await?;
     let was_wiped = |node| !world.noted(node, |noted| (noted.what == "disk replaced").then_some(())).is_empty();
     sometimes!(cluster.slaves.iter().any(|it| was_wiped(it.node)), "a slave copied the log to an empty disk");
@@ -61,7 +61,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     }
     // A registration of the dead master that is still in flight may put it back in the routes, until the new master
     // registers again.
-    world.sleep(GIVING_UP).await;
+    world.sleep(TCP_TIMEOUT).await;
     routes_are_true(&cluster, bounds.registered).await?;
     cluster.find_all().await;
     judge_replaced(&plan, &world)

@@ -17,7 +17,7 @@ use crate::replicas::log_index::{segments, LogIndex};
 use crate::replicas::logs_become_equal;
 use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::stage::{Bounds, GIVING_UP};
+use crate::stage::{Bounds, TCP_TIMEOUT};
 
 /// The interval at which the history or a slave is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -52,7 +52,7 @@ fn is_all_consumed(cluster: &Cluster, plan: &Plan, history: &[Timed]) -> bool {
     for (at, event) in history {
         match event {
             // TCP may still deliver a send that got no response.
-            Event::Unknown(_) if *at + GIVING_UP > world.now() => return false,
+            Event::Unknown(_) if *at + TCP_TIMEOUT > world.now() => return false,
             Event::Sending(message) => drop(sent.insert(*message)),
             Event::Consumed(group, message, _) => drop(consumed.insert((&**group, *message))),
             _ => {}
@@ -65,7 +65,7 @@ fn is_all_consumed(cluster: &Cluster, plan: &Plan, history: &[Timed]) -> bool {
         let log = log.update(&disk);
         let is_done = |message: &Message| groups.iter().all(|group| consumed.contains(&(*group, *message)));
         // The log index stops at a corrupt record, so on a corrupt disk a message that it lacks may still be stored.
-        sent.iter().all(|message| is_done(message) || log.of(*message).is_empty() && !disk.is_spoiled())
+        sent.iter().all(|message| is_done(message) || log.of(*message).is_empty() && !disk.is_corrupt())
     })
 }
 

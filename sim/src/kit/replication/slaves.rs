@@ -62,7 +62,7 @@ pub(crate) async fn end_in_sync(cluster: &Cluster, plan: &Plan) -> Verdict {
     end_well(cluster, plan).await?;
     // Allow more time after corruption: it is found by a periodic scan, and a slave waits a minute at a corrupt record
     // of its master.
-    let repair = if cluster.world.has_spoiled_data() { Bounds::of(plan).delivered } else { Duration::ZERO };
+    let repair = if cluster.world.has_corrupt_data() { Bounds::of(plan).delivered } else { Duration::ZERO };
     slaves_are_copies(cluster, COPIED + repair).await
 }
 

@@ -127,7 +127,7 @@ impl Stage {
         let _ = self.wait(DELIVERY, LIVELY, || self.all_is_consumed()).await;
         self.empty_learner_of_a_lost_log();
         let logs = || (0..self.members.len()).try_for_each(|broker| self.logs_are_equal(broker));
-        let limit = WHOLE_WITHIN + if self.watch().damaged.is_some() { REPAIR_AGAIN } else { Duration::ZERO };
+        let limit = WHOLE_WITHIN + if self.watch().data_loss_node.is_some() { REPAIR_AGAIN } else { Duration::ZERO };
         self.wait(limit, "slaves get their master's log", logs).await?;
         self.cut_tails_are_parked()?;
         let (_, has_losses) = self.promised();
@@ -166,7 +166,7 @@ impl Stage {
         let is_lost = self.losses().records().any(|lost| lost.position == 0);
         if is_lost && self.master(0).is_some_and(|master| !self.holds(master, &first)) {
             self.world.kill(learner);
-            faults::DiskFate::Emptied.damage(&self.world, learner);
+            faults::DiskFate::Emptied.destroy_data(&self.world, learner);
             self.world.later(LOOK_EVERY, move |world| world.boot(learner));
         }
     }

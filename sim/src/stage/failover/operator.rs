@@ -65,19 +65,21 @@ impl Operator for Stage {
             GroupFault::ControllersWiped { down_us } => {
                 self.proceed(async move { stage.wipe_controllers(us(down_us)).await })
             }
-            GroupFault::DiskEmptied { ref machine, down_us } => self.damage(machine, DiskFate::Emptied, us(down_us)),
+            GroupFault::DiskEmptied { ref machine, down_us } => {
+                self.destroy_data(machine, DiskFate::Emptied, us(down_us))
+            }
             GroupFault::FirstRecordRots { ref machine, down_us } => {
-                self.damage(machine, DiskFate::FirstRecordRots, us(down_us))
+                self.destroy_data(machine, DiskFate::FirstRecordRots, us(down_us))
             }
             GroupFault::OldestSegmentLost { ref machine, down_us } => {
-                self.damage(machine, DiskFate::OldestSegmentLost, us(down_us))
+                self.destroy_data(machine, DiskFate::OldestSegmentLost, us(down_us))
             }
         }
     }
 
     /// Whether a fault may destroy synced data on `node`. This is allowed on only one machine per run, and without
     /// failover never on a master.
-    fn may_damage(&self, node: NodeId, fate: DiskFate) -> bool {
+    fn may_lose_data(&self, node: NodeId, fate: DiskFate) -> bool {
         let Some(broker) = self.broker_of(node) else { return false };
         let is_possible = match fate {
             _ if self.plan.failover.is_none() && node == self.present_master(broker) => false,
@@ -90,7 +92,7 @@ impl Operator for Stage {
             }
             _ => true,
         };
-        is_possible && *self.watch().damaged.get_or_insert(node) == node
+        is_possible && *self.watch().data_loss_node.get_or_insert(node) == node
     }
 }
 
@@ -203,13 +205,13 @@ impl Stage {
         true
     }
 
-    fn damage(&self, machine: &str, fate: DiskFate, down: Duration) -> bool {
+    fn destroy_data(&self, machine: &str, fate: DiskFate, down: Duration) -> bool {
         let world = &self.world;
-        let Some(node) = world.find(machine).filter(|node| self.may_damage(*node, fate)) else { return false };
+        let Some(node) = world.find(machine).filter(|node| self.may_lose_data(*node, fate)) else { return false };
         if world.is_alive(node) {
             world.kill(node);
         }
-        fate.damage(world, node);
+        fate.destroy_data(world, node);
         world.later(down, move |world| world.boot(node));
         true
     }

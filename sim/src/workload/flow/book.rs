@@ -155,7 +155,9 @@ impl Book {
         let mut last = BTreeMap::new();
         let mut keys = BTreeSet::new();
         for ((broker, queue, _), message) in &self.stored {
-            let Some(MessageState { key: Some(key), fate: Fate::Required, queued_at, .. }) = self.messages_sent.get(message) else {
+            let Some(MessageState { key: Some(key), fate: Fate::Required, queued_at, .. }) =
+                self.messages_sent.get(message)
+            else {
                 continue;
             };
             let stays = queued_at.is_some_and(|at| at < keys_stay_until);
@@ -179,7 +181,8 @@ impl Book {
                 && !life.may_be_passed
                 && !self.is_dead(**message)
         };
-        let required: Vec<&Message> = self.messages_sent.iter().filter(is_required).map(|(message, _)| message).collect();
+        let required: Vec<&Message> =
+            self.messages_sent.iter().filter(is_required).map(|(message, _)| message).collect();
         match lag.messages < required.len() as i64 {
             true => Err(Violation::new(
                 TRUE_LAG,
@@ -205,7 +208,13 @@ mod tests {
         for message in [0, 1] {
             let queued_at = Some(SECOND);
             let at = Some(3 * SECOND);
-            let life = MessageState { fate: Fate::Required, key: Some(7), queued_at, is_consumed: true, ..MessageState::default() };
+            let life = MessageState {
+                fate: Fate::Required,
+                key: Some(7),
+                queued_at,
+                is_consumed: true,
+                ..MessageState::default()
+            };
             book.messages_sent.insert(message, MessageState { delivered_at: at, finishing_at: at, ..life });
             book.stored.insert((0, 0, message), message);
         }

@@ -110,7 +110,9 @@ async fn is_finished(app: &App) -> Result<bool, Violation> {
     let is_waiting = {
         let book = &app.shared().book;
         let is_open = |life: &MessageState| life.fate == Fate::Required && !life.may_be_gone && life.is_awaited();
-        book.messages_sent.iter().any(|(message, life)| is_open(life) && !book.dead.values().any(|dead| dead == message))
+        book.messages_sent
+            .iter()
+            .any(|(message, life)| is_open(life) && !book.dead.values().any(|dead| dead == message))
     };
     if is_waiting {
         return Ok(false);

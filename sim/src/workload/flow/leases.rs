@@ -171,7 +171,7 @@ impl Leases<'_> {
             && delivery.uses.len() == 1
             && app.now() < seen.leased_until(delivery, &call);
         if is_valid && !is_accepted {
-            app.stage.object(Err(Violation::new(HANDLE, format!("the handle of {delivery} was refused"))));
+            app.stage.report_violation(Err(Violation::new(HANDLE, format!("the handle of {delivery} was refused"))));
         } else if is_valid && !seen.terms.is_ordered {
             app.stage.must_keep(call.asked, message, Some(POP_JOURNAL));
         }

@@ -76,7 +76,8 @@ async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
         let is_filtered_out = !flow.matches(number);
         let key = flow.key_of(number);
         let not_before = asked + delay.map_or(Duration::ZERO, |delay| delay - CLOCKS_DIFFER);
-        *app.shared().book.life(number) = MessageState { sent_at: asked, is_filtered_out, key, not_before, ..MessageState::default() };
+        *app.shared().book.life(number) =
+            MessageState { sent_at: asked, is_filtered_out, key, not_before, ..MessageState::default() };
     }
     let due_ms = delay.map(|delay| world.env(app.node).clock.now().0 + delay.as_millis() as i64);
     let receipts = match link {
@@ -110,7 +111,10 @@ async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
             }
         }
     }
-    contents.iter().filter(|it| flow.matches(it.number) && app.shared().book.life(it.number).fate == Fate::Required).count()
+    contents
+        .iter()
+        .filter(|it| flow.matches(it.number) && app.shared().book.life(it.number).fate == Fate::Required)
+        .count()
 }
 
 async fn send_remoting(

@@ -92,7 +92,7 @@ impl Puller<'_> {
         let group = &app.flow.topic;
         app.got(&content, &self.queue.to_string(), record.queue_offset().0);
         if retries >= ATTEMPTS {
-            app.stage.object(Err(Violation::new(COUNTED, format!("{message} came after {retries} retries"))));
+            app.stage.report_violation(Err(Violation::new(COUNTED, format!("{message} came after {retries} retries"))));
         }
         let fails =
             app.flow.consumes != Consumes::Orderly && (always_fails(message) || message % 4 == 1 && retries == 0);

@@ -335,7 +335,8 @@ impl Client {
         let lacking = lacking.map(|(fact, _)| format!("{what}, although {fact:?} is {}", model.words(fact, &call)));
         let is_valid =
             !may_fail && needs.iter().chain(assumes).all(|(fact, values)| model.is_surely(fact, values, &call));
-        let is_valid = is_valid && !constants.iter().any(|fact| model.may_change(fact, call.requested_at, call.responded_at));
+        let is_valid =
+            is_valid && !constants.iter().any(|fact| model.may_change(fact, call.requested_at, call.responded_at));
         model.calls[call.id] = call;
         match (outcome, lacking) {
             (Outcome::Done, Some(finding)) => Err(Violation::new(VALID, finding).into()),

@@ -158,7 +158,10 @@ pub(super) async fn run(Prepared(run): Prepared) -> Verdict {
         let run = run.clone();
         world.set_program(node, move |world| {
             let run = run.clone();
-            world.spawn_local(node, move || async move { run.stage.object(run.take_steps(index, node).await) });
+            world.spawn_local(
+                node,
+                move || async move { run.stage.report_violation(run.take_steps(index, node).await) },
+            );
         });
         world.run_program(node);
     }

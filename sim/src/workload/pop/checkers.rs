@@ -204,7 +204,8 @@ fn batches_in_order(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
         let first = &batch[0];
         let last = &batch[batch.len() - 1];
         let expected = seen.stored.range((first.queue, 0)..=(first.queue, first.offset.max(last.offset)));
-        let expected = expected.filter(|(place, message)| seen.is_wanted(**place, **message)).map(|(_, message)| *message);
+        let expected =
+            expected.filter(|(place, message)| seen.is_wanted(**place, **message)).map(|(_, message)| *message);
         let expected: Vec<Message> = expected.collect();
         let Some(before) = expected.strip_suffix(&batch.iter().map(|it| it.message).collect::<Vec<_>>()[..]) else {
             return Err(Violation::new(FIFO, format!("the batch from {first} has a gap or is out of order")));

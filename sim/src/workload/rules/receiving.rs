@@ -144,7 +144,8 @@ pub(super) async fn fifo(c: &mut Client<'_>) -> Verdict {
             expected,
         )?;
     }
-    let settings = c.sdk.call(&calls::settings(Some(topic), topic)).await.unwrap_or_default().settings.unwrap_or_default();
+    let settings =
+        c.sdk.call(&calls::settings(Some(topic), topic)).await.unwrap_or_default().settings.unwrap_or_default();
     let settings = (settings.subscription.and_then(|it| it.fifo), settings.backoff_policy.map(|it| it.max_attempts));
     c.expect("the settings: FIFO, and attempts", settings, (Some(true), Some(RETRIES + 1)))?;
 

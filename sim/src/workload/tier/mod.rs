@@ -253,7 +253,8 @@ async fn consume(recorder: &Recorder) -> Result<Option<String>, Violation> {
 async fn pop_all(caller: &mut Caller, recorder: &Recorder) -> Verdict {
     let stage = recorder.stage();
     let look = recorder.look_at(0);
-    let mut required = recorder.with_model(|model| BTreeSet::from_iter(model.required(YEARLY[0].0, &look).map(|it| it.0)));
+    let mut required =
+        recorder.with_model(|model| BTreeSet::from_iter(model.required(YEARLY[0].0, &look).map(|it| it.0)));
     let deadline = stage.world.now() + caller::BUCKET_TIMEOUT;
     while let Some(message) = required.first() {
         if stage.world.now() > deadline {

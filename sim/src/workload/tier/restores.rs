@@ -37,7 +37,8 @@ pub(super) async fn judge(master: &mut Caller, recorder: &Recorder) -> Verdict {
     let (read, before) = recorder.read_master_back(0).await?;
     flush(stage, master).await?;
     let last = recorder.look_at(0);
-    let flushed = Call { responded_at: last.responded_at, master: read.master.filter(|_| read.master == last.master), ..read };
+    let flushed =
+        Call { responded_at: last.responded_at, master: read.master.filter(|_| read.master == last.master), ..read };
     let seen = stage.world.bucket().seen();
     let mut machines = 0;
     for (content, is_last) in seen.samples.iter().map(|it| (it, false)).chain([(&seen.content, true)]) {
@@ -107,7 +108,11 @@ pub(super) async fn flush(stage: &Stage, master: &mut Caller) -> Result<Value, V
 
 fn env_with(stage: &Stage, node: NodeId, content: &Content) -> Env {
     let world = &stage.world;
-    world.env(node).with_bucket(world.bucket().copy(content.clone()).door(node, Life::default(), world.disk(node)))
+    world.env(node).with_bucket(world.bucket().copy(content.clone()).client_for(
+        node,
+        Life::default(),
+        world.disk(node),
+    ))
 }
 
 /// The settings for a restored broker: the first broker's, but as a master without slaves that registers at no

@@ -156,7 +156,7 @@ impl Stage {
     /// Whether a machine holds a record for the checkers' purposes. This is also true if the record has expired, or if
     /// the disk has corruption, which is repaired when found.
     pub(in crate::stage) fn holds(&self, node: NodeId, record: &Record) -> bool {
-        self.has_bytes(node, record) || self.world.disk(node).is_spoiled() || self.has_expired(node, record)
+        self.has_bytes(node, record) || self.world.disk(node).is_corrupt() || self.has_expired(node, record)
     }
 
     /// Whether a record is gone, and not by retention, which takes only the oldest segments.
@@ -263,7 +263,7 @@ impl Stage {
                 let records: Vec<Record> = disk.ledger().records.iter().filter(copies).cloned().collect();
                 records.iter().any(|record| record.is_cached(&disk))
             };
-            if !(is_parked || is_kept() || self.watch().damaged == Some(node) && self.has_lost_data(node, at)) {
+            if !(is_parked || is_kept() || self.watch().data_loss_node == Some(node) && self.has_lost_data(node, at)) {
                 return Err(Violation::new(PARKED, format!("{} has dropped message {message}", self.world.name(node))));
             }
         }

@@ -107,7 +107,7 @@ pub struct Watch {
     pub terms: Terms,
     pub losses: Arc<Losses>,
     /// The only machine on which this run's faults may destroy synced data.
-    pub damaged: Option<NodeId>,
+    pub data_loss_node: Option<NodeId>,
     /// The messages that every consumer group has to receive. `consumed` has those that each group has received.
     pub stored: BTreeSet<Message>,
     pub consumed: BTreeMap<Arc<str>, BTreeSet<Message>>,
@@ -177,7 +177,9 @@ impl Stage {
         }
         drop(watch);
         match event {
-            Event::Acknowledged(message, place) | Event::Consumed(_, message, place) => self.on_client_saw(*message, place),
+            Event::Acknowledged(message, place) | Event::Consumed(_, message, place) => {
+                self.on_client_saw(*message, place)
+            }
             _ => Ok(()),
         }
     }

@@ -31,7 +31,9 @@ mod tests {
     #[test]
     fn members_hear_of_a_change_at_once() {
         judges(
-            |&(received, newest, age_ms)| is_received_in_time("member", received, newest, Duration::from_millis(age_ms)),
+            |&(received, newest, age_ms)| {
+                is_received_in_time("member", received, newest, Duration::from_millis(age_ms))
+            },
             &[
                 ((0, 1, 150), "it has not heard of the adoption"),
                 ((1, 2, 249), "it waits for the end of its heartbeat"),

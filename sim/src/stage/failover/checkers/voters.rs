@@ -46,7 +46,8 @@ impl Voters {
                 acknowledged.is_covered_by(term, voted_for, last_index).map(|()| None)
             }
             Observation::Asked { voter, term, candidate } => {
-                self.vote_at_request.insert((voter, (term, candidate)), self.acknowledged.entry(voter).or_default().voted);
+                self.vote_at_request
+                    .insert((voter, (term, candidate)), self.acknowledged.entry(voter).or_default().voted);
                 Ok(None)
             }
             Observation::Voted { voter, term, candidate } => {

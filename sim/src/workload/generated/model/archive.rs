@@ -119,7 +119,12 @@ impl Model {
         format!("{message}offset {offset} of queue {queue} of {topic:?}")
     }
 
-    fn required_below<'a>(&'a self, topic: Name, read: &'a Call, end: u64) -> impl Iterator<Item = (Message, Place)> + 'a {
+    fn required_below<'a>(
+        &'a self,
+        topic: Name,
+        read: &'a Call,
+        end: u64,
+    ) -> impl Iterator<Item = (Message, Place)> + 'a {
         let below = self.required(topic, read).filter(move |(_, sent)| sent.position.is_some_and(|at| at < end));
         below.filter_map(|(number, sent)| Some((number, *sent.places.first()?)))
     }

@@ -26,7 +26,10 @@ impl Model {
         let mut least = 1;
         let mut most = 1 + self.deliveries_since(Duration::ZERO, new);
         for old in self.deliveries.iter().filter(|old| old.has_message_of(new)) {
-            if old.call.responded_at < new.call.requested_at && self.is_in_force(old, &new.call) && !self.is_behind_another(old) {
+            if old.call.responded_at < new.call.requested_at
+                && self.is_in_force(old, &new.call)
+                && !self.is_behind_another(old)
+            {
                 least = least.max(old.attempts + 1);
                 // The count includes `old` but not `new`, so it equals the most attempts by which `new` can be ahead of
                 // `old`.

@@ -150,7 +150,8 @@ impl Model {
     pub fn values(&self, fact: &Fact, read: &Call) -> Vec<Values> {
         let sure = self.writes(fact).filter(|(call, write)| binds(call, write.hold, read));
         let replaced_at = sure.map(|(call, _)| call.requested_at).max();
-        let is_current = |call: &Call| call.requested_at <= read.responded_at && replaced_at.is_none_or(|at| at <= call.ended);
+        let is_current =
+            |call: &Call| call.requested_at <= read.responded_at && replaced_at.is_none_or(|at| at <= call.ended);
         let written = self.writers(fact).filter(|(call, _)| is_current(call)).map(|(_, values)| values.clone());
         written.chain(replaced_at.is_none().then(|| exactly(ABSENT))).collect()
     }

@@ -132,12 +132,15 @@ impl Model {
             let unlocks = || self.writers(rival).filter(|(_, value)| **value == exactly(false)).map(|(call, _)| call);
             let is_trusted = |claim: &Call| {
                 let may_be_unlocked = unlocks().any(|unlock| claim.requested_at <= unlock.ended);
-                claim.outcome == Outcome::Done && read.responded_at < claim.requested_at + LOCK_TRUST && !may_be_unlocked
+                claim.outcome == Outcome::Done
+                    && read.responded_at < claim.requested_at + LOCK_TRUST
+                    && !may_be_unlocked
             };
             if is_granted && claims().any(is_trusted) {
                 return Err(Violation::new(LOCKS, format!("{client} has got a lock, although {rival:?} holds")));
             }
-            let is_recent = |claim: &Call| read.requested_at < claim.ended.saturating_add(2 * LOCK_TRUST + CLOCKS_DIFFER);
+            let is_recent =
+                |claim: &Call| read.requested_at < claim.ended.saturating_add(2 * LOCK_TRUST + CLOCKS_DIFFER);
             may_be_held |= claims().any(is_recent) && self.can_be(rival, &exactly(true), read);
         }
         match is_granted || may_be_held {

@@ -40,7 +40,9 @@ impl Model {
     pub fn saw_lite_end(&self, read: &Call, parent: Name, name: u32, end: u64) -> Verdict {
         let required = self.required(parent, read).filter(|(_, sent)| sent.queue == Some(name)).count();
         match end < required as u64 {
-            true => Err(Violation::new(KEPT, format!("name {name} of {parent:?} ends at {end}, after {required} sends"))),
+            true => {
+                Err(Violation::new(KEPT, format!("name {name} of {parent:?} ends at {end}, after {required} sends")))
+            }
             false => self.saw_end(read, parent, name, end),
         }
     }
@@ -52,7 +54,8 @@ impl Model {
             all.filter(|(_, old)| (old.group, old.topic, old.place.queue) == (*group, *topic, place.queue))
         };
         let may_be_acked = |index| self.acks(index).any(|ack| ack.requested_at <= call.responded_at);
-        let is_acked = |index| self.acks(index).any(|ack| ack.outcome == Outcome::Done && ack.responded_at < call.requested_at);
+        let is_acked =
+            |index| self.acks(index).any(|ack| ack.outcome == Outcome::Done && ack.responded_at < call.requested_at);
 
         let follows = |(index, old): (usize, &Delivery)| {
             old.place.offset + 1 == place.offset && (old.call.id == call.id || may_be_acked(index))
@@ -70,8 +73,8 @@ impl Model {
             // are acknowledged too.
             let mut up_to_it = of_name().filter(|(at, it)| it.call.id == old.call.id && *at <= index);
             // A late ack succeeds for a message that a later batch has finished, and says nothing about its own batch.
-            let is_superseded =
-                of_name().any(|(at, it)| at > index && it.number == old.number && it.call.responded_at < call.requested_at);
+            let is_superseded = of_name()
+                .any(|(at, it)| at > index && it.number == old.number && it.call.responded_at < call.requested_at);
             if old.number == new.number && !is_superseded && up_to_it.all(|(at, _)| is_acked(at)) {
                 return Some("it was acknowledged, and so were all before it".to_owned());
             }

@@ -121,7 +121,9 @@ impl Model {
         let calls = |locks: bool| self.writers(claim).filter(move |(_, it)| **it == exactly(locks)).map(|it| it.0);
         let is_trusted = |lock: &Call| {
             let is_granted = lock.outcome == Outcome::Done && lock.responded_at < read.shows_from();
-            is_granted && read.responded_at < lock.requested_at + LOCK_TRUST && calls(false).all(|it| it.ended < lock.requested_at)
+            is_granted
+                && read.responded_at < lock.requested_at + LOCK_TRUST
+                && calls(false).all(|it| it.ended < lock.requested_at)
         };
         match calls(true).any(is_trusted) {
             true => Err(Violation::new(LOCKS, format!("{claim:?} holds, and the master does not list it"))),

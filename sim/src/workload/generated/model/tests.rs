@@ -18,7 +18,8 @@ fn call(model: &mut Model, at: u64, outcome: Outcome) -> Call {
     let responded_at = seconds(at) + Duration::from_millis(500);
     let ended = if outcome == Outcome::Unknown { NEVER } else { responded_at };
     let begun = model.begin(seconds(at));
-    model.calls[begun.id] = Call { responded_at, ended, outcome, master: Some(1), calm_since: Some(seconds(0)), ..begun };
+    model.calls[begun.id] =
+        Call { responded_at, ended, outcome, master: Some(1), calm_since: Some(seconds(0)), ..begun };
     model.calls[begun.id]
 }
 

@@ -104,7 +104,7 @@ async fn read_new_processes(workload: &impl Modelled) -> Infallible {
                 stage.world.sleep(RETRY_PAUSE).await;
                 continue;
             };
-            stage.object(judge(workload, &call, &reading));
+            stage.report_violation(judge(workload, &call, &reading));
             sometimes!(server.broker().is_some(), "a new master was read back");
             known.insert(server, present);
         }
@@ -149,8 +149,8 @@ fn judge(workload: &impl Modelled, call: &Call, reading: &Reading) -> Verdict {
     if let Server::Master(_, node) | Server::NameServer(node) = reading.server {
         tracing::info!(target: "metaq", "read back {} rows of {}", reading.rows.len(), workload.stage().world.name(node));
     }
-    let damaged = workload.stage().watch().damaged;
+    let data_loss_node = workload.stage().watch().data_loss_node;
     let has_lost_files =
-        matches!(reading.server, Server::Master(_, node) | Server::NameServer(node) if damaged == Some(node));
+        matches!(reading.server, Server::Master(_, node) | Server::NameServer(node) if data_loss_node == Some(node));
     workload.with_model(|model| model.saw_all(call, reading, has_lost_files))
 }

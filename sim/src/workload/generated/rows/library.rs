@@ -73,7 +73,8 @@ pub async fn produce(c: &mut Client) -> Taken {
     );
     // An attempt that the library abandoned may be stored too, or still be in flight.
     let is_first_attempt = c.now() < pending.call.requested_at + ONE_ATTEMPT;
-    let has_ended = is_done && is_first_attempt && c.run.calm_since().is_some_and(|since| since <= pending.call.requested_at);
+    let has_ended =
+        is_done && is_first_attempt && c.run.calm_since().is_some_and(|since| since <= pending.call.requested_at);
     let call = c.end(pending, outcome, (has_ended, false), (what, c.run.route_timeout()))?;
 
     let sent = sent.expect("it is done");
@@ -147,7 +148,7 @@ impl Run {
             library.push_consumer(self.shared().subscribers[index].group.clone()).consume_from(ConsumeFrom::Last);
         let builder = self.topics(0).fold(builder, |builder, topic| builder.subscribe(topic.name, "*"));
         let run = self.clone();
-        let take = move |message: Arc<Received>| run.stage.object(run.got(index, &message));
+        let take = move |message: Arc<Received>| run.stage.report_violation(run.got(index, &message));
         let builder = match style {
             Style::Broadcasting => builder.broadcasting(),
             Style::Concurrent => builder,

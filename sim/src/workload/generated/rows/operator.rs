@@ -123,9 +123,9 @@ pub async fn promote_by_hand(c: &mut Client) -> Taken {
     // Skip the step if a slave has lost its oldest segment, whose messages it treats as expired
     // (docs/reference/rare-limits.md).
     let stage = &c.run.stage;
-    let damaged = stage.watch().damaged.filter(|node| stage.members[c.topic.broker].contains(node));
+    let data_loss_node = stage.watch().data_loss_node.filter(|node| stage.members[c.topic.broker].contains(node));
     let master = stage.present_master(c.topic.broker);
-    if damaged.is_some_and(|slave| DiskFate::lacks_oldest_segment(&stage.world, slave, master)) {
+    if data_loss_node.is_some_and(|slave| DiskFate::lacks_oldest_segment(&stage.world, slave, master)) {
         return Ok(());
     }
     disturb(c, async |c| {
@@ -270,9 +270,9 @@ pub async fn restore(c: &mut Client) -> Taken {
                 _ => read_restored(&mut remote, topic).await?,
             };
             let is_lacking = |number, kind| kind == Kind::Plain && !found.contains(&number);
-            if let Some(number) =
-                c.model(|model| model.required(topic, &read).find(|(it, sent)| is_lacking(*it, sent.kind)).map(|it| it.0))
-            {
+            if let Some(number) = c.model(|model| {
+                model.required(topic, &read).find(|(it, sent)| is_lacking(*it, sent.kind)).map(|it| it.0)
+            }) {
                 return Err(Violation::new(KEPT, format!("the restored broker lacks #{number} of {topic:?}")).into());
             }
         }

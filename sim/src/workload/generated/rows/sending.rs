@@ -40,7 +40,7 @@ fn properties_of(number: Message) -> String {
 
 /// How a send differs from a plain one.
 #[derive(Clone, Copy, Default)]
-struct Manner {
+struct SendVariant {
     kind: Kind,
     is_batch: bool,
     creates: bool,
@@ -48,33 +48,33 @@ struct Manner {
 }
 
 pub async fn send(c: &mut Client) -> Taken {
-    over_remoting(c, Manner::default()).await
+    over_remoting(c, SendVariant::default()).await
 }
 
 pub async fn send_batch(c: &mut Client) -> Taken {
-    over_remoting(c, Manner { is_batch: true, ..Manner::default() }).await
+    over_remoting(c, SendVariant { is_batch: true, ..SendVariant::default() }).await
 }
 
 pub async fn send_creating(c: &mut Client) -> Taken {
-    over_remoting(c, Manner { creates: true, ..Manner::default() }).await
+    over_remoting(c, SendVariant { creates: true, ..SendVariant::default() }).await
 }
 
 pub async fn send_as_tenant(c: &mut Client) -> Taken {
-    over_remoting(c, Manner { is_tenant: true, ..Manner::default() }).await
+    over_remoting(c, SendVariant { is_tenant: true, ..SendVariant::default() }).await
 }
 
 pub async fn send_delayed(c: &mut Client) -> Taken {
     let kind = Kind::Delayed(*c.dice.pick(&LEVELS));
-    over_remoting(c, Manner { kind, ..Manner::default() }).await
+    over_remoting(c, SendVariant { kind, ..SendVariant::default() }).await
 }
 
 pub async fn send_timed(c: &mut Client) -> Taken {
     let kind = timed(c);
-    over_remoting(c, Manner { kind, ..Manner::default() }).await
+    over_remoting(c, SendVariant { kind, ..SendVariant::default() }).await
 }
 
 pub async fn send_half(c: &mut Client) -> Taken {
-    over_remoting(c, Manner { kind: Kind::Half, ..Manner::default() }).await
+    over_remoting(c, SendVariant { kind: Kind::Half, ..SendVariant::default() }).await
 }
 
 fn timed(c: &mut Client) -> Kind {
@@ -85,7 +85,7 @@ fn due_ms(c: &Client, wait: Duration) -> i64 {
     c.run.stage.world.env(c.node).clock.now().0 + wait.as_millis() as i64
 }
 
-async fn over_remoting(c: &mut Client, Manner { kind, is_batch, creates, is_tenant }: Manner) -> Taken {
+async fn over_remoting(c: &mut Client, SendVariant { kind, is_batch, creates, is_tenant }: SendVariant) -> Taken {
     let topic = c.topic;
     let queue = if creates { 0 } else { *c.dice.pick(&[0, 0, 0, 1, 1, 2, 3]) };
     let count = if is_batch { c.dice.between(2, 4) } else { 1 };
@@ -232,7 +232,8 @@ pub async fn recall(c: &mut Client) -> Taken {
 pub fn decides(c: &Client, (number, half): (Message, &Sent), commits: bool) -> Intent {
     let is_first = c.model(|model| model.writers(&Fact::Decision(number)).next().is_none());
     let now = c.now();
-    let may_be_deleted = c.model(|model| model.may_change(&Fact::Deletion(c.topic), model.calls[half.call].requested_at, now));
+    let may_be_deleted =
+        c.model(|model| model.may_change(&Fact::Deletion(c.topic), model.calls[half.call].requested_at, now));
     let intent = needs_any_broker(c).lenient().may_fail(!is_first || may_be_deleted);
     intent.writes(Fact::Decision(number), exactly(commits), Hold::Saved)
 }

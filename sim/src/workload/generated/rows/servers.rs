@@ -21,7 +21,7 @@ pub const ENTRY: &str = "key";
 
 /// Whether `node` is the one machine whose disk may lose fsynced data in this run, and with it saved settings.
 pub fn may_have_lost_files(c: &Client, node: NodeId) -> bool {
-    c.run.stage.watch().damaged == Some(node)
+    c.run.stage.watch().data_loss_node == Some(node)
 }
 
 /// Converts the text of [`SETTING`] to the value of [`Fact::Setting`]. Returns `ABSENT` for a value that no step has
