@@ -1,5 +1,5 @@
-//! The actors: thin ractor shells that do the I/O, while I/O-free modules (the rules) make the decisions. DESIGN.md
-//! draws their messages.
+//! The ractor actors. They carry out the decisions of the I/O-free modules (the rules), and decide the order of their
+//! own I/O. DESIGN.md draws their messages.
 //!
 //! Five actors do the system's main jobs. Paths are relative to `src/`.
 //!

@@ -1,7 +1,7 @@
 //! Builds the records of the four journals that a broker keeps in its commit log: POP ledgers, the tier's catalog,
 //! recorded changes, and the ends of lite topics.
 //!
-//! Each journal replays its records and survives retention in its own way. DESIGN.md's decisions say why.
+//! Each journal replays its records and survives retention in its own way. docs/internals/decisions.md says why.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -32,7 +32,7 @@ def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
         clients.exchange()
 
     def move() -> None:
-        """With the lines of deploy/kubernetes.md."""
+        """With the lines of docs/reference/older-releases.md."""
         before = identities()
         old_pods = cluster.nodes()
         values = f"--set=outside.type=NodePort,outside.host={PUBLIC_ADDRESS}"

@@ -19,7 +19,7 @@ use crate::stage::begin_faults;
 use crate::triggers::{self, Moment};
 use crate::world::{NodeId, World};
 
-/// Invariant 56 of the documents, and more: nobody is told what a power cut can take.
+/// Checks that a NameServer shows no KV change to a client that a power cut could still undo.
 pub const KV_CONFIG: Scenario = Scenario {
     name: "nameserver_disk",
     mark: "a kv change failed or got no response",

@@ -16,7 +16,7 @@ pub(super) type Certificates = Vec<CertificateDer<'static>>;
 pub(super) fn certificates(pem: &[u8]) -> Result<Certificates, String> {
     match CertificateDer::pem_slice_iter(&tidied(pem)).collect::<Result<Vec<_>, _>>() {
         Ok(all) if all.is_empty() => Err("it holds no PEM certificate (`-----BEGIN CERTIFICATE-----`)".to_owned()),
-        all => all.map_err(|_| "its PEM text is damaged or cut off".to_owned()),
+        all => all.map_err(|_| "its PEM text is corrupt or cut off".to_owned()),
     }
 }
 

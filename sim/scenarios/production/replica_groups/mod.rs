@@ -57,7 +57,7 @@ pub const REPLICA_GROUPS: Scenario = Scenario {
         d.lan().usual().flush(&[SyncFlush]).security(Security::Users).own_clients(&[], 120);
         // No queue with a message is young.
         d.set("accessMessageInMemoryMaxRatio", 0);
-        // Otherwise a send makes a second topic of the same name while the only group that has it is down. limits.md says so.
+        // Otherwise a send makes a second topic of the same name while the only group that has it is down.
         d.set("autoCreateTopicEnable", false);
     },
     play: |world, plan| play(world, plan).boxed_local(),

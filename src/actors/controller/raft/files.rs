@@ -138,7 +138,7 @@ fn load(disk: &dyn Disk, folder: &Path) -> io::Result<Option<Saved>> {
     let version = bytes.get(8..).and_then(<[u8]>::first_chunk).map_or(0, |version| u32::from_be_bytes(*version));
     match snapshot::decode::<String>(Kind { version, ..KIND }, &bytes) {
         Err(corruption @ (SnapshotError::Length | SnapshotError::Kind | SnapshotError::Checksum)) => {
-            tracing::warn!(path = %path.display(), "the file is damaged ({corruption}); this controller rejoins with a new id");
+            tracing::warn!(path = %path.display(), "the file is corrupt ({corruption}); this controller rejoins with a new id");
             disk.rename(&path, &folder.join(DISCARDED)).map(|()| None)
         }
         intact => {
