@@ -26,8 +26,8 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
     let mut allowed: BTreeMap<_, _> = (0..).zip(server).map(|(at, module)| (module, server[..at].to_vec())).collect();
     allowed.extend([
         ("net", vec!["env", "proto"]),
-        ("audit", vec!["proto", "store"]),
-        ("client", vec!["env", "proto", "store", "net", "audit"]),
+        ("audit", vec!["maps", "proto", "store"]),
+        ("client", vec!["maps", "env", "proto", "store", "net", "audit"]),
         ("admin", [&server[..], &["client"]].concat()),
         ("http", [&server[..], &["client", "admin"]].concat()),
         ("cli", [&server[..], &["client", "audit", "admin", "http"]].concat()),

@@ -1,6 +1,5 @@
 //! `metaq user top`: each user's rates, connections and topics.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -9,6 +8,7 @@ use clap::Args;
 use super::limits::rate_text;
 use super::text::size;
 use super::{record, Cluster};
+use crate::maps::CollectMap;
 use crate::proto::body::usage::UserUsage;
 
 /// Between the two readings that give the rates.
@@ -55,13 +55,13 @@ pub async fn top(cluster: Cluster, TopArgs { max }: TopArgs) -> Result<Vec<Usage
     let clock = &cluster.env.clock;
     let read = async |broker| Ok((cluster.admin.usage(broker).await?, clock.monotonic()));
     let first = cluster.ask(&brokers, read).await.into_iter().filter_map(|(name, it)| Some((name, it.ok()?)));
-    let first = BTreeMap::from_iter(first);
+    let first = first.collect_map();
     clock.sleep(SAMPLE).await;
     let mut rows = Vec::new();
     let mut is_partial = false;
     for (broker, (now, at)) in cluster.ask_each(&brokers, read).await? {
         let (before, began) = first.get(&broker).map_or((&now, at), |(before, began)| (before, *began));
-        let before = BTreeMap::from_iter(before.rows.iter().map(|it| ((&it.name, it.is_address), it)));
+        let before = before.rows.iter().map(|it| ((&it.name, it.is_address), it)).collect_map();
         let seconds = (at - began).max(SAMPLE).as_secs_f64();
         rows.extend(
             now.rows.iter().map(|it| row(&broker, it, before.get(&(&it.name, it.is_address)).copied(), seconds)),

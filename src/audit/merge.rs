@@ -10,6 +10,7 @@ use std::time::Duration;
 use super::file::{Consumer, Entry, Producer, Recorded};
 use super::history::{Event, Message, Place, Timed};
 use super::mark::{parts, FOREIGN};
+use crate::maps::CollectMap;
 
 /// A message's number in the merged history is `process * PROCESS_STEP + sequence number`, with processes counted from
 /// 1. A power of ten keeps both parts readable in reports.
@@ -47,7 +48,7 @@ pub struct Merged {
 /// Merges the histories of several processes into one timeline, and renumbers their messages.
 pub fn merge(histories: &[Recorded]) -> Merged {
     let first_us = histories.iter().filter_map(first_event_us).min().unwrap_or(0);
-    let number = histories.iter().enumerate().map(|(index, history)| (history.recorder, index)).collect();
+    let number = histories.iter().enumerate().map(|(index, history)| (history.recorder, index)).collect_map();
     let mut names = Renumbering {
         number,
         places: BTreeMap::new(),
@@ -150,7 +151,7 @@ fn recorded_sends(histories: &[Recorded]) -> BTreeMap<u32, BTreeSet<Message>> {
         sent.collect()
     };
     let cut = histories.iter().filter(|history| !is_complete(history));
-    cut.map(|history| (history.recorder, sent(history))).collect()
+    cut.map(|history| (history.recorder, sent(history))).collect_map()
 }
 
 /// Assigns messages their numbers in the merged history.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::lite;
 use crate::access::User;
+use crate::maps::CollectMap;
 pub(crate) use crate::proto::body::topic::ATTRIBUTE_CREATOR as CREATOR;
 use crate::proto::key_pause::{self, Pause};
 use crate::proto::key_queues;
@@ -268,7 +269,7 @@ pub(crate) fn changes(
     let added = new.iter().filter(|(key, value)| old.and_then(|old| old.get(*key)) != Some(value));
     let added = added.map(|(key, value)| (format!("+{key}"), value.clone()));
     let removed = old.into_iter().flat_map(BTreeMap::keys).filter(|key| !new.contains_key(*key));
-    added.chain(removed.map(|key| (format!("-{key}"), String::new()))).collect()
+    added.chain(removed.map(|key| (format!("-{key}"), String::new()))).collect_map()
 }
 
 /// Reads the ext field `attributes`: `+key=value,+key2=value2,-key3`.
@@ -277,7 +278,7 @@ pub fn parse(text: &str) -> BTreeMap<String, String> {
         Some((key, value)) => (key.trim().to_owned(), value.trim().to_owned()),
         None => (part.trim().to_owned(), String::new()),
     };
-    text.split(',').filter(|part| !part.trim().is_empty()).map(pair).collect()
+    text.split(',').filter(|part| !part.trim().is_empty()).map(pair).collect_map()
 }
 
 #[cfg(test)]

@@ -3,8 +3,7 @@
 //! Tables are replicated separately from the log, and may be ahead of it. If a slave applied them early and was then
 //! promoted, it would skip delayed messages and half messages that are still open in its own log.
 
-use std::collections::BTreeMap;
-
+use crate::maps::CollectMap;
 use crate::proto::body::{ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper};
 use crate::proto::message::system::TRANS_CONSUMER_GROUP;
 use crate::proto::PhysicalOffset;
@@ -26,7 +25,7 @@ pub fn take_transactions(offsets: &mut ConsumerOffsetSerializeWrapper) -> Consum
         ConsumerOffsetSerializeWrapper::split_key(key).is_some_and(|(_, group)| group == TRANS_CONSUMER_GROUP)
     };
     let keys: Vec<String> = offsets.offset_table.keys().filter(|key| is_theirs(key)).cloned().collect();
-    let offset_table: BTreeMap<_, _> = keys.iter().filter_map(|key| offsets.offset_table.remove_entry(key)).collect();
+    let offset_table = keys.iter().filter_map(|key| offsets.offset_table.remove_entry(key)).collect_map();
     ConsumerOffsetSerializeWrapper { offset_table, ..ConsumerOffsetSerializeWrapper::default() }
 }
 

@@ -13,6 +13,7 @@ use futures::future::join_all;
 use super::instance::Shared;
 use super::rules::route::MASTER_ID;
 use crate::env::{spawn, Env};
+use crate::maps::CollectMap;
 
 const TICK: Duration = Duration::from_millis(500);
 /// After so many ticks of silence only every other one asks: an idle consumer's long polls are silent too.
@@ -97,7 +98,9 @@ impl Shared {
         let groups = self.followed().groups.clone();
         let routes = self.routes();
         let listed = groups.iter().filter_map(|name| Some((name, routes.brokers().get(name)?)));
-        listed.flat_map(|(name, addresses)| addresses.values().map(|address| (address.clone(), name.clone()))).collect()
+        listed
+            .flat_map(|(name, addresses)| addresses.values().map(|address| (address.clone(), name.clone())))
+            .collect_map()
     }
 
     /// One topic for each doubted group, and those whose route lacks a master that may have been elected since.

@@ -8,6 +8,7 @@ use Promise::{AtLeast, Compared, Keeps, SameValue, UpTo};
 
 use super::broker::{BrokerConfig, BrokerSettings, BODY_BYTES_MAX};
 use super::{keys, used};
+use crate::maps::CollectMap;
 
 /// Promised settings by key, as text.
 pub(crate) type Values = BTreeMap<String, String>;
@@ -68,7 +69,7 @@ pub(crate) fn is_promised(key: &str) -> bool {
 
 /// The promised ones among `settings`.
 pub(crate) fn of(settings: &BrokerSettings) -> Values {
-    keys::list(settings).into_iter().filter(|(key, _)| is_promised(key)).collect()
+    keys::list(settings).into_iter().filter(|(key, _)| is_promised(key)).collect_map()
 }
 
 /// `running` with the promised values of `saved`.
@@ -96,7 +97,7 @@ pub(crate) fn to_take(config: &BrokerConfig, own: &Values, of_group: &Values) ->
     // An earlier release has saved them as they were asked for.
     used::replace_changes(&mut values);
     values.retain(|(key, value)| own.get(key).is_some_and(|own| *own != *value) && !config.is_protected(key));
-    Values::from_iter(values)
+    values.collect_map()
 }
 
 #[cfg(test)]

@@ -1,13 +1,13 @@
 //! Values that are accepted, but used as another one: a number beyond its key's `clamp`, or a `deleteWhen` with a part
 //! that is no hour. They are replaced when settings take effect, so what a server shows is what it uses.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
 use super::{keys, properties, rows};
+use crate::maps::CollectMap;
 
 /// The value that is used in place of a given one. Its text is the warning.
 pub(super) struct Replacement {
@@ -84,7 +84,7 @@ pub(crate) fn replace_changes(changes: &mut [(String, String)]) {
 
 /// For the response to the request `text`: a warning for each of its `changes` that has got another value.
 pub(crate) fn remarks(text: &str, changes: &[(String, String)]) -> Vec<String> {
-    let asked = BTreeMap::from_iter(properties::parse(text));
+    let asked = properties::parse(text).collect_map();
     changes.iter().filter_map(|(key, _)| replacement(key, asked.get(key)?)).map(|it| it.to_string()).collect()
 }
 

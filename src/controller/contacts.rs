@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::env::Millis;
+use crate::maps::CollectMap;
 use crate::proto::controller::{Application, Group, Heartbeat, Report};
 
 /// The maximum number of broker processes whose heartbeats are kept.
@@ -88,7 +89,7 @@ impl Contacts {
     /// the group lists for it sends heartbeats.
     pub(super) fn living(&self, name: &str, group: &Group, now: Millis) -> BTreeMap<u64, &Report> {
         let report = |start| self.get(name, start).filter(|it| self.lives(it, now)).map(|it| &it.heartbeat.report);
-        group.members.iter().filter_map(|(id, member)| Some((*id, report(member.start)?))).collect()
+        group.members.iter().filter_map(|(id, member)| Some((*id, report(member.start)?))).collect_map()
     }
 
     /// Whether no other live start (incarnation) of the same store has sent a later heartbeat. The check is needed

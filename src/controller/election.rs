@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::groups::Step;
 use super::spread::Load;
 use crate::env::{Canaries, Canary};
+use crate::maps::CollectMap;
 use crate::proto::controller::{Fitness, Group, Report};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::{Epochs, Lineage};
@@ -51,7 +52,7 @@ impl Ballot<'_> {
 
     /// Returns the fitness (the ability to store messages) of each slave that is ready for promotion, by member id.
     pub(super) fn fitness(&self) -> BTreeMap<u64, Fitness> {
-        self.living.iter().filter(|(id, _)| self.is_ready(**id)).map(|(id, report)| (*id, report.fitness)).collect()
+        self.living.iter().filter(|(id, _)| self.is_ready(**id)).map(|(id, report)| (*id, report.fitness)).collect_map()
     }
 
     /// Returns the best of the members that can become the master without losing an acknowledged message.

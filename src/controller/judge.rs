@@ -9,6 +9,7 @@ use super::election::Ballot;
 use super::groups::{admit, because, Change, Groups, Refusal, Step};
 use super::spread::Load;
 use crate::env::{Canaries, Canary, Millis};
+use crate::maps::CollectMap;
 use crate::proto::controller::{
     Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Wish, RETIRED,
 };
@@ -440,14 +441,14 @@ impl Judge {
             if let Some(group) = groups.managed(name) {
                 let ballot = self.ballot(name, group, now);
                 report.awaited = ballot.awaited();
-                report.living = ballot.living.into_iter().map(|(id, report)| (id, report.clone())).collect();
+                report.living = ballot.living.into_iter().map(|(id, report)| (id, report.clone())).collect_map();
             } else if !report.applicants.is_empty() {
                 report.awaited = self.adoption(groups, name, now).0.awaited();
             }
             (name.to_owned(), report)
         };
         let all = groups.iter().map(|(name, _)| name).chain(self.names()).map(report);
-        all.filter(|(_, report)| report.group.is_some() || !report.applicants.is_empty()).collect()
+        all.filter(|(_, report)| report.group.is_some() || !report.applicants.is_empty()).collect_map()
     }
 }
 
@@ -477,7 +478,7 @@ fn vacated(ballot: &Ballot<'_>, host: &str, undo: bool) -> BTreeMap<u64, u64> {
         true => !undo,
         false => ballot.is_vacated(id),
     };
-    ballot.living.iter().filter(|(id, _)| is_vacated(**id)).map(|(id, report)| (*id, report.process)).collect()
+    ballot.living.iter().filter(|(id, _)| is_vacated(**id)).map(|(id, report)| (*id, report.process)).collect_map()
 }
 
 /// Returns the member that takes over in a planned switch-over: `requested`, or otherwise the best one.

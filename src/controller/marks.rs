@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::{because, Refusal};
+use crate::maps::CollectMap;
 use crate::proto::controller::Group;
 use crate::proto::marks::{
     Edit, KeptFields, MissedChange, PendingChange, Row, Served, PENDING_CHANGES_MAX, SHARED_PENDING_CHANGES_MAX,
@@ -73,7 +74,7 @@ fn with_change(
         let lacks = |name: &str, group: &Group| {
             change.lacking.contains(name) || group.marks.iter().any(|pending| pending.row.covers(row))
         };
-        let lacking: BTreeMap<_, _> = groups.iter().filter(|(name, it)| is_managed(it) && lacks(name, it)).collect();
+        let lacking = groups.iter().filter(|(name, it)| is_managed(it) && lacks(name, it)).collect_map();
         let holders = change.holders.iter().filter(|name| !lacking.contains_key(name));
         let holders: BTreeSet<String> = holders.take(HOLDERS_MAX).cloned().collect();
         if holders.is_empty() && !edit.deletes() {

@@ -6,6 +6,7 @@ use super::brokers::MASTER_ID;
 use super::topics::PERM_WRITE;
 use super::RouteTable;
 use crate::env::Millis;
+use crate::maps::CollectMap;
 use crate::proto::body::route::STANDBY_SUFFIX;
 use crate::proto::body::{BrokerData, QueueData, TopicRouteData};
 use crate::proto::message::names;
@@ -42,7 +43,7 @@ impl RouteTable {
     /// The newest epoch that is known here of each such group in `route`.
     pub(super) fn epochs<'a>(&self, route: &'a TopicRouteData) -> BTreeMap<&'a str, i64> {
         let names = route.broker_datas.iter().map(|broker| broker.broker_name.as_str());
-        names.filter_map(|name| Some((name, self.brokers.get(name)?.epoch?))).collect()
+        names.filter_map(|name| Some((name, self.brokers.get(name)?.epoch?))).collect_map()
     }
 
     /// Adds the write-only name `NAME@standby` for each such group. It leads to a slave, which relays. A producer whose

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::maps::CollectMap;
 use crate::proto::body::{from_slice, to_vec, to_vec_pretty, JsonError};
 
 /// The namespace of ordered topics: topic → `broker-a:8;broker-b:8`, its key queues.
@@ -84,7 +85,7 @@ impl KvConfig {
     pub(super) fn digests(&self) -> KvTable {
         let digest = |table: &KvTable| format!("{:08x}", crc32fast::hash(&to_vec(table)));
         let used = self.tables.iter().filter(|(_, table)| !table.is_empty());
-        used.map(|(namespace, table)| (namespace.clone(), digest(table))).collect()
+        used.map(|(namespace, table)| (namespace.clone(), digest(table))).collect_map()
     }
 }
 

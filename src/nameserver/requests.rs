@@ -1,6 +1,7 @@
 //! Handles brokers' requests to a NameServer: register, unregister, heartbeat, and query the data version.
 
 use crate::env::{ConnectionId, Millis};
+use crate::maps::CollectMap;
 use crate::proto::body::{self, DataVersion, KvTable, QueueData, RegisterBrokerBody, TopicConfig, TopicRouteData};
 use crate::proto::key_queues;
 use crate::proto::remoting::requests::{
@@ -90,7 +91,7 @@ impl NameServer {
             let list = topic.attributes.get(key_queues::ATTRIBUTE).filter(|list| key_queues::is_valid(list))?;
             Some((name.as_str(), list.as_str()))
         });
-        let lists = lists.collect();
+        let lists = lists.collect_map();
         let service_address = ext.str(SERVICE_ADDRESS);
         let outside_address = ext.str(OUTSIDE_ADDRESS);
         let removed = ext.str(REMOVED_TOPICS).map(|names| serde_json::from_str::<Vec<String>>(&names));

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::env::Canary;
+use crate::maps::CollectMap;
 use crate::proto::body::{BrokerData, BrokerMemberGroup, ClusterInfo, QueueData, TopicList, TopicRouteData};
 
 use super::brokers::{names_in_cluster, Group, MASTER_ID};
@@ -65,7 +66,7 @@ impl RouteTable {
                 .brokers
                 .iter()
                 .map(|(name, group)| (name.to_string(), broker_data(name, group)))
-                .collect(),
+                .collect_map(),
             cluster_addr_table: self.clusters(),
         }
     }
@@ -128,7 +129,7 @@ fn topic_list<'a>(names: impl IntoIterator<Item = &'a str>) -> TopicList {
 }
 
 fn addresses(group: &Group) -> BTreeMap<i64, String> {
-    group.members.iter().map(|(id, member)| (*id, member.address.clone())).collect()
+    group.members.iter().map(|(id, member)| (*id, member.address.clone())).collect_map()
 }
 
 fn broker_data(name: &str, group: &Group) -> BrokerData {

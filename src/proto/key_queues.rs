@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::body::topic::ATTRIBUTE_MESSAGE_TYPE;
 use super::body::{permission, TopicConfig, TopicRouteData};
+use crate::maps::CollectMap;
 
 /// The attribute. Its value is such as `broker-a:8;broker-b:8`. RocketMQ's brokers refuse it.
 pub(crate) const ATTRIBUTE: &str = "key.queues";
@@ -18,7 +19,7 @@ pub(crate) type KeyQueues = BTreeMap<String, i32>;
 /// What is no `NAME:NUMBER` is passed over, as clients do.
 pub(crate) fn parse(text: &str) -> KeyQueues {
     let entries = text.split(';').filter_map(|entry| entry.split_once(':'));
-    entries.filter_map(|(broker, count)| Some((broker.trim().to_owned(), count.trim().parse().ok()?))).collect()
+    entries.filter_map(|(broker, count)| Some((broker.trim().to_owned(), count.trim().parse().ok()?))).collect_map()
 }
 
 pub(crate) fn print(queues: &KeyQueues) -> String {
@@ -51,7 +52,7 @@ pub(crate) fn in_route(route: &TopicRouteData) -> KeyQueues {
         return parse(list);
     }
     let writable = route.queue_datas.iter().filter(|it| permission::is_writable(it.perm) && it.write_queue_nums > 0);
-    writable.map(|queues| (queues.broker_name.clone(), queues.write_queue_nums)).collect()
+    writable.map(|queues| (queues.broker_name.clone(), queues.write_queue_nums)).collect_map()
 }
 
 #[cfg(test)]

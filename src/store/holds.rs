@@ -15,6 +15,7 @@ use super::retention::{DeleteReason, DiskGuard, Observation, Segment};
 use super::time_search::Boundary;
 use super::{ConsumeQueue, QueueEntry};
 use crate::env::{debug_invariant, Canary, Millis};
+use crate::maps::CollectMap;
 use crate::proto::message::system::{SCHEDULE_TOPIC, TRANS_HALF_TOPIC};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
@@ -113,7 +114,7 @@ impl Store {
             return;
         };
         let delays = delays.get_or_insert_with(|| Delays {
-            synced: progress.keys().map(|id| (*id, QueueOffset(0))).collect(),
+            synced: progress.keys().map(|id| (*id, QueueOffset(0))).collect_map(),
             unsynced: None,
         });
         let safe = self.flushed().min(self.confirmed());

@@ -10,6 +10,7 @@ use futures::future::{join_all, select, Either};
 use crate::actors::state::{NameServers, Node};
 use crate::config::broker::BrokerConfig;
 use crate::env::Env;
+use crate::maps::CollectMap;
 use crate::net::{connect, NoRequests, OwnedConnection, Remote};
 use crate::proto::body::route::GetBrokerMemberGroupResponseBody;
 use crate::proto::body::{from_slice, HaRuntimeInfo};
@@ -43,7 +44,7 @@ pub(super) async fn responds(env: &Env, other: &str) -> bool {
 
 /// The addresses and ids of this replica group's slaves, as the NameServers list them.
 pub(crate) async fn all_slaves(node: &Node) -> BTreeMap<String, u64> {
-    members(node).await.into_iter().filter(|(id, _)| *id > 0).map(|(id, address)| (address, id as u64)).collect()
+    members(node).await.into_iter().filter(|(id, _)| *id > 0).map(|(id, address)| (address, id as u64)).collect_map()
 }
 
 /// The epoch history (lineage) of the log of the master that the NameServers list, if that master responds.

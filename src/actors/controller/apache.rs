@@ -1,11 +1,10 @@
 //! Serves the controller requests of RocketMQ's `mqadmin`. Those of Apache brokers are refused, because they do not
 //! follow metaq's rules for the in-sync set.
 
-use std::collections::BTreeMap;
-
 use serde_json::{json, Map, Value};
 
 use super::{ControllerHandle, Declined};
+use crate::maps::CollectMap;
 use crate::proto::controller::{Group, Order, Overview};
 use crate::proto::remoting::{request, response, ExtFields, Response};
 
@@ -184,7 +183,7 @@ fn elected(name: &str, group: &Group) -> Response {
     let Some((id, master)) = group.master.zip(group.master_member()) else {
         return Response::error(ELECT_FAILED, "the group has no master");
     };
-    let addresses: BTreeMap<_, _> = group.members.iter().map(|(id, member)| (id, &member.address)).collect();
+    let addresses = group.members.iter().map(|(id, member)| (id, &member.address)).collect_map();
     let body = json!({
         "brokerMemberGroup": { "cluster": group.cluster, "brokerName": name, "brokerAddrs": addresses },
         "syncStateSet": group.trusted().collect::<Vec<_>>(),

@@ -19,6 +19,7 @@ use crate::admin::text::words;
 use crate::admin::topics::Kinds;
 use crate::admin::{note, Cluster, Failure};
 use crate::config::{properties, retirement};
+use crate::maps::CollectMap;
 use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::remoting::request;
 
@@ -202,7 +203,7 @@ async fn set_group_writable(cluster: &Cluster, members: &[Target], writable: boo
 }
 
 async fn settings_at(cluster: &Cluster, address: &str) -> Result<BTreeMap<String, String>> {
-    Ok(properties::parse(&cluster.admin.broker_settings(address).await?).into_iter().collect())
+    Ok(properties::parse(&cluster.admin.broker_settings(address).await?).collect_map())
 }
 
 async fn permission_at(cluster: &Cluster, address: &str) -> Result<i32> {

@@ -22,6 +22,7 @@ use crate::admin::{note, Cluster, Failure};
 use crate::client::{Controllers, Error};
 use crate::config::{properties, values};
 use crate::env::{Canary, Pinned, Retry};
+use crate::maps::CollectMap;
 use crate::proto::body::permission::is_writable;
 use crate::proto::body::BrokerData;
 use crate::proto::remoting::response;
@@ -177,7 +178,7 @@ async fn probe(cluster: &Cluster, nameservers: &[String]) -> Responding {
             Err(Error::Refused { .. }) => Some((address, None)),
             Err(_) => None,
         })
-        .collect()
+        .collect_map()
 }
 
 type Table = BTreeMap<String, BrokerData>;

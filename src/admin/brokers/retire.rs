@@ -18,6 +18,7 @@ use crate::admin::topics::order::store_lists;
 use crate::admin::{note, Cluster, Failure, Plan};
 use crate::client::{Controllers, Error, KnownGroups};
 use crate::env::Canary;
+use crate::maps::CollectMap;
 use crate::proto::body::TopicConfig;
 use crate::proto::controller::Order;
 use crate::proto::key_pause::Pause;
@@ -174,7 +175,7 @@ async fn finish(cluster: &Cluster, known: &KnownGroups, name: &str) -> Result<()
     let has_others = known.roster.iter().any(|(other, listed)| other != name && listed.routed_master().is_some());
     if has_others && !keyed.is_empty() {
         note!(cluster, "warning: the keys of {} move without a pause, and can overtake once", named(keyed.keys()));
-        store_lists(cluster, keyed.into_iter().map(|(topic, list)| (topic, Some(list))).collect()).await?;
+        store_lists(cluster, keyed.into_iter().map(|(topic, list)| (topic, Some(list))).collect_map()).await?;
     }
     note!(cluster, "{name} is retired");
     Ok(())
@@ -217,7 +218,7 @@ async fn queues_elsewhere(cluster: &Cluster, topic: &str, name: &str) -> Result<
         route => route?.queue_datas,
     };
     let others = queues.into_iter().filter(|it| it.broker_name != name && it.write_queue_nums > 0);
-    Ok(others.map(|it| (it.broker_name, it.write_queue_nums)).collect())
+    Ok(others.map(|it| (it.broker_name, it.write_queue_nums)).collect_map())
 }
 
 /// The cluster of a group without failover, also after a command that has ended halfway.
@@ -225,7 +226,7 @@ async fn cluster_of(cluster: &Cluster, known: &KnownGroups, name: &str) -> Resul
     if let Some(listed) = known.roster.get(name) {
         return Ok(listed.cluster.clone());
     }
-    let mut pairs = BTreeMap::from_iter(cluster.admin.kv_pairs(RETIRED_NAMES).await?);
+    let mut pairs = cluster.admin.kv_pairs(RETIRED_NAMES).await?.collect_map();
     pairs.extend(cluster.admin.kv_pairs(KNOWN_NAMES).await?);
     Ok(pairs.remove(name).unwrap_or_default())
 }
@@ -270,7 +271,7 @@ fn reinstate(cluster: Cluster, known: KnownGroups, name: String) -> Plan<Vec<Rep
 /// The lists that name a broker.
 pub(super) async fn topics_with_keys_at(cluster: &Cluster, name: &str) -> Result<BTreeMap<String, KeyQueues>> {
     let lists = key_lists(cluster, |broker| broker == name).await?;
-    Ok(lists.into_iter().filter(|(_, list)| list.contains_key(name)).collect())
+    Ok(lists.into_iter().filter(|(_, list)| list.contains_key(name)).collect_map())
 }
 
 /// Each topic's list at each broker that runs, or else at the NameServers. Brokers differ after an interrupted command.

@@ -3,14 +3,13 @@
 mod reach;
 pub mod set;
 
-use std::collections::BTreeMap;
-
 use anyhow::Result;
 use clap::Args;
 
 use super::{master, target};
 use crate::admin::{note, record, Cluster};
 use crate::config::properties;
+use crate::maps::CollectMap;
 use crate::proto::remoting::request;
 
 #[derive(Debug, Args)]
@@ -71,7 +70,7 @@ async fn of_broker(cluster: &Cluster, word: &str, wanted: &str) -> Result<Vec<Se
 
 /// The saved pairs whose key contains `wanted`, sorted.
 fn matching(address: Option<&String>, saved: &str, in_effect: &str, wanted: &str) -> Vec<Setting> {
-    let in_effect = BTreeMap::from_iter(properties::parse(in_effect));
+    let in_effect = properties::parse(in_effect).collect_map();
     let pairs = saved.lines().filter_map(|line| line.split_once('='));
     let mut pairs: Vec<_> = pairs.filter(|(key, _)| key.to_lowercase().contains(wanted)).collect();
     pairs.sort_unstable();

@@ -11,6 +11,7 @@ use super::user_entry::UserEntry;
 use crate::admin::topics::keys::Move;
 use crate::admin::{record, Cluster, Failure};
 use crate::broker::attributes::{alter, changes, Attribute, SETTABLE_GROUP_ATTRIBUTES, SETTABLE_TOPIC_ATTRIBUTES};
+use crate::maps::CollectMap;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::key_queues::{self, KeyQueues};
 
@@ -81,7 +82,7 @@ impl Change {
             change.readable.extend(flipped.map(|topic| (name.to_owned(), topic.clone(), forbidden.contains(topic))));
         }
         let users = change.compare::<UserEntry>(broker, &has.users, &wants.users);
-        change.users = users.into_iter().map(|(name, _, new)| (name.to_owned(), new.clone())).collect();
+        change.users = users.into_iter().map(|(name, _, new)| (name.to_owned(), new.clone())).collect_map();
         change
     }
 

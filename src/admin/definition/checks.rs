@@ -6,6 +6,7 @@ use super::entries::Attributes;
 use crate::admin::text::duration_of;
 use crate::broker::attributes::{alter, Attribute};
 use crate::broker::lite::EXPIRATION;
+use crate::maps::CollectMap;
 
 /// The context of an error that is about this key of an entry.
 #[derive(Debug)]
@@ -50,7 +51,7 @@ pub(crate) fn stored_value(key: &str, value: &str) -> String {
 pub fn refusal(known: &[Attribute], old: Option<&Attributes>, key: &str, value: &str) -> Option<String> {
     let change = Attributes::from([(format!("+{key}"), value.to_owned())]);
     let present = old.map(|old| old.get_key_value(key).map(|(key, value)| (key.clone(), value.clone())));
-    let present: Option<Attributes> = present.map(|present| present.into_iter().collect());
+    let present: Option<Attributes> = present.map(|present| present.collect_map());
     alter(known, present.as_ref(), &change).err().map(|error| error.explained(known))
 }
 

@@ -17,6 +17,7 @@ use crate::admin::topics::message_type;
 use crate::broker::attributes::{SETTABLE_GROUP_ATTRIBUTES, SETTABLE_TOPIC_ATTRIBUTES};
 use crate::broker::groups::start::{self, StartPolicy};
 use crate::broker::topics::QUEUES_MAX;
+use crate::maps::CollectMap;
 use crate::proto::body::group::{
     CustomizedRetryPolicy, ExponentialRetryPolicy, GroupRetryPolicy, GroupRetryPolicyType,
 };
@@ -89,7 +90,7 @@ pub(super) fn name<'de, D: serde::Deserializer<'de>>(input: D) -> Result<String,
 }
 
 fn merged(old: Attributes, named: &Attributes, prunes: bool) -> Attributes {
-    old.into_iter().filter(|_| !prunes).chain(named.clone()).collect()
+    old.into_iter().filter(|_| !prunes).chain(named.clone()).collect_map()
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
@@ -150,7 +151,7 @@ impl Entry for TopicEntry {
         }
         let old_attributes = old.map(|old| &old.attributes);
         let named: Attributes =
-            self.attributes.iter().map(|(key, value)| (key.clone(), stored_value(key, value))).collect();
+            self.attributes.iter().map(|(key, value)| (key.clone(), stored_value(key, value))).collect_map();
         check_attributes(&SETTABLE_TOPIC_ATTRIBUTES, old_attributes, &named)?;
         if let Some(kind) = &self.r#type {
             if let Some(reason) =

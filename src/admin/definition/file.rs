@@ -17,6 +17,7 @@ use crate::admin::Failure;
 use crate::config::encoding::Encoding;
 use crate::config::yaml::{self, Place};
 use crate::env::Disk;
+use crate::maps::CollectMap;
 use crate::proto::addresses::Addresses;
 use crate::proto::key_queues::{self, KeyQueues};
 use crate::proto::message::system::is_system_topic;
@@ -173,7 +174,7 @@ impl Definition {
     /// The list of each topic that names one.
     pub(super) fn key_queues(&self) -> BTreeMap<&str, KeyQueues> {
         let entries = self.topics.iter().flatten().map(|listed| &listed.entry);
-        entries.filter_map(|entry| Some((entry.name(), key_queues::parse(entry.key_queues.as_ref()?)))).collect()
+        entries.filter_map(|entry| Some((entry.name(), key_queues::parse(entry.key_queues.as_ref()?)))).collect_map()
     }
 
     /// The topics and groups that a broker has, although their entries are for other brokers.
@@ -259,7 +260,7 @@ fn unusual_list(all: &[(&str, &Inventory)], topic: &str) -> Option<String> {
     let list = all.iter().find_map(|(_, has)| has.key_queues.get(topic))?;
     let queues =
         all.iter().filter_map(|(broker, has)| Some(((*broker).to_owned(), has.topics.get(topic)?.write_queue_nums)));
-    let queues: KeyQueues = queues.collect();
+    let queues: KeyQueues = queues.collect_map();
     (*list != queues && list.keys().all(|broker| queues.contains_key(broker))).then(|| key_queues::print(list))
 }
 

@@ -10,6 +10,7 @@ use crate::admin::rights::entries_in;
 use crate::admin::topics::Kinds;
 use crate::admin::Cluster;
 use crate::client::Error;
+use crate::maps::CollectMap;
 use crate::proto::body::access::UserLimits;
 use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{permission, BrokerData, SubscriptionGroupConfig, TopicConfig};
@@ -77,13 +78,13 @@ impl Inventory {
         let lists = topics
             .iter_mut()
             .filter_map(|(name, topic)| Some((name.clone(), topic.attributes.remove(key_queues::ATTRIBUTE)?)));
-        let key_queues = lists.map(|(name, list)| (name, key_queues::parse(&list))).collect();
+        let key_queues = lists.map(|(name, list)| (name, key_queues::parse(&list))).collect_map();
         let pauses = topics
             .iter_mut()
             .filter_map(|(name, topic)| {
                 Some((name.clone(), Pause::parse(&topic.attributes.remove(key_pause::ATTRIBUTE)?)?))
             })
-            .collect();
+            .collect_map();
         let mut table = of_broker(name, admin.read_with(broker, |address| admin.group_table(address)).await)?;
         let groups =
             table.subscription_group_table.into_iter().filter(|(name, _)| !is_system_group(name) && !is_proxys(name));
@@ -95,7 +96,7 @@ impl Inventory {
         });
         Ok(Inventory {
             topics,
-            groups: groups.collect(),
+            groups: groups.collect_map(),
             users: BTreeMap::new(),
             key_queues,
             pauses,

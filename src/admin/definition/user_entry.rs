@@ -10,6 +10,7 @@ use super::entries::{flattened, name, Entry};
 use super::inventory::User;
 use crate::access::{self, Actions, Policy, PolicyType};
 use crate::admin::limits;
+use crate::maps::CollectMap;
 use crate::proto::addresses::Addresses;
 use crate::proto::body::access::UserLimits;
 
@@ -199,6 +200,6 @@ impl Entry for UserEntry {
             rights.entry(resource.clone()).or_default().insert(parts.join(" "));
         }
         let rights = rights.into_iter().map(|(resource, all)| (resource, Vec::from_iter(all).join("; ")));
-        flattened(&UserEntry { rights: None, ..self.clone() }).into_iter().chain(rights).collect()
+        flattened(&UserEntry { rights: None, ..self.clone() }).into_iter().chain(rights).collect_map()
     }
 }

@@ -14,6 +14,7 @@ use crate::admin::{note, Cluster, Failure};
 use crate::broker::groups::start::{self, StartPolicy};
 use crate::broker::{attributes, lite};
 use crate::env::Millis;
+use crate::maps::CollectMap;
 use crate::proto::body::{BrokerData, GroupRetryPolicy, SubscriptionGroupConfig};
 use crate::proto::marks::{Edit, Row};
 use crate::proto::message::system::is_system_group;
@@ -263,7 +264,7 @@ pub(super) async fn holders(cluster: &Cluster, group: &str) -> Result<BTreeSet<S
 async fn configs(cluster: &Cluster, group: &str) -> Result<BTreeMap<String, SubscriptionGroupConfig>> {
     let brokers = cluster.brokers_with(&Row::Group(group.to_owned())).await?;
     let reports = cluster.ask_each(&brokers, |broker| cluster.admin.group_settings(broker, group)).await?;
-    Ok(reports.into_iter().filter_map(|(broker, report)| Some((broker, report.config?))).collect())
+    Ok(reports.into_iter().filter_map(|(broker, report)| Some((broker, report.config?))).collect_map())
 }
 
 /// Refuses what the options of `group create` cannot say.

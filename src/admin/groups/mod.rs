@@ -19,6 +19,7 @@ use clap::Args;
 use crate::admin::text::span;
 use crate::admin::{record, Cluster};
 use crate::broker::lite::LiteGroup;
+use crate::maps::CollectMap;
 use crate::proto::body::reports::{GroupReport, GroupSummary, QueueProgress};
 use crate::proto::body::{Connection, MessageModel, SubscriptionGroupConfig};
 use crate::proto::message::names::retry_topic;
@@ -224,18 +225,17 @@ pub async fn show(cluster: Cluster, args: ShowGroup) -> Result<GroupDetails> {
     let reports = reports(&cluster, &args.group, None).await?;
     let all = || reports.iter().map(|(_, report)| report);
     let connected: Vec<_> = all().filter_map(|report| report.members.as_ref()).collect();
-    let members: BTreeMap<_, _> =
-        connected.iter().flat_map(|it| &it.connection_set).map(|it| (&it.client_id, it)).collect();
+    let members = connected.iter().flat_map(|it| &it.connection_set).map(|it| (&it.client_id, it)).collect_map();
     let topics = || all().flat_map(|report| &report.topics).filter(|topic| !topic.is_new);
     let queues = || topics().flat_map(|topic| &topic.queues);
-    let differing: BTreeMap<_, _> = all().flat_map(|report| report.differing.clone()).collect();
+    let differing = all().flat_map(|report| report.differing.clone()).collect_map();
     let differing: Vec<_> =
         differing.into_iter().map(|(id, subscriptions)| MemberSubscriptions { id, subscriptions }).collect();
     if !differing.is_empty() {
         let warning = "the members of this group have inconsistent subscriptions; some messages may never be delivered";
         cluster.closing_note(format!("warning: {warning}"));
     }
-    let subscriptions: BTreeMap<_, _> = connected.iter().flat_map(|members| &members.subscription_table).collect();
+    let subscriptions = connected.iter().flat_map(|members| &members.subscription_table).collect_map();
     let subscriptions = subscriptions.into_iter().map(|(topic, it)| Subscription {
         topic: topic.clone(),
         tags: it.sub_string.clone(),

@@ -12,6 +12,7 @@ use crate::admin::definition::inventory::{is_applications, Inventory};
 use crate::admin::Cluster;
 use crate::client::{Error, IN_FLIGHT};
 use crate::env::Canary;
+use crate::maps::CollectMap;
 use crate::proto::body::permission::{READ, WRITE};
 use crate::proto::body::{SetMessageRequestModeRequestBody, TopicConfig};
 use crate::proto::message::names::validate_topic;
@@ -34,7 +35,7 @@ pub fn missing(old: &Inventory, new: &Inventory) -> Inventory {
         wanted.forbidden.extend(group.forbidden.iter().cloned());
         new.groups.get(name).is_none_or(|present| present.forbidden != wanted.forbidden).then(|| (name.clone(), wanted))
     });
-    Inventory { topics: topics.collect(), groups: groups.collect(), ..Inventory::default() }
+    Inventory { topics: topics.collect_map(), groups: groups.collect_map(), ..Inventory::default() }
 }
 
 /// By topic, the groups and queues of `new` that lack an offset although the group has one at the old broker.
@@ -67,7 +68,7 @@ pub async fn copy(cluster: &Cluster, old: &Side, new: &mut Side, wanted: Invento
     let new = &*new;
     let seed = async |(topic, lacking): (&str, Vec<(&str, i32)>)| {
         let queues = cluster.admin.topic_stats_on(&new.broker, topic).await?.offset_table;
-        let begins: BTreeMap<_, _> = queues.iter().map(|(queue, ends)| (queue.queue_id, ends.min_offset)).collect();
+        let begins = queues.iter().map(|(queue, ends)| (queue.queue_id, ends.min_offset)).collect_map();
         for (group, queue) in lacking {
             cluster
                 .admin

@@ -14,6 +14,7 @@ use crate::admin::Cluster;
 use crate::broker::admin::timers::TIMER_LAST_DUE;
 use crate::client::{MessageQueue, Scanner, IN_FLIGHT};
 use crate::env::Millis;
+use crate::maps::CollectMap;
 use crate::proto::body::permission::is_readable;
 use crate::proto::filter::ExpressionType;
 use crate::proto::message::names::group_of_retry_topic;
@@ -36,8 +37,10 @@ impl Queues {
     pub async fn of<'a>(cluster: &Cluster, side: &Side, topics: impl Iterator<Item = &'a String>) -> Result<Queues> {
         let ask = async |topic: &String| {
             let queues = cluster.admin.topic_stats_on(&side.broker, topic).await?.offset_table;
-            let mut stored: BTreeMap<_, _> =
-                queues.into_iter().map(|(queue, ends)| (queue.queue_id, ends.min_offset..ends.max_offset)).collect();
+            let mut stored = queues
+                .into_iter()
+                .map(|(queue, ends)| (queue.queue_id, ends.min_offset..ends.max_offset))
+                .collect_map();
             // Apache's older brokers leave out the queues that are only read.
             let readable =
                 side.has.topics.get(topic).filter(|it| is_readable(it.perm)).map_or(0, |it| it.read_queue_nums);
@@ -78,7 +81,7 @@ pub fn lags(queues: &Queues, offsets: &Offsets) -> BTreeMap<(String, String), i6
     read.chain(retries)
         .filter(|(.., lag)| *lag > 0)
         .map(|(group, topic, lag)| ((group.to_owned(), topic.to_owned()), lag))
-        .collect()
+        .collect_map()
 }
 
 /// Messages with a delay level, among which are the retries of consumers that pull.

@@ -21,6 +21,7 @@ use crate::admin::transactions::{self, State};
 use crate::admin::{dead_letters, record, Cluster};
 use crate::broker::admin::health::FENCED;
 use crate::env::{Canary, Millis};
+use crate::maps::CollectMap;
 use crate::proto::body::reports::GroupSummary;
 use crate::proto::message::system::is_system_group;
 
@@ -189,7 +190,7 @@ impl Round<'_> {
             .filter(|(_, list)| list.contains_key(side.name()))
             .collect();
         key_queues.extend(side.has.key_queues.clone().into_iter().filter(|(_, list)| list.contains_key(side.name())));
-        let key_queues = std::collections::BTreeMap::from_iter(key_queues);
+        let key_queues = key_queues.collect_map();
         sends.extend((!key_queues.is_empty()).then(|| {
             format!(
                 "it has key queues of {}, which `metaq topic update TOPIC --ordered pause` moves",

@@ -10,6 +10,7 @@ use crate::admin::text::duration_of;
 use crate::admin::Cluster;
 use crate::broker::lite::is_lite_parent;
 use crate::config::properties;
+use crate::maps::CollectMap;
 use crate::proto::body::lite::LiteReport;
 use crate::proto::body::TopicConfig;
 use crate::proto::body::{permission, BrokerData};
@@ -45,7 +46,7 @@ impl Side {
 
     async fn at(cluster: &Cluster, broker: &BrokerData, master: &str) -> Result<Side> {
         let text = of_broker(&broker.broker_name, cluster.admin.broker_settings(master).await)?;
-        let settings = properties::parse(&text).into_iter().collect();
+        let settings = properties::parse(&text).collect_map();
         Ok(Side { has: Inventory::default(), broker: broker.clone(), master: master.to_owned(), settings })
     }
 
@@ -97,7 +98,7 @@ impl Side {
             let (topic, group) = key.split_once('@').filter(|(_, group)| !group.contains('@'))?;
             Some(((topic.to_owned(), group.to_owned()), queues))
         });
-        Ok(keyed.collect())
+        Ok(keyed.collect_map())
     }
 }
 

@@ -18,6 +18,7 @@ use crate::admin::topics::order::store_lists;
 use crate::admin::topics::routes::unrouted;
 use crate::admin::{note, Cluster};
 use crate::env::Canary;
+use crate::maps::CollectMap;
 use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::TopicConfig;
 use crate::proto::key_pause::Pause;
@@ -200,7 +201,7 @@ impl Step<'_> {
         let lists = self.journal.lists.iter().filter(|(topic, _)| is_due(topic));
         store_lists(
             self.cluster,
-            lists.map(|(topic, before)| (topic.clone(), Some(moved_key_queues(self.journal, before)))).collect(),
+            lists.map(|(topic, before)| (topic.clone(), Some(moved_key_queues(self.journal, before)))).collect_map(),
         )
         .await
     }
@@ -238,7 +239,7 @@ impl Step<'_> {
         self.journal.since = found.since.as_deref().and_then(|since| since.parse().ok());
         if found.is_done && self.cluster.env.canary(Canary::ReplaceDropsKeyQueues) {
             let lists = self.journal.lists.iter().filter(|(_, list)| moved_key_queues(self.journal, list).len() == 1);
-            store_lists(self.cluster, lists.map(|(topic, _)| (topic.clone(), None)).collect()).await?;
+            store_lists(self.cluster, lists.map(|(topic, _)| (topic.clone(), None)).collect_map()).await?;
         }
         Ok((!found.is_done).then(|| found.awaited(self.patience)))
     }
@@ -250,7 +251,7 @@ impl Step<'_> {
         }
         store_lists(
             self.cluster,
-            self.journal.lists.iter().map(|(topic, it)| (topic.clone(), Some(it.clone()))).collect(),
+            self.journal.lists.iter().map(|(topic, it)| (topic.clone(), Some(it.clone()))).collect_map(),
         )
         .await?;
         if self.journal.paused.keys().any(|topic| self.new.has.pauses.contains_key(topic)) {

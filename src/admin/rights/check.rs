@@ -1,6 +1,5 @@
 //! `metaq acl check`: explains why a request would be allowed or denied, with the rules that a broker uses.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use anyhow::Result;
@@ -12,6 +11,7 @@ use crate::access::{Actions, Kind, Need, Policy, Resource};
 use crate::admin::users::merge_brokers;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::config::properties;
+use crate::maps::CollectMap;
 use crate::proto::body::access::UserInfo;
 use crate::proto::body::BrokerData;
 use crate::proto::message::names::is_dlq_topic;
@@ -75,7 +75,7 @@ async fn warn_if_not_enforced(cluster: &Cluster, broker: &BrokerData) {
     for address in broker.broker_addrs.values() {
         let Ok(text) = cluster.admin.broker_settings(address).await else { continue };
         let name = &broker.broker_name;
-        let settings = BTreeMap::from_iter(properties::parse(&text));
+        let settings = properties::parse(&text).collect_map();
         let value = |key: &str| settings.get(key).map_or("", String::as_str);
         if value("authorizationEnabled") == "false" && value("aclEnable") != "true" {
             note!(cluster, "warning: {name} at {address} does not enforce rights: authorizationEnabled is false");

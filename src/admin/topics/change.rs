@@ -29,6 +29,7 @@ use crate::admin::{note, record, Cluster, Failure, Plan};
 use crate::broker::attributes::SETTABLE_TOPIC_ATTRIBUTES;
 use crate::broker::lite::{is_lite_parent, EXPIRATION};
 use crate::broker::topics::QUEUES_MAX;
+use crate::maps::CollectMap;
 use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
 use crate::proto::body::{permission, BrokerData, QueueData, TopicConfig, TopicRouteData};
 use crate::proto::marks::{Edit, KeptFields, Row};
@@ -316,7 +317,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
             .into());
     }
     let concerns_keys = args.queues.is_some() || args.message_type.is_some() || args.keys.ordered.is_some();
-    let wanted = BTreeMap::from_iter(concerns_keys.then(|| (args.topic.clone(), wanted)));
+    let wanted = concerns_keys.then(|| (args.topic.clone(), wanted)).collect_map();
     let keys = KeyPlan::of(&cluster, wanted, &args.keys).await?;
     keys.keep_closed(configs.iter_mut().map(|(_, config)| config));
     let put = async |broker: &BrokerData, master: &str| {
@@ -359,7 +360,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
         note!(cluster, "warning: the lite groups of {} get no messages until its type is lite again", args.topic);
     }
     let hours = configs.first().and_then(|(_, config)| reserve_hours(config));
-    let hours_before = BTreeMap::from_iter(before.iter().map(|(broker, old)| (broker.as_str(), reserve_hours(old))));
+    let hours_before = before.iter().map(|(broker, old)| (broker.as_str(), reserve_hours(old))).collect_map();
     if args.expire_now || hours_before.values().any(|old| *old != hours) {
         on_reserve_time_set(&cluster, &args.topic, hours, &hours_before, args.expire_now).await?;
     }

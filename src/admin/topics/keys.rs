@@ -16,6 +16,7 @@ use crate::admin::text::seconds;
 use crate::admin::{note, Cluster, Failure, Needs};
 use crate::client::Error;
 use crate::env::Canary;
+use crate::maps::CollectMap;
 use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData};
 use crate::proto::key_queues::{self, KeyQueues};
@@ -272,7 +273,7 @@ impl KeyPlan {
         let adds_nothing = |it: &Move| it.to.iter().all(|(broker, queues)| it.from.get(broker) >= Some(queues));
         let removes = |it: &Move| it.from.iter().any(|(broker, queues)| it.to.get(broker) < Some(queues));
         let early = stored().filter(|it| adds_nothing(it) || removes(it)).map(list);
-        store_lists(cluster, early.chain(self.freed.iter().map(|topic| (topic.clone(), None))).collect()).await?;
+        store_lists(cluster, early.chain(self.freed.iter().map(|topic| (topic.clone(), None))).collect_map()).await?;
         let is_due = |it: &&Move| match &it.at_nameservers {
             // A narrowed route lacks the entries of other clusters.
             Some(list) => it.from != it.to || *list != it.to && !cluster.is_narrowed(),
@@ -288,7 +289,7 @@ impl KeyPlan {
             );
         }
         let done = change().await?;
-        store_lists(cluster, stored().map(list).collect()).await?;
+        store_lists(cluster, stored().map(list).collect_map()).await?;
         Ok(done)
     }
 }

@@ -14,6 +14,7 @@ use crate::admin::text::words;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::broker::topics::QUEUES_MAX;
 use crate::client::Error;
+use crate::maps::CollectMap;
 use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData};
 use crate::proto::error_texts;
 use crate::proto::key_queues::{self, KeyQueues, ATTRIBUTE};
@@ -67,7 +68,7 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
         return Ok(None);
     }
     if !args.fix.is_empty() {
-        let queues = args.fix.into_iter().collect();
+        let queues = args.fix.collect_map();
         warn_if_keys_move(&cluster, &args.topic, &route, &queues);
         warn_of_missing_queues(&cluster, &args.topic, &route, &queues);
         fix(&cluster, &args.topic, queues).await?;

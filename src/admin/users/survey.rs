@@ -10,6 +10,7 @@ use crate::admin::each_broker::only_master;
 use crate::admin::moving::named;
 use crate::admin::text::words;
 use crate::admin::{note, Cluster, Failure};
+use crate::maps::CollectMap;
 use crate::proto::body::access::{UserInfo, UserLimits};
 use crate::proto::body::usage::USAGE_ROWS_MAX;
 use crate::proto::marks::Row;
@@ -41,7 +42,7 @@ impl Survey {
         let asked = roster.iter().filter(|(_, listed)| !listed.lacks(&row)).map(|(broker, listed)| async move {
             Some((broker.clone(), step_for(cluster, listed.routed_master()?, code, info).await?))
         });
-        let mut survey = Survey(join_all(asked).await.into_iter().flatten().collect());
+        let mut survey = Survey(join_all(asked).await.into_iter().flatten().collect_map());
 
         // A change is half made only in a cluster where some master lacks it.
         let lacking: BTreeSet<&String> = survey.with(Step::Send).map(|broker| &roster[broker].cluster).collect();

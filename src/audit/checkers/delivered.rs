@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::Violation;
 use crate::audit::history::Event;
+use crate::maps::CollectMap;
 
 const NAME: &str = "consumers get everything";
 
@@ -12,7 +13,7 @@ const NAME: &str = "consumers get everything";
 /// queue at the end of the run. Duplicates are allowed, because consumers commit offsets only periodically.
 pub fn all_delivered(history: &[Event], groups: &[&str]) -> Result<(), Violation> {
     let mut got: BTreeMap<Arc<str>, BTreeSet<u64>> =
-        groups.iter().map(|group| (Arc::from(*group), BTreeSet::new())).collect();
+        groups.iter().map(|group| (Arc::from(*group), BTreeSet::new())).collect_map();
     for event in history {
         if let Event::Consumed(group, message, _) = event {
             got.entry(group.clone()).or_default().insert(*message);

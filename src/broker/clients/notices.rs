@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::broker::ConnectionId;
+use crate::maps::CollectMap;
 
 /// The interval in ms at which collected group changes are sent, with `realTimeNotifyConsumerChange=false`.
 pub const TELL_EVERY_MS: u64 = 15_000;
@@ -46,7 +47,7 @@ impl Notices {
 
     /// Every second: the groups whose notices were deferred, each with its members as of its last change.
     pub fn on_second(&mut self) -> BTreeMap<Arc<str>, Vec<ConnectionId>> {
-        self.sent = self.deferred.iter().map(|(group, members)| (Arc::clone(group), members.len())).collect();
+        self.sent = self.deferred.iter().map(|(group, members)| (Arc::clone(group), members.len())).collect_map();
         std::mem::take(&mut self.deferred)
     }
 

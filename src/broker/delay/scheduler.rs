@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::broker::{Effect, Report};
 use crate::env::{invariant, Millis};
+use crate::maps::CollectMap;
 use crate::proto::body::DataVersion;
 use crate::proto::message::delay_levels::LEVELS_MAX;
 use crate::proto::message::DelayLevels;
@@ -133,7 +134,7 @@ impl DelayScheduler {
                 .iter()
                 .filter(|(level, _)| !(1..=level_max).contains(*level))
                 .map(|(l, o)| (*l, *o))
-                .collect(),
+                .collect_map(),
             version,
             version_step: version_step.max(1),
             updates: 0,

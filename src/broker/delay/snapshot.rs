@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::env::Millis;
+use crate::maps::CollectMap;
 use crate::proto::body::{DataVersion, DelayOffsetSerializeWrapper as Wrapper};
 use crate::proto::QueueOffset;
 
@@ -11,7 +12,7 @@ use super::DelayScheduler;
 /// Converts the contents of `delayOffset.json` for [`DelayScheduler::new`]. Negative offsets become 0.
 pub fn saved_progress(wrapper: Wrapper) -> (DataVersion, BTreeMap<i32, QueueOffset>) {
     let progress = wrapper.offset_table.into_iter().map(|(level, offset)| (level, QueueOffset(offset.max(0) as u64)));
-    (wrapper.data_version.unwrap_or_default(), progress.collect())
+    (wrapper.data_version.unwrap_or_default(), progress.collect_map())
 }
 
 impl DelayScheduler {
@@ -24,7 +25,7 @@ impl DelayScheduler {
         let used = self.levels.iter().zip(1..).filter(|(level, _)| level.ever_used);
         let progress = used.map(|(level, number)| (number, level.progress));
         let kept = self.unknown.iter().map(|(number, offset)| (*number, *offset));
-        let offset_table = kept.chain(progress).map(|(number, offset)| (number, offset.0 as i64)).collect();
+        let offset_table = kept.chain(progress).map(|(number, offset)| (number, offset.0 as i64)).collect_map();
         Wrapper { data_version: Some(self.version), offset_table }
     }
 

@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use crate::broker::topics::TopicTable;
 use crate::env::Millis;
+use crate::maps::CollectMap;
 use crate::proto::body::{TopicConfig, TopicRouteData};
 use crate::proto::key_queues::{self, KeyQueues};
 use crate::proto::message::names::is_retry_topic;
@@ -104,7 +105,7 @@ impl KeyLists {
         let Some(changed) = self.seen_changes.replace(table.changes()).and_then(|seen| table.changes_since(seen))
         else {
             let unlisted = table.iter().filter(|topic| lacks_list(topic.config()));
-            self.unlisted = unlisted.map(|topic| (Arc::clone(topic.name()), new)).collect();
+            self.unlisted = unlisted.map(|topic| (Arc::clone(topic.name()), new)).collect_map();
             return;
         };
         for (name, _) in changed {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use super::{OffsetTable, Who};
 use crate::broker::{Effect, QueueKey};
 use crate::env::{Canary, Millis};
+use crate::maps::CollectMap;
 
 /// Messages that a group skipped at its start are reported for a day.
 const PASSED_KEPT_MS: u64 = 86_400_000;
@@ -135,6 +136,6 @@ impl OffsetTable {
     pub(crate) fn passed_over(&self, group: &str, now: Millis) -> BTreeMap<String, i64> {
         let of_group = self.passed.range((Arc::from(group), Arc::from(""))..).take_while(|((of, _), _)| **of == *group);
         let recent = of_group.filter(|(_, (_, last))| now.since(*last) < PASSED_KEPT_MS);
-        recent.map(|((_, topic), (messages, _))| (topic.to_string(), *messages)).collect()
+        recent.map(|((_, topic), (messages, _))| (topic.to_string(), *messages)).collect_map()
     }
 }

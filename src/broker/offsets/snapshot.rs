@@ -5,6 +5,7 @@ use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
 
 use crate::env::Millis;
+use crate::maps::CollectMap;
 use crate::proto::body::ConsumerOffsetSerializeWrapper as Wrapper;
 
 use super::{OffsetTable, Position};
@@ -154,9 +155,9 @@ impl OffsetTable {
         for (group, topic, queues) in entries {
             let queues = queues.iter().filter(|(_, position)| is_selected(position));
             let committed = queues.clone().filter_map(|(id, position)| Some((*id, position.committed()?)));
-            let committed: BTreeMap<i32, i64> = committed.collect();
+            let committed: BTreeMap<i32, i64> = committed.collect_map();
             let resets = queues.filter_map(|(id, position)| Some((*id, position.pending_reset()?)));
-            let resets: BTreeMap<i32, i64> = resets.collect();
+            let resets: BTreeMap<i32, i64> = resets.collect_map();
             if committed.is_empty() && resets.is_empty() {
                 continue;
             }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::HOUR_MS;
 use crate::env::Millis;
+use crate::maps::CollectMap;
 use crate::proto::message::names::{dlq_topic, group_of_marks_topic};
 use crate::proto::tier::{Retention, Shortening, TierRetentionPolicy};
 
@@ -61,7 +62,7 @@ impl DesiredPolicy {
         let longest = self.topics.values().copied().fold(self.default_ms, i64::max);
         let age_hours = self.oldest.map_or(0, |oldest| now.since(oldest) as i64 / HOUR_MS);
         let had_ms = if age_hours > longest / HOUR_MS { (age_hours + 1) * HOUR_MS } else { self.default_ms };
-        let topics = self.topics.iter().map(|(topic, ms)| (Arc::clone(topic), Retention::of(*ms))).collect();
+        let topics = self.topics.iter().map(|(topic, ms)| (Arc::clone(topic), Retention::of(*ms))).collect_map();
         TierRetentionPolicy {
             owner: self.owner,
             default: Retention::of(had_ms).towards(self.default_ms, false, now),
@@ -89,7 +90,7 @@ impl DesiredPolicy {
         TierRetentionPolicy {
             owner: self.owner,
             default,
-            topics: self.topics.keys().chain(old.topics.keys()).filter_map(revise).collect(),
+            topics: self.topics.keys().chain(old.topics.keys()).filter_map(revise).collect_map(),
         }
     }
 }

@@ -7,6 +7,7 @@ use serde_json::{json, Value};
 
 use super::histogram::Histogram;
 use crate::cli::support::output::{say, tell};
+use crate::maps::CollectMap;
 
 /// Counts of one load over one span of time.
 #[derive(Clone, Default)]
@@ -100,7 +101,7 @@ impl Measured {
 
     /// For programs.
     pub fn to_json(&self) -> Value {
-        let errors: BTreeMap<_, _> = self.errors.iter().map(|(code, (count, _))| (code.to_string(), *count)).collect();
+        let errors = self.errors.iter().map(|(code, (count, _))| (code.to_string(), *count)).collect_map();
         json!({
             "messages": self.messages,
             "seconds": self.elapsed.as_secs_f64(),

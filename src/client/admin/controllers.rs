@@ -10,6 +10,7 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::timing::within;
+use crate::maps::CollectMap;
 use crate::proto::body::route::ASKED_OUTSIDE;
 use crate::proto::body::BrokerData;
 use crate::proto::controller::{ControllerChange, ControllerReport, Group, GroupReport, Order, Overview};
@@ -135,7 +136,7 @@ fn as_registered(name: &str, report: &GroupReport) -> BrokerData {
     BrokerData {
         broker_name: name.to_owned(),
         cluster: report.group.as_ref().map(|group| group.cluster.clone()).unwrap_or_default(),
-        broker_addrs: (0..).zip(members.chain(&report.applicants).cloned()).collect(),
+        broker_addrs: (0..).zip(members.chain(&report.applicants).cloned()).collect_map(),
         ..BrokerData::default()
     }
 }

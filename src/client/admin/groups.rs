@@ -9,6 +9,7 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::error::ANY_BROKER;
 use crate::client::nameservers::read_body;
+use crate::maps::CollectMap;
 use crate::proto::body::{
     from_slice, to_vec, BrokerData, ConsumerConnection, GroupList, ProducerConnection, SubscriptionGroupConfig,
     SubscriptionGroupWrapper, TopicList,
@@ -209,7 +210,7 @@ impl Admin {
             let info: RunningInfo = from_slice(&info).ok()?;
             Some((member.client_id.clone(), info.subscription_set))
         });
-        Ok(join_all(asked).await.into_iter().flatten().collect())
+        Ok(join_all(asked).await.into_iter().flatten().collect_map())
     }
 }
 

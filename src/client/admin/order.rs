@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Admin;
 use crate::client::error::Error;
+use crate::maps::CollectMap;
 use crate::proto::key_queues::{parse, print, KeyQueues, ATTRIBUTE};
 use crate::proto::remoting::requests::{DeleteKvConfig, GetKvConfig, PutKvConfig};
 use crate::proto::remoting::{request, response, Command};
@@ -122,7 +123,7 @@ impl Admin {
 
     /// The key queues of all topics, also at brokers outside the client's scope.
     pub(crate) async fn key_queues_by_topic(&self) -> Result<BTreeMap<String, BTreeMap<String, i32>>, Error> {
-        Ok(self.kv_pairs(NAMESPACE).await?.into_iter().map(|(topic, queues)| (topic, parse(&queues))).collect())
+        Ok(self.kv_pairs(NAMESPACE).await?.into_iter().map(|(topic, queues)| (topic, parse(&queues))).collect_map())
     }
 }
 

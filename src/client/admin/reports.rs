@@ -8,6 +8,7 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 use super::{Admin, RunningInfo};
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::maps::CollectMap;
 use crate::proto::body::reports::{
     GroupReport, GroupSummary, MinuteSample, MinuteSamples, QueueProgress, Rows, TopicFigures, TopicProgress,
     TopicReport,
@@ -177,11 +178,11 @@ impl Admin {
             // The response does not say where queues begin.
             let waits = queues.iter().any(|queue| queue.lag() > 0);
             let ends = if waits { unless_refused(self.topic_stats_on(broker, &topic).await)? } else { None };
-            let begins: BTreeMap<_, _> = ends
+            let begins = ends
                 .into_iter()
                 .flat_map(|it| it.offset_table)
                 .map(|(at, ends)| (at.queue_id, ends.min_offset))
-                .collect();
+                .collect_map();
             for queue in &mut queues {
                 queue.begin = begins.get(&queue.queue).copied().unwrap_or(0);
                 queue.oldest = queue.resumes_at();

@@ -7,6 +7,7 @@ use futures::future::join_all;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::maps::CollectMap;
 use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
     permission, BrokerData, TopicConfig, TopicConfigSerializeWrapper, TopicList, TopicStatsTable,
@@ -82,7 +83,7 @@ impl Admin {
             let topics = self.topics_on(&broker).await;
             (broker.broker_name, topics)
         });
-        Ok(join_all(asked).await.into_iter().collect())
+        Ok(join_all(asked).await.collect_map())
     }
 
     pub(crate) async fn topics_on(&self, broker: &BrokerData) -> Result<BTreeMap<String, TopicConfig>, Error> {

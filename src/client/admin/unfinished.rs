@@ -7,6 +7,7 @@ use futures::future::join_all;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::maps::CollectMap;
 use crate::proto::body::KvTable;
 use crate::proto::remoting::requests::{DeleteKvConfig, GetKvListByNamespace, PutKvConfig};
 use crate::proto::remoting::{request, response, Command};
@@ -65,6 +66,6 @@ impl Admin {
             *holders.entry(note).or_default() += 1;
         }
         holders.retain(|_, holders| *holders * 2 > responding);
-        holders.into_keys().collect()
+        holders.into_keys().collect_map()
     }
 }

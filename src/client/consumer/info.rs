@@ -14,6 +14,7 @@ use crate::client::members::GroupMember;
 use crate::client::message::Received;
 use crate::client::MessageQueue;
 use crate::env::BoxFuture;
+use crate::maps::CollectMap;
 use crate::proto::body::client::ConsumeResult;
 use crate::proto::body::{to_vec, ConsumeMessageDirectlyResult, ConsumeType, ConsumerData, MessageModel};
 use crate::proto::filter::SubscriptionData;
@@ -64,7 +65,7 @@ impl GroupMember for Member {
 
     fn reset(&self, topic: &str, offsets: BTreeMap<MessageQueue, i64>) {
         if let Some(core) = self.0.upgrade() {
-            let offsets = offsets.into_iter().filter(|(queue, _)| queue.topic == topic).collect();
+            let offsets = offsets.into_iter().filter(|(queue, _)| queue.topic == topic).collect_map();
             core.tell(RebalanceMessage::Reset { offsets });
         }
     }
@@ -73,7 +74,7 @@ impl GroupMember for Member {
         let Some(core) = self.0.upgrade() else { return BTreeMap::new() };
         let owned = core.owned();
         let of_topic = owned.values().filter(|owned| owned.queue.topic == topic);
-        of_topic.map(|owned| (owned.queue.clone(), owned.process().progress())).collect()
+        of_topic.map(|owned| (owned.queue.clone(), owned.process().progress())).collect_map()
     }
 
     fn running_info(&self) -> Vec<u8> {
@@ -214,7 +215,7 @@ impl Core {
         let orderly = matches!(self.handler, Handler::Orderly(_));
         let kind = if self.handler.asks() { "CONSUME_ACTIVELY" } else { "CONSUME_PASSIVELY" };
         RunningInfo {
-            mq_table: self.owned().values().map(queue).collect(),
+            mq_table: self.owned().values().map(queue).collect_map(),
             properties: BTreeMap::from([
                 ("PROP_CLIENT_VERSION", version::name(version::CURRENT)),
                 ("PROP_CONSUMEORDERLY", orderly.to_string()),
@@ -223,7 +224,7 @@ impl Core {
                 ("PROP_NAMESERVER_ADDR", self.client.nameservers.addresses().join(";")),
                 ("PROP_THREADPOOL_CORE_SIZE", self.settings.concurrency.to_string()),
             ]),
-            status_table: counted.into_iter().map(topic).collect(),
+            status_table: counted.into_iter().map(topic).collect_map(),
             subscription_set: self.subscriptions().values().cloned().collect(),
         }
     }

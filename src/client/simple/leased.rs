@@ -12,6 +12,7 @@ use super::sources::Source;
 use super::{Core, STORE_LIMIT};
 use crate::client::unpacking::unpack_list;
 use crate::client::{Error, Received};
+use crate::maps::CollectMap;
 use crate::proto::body::acks::{BatchAck, BatchAckBody};
 use crate::proto::body::to_vec;
 use crate::proto::message::properties::POP_CHECK_POINT;
@@ -62,7 +63,7 @@ impl Leased {
         let ext = answer.ext_fields().map_err(|error| malformed(broker, error))?;
         let fields = PopResponse::decode(&ext).map_err(|error| malformed(broker, error))?;
         let starts: BTreeMap<_, _> =
-            fields.start_offset_info.iter().flat_map(|all| all.split(';')).filter_map(start).collect();
+            fields.start_offset_info.iter().flat_map(|all| all.split(';')).filter_map(start).collect_map();
         let mut messages = Received::all_in(broker, &answer.body)?;
         let topic = Arc::<str>::from(topic.as_str());
         unpack_list(&mut messages);

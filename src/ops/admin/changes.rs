@@ -1,6 +1,6 @@
 //! Changes of topics, groups and settings. Each is saved when its operation returns.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,6 +20,7 @@ use crate::broker::{BrokerError, Effect};
 use crate::config::broker::Update;
 use crate::config::{promises, retirement};
 use crate::env::{pause_point, spawn, Canary, Env};
+use crate::maps::CollectMap;
 use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::names;
@@ -71,7 +72,7 @@ pub(crate) async fn save_topics(
     let poppers = |new: &TopicConfig| {
         Some((new.topic_name.clone(), tables.ledgers.read(|book| book.groups_of(&new.topic_name))?))
     };
-    let poppers: BTreeMap<_, _> = configs.iter().filter(grows).filter_map(poppers).collect();
+    let poppers = configs.iter().filter(grows).filter_map(poppers).collect_map();
     {
         let mut topics = tables.topics();
         let own_name = &node.settings().config.broker_name;

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::broker::clients::{Clients, Connection as Known};
 use crate::broker::BrokerError;
 use crate::env::Millis;
+use crate::maps::CollectMap;
 use crate::proto::body::client::QuerySubscriptionResponseBody;
 use crate::proto::body::{Connection, ConsumerConnection, ProducerConnection, ProducerInfo, ProducerTableInfo};
 
@@ -22,7 +23,7 @@ pub(crate) fn consumer_connections(group: &str, clients: &Clients) -> Result<Con
         consume_from_where: info.consume_from_where,
         consume_type: info.consume_type,
         message_model: info.message_model,
-        subscription_table: info.subscriptions.iter().map(|data| (data.topic.clone(), (*data).clone())).collect(),
+        subscription_table: info.subscriptions.iter().map(|data| (data.topic.clone(), (*data).clone())).collect_map(),
     })
 }
 

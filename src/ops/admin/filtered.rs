@@ -1,11 +1,11 @@
 //! Applies a consumer group's filter to its lag, and detects a filter that matches nothing.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
 use crate::access::shown;
 use crate::broker::clients::Clients;
+use crate::maps::CollectMap;
 use crate::proto::body::reports::{QueueProgress, Unmatched};
 use crate::proto::filter::{Filter, SubscriptionData};
 use crate::proto::message::{parse, properties, BodyCrc, Parsed};
@@ -93,7 +93,7 @@ impl Selection {
         if tried.iter().any(|entry| self.accepts(store, entry)) {
             return None;
         }
-        let by_tag = BTreeMap::from_iter(tried.iter().map(|entry| (entry.tags_code, entry)));
+        let by_tag = tried.iter().map(|entry| (entry.tags_code, entry)).collect_map();
         let tag = |entry: &&QueueEntry| {
             Some(shown(properties::find(&properties_of(store, entry)?, properties::TAGS)?).to_string())
         };

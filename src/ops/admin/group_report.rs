@@ -16,6 +16,7 @@ use crate::broker::pop::Holder;
 use crate::broker::tier::HOUR_MS;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
+use crate::maps::CollectMap;
 use crate::proto::body::reports::{
     Barrier, Finishing, GroupReport, GroupSummary, MixedReaders, QueueProgress, TopicProgress, LATELY_MS,
 };
@@ -174,7 +175,7 @@ impl GroupReporter<'_> {
         let Some(info) = clients.consumers.info(group) else { return };
         if !info.conflicts.is_empty() {
             let all = info.members.iter().map(|member| (member.client.to_string(), member.subscribes_to()));
-            report.differing = all.filter(|(_, subscriptions)| !subscriptions.is_empty()).collect();
+            report.differing = all.filter(|(_, subscriptions)| !subscriptions.is_empty()).collect_map();
         }
         let now = self.node.now();
         report.members_ms = info.members.iter().map(|member| now.since(member.joined) as i64).max();
@@ -192,7 +193,7 @@ impl GroupReporter<'_> {
             let caller = self.peers.caller(connection);
             (Holder::of(&client, caller.as_ref().and_then(|caller| caller.name())), client)
         };
-        members.into_iter().map(named).collect()
+        members.into_iter().map(named).collect_map()
     }
 
     fn topic(&self, group: &str, progress: &Progress, members: &Members) -> Result<TopicProgress, BrokerError> {

@@ -13,6 +13,7 @@ use crate::access::{Caller, User};
 use crate::actors::state::{Log, Node, Tables};
 use crate::config::properties;
 use crate::env::{Canary, Secret};
+use crate::maps::CollectMap;
 use crate::proto::body::changes::{self, RecordedChange, Values};
 
 /// How long a response waits for its change history entry to be stored. The change is already made, and the caller must
@@ -171,12 +172,12 @@ impl Subject {
             Subject::Group(name) => tables.group_directory.get(name).map(|group| {
                 let forbidden =
                     group.forbidden().iter().map(|(topic, bits)| (format!("forbidden.{topic}"), bits.to_string()));
-                fields(group.config()).into_iter().chain(forbidden).collect()
+                fields(group.config()).into_iter().chain(forbidden).collect_map()
             }),
             Subject::Mode { group, topic } => tables.modes().get(topic, group).map(|mode| {
                 let mode =
                     [("mode", format!("{:?}", mode.request)), ("popShareQueueNum", mode.shared_with.to_string())];
-                mode.into_iter().map(|(key, value)| (format!("{key}.{topic}"), value)).collect()
+                mode.into_iter().map(|(key, value)| (format!("{key}.{topic}"), value)).collect_map()
             }),
             Subject::Offsets { group, topic } => {
                 let offsets = tables.offsets();
@@ -184,14 +185,14 @@ impl Subject {
                     offsets
                         .offsets(group, topic)
                         .map(|(queue, offset)| (queue.to_string(), offset.to_string()))
-                        .collect(),
+                        .collect_map(),
                 )
             }
             Subject::User(name) => {
                 return node.access.table().users.get(name).map(|it| of_user(it)).unwrap_or_default()
             }
             // `to_properties` hides the values of secret settings.
-            Subject::Settings => Some(properties::parse(&node.settings().stored.to_properties()).into_iter().collect()),
+            Subject::Settings => Some(properties::parse(&node.settings().stored.to_properties()).collect_map()),
         };
         State { values: values.unwrap_or_default(), secrets: Vec::new() }
     }

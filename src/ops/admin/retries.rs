@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use crate::actors::broker::delayed;
 use crate::actors::state::{lock, Log, Node, Tables};
 use crate::broker::delay::WaitingRetries;
+use crate::maps::CollectMap;
 use crate::proto::message::{names, parse, properties, system, BodyCrc, DelayLevels, Parsed};
 use crate::proto::QueueOffset;
 use crate::store::{Store, StoreError};
@@ -42,7 +43,7 @@ impl RetryCounter {
                 }
             }
             let selected = retries.counts().iter().filter(|(group, _)| only.is_none_or(|only| only == &***group));
-            selected.map(|(group, count)| (Arc::clone(group), *count)).collect::<BTreeMap<_, _>>()
+            selected.map(|(group, count)| (Arc::clone(group), *count)).collect_map()
         };
         if tables.ledgers.has_any() {
             tables.ledgers.read(|book| {

@@ -28,6 +28,7 @@ use crate::broker::delay::{
 use crate::broker::Effect;
 use crate::config::broker::BrokerConfig;
 use crate::env::{Canary, Millis};
+use crate::maps::CollectMap;
 use crate::proto::body::DelayOffsetSerializeWrapper;
 use crate::proto::message::{system, DelayLevels, RecordView};
 use crate::proto::PhysicalOffset;
@@ -117,7 +118,7 @@ pub fn restored(
     let mut saved = saved;
     if store.env.canary(Canary::DelayForgotten) {
         let max = |level: i32| range(level).map_or(0, |queue: QueueRange| queue.max.0 as i64);
-        saved.offset_table = (1..=config.delay_levels().max()).map(|level| (level, max(level))).collect();
+        saved.offset_table = (1..=config.delay_levels().max()).map(|level| (level, max(level))).collect_map();
     }
     DelayScheduler::new(&config.delay_levels(), step, saved_progress(saved), range, effects)
 }

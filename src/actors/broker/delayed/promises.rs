@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 
 use crate::actors::state::{lite, Log, Node, Tables};
 use crate::broker::role::Role;
+use crate::maps::CollectMap;
 use crate::proto::message::system::{TRANS_CONSUMER_GROUP, TRANS_HALF_TOPIC};
 use crate::proto::message::DelayLevels;
 use crate::proto::QueueOffset;
@@ -34,7 +35,7 @@ impl Promises for BrokerPromises {
             return None;
         }
         let delays = self.tables.delays();
-        Some(delays.progress().map(|(level, offset)| (DelayLevels::queue_id(level) as u32, offset)).collect())
+        Some(delays.progress().map(|(level, offset)| (DelayLevels::queue_id(level) as u32, offset)).collect_map())
     }
 
     fn half_progress(&self) -> Option<QueueOffset> {

@@ -12,6 +12,7 @@ use super::TierParts;
 use crate::actors::state::tier::{Concern, Tier};
 use crate::broker::tier::{Expiry, RangeContent, Work, HOUR_MS, RANGES_MAX};
 use crate::env::{invariant, offload, Millis, Retry};
+use crate::maps::CollectMap;
 use crate::proto::tier::{Added, Catalog, Change, KeptBackup, LogRange, Name};
 use crate::store::tier::{tail, Backup, Head, Objects, Packer, QueueIndex, TierError};
 
@@ -187,7 +188,7 @@ impl Job {
             let run = *run;
             let decode = move |bytes: Bytes| {
                 let entry = |it: QueueIndex| (it.queue, (it.next, it.blocks.iter().map(|block| block.pack).collect()));
-                Ok(Head::decode_all(&bytes, from, run)?.1.into_iter().map(entry).collect::<RangeContent>())
+                Ok(Head::decode_all(&bytes, from, run)?.1.into_iter().map(entry).collect_map())
             };
             match self.objects.read(index.name, 0..index.len, decode).await {
                 Err(error) if error.is_missing_or_corrupt() && is_overdue => expiry.on_index(&range, None),

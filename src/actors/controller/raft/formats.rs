@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Proposal;
 use crate::controller::{Change, Groups, Step};
+use crate::maps::CollectMap;
 
 type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
 pub(super) type RaftVote = openraft::Vote<LeaderId>;
@@ -72,7 +73,7 @@ pub(super) struct Roster {
 
 impl From<&Membership<u64, String>> for Roster {
     fn from(membership: &Membership<u64, String>) -> Roster {
-        let addresses = membership.nodes().map(|(id, address)| (*id, address.clone())).collect();
+        let addresses = membership.nodes().map(|(id, address)| (*id, address.clone())).collect_map();
         Roster { voters: membership.get_joint_config().clone(), addresses }
     }
 }

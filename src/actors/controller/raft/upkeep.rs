@@ -11,6 +11,7 @@ use super::survey::{is_unverified, judge, list, Finding, Responses};
 use super::voter::Voter;
 use super::Id;
 use crate::env::Canary;
+use crate::maps::CollectMap;
 
 const PAUSE: Duration = Duration::from_millis(100);
 /// How often a controller queries its peers while it has no cluster. The next two apply during a problem, and
@@ -83,7 +84,7 @@ impl Voter {
         let addresses: BTreeSet<String> = self.site.peers.iter().cloned().chain(self.roster().listed()).collect();
         self.site.links.keep(|address| addresses.contains(address));
         let hellos = join_all(addresses.iter().map(|address| self.site.links.hello(address))).await;
-        let responses: Responses = addresses.into_iter().zip(hellos).collect();
+        let responses: Responses = addresses.into_iter().zip(hellos).collect_map();
         let refusal = if self.leads() {
             self.look_after(&responses, absent).await
         } else {

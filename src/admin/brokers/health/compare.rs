@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::phrases::listed;
 use crate::admin::text::{sentence, Value};
 use crate::config::broker::budgets;
+use crate::maps::CollectMap;
 use crate::proto::body::access::{AclInfo, UserInfo};
 use crate::proto::body::permission::WRITE;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
@@ -83,7 +84,7 @@ impl Table {
             }
         }
         let entries = facts.into_iter().map(|(name, facts)| (name.to_owned(), format!("{facts:?}")));
-        Table { entries: entries.collect(), ..Table::default() }
+        Table { entries: entries.collect_map(), ..Table::default() }
     }
 
     /// `creates` is the broker's `autoCreateSubscriptionGroup`.
@@ -95,7 +96,7 @@ impl Table {
         let text = |config| format!("{:?}", SubscriptionGroupConfig { group_name: String::new(), ..config });
         let entries = groups.into_iter().filter(|(name, _)| !is_system_group(name));
         Table {
-            entries: entries.map(|(name, config)| (name, text(config))).collect(),
+            entries: entries.map(|(name, config)| (name, text(config))).collect_map(),
             automatic: creates.then(|| text(SubscriptionGroupConfig::default())),
             read_to,
             ..Table::default()

@@ -18,6 +18,7 @@ use crate::admin::Cluster;
 use crate::broker::admin::digests;
 use crate::broker::admin::health::FENCED;
 use crate::config::{promises, properties};
+use crate::maps::CollectMap;
 use crate::proto::body::permission::is_writable;
 use crate::proto::body::BrokerData;
 
@@ -190,7 +191,7 @@ async fn of_masters(cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>])
 impl<'a> Known<'a> {
     async fn ask(cluster: &Cluster, broker: &'a Broker) -> Option<Known<'a>> {
         let text = cluster.admin.broker_settings(&broker.address).await.ok()?;
-        Some(Known { broker, settings: properties::parse(&text).into_iter().collect() })
+        Some(Known { broker, settings: properties::parse(&text).collect_map() })
     }
 
     fn is_on(&self, key: &str) -> bool {

@@ -11,6 +11,7 @@ use crate::admin::brokers::Broker;
 use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
 use crate::broker::admin::health::FENCED;
+use crate::maps::CollectMap;
 use crate::proto::body::{BrokerData, MessageRequestMode, SetMessageRequestModeRequestBody};
 
 /// Modes whose topic is looked up in the routes.
@@ -77,6 +78,6 @@ impl<'a> Modes<'a> {
         let master = BrokerData { broker_addrs: [(0, broker.address.clone())].into(), ..BrokerData::default() };
         let modes = cluster.admin.all_consume_modes(&master).await.ok()?;
         let set = modes.into_iter().map(|mode| ((mode.topic.clone(), mode.consumer_group.clone()), mode));
-        Some(Modes { broker, set: set.collect() })
+        Some(Modes { broker, set: set.collect_map() })
     }
 }

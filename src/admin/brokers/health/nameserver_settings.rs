@@ -8,6 +8,7 @@ use super::{drift, HealthCheck};
 use crate::admin::text::sentence;
 use crate::admin::Cluster;
 use crate::config::properties;
+use crate::maps::CollectMap;
 
 /// Warns of each NameServer that differs from the first.
 pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
@@ -32,7 +33,7 @@ pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
 /// `None` also for Apache's NameServer, which has other keys and defaults.
 async fn settings_at(cluster: &Cluster, address: &str) -> Option<Settings> {
     let text = cluster.admin.nameserver_settings(address).await.ok()?;
-    let settings: Settings = properties::parse(&text).into_iter().collect();
+    let settings: Settings = properties::parse(&text).collect_map();
     settings.contains_key("maxRouteEntries").then_some(settings)
 }
 

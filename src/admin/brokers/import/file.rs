@@ -11,6 +11,7 @@ use serde_json::{json, Value};
 use super::entry::Entry;
 use crate::admin::definition::inventory::{is_applications, is_proxys};
 use crate::admin::{Cluster, Failure};
+use crate::maps::CollectMap;
 use crate::proto::body::permission::INHERIT;
 use crate::proto::body::{from_slice, to_vec, SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::system::{is_system_group, is_system_topic};
@@ -45,7 +46,7 @@ fn parse<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
         compare(noun, written, &json!(entry)).with_context(|| format!("{noun} `{}`", entry.name()))?;
         let signed =
             |(key, value): (String, _)| (if key.starts_with(['+', '-']) { key } else { format!("+{key}") }, value);
-        *entry.attributes() = std::mem::take(entry.attributes()).into_iter().map(signed).collect();
+        *entry.attributes() = std::mem::take(entry.attributes()).into_iter().map(signed).collect_map();
     }
     Ok(entries)
 }

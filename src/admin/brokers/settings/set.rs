@@ -14,6 +14,7 @@ use crate::config::broker::BrokerSettings;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
 use crate::config::{promises, properties};
+use crate::maps::CollectMap;
 use crate::proto::error_texts;
 use crate::proto::remoting::{request, Reason};
 
@@ -87,7 +88,7 @@ async fn servers(cluster: &Cluster, args: &SetArgs) -> Result<Vec<Server>> {
             _ => Chosen::Itself,
         };
         let text = reach::ask(cluster, &mut target, chosen, async |at: &Target| at.settings(cluster).await).await?;
-        Ok(text.map(|text| Server { target, chosen, before: properties::parse(&text).into_iter().collect() }))
+        Ok(text.map(|text| Server { target, chosen, before: properties::parse(&text).collect_map() }))
     };
     join_all(targets.into_iter().map(&read)).await.into_iter().filter_map(Result::transpose).collect()
 }

@@ -1,11 +1,12 @@
 //! Finds what blocks a consumer group entirely: missing rights, settings, no members, or mismatched subscriptions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::case::{expiry, lag_of, queues_in, waiting_in, Case, Queue, NAMED_MAX, UNKNOWN};
 use super::Finding;
 use crate::admin::text::Value::{Command, Messages, Millis};
 use crate::admin::text::{sentence, with_flags, words};
+use crate::maps::CollectMap;
 use crate::proto::body::reports::{Barrier, GroupReport, QueueProgress, TopicProgress, Unmatched};
 
 /// A filter that may only be selective is reported once it has left out so many messages.
@@ -179,9 +180,9 @@ impl Case<'_> {
     }
 
     pub(super) fn subscriptions(&self) -> Option<Finding> {
-        let all: BTreeMap<_, _> = self.reports.iter().flat_map(|(_, report)| &report.differing).collect();
+        let all = self.reports.iter().flat_map(|(_, report)| &report.differing).collect_map();
         // One member for each way to subscribe.
-        let kinds: BTreeMap<_, _> = all.into_iter().rev().map(|(member, topics)| (topics.join(", "), member)).collect();
+        let kinds = all.into_iter().rev().map(|(member, topics)| (topics.join(", "), member)).collect_map();
         let evidence = kinds
             .iter()
             .take(NAMED_MAX)

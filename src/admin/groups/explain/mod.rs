@@ -28,6 +28,7 @@ use crate::admin::text::{seconds, Sentence};
 use crate::admin::{record, Cluster};
 use crate::client::Error;
 use crate::client::{RunningInfo, IN_FLIGHT};
+use crate::maps::CollectMap;
 use crate::proto::body::reports::GroupReport;
 use crate::proto::body::{from_slice, BrokerData};
 use crate::proto::message::system::is_system_group;
@@ -161,7 +162,7 @@ impl Masters {
 /// A broker of which only this member is asked.
 fn member(broker: &BrokerData, id: i64) -> BrokerData {
     BrokerData {
-        broker_addrs: broker.broker_addrs.get(&id).map(|address| (0, address.clone())).into_iter().collect(),
+        broker_addrs: broker.broker_addrs.get(&id).map(|address| (0, address.clone())).collect_map(),
         ..broker.clone()
     }
 }
@@ -244,7 +245,7 @@ async fn ask_members(cluster: &Cluster, group: &str, clients: BTreeSet<&str>) ->
         let answer = in_time(cluster, cluster.admin.running_info(group, client)).await?;
         Some((client.to_owned(), from_slice(&answer).ok()?))
     };
-    join_all(clients.into_iter().take(MEMBERS_ASKED_MAX).map(ask)).await.into_iter().flatten().collect()
+    join_all(clients.into_iter().take(MEMBERS_ASKED_MAX).map(ask)).await.into_iter().flatten().collect_map()
 }
 
 async fn in_time<T>(cluster: &Cluster, answer: impl std::future::Future<Output = Result<T, Error>>) -> Option<T> {

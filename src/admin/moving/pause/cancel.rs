@@ -14,6 +14,7 @@ use crate::admin::text::{span, words};
 use crate::admin::topics::keys::{at_all_brokers, OrderedArgs};
 use crate::admin::topics::order::store_lists;
 use crate::admin::{note, Cluster, Failure, Plan};
+use crate::maps::CollectMap;
 use crate::proto::body::permission::WRITE;
 use crate::proto::body::TopicConfig;
 use crate::proto::key_pause::Pause;
@@ -85,7 +86,8 @@ async fn restore_lists(cluster: &Cluster, pauses: &Pauses) -> Result<()> {
     let stored = read(cluster, &Vec::from_iter(pauses.keys())).await?;
     // A topic that other clusters have too gets no list at its brokers.
     let at_brokers = listed().filter(|(topic, _)| stored.get(*topic).is_some_and(|it| it.lists().next().is_some()));
-    store_lists(cluster, at_brokers.map(|(topic, pause)| (topic.clone(), Some(pause.from.clone()))).collect()).await?;
+    store_lists(cluster, at_brokers.map(|(topic, pause)| (topic.clone(), Some(pause.from.clone()))).collect_map())
+        .await?;
     let at_nameservers = cluster.admin.key_queues_by_topic().await?;
     for (topic, pause) in listed().filter(|(topic, _)| at_nameservers.contains_key(*topic)) {
         cluster.admin.put_order_entry(topic, &pause.from).await?;

@@ -24,6 +24,7 @@ use crate::admin::topics::keys::{Move, OrderedArgs};
 use crate::admin::topics::order::store_lists;
 use crate::admin::{note, Cluster, Failure};
 use crate::env::Canary;
+use crate::maps::CollectMap;
 use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::TopicConfig;
 use crate::proto::key_pause::Pause;
@@ -41,8 +42,9 @@ pub async fn begin(cluster: &Cluster, moves: &[&Move], args: &OrderedArgs) -> Re
         return Ok(Reopened::new());
     }
     let sides = sides(cluster).await?;
-    let reopened =
-        |moves: &[&Move]| -> Reopened { moves.iter().map(|it| (it.topic.clone(), open_after(it, &sides))).collect() };
+    let reopened = |moves: &[&Move]| -> Reopened {
+        moves.iter().map(|it| (it.topic.clone(), open_after(it, &sides))).collect_map()
+    };
     let (opening, moves): (Vec<&Move>, Vec<&Move>) = moves.iter().copied().partition(|it| it.has_reopened);
     end(cluster, &reopened(&opening)).await?;
     if moves.is_empty() {
@@ -99,7 +101,8 @@ pub async fn end(cluster: &Cluster, reopened: &Reopened) -> Result<()> {
 /// If the topic is paused, gives it at each broker the write queues and the permission with which that pause is to end.
 pub fn assume_finished(cluster: &Cluster, configs: &mut [(String, TopicConfig)]) {
     let recorded = configs.iter().filter_map(|(broker, topic)| Some((broker.clone(), Pause::of(topic)?)));
-    let recorded: BTreeMap<String, Pause> = recorded.filter(|_| !cluster.env.canary(Canary::PauseNotResumed)).collect();
+    let recorded: BTreeMap<String, Pause> =
+        recorded.filter(|_| !cluster.env.canary(Canary::PauseNotResumed)).collect_map();
     let Some(Pause { to, .. }) = recorded.values().next() else { return };
     let reopens = recorded.iter().all(|(broker, pause)| is_writable(pause.perm_after) || !to.contains_key(broker));
     for (broker, topic) in configs {
@@ -160,7 +163,7 @@ fn perm_after(reopened: &Reopened, broker: &str, topic: &TopicConfig) -> i32 {
 
 /// All brokers refuse sends before any route has a new list. The queues that it adds exist by then.
 async fn close(cluster: &Cluster, moves: &[&Move], reopened: &Reopened) -> Result<()> {
-    let by_topic = BTreeMap::from_iter(moves.iter().map(|it| (it.topic.as_str(), *it)));
+    let by_topic = moves.iter().map(|it| (it.topic.as_str(), *it)).collect_map();
     let close = |broker: &str, topic: &TopicConfig| {
         let Move { from, to, .. } = by_topic[topic.topic_name.as_str()];
         let listed = to.get(broker).copied().unwrap_or(0);
@@ -174,7 +177,7 @@ async fn close(cluster: &Cluster, moves: &[&Move], reopened: &Reopened) -> Resul
     };
     edit_at_masters(cluster, &Vec::from_iter(reopened.keys()), close).await?;
     let lists = moves.iter().filter(|it| it.is_stored).map(|it| (it.topic.clone(), Some(it.to.clone())));
-    store_lists(cluster, lists.collect()).await?;
+    store_lists(cluster, lists.collect_map()).await?;
     for it in moves.iter().filter(|it| it.at_nameservers.is_some()) {
         cluster.admin.put_order_entry(&it.topic, &it.to).await?;
     }

@@ -10,6 +10,7 @@ use crate::admin::moving::copy::with_perm;
 use crate::admin::topics::order::configs_at;
 use crate::admin::Cluster;
 use crate::client::Error;
+use crate::maps::CollectMap;
 use crate::proto::body::permission::is_writable;
 use crate::proto::body::{BrokerData, TopicConfig};
 use crate::proto::error_texts;
@@ -101,6 +102,6 @@ pub async fn put_topics(cluster: &Cluster, master: &str, topics: &[TopicConfig])
 
 /// The request that gives a topic this permission, and removes the record of its pause.
 pub fn unpaused(topic: &TopicConfig, perm: i32) -> TopicConfig {
-    let attributes = Pause::of(topic).map(|_| Pause::removal()).into_iter().collect();
+    let attributes = Pause::of(topic).map(|_| Pause::removal()).collect_map();
     TopicConfig { perm, attributes, ..topic.clone() }
 }

@@ -1,7 +1,6 @@
 //! Sends, receives and acks over gRPC, with the requests that an SDK's producer and simple consumer make.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
 
 use anyhow::{bail, ensure, Context, Result};
 
@@ -10,6 +9,7 @@ use crate::cli::bench::target::resolve;
 use crate::client::grpc::{Channel, Telemetry};
 use crate::client::ClientOptions;
 use crate::env::Env;
+use crate::maps::CollectMap;
 use crate::proto::grpc::kinds::{address_scheme, client_type, encoding, filter_type, message_type};
 use crate::proto::grpc::{
     code, AckMessageEntry, AckMessageRequest, Address, Endpoints, FilterExpression, Message, MessageQueue,
@@ -49,7 +49,7 @@ impl Grpc {
         let route = consumer.call(&query, RESPONSE_LIMIT).await?;
         succeeded("the route query", &route.status)?;
         let master = |queue: MessageQueue| Some((queue.broker.as_ref().filter(|it| it.id == 0)?.name.clone(), queue));
-        let masters: BTreeMap<_, _> = route.message_queues.into_iter().filter_map(master).collect();
+        let masters = route.message_queues.into_iter().filter_map(master).collect_map();
         ensure!(!masters.is_empty(), "the route names no master");
         let receive = |queue| ReceiveMessageRequest {
             group: group.clone(),

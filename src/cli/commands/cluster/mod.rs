@@ -2,7 +2,6 @@
 
 mod health;
 
-use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -30,6 +29,7 @@ use crate::cli::support::command::{Change, Confirm, List};
 use crate::cli::support::output::{tell, write_data};
 use crate::cli::support::show::ListArgs;
 use crate::cli::support::EXIT_REFUSED;
+use crate::maps::CollectMap;
 
 #[derive(Debug, Args)]
 pub struct ClusterCommands {
@@ -219,7 +219,7 @@ fn read_definition(cluster: &Cluster, file: &Path) -> Result<(String, Vec<u8>)> 
 async fn list_brokers(cluster: Cluster, args: NoArgs, list: ListArgs) -> Result<()> {
     let brokers = list::list(cluster.clone(), args).await?;
     let awaited = brokers.iter().filter(|_| !list.json.json).filter_map(|it| Some((&it.broker, it.awaited.as_ref()?)));
-    for (name, awaited) in BTreeMap::from_iter(awaited) {
+    for (name, awaited) in awaited.collect_map() {
         cluster.closing_note(format!("note: {name} waits for {awaited}"));
     }
     let has_failover = brokers.iter().any(|broker| broker.member_id.is_some() || broker.id.is_none());

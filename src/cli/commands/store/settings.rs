@@ -9,6 +9,7 @@ use crate::actors::failover::GroupSettings;
 use crate::actors::settings_file::SettingsFile;
 use crate::config::properties;
 use crate::env::{Disk, Env};
+use crate::maps::CollectMap;
 
 /// Where a store lies and how it was written.
 #[derive(Default)]
@@ -20,7 +21,7 @@ impl StoreSettings {
         let Some(path) = path else { return Ok(StoreSettings::default()) };
         let text = SettingsFile::read_given(disk, path);
         let text = text.with_context(|| format!("settings file {} cannot be read", path.display()))?;
-        Ok(StoreSettings(properties::parse(&text).into_iter().collect()))
+        Ok(StoreSettings(properties::parse(&text).collect_map()))
     }
 
     /// Adds what the broker would read from its store at `root`: its own saved settings unless it `has_file`, and those of

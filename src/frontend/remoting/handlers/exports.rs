@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use super::{Call, Refused};
 use crate::env::Threshold;
+use crate::maps::CollectMap;
 use crate::proto::body::group_history::WITH_HISTORY;
 use crate::proto::body::to_vec;
 use crate::proto::pages::{json_len, page_of, ONLY_DECLARED, PAGE_BYTES};
@@ -68,7 +69,7 @@ fn table<T: Serialize>(
 pub fn keep_page<V: Clone + Serialize>(call: &Call, rows: &mut BTreeMap<String, V>) -> Result<Option<String>, Refused> {
     let Some((after, bytes)) = asked(call)? else { return Ok(None) };
     let (page, next) = page_of(&*rows, (after.as_deref(), bytes), json_len);
-    let kept = page.into_iter().map(|(key, row)| (key.clone(), row.clone())).collect();
+    let kept = page.into_iter().map(|(key, row)| (key.clone(), row.clone())).collect_map();
     *rows = kept;
     Ok(next)
 }

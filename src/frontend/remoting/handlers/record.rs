@@ -7,6 +7,7 @@ use super::{Call, Refused};
 use crate::access::{subject_user, Actions, Caller, Need, Source};
 use crate::actors::state::store_failure;
 use crate::frontend::Backend;
+use crate::maps::CollectMap;
 use crate::ops::admin::record::{Recording, Subject};
 use crate::proto::body::access::{AclInfo, UserCopy, UserInfo};
 use crate::proto::body::changes::{self, ChangeList, ChangeQuery, RecordedChange, COMMAND, UNRECORDED};
@@ -41,7 +42,7 @@ pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Respo
     if call.command.code == INVOKE_BROKER_TO_RESET_OFFSET && error.is_none() {
         let moved = from_slice::<ResetOffsetBody>(&response.body).unwrap_or_default().offset_table;
         recording.targets =
-            Some(moved.iter().map(|(queue, to)| (queue.queue_id.to_string(), to.to_string())).collect());
+            Some(moved.iter().map(|(queue, to)| (queue.queue_id.to_string(), to.to_string())).collect_map());
     }
     match recording.finish(error.as_deref()).await || error.is_some() {
         true => response,

@@ -10,6 +10,7 @@ use crate::actors::state::Node;
 use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::frontend::Backend;
+use crate::maps::CollectMap;
 use crate::net::ConnectionHandle;
 use crate::ops::resets::{self, CloneGroup, QueueOffsets, Reset, Target};
 use crate::proto::body::{
@@ -97,7 +98,7 @@ fn body(node: &Node, topic: &str, targets: &QueueOffsets) -> ResetOffsetBody {
         queue_id,
         topic: topic.to_owned(),
     };
-    ResetOffsetBody { offset_table: targets.iter().map(|(queue_id, offset)| (queue(*queue_id), *offset)).collect() }
+    ResetOffsetBody { offset_table: targets.iter().map(|(queue_id, offset)| (queue(*queue_id), *offset)).collect_map() }
 }
 
 struct Member {

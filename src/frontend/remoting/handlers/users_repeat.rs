@@ -9,6 +9,7 @@ use futures::future::join_all;
 use crate::actors::broker::members;
 use crate::actors::state::{Node, Replication};
 use crate::config::broker::BrokerSettings;
+use crate::maps::CollectMap;
 use crate::proto::remoting::{own_request, Command};
 
 /// The field of REPEAT_ACCESS_CHANGE that holds the code of the original request.
@@ -49,7 +50,7 @@ async fn slaves(node: &Node, replication: &Replication) -> (BTreeSet<u64>, BTree
     };
     let others = || standing.group.iter().flat_map(|group| &group.members).filter(|(id, _)| standing.id != Some(**id));
     // After a disk was wiped, two members have one address. It goes to the newer one.
-    (others().map(|(id, _)| *id).collect(), others().map(|(id, member)| (member.address.clone(), *id)).collect())
+    (others().map(|(id, _)| *id).collect(), others().map(|(id, member)| (member.address.clone(), *id)).collect_map())
 }
 
 /// Not with access control, and not in plain text if the request may have come over TLS.
