@@ -4,6 +4,7 @@ use tempfile::TempDir;
 
 use super::checkpoint::Checkpoint;
 use super::recovery::{admit, LogOwner};
+use super::timer::LogScan;
 use super::{paths, Opened, StoreOptions};
 use crate::env::{real, Millis, OpenMode};
 use crate::proto::message::{encode_record, patch_offsets, NewRecord};
@@ -76,4 +77,14 @@ fn a_message_comes_after_a_moment_by_its_time_or_by_its_place_in_the_log() {
         let found = opened.store.first_after(&queue, Millis(time), records_then * RECORD).unwrap();
         assert_eq!(found.0, first, "at {time}, with {records_then} records in the log");
     }
+}
+
+/// The timer learns from this scan which messages it has delivered. It would deliver those that the scan misses again.
+#[test]
+fn a_scan_of_the_log_resumes_at_the_record_after_a_corrupt_one() {
+    let (_root, opened) = open_log(LogOwner::Master, &[Some(10), None, Some(30)]);
+    let mut scan = LogScan::new(&opened.store, PhysicalOffset(0));
+    let mut times = Vec::new();
+    while scan.step(&opened.store, &mut |record| times.push(record.store_timestamp().0)).unwrap() {}
+    assert_eq!(times, [10, 30]);
 }

@@ -4,6 +4,7 @@ use crate::env::Threshold;
 use crate::proto::message::record::RecordError;
 use crate::proto::message::{parse, BodyCrc, Parsed, RecordView};
 use crate::proto::PhysicalOffset;
+use crate::store::recovery::Scanner;
 use crate::store::{Store, StoreError, Wait};
 
 /// Bytes read at once.
@@ -34,7 +35,7 @@ impl LogScan {
     }
 
     /// Calls `visit` for the next chunk of records. Returns `false` once the scan is complete. After a corrupt record,
-    /// the rest of its segment is skipped.
+    /// the scan resumes at the next intact one.
     ///
     /// # Errors
     /// If the log cannot be read; the next call tries again.
@@ -72,8 +73,13 @@ impl LogScan {
                 Err(RecordError::Truncated { .. } | RecordError::TooShort { .. }) if rest.len() < self.buffer.len() => {
                     break;
                 }
-                Ok(Parsed::Blank { .. }) | Err(_) => {
+                Ok(Parsed::Blank { .. }) => {
                     self.at = end;
+                    break;
+                }
+                Err(_) => {
+                    let next = Scanner::new(&segments).next_record(self.at);
+                    self.at = next.map_err(StoreError::io("read the commit log"))?.min(end);
                     break;
                 }
             }
