@@ -1,9 +1,9 @@
 //! The rules of replication (RocketMQ's HA): streaming the log to slaves, counting their acknowledgements, and changing
 //! roles.
 //!
-//! [`link`] is a master's view of one slave's connection, [`replicas`] of all of them, [`follower`] a slave's view of its
-//! master. `leadership` decides who is the master, and `member` what a broker with failover does.
-//! None of them waits, reads a clock or touches a socket.
+//! [`link`] is a master's view of one slave's connection, [`replicas`] of all of them, [`follower`] a slave's view of
+//! its master. `leadership` decides who is the master, and `member` what a broker with automatic failover does. None of
+//! them waits, reads a clock or touches a socket.
 
 pub mod follower;
 pub mod group;

@@ -2,8 +2,8 @@
 
 use crate::env::Millis;
 
-/// A replica has caught up if it reaches the master's log end of a given moment within this many ms. Sends wait about
-/// that long when a group switches to automatic failover.
+/// A replica counts as caught up if it needs at most this many ms to reach the position at which the master's log ended
+/// when the measurement began. Sends wait about that long when a group switches to automatic failover.
 const LEVEL_WITHIN_MS: u64 = 1_000;
 
 /// Decides whether a replica has caught up. Under load, a replica never has the very last byte. So this measures how

@@ -1,8 +1,9 @@
-//! Decides when an unfit master, such as one with a full disk, hands over to another member, and how long forced
-//! cleaning waits for that.
+//! Decides when a master that cannot store messages well, for example on a full disk, hands its role over to another
+//! broker of its replica group. Also decides how long retention waits for that before it deletes unexpired segments.
 //!
-//! The number of elections stays bounded: a master hands over only to a member that is clearly fitter. A member that
-//! has tried to hand over reports no better fitness for a minute.
+//! A broker's ability to store messages is its *fitness*. The number of elections stays bounded: a master hands over
+//! only to a broker that is clearly fitter, and for a minute after trying, it reports no better fitness than it had
+//! then.
 
 use std::collections::BTreeMap;
 
@@ -17,13 +18,14 @@ const UNFIT_BEFORE_HAND_OVER_MS: u64 = 2 * MEASURE_EVERY_MS;
 /// How long retention waits for a switch-over before it deletes unexpired segments, in ms. The wait is bounded because
 /// a group without controllers must still free disk space.
 const RETENTION_WAIT_MS: u64 = 30_000;
-/// The minimum and maximum pause between two hand-over attempts, in ms. Each attempt briefly blocks sends.
+/// The minimum and maximum pause between two attempts to hand over the master role, in ms. Each attempt briefly blocks
+/// sends.
 const RETRY_MS: (u64, u64) = (1_000, 60_000);
-/// After a hand-over attempt, a broker reports no better fitness for this many ms, because reopening its store may only
-/// hide the cause.
+/// After trying to hand over the master role, a broker reports no improvement of its fitness (ability to store
+/// messages) for this many ms. Reopening its store may have hidden the problem without fixing it.
 const PROBATION_MS: u64 = 60_000;
 
-/// The rest of the group, as its master knows it.
+/// The replica group and the state of its slaves, as the master knows them.
 pub(crate) struct Others<'a> {
     pub group: &'a Group,
     /// The fitness (ability to store messages) of each running slave that could be elected, now or after catching up,
@@ -50,10 +52,11 @@ pub(crate) struct Succession {
     measured_at: Option<Millis>,
     /// The last epoch for which this broker was elected.
     epoch: Option<i32>,
-    /// Whether this broker was elected although it refused writes, and has not been fit since.
+    /// Whether this broker was elected although its store refused writes, and has not fully recovered since.
     was_last_resort: bool,
     unfit_since: Option<Millis>,
-    /// When this broker last tried to hand over, and its fitness at that time.
+    /// When this broker last tried to hand over the master role, and its fitness (ability to store messages) at that
+    /// time.
     attempt: Option<(Millis, Fitness)>,
 }
 
@@ -82,8 +85,8 @@ impl Succession {
         self.fitness
     }
 
-    /// Returns the fitness to report to the controllers. For a minute after a hand-over attempt, it is no better than
-    /// at the attempt.
+    /// Returns the fitness (ability to store messages) to report to the controllers. For a minute after an attempt to
+    /// hand over the master role, it is no better than it was at the attempt.
     pub(crate) fn reported(&self, now: Millis) -> Fitness {
         let attempt = self.attempt.filter(|(at, _)| now.since(*at) < PROBATION_MS);
         attempt.map_or(self.fitness, |(_, then)| then.max(self.fitness))
@@ -112,8 +115,9 @@ impl Succession {
         hands_over
     }
 
-    /// Whether this master must keep its role despite a full disk. The group needs its replica, so as a slave it
-    /// blocked all sends, and only a master can free disk space.
+    /// Whether this master must keep its role despite a full disk. It was elected with that disk, and the other brokers
+    /// are too few for `minInSyncReplicas`. As a slave it would block all sends, and only as the master can it free
+    /// disk space.
     fn must_stay(&self, others: &Others<'_>) -> bool {
         self.was_last_resort && !others.suffice()
     }

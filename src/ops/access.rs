@@ -120,8 +120,8 @@ pub(crate) async fn users_of_broker(node: &Node, routes: &Routes, name: &str) ->
 /// Saves and applies a change of ACL users or policies, and waits for the slaves to copy it. Returns the ids of the
 /// slaves that lack it.
 ///
-/// With failover, it fails unless the whole in-sync set has the change. Without credentials for requests between
-/// servers, no slave copies users, so none is awaited.
+/// With automatic failover, it fails unless the whole in-sync set has the change. If no credentials for requests
+/// between servers are configured, slaves cannot copy users, so it does not wait for them.
 pub(crate) async fn change_users(
     node: &Node,
     replication: &Replication,
@@ -133,8 +133,8 @@ pub(crate) async fn change_users(
     }
     let changed = access.change(change).await;
     if node.member().is_some() && access.has_members() && !node.env.canary(Canary::TablesNotAwaited) {
-        // Wait for replication even after a refusal: "the user exists" must not depend on a change that can still be
-        // lost.
+        // Wait for replication even if the change was refused. An error such as "the user exists" must not be based on
+        // an earlier change that a failover could still lose.
         stamp(replication).await.map_err(|error| ChangeError::NotConfirmed(error.to_string()))?;
         return changed.map(|()| members_outside_the_set(node));
     }
@@ -157,7 +157,8 @@ pub(crate) async fn change_users(
     Ok(lacking())
 }
 
-/// With failover, returns the ids of the members outside the in-sync set, for which no change waits.
+/// With automatic failover, returns the ids of the replica group's brokers that are outside the in-sync set. A change
+/// of users does not wait for them.
 fn members_outside_the_set(node: &Node) -> Vec<u64> {
     let Some(group) = node.member().and_then(|member| member.group()) else { return Vec::new() };
     group.members.keys().copied().filter(|id| !group.set.contains(id)).collect()

@@ -56,8 +56,9 @@ pub(crate) async fn heartbeat(
             reject_pull_consumers: settings.config.reject_pull_consumer_enable,
         };
         let reply = on_heartbeat(&mut tables, connection, data, (node.now(), node.wall()), &mut effects);
-        // Only remoting heartbeats record when a group first subscribed. For gRPC, the endpoint does that, because the
-        // subscription versions in a gRPC heartbeat are those of the client's latest settings.
+        // Only remoting heartbeats record when a group first subscribed. That time comes from the subscription's
+        // version, and in a gRPC heartbeat the version is that of the client's latest settings. So the gRPC endpoint
+        // records the time itself.
         if matches!(protocol, Protocol::Remoting) {
             starts.on_heartbeat(&mut groups, data, &mut effects);
         }
@@ -78,11 +79,11 @@ pub(crate) async fn heartbeat(
     room.map(|()| Some(reply))
 }
 
-/// Marks a connection that a slave relays as the client's secondary one. Call this before handling the relayed
-/// heartbeat.
+/// Marks a connection over which a slave passes on a client's requests as secondary, so that it does not count as
+/// another consumer process. Call this before handling that connection's heartbeat.
 ///
-/// With a service address (one address for the replica group), routes list no slaves. The relayed connection is then
-/// the client's only one, and is not marked.
+/// If `serviceAddress` gives the replica group a single address, routes list no slaves. The connection through the
+/// slave is then the client's only one, and is not marked.
 pub(crate) fn note_relayed(node: &Node, tables: &Tables, peers: &Peers, connection: ConnectionId) {
     if !node.settings().extra.service_address.is_empty() {
         return;

@@ -28,8 +28,8 @@ fn hand_over(node: &Node, tables: &Tables, group: &str, queue: &QueueKey, member
     let _ = tables.ledgers.change(|book| {
         let Some(ledger) = book.get(group, queue) else { return };
         let mut offsets = tables.offsets();
-        // A pull below the committed offset is a seek, unless POP consumers have moved that offset since the member
-        // queried it.
+        // A pull below the committed offset is normally a deliberate seek. But if the group still has POP consumers,
+        // they may have advanced that offset since the pulling member queried it, so the offset is ignored.
         let committed = offsets.committed_offset(group, &queue.topic, queue.queue_id).filter(|_| !has_receiver);
         let hand_over = HandOver {
             received: committed.unwrap_or(0).min(ledger.oldest() as i64)..ledger.next() as i64,

@@ -11,11 +11,13 @@ use crate::proto::body::TopicRouteData;
 
 /// How long a route is served before the NameServers are asked again.
 const FRESH_MS: u64 = 2_000;
-/// How long a route that lacks a master is cached under failover, where an election may fill the gap soon.
+/// With automatic failover: how long a route is cached in which a replica group has no master. The time is short,
+/// because one may be elected soon.
 const MASTERLESS_FRESH_MS: u64 = 100;
 /// The maximum number of cached routes. Beyond it, the least recently fetched ones are evicted.
 const ROUTES_MAX: usize = 10_000;
-/// A route that was fetched within this time is trusted more than a NameServer that may have just restarted.
+/// If a cached route is younger than this, a NameServer's response that omits some of its brokers is ignored, because
+/// that NameServer may have just restarted.
 const RECENT_MS: u64 = 60_000;
 
 /// A cache of routes.

@@ -1,7 +1,8 @@
 //! Fetches the records of one pull.
 //!
-//! Recent and preloaded records are copied from the mapping, after one check that their pages are cached. Others are
-//! read from the file. Nearby records share one read, since a system call costs more than the bytes between them.
+//! Records near the log's end, and those that read-ahead has loaded, are copied from the segment's memory mapping,
+//! after one check that their pages are cached. Others are read from the file. Nearby records share one read, since a
+//! system call costs more than the bytes between them.
 
 use std::io;
 use std::ops::Range;
@@ -34,9 +35,11 @@ pub(super) struct ReadAhead<'a> {
     /// The log position of `bytes`, the read-ahead buffer.
     at: u64,
     bytes: Vec<u8>,
-    /// The number of the stretch ([`STRETCH_BYTES`] of the log) with the last record that may have come from the disk.
+    /// The log is read ahead in units of [`STRETCH_BYTES`]. This is the number of the unit with the pull's latest
+    /// record that may have come from the disk instead of the page cache.
     pub stretch: Option<u64>,
-    /// The number of the stretch ([`STRETCH_BYTES`] of the log) that was looked up last, and whether it is preloaded.
+    /// The number of the read-ahead unit ([`STRETCH_BYTES`] of the log) that was looked up last, and whether it has
+    /// been loaded into the page cache.
     looked_up: Option<(u64, bool)>,
 }
 

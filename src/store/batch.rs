@@ -17,8 +17,8 @@ pub struct AppendBatch {
     pub bytes: Vec<u8>,
     /// One item for each record, in order of `start`.
     pub items: Vec<AppendItem>,
-    /// Whether the batch lets retention delete old segments, for example by copying their waiting messages. Such a
-    /// batch is accepted even when a full disk blocks sends.
+    /// Whether the batch lets retention delete old segments, for example by copying timed messages that are not due yet
+    /// out of them. Such a batch is accepted even when a full disk blocks sends.
     pub makes_room: bool,
 }
 

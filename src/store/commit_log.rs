@@ -66,7 +66,8 @@ impl CommitLog {
         self.memory_window.store(bytes, Ordering::Relaxed);
     }
 
-    /// Whether the bytes at `at` lie within the memory window. That does not say that they are in the page cache.
+    /// Whether position `at` is at most `memory_window` bytes before the log's end, so that it is probably in the page
+    /// cache. This does not check that it really is.
     pub(crate) fn is_recent(&self, at: u64) -> bool {
         self.was_recent(at, self.end())
     }

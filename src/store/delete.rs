@@ -134,9 +134,10 @@ impl Store {
         deleted.save(0).await.map_err(StoreError::io("save the list of deleted topics"))
     }
 
-    /// At a slave: notes the master's current `epoch`, learned from its log or its tables. If the epoch has changed,
-    /// tombstones beyond this log's end are lowered to that end, since they may point into a tail that was lost. The
-    /// current master sends those that still apply.
+    /// At a slave: notes the master's current `epoch`, learned from replication or from copied metadata. If the epoch
+    /// has changed, the log positions recorded for topic deletions (tombstones) are lowered to at most this log's end.
+    /// Higher ones may refer to a part of the old master's log that was lost. The current master sends the deletions
+    /// that still apply.
     pub async fn expect_deletions_of(&self, epoch: Option<i32>) -> Result<(), StoreError> {
         let mut deleted = self.deleted_topics.lock().await;
         if epoch.is_some()

@@ -67,7 +67,8 @@ pub(crate) struct DeletedTopics {
     /// The tombstones as they were last saved.
     saved: Ends,
     file: ConfigFile,
-    /// At a slave: the master's epoch to which tombstones beyond this log's end refer.
+    /// At a slave: the epoch of the master that reported the latest deletions. A deletion's position may lie beyond the
+    /// end of this slave's log, and is then valid only while that epoch lasts.
     pub(crate) epoch: Option<i32>,
     /// At a slave: the topics that the log has shown to be deleted and recreated, for
     /// [`super::Store::take_topics_begun_anew`]. This is not saved.

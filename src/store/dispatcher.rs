@@ -26,7 +26,8 @@ const FED_AT_ONCE: usize = 512;
 pub enum Dispatched {
     /// More work is pending: run the next step at once.
     More,
-    /// Everything confirmed is dispatched; entries may still wait to be written, for up to a second.
+    /// The whole confirmed log is indexed. Index entries may still wait in memory for up to a second before they are
+    /// written.
     CaughtUp,
 }
 

@@ -8,9 +8,9 @@
 //! number of entries \n  CRC-32 of the lines below & 0x7FFFFFFF, or 0 \n  { epoch - start \n }
 //! ```
 //! Without controllers, each broker must choose unique epoch numbers itself. The last three digits are its broker id. A
-//! new store's first number is random, so that a broker that lost its disk does not repeat old ones. A starting master
-//! has id 0, so other digits mark a promotion. An empty log keeps one epoch, its own or its master's first, so that the
-//! numbers of one history stay close together.
+//! broker that starts as the master has id 0, so any other digits mark an epoch that began with a slave's promotion. A
+//! new store's first number is random, so that a broker that lost its disk does not repeat old ones. An empty log keeps
+//! one epoch, its own or its master's first, so that all replicas of one log have numbers that are close together.
 
 use std::cmp::Ordering;
 use std::io;
@@ -29,8 +29,8 @@ const FILE_LEN_MAX: u64 = 1 << 20;
 const IDS: i32 = 1000;
 /// The upper bound for the random counter in a new store's first epoch number. The counter is multiplied by [`IDS`].
 const FIRST_MAX: u64 = 1_000_000;
-/// The most starts and elections by which two logs without a common epoch may differ and still count as copies of the
-/// same log.
+/// The largest difference between the counters in two epoch numbers at which their logs still count as replicas of the
+/// same log. Each start or election of a master adds 1 to the counter.
 const STARTS_APART_MAX: u32 = 100;
 
 /// The error for a malformed epoch file.
@@ -131,7 +131,8 @@ impl Epochs {
     pub fn begin(&mut self, end: PhysicalOffset, broker_id: u64, drawn: u64) -> Epoch {
         let base = self.last().map_or((drawn % FIRST_MAX + 1) as i32, |last| last.number / IDS + 1);
         let id = match broker_id {
-            // The new epoch replaces empty ones. It keeps their id digits, which mark a promotion.
+            // The new epoch replaces those without records. It keeps their last three digits, which are not 0 if one of
+            // them began with a slave's promotion.
             0 => self.0.iter().filter(|epoch| epoch.start >= end).map(|epoch| epoch.number % IDS).max().unwrap_or(0),
             id => ((id - 1) % (IDS as u64 - 1)) as i32 + 1,
         };
@@ -183,8 +184,8 @@ impl Epochs {
             (_, Some(first)) if !self.0.iter().any(|own| Epochs::are_related(own.number, first.number)) => {
                 Parting::Foreign
             }
-            // The master's epochs cover its whole log, and none is shared. One of the two brokers lost its first
-            // record, or never got it.
+            // The master's epochs go back to position 0, and this log shares none of them. So one of the two brokers
+            // lost the log's first record or never got it, and the logs differ from the start.
             (Some(_), Some(first)) if first.start.0 == 0 => Parting::At(first.start),
             (Some(last), Some(first)) if last.number < first.number => Parting::Before(first.start),
             _ => Parting::Foreign,
@@ -251,8 +252,9 @@ impl Lineage {
         self.epochs.last().map(|epoch| epoch.number)
     }
 
-    /// Orders two logs, the newer one being greater. Among the epochs after their last common one, the later promotion
-    /// wins, and then the later epoch, regardless of length. Otherwise the longer log wins.
+    /// Orders two logs, the newer one being greater. Only the epochs after their last common one count. The log with
+    /// the later epoch that began with a slave's promotion is newer, and failing that, the log with the later last
+    /// epoch. If the epochs do not decide, the longer log is newer.
     pub fn compare(&self, other: &Lineage) -> Ordering {
         let rank = |branch: &[Epoch]| {
             let promotion = branch.iter().rfind(|epoch| is_promotion(epoch));
@@ -262,8 +264,8 @@ impl Lineage {
         by_epochs.unwrap_or(Ordering::Equal).then(self.end.cmp(&other.end))
     }
 
-    /// The position from which this log holds records that `master`'s log lacks because of a promotion. `None` if there
-    /// are no such records.
+    /// The position from which this log holds records that `master`'s log lacks, because a slave was promoted before it
+    /// had replicated them. `None` if there are no such records.
     pub fn left_behind_by(&self, master: &Lineage) -> Option<PhysicalOffset> {
         let (_, theirs) = self.branches(master)?;
         let Parting::At(at) = self.epochs.parting(self.end, master.epochs.list(), master.end) else { return None };

@@ -53,8 +53,8 @@ impl Store {
             let (log, queues) = self.spaces();
             guard.decide_writes(&Observation { log, queues, ..seen }, &mut effects);
         }
-        // Apply only the last decision about writes. If the deletion has freed enough space, sends must not fail in
-        // between.
+        // Retention decides whether to accept writes both before and after it deletes segments. Apply only the last
+        // decision, so that sends do not fail briefly when the deletion has freed enough space.
         match effects.iter().rfind(|effect| !matches!(effect, RetentionEffect::DeleteSegments { .. })) {
             Some(RetentionEffect::StopWrites(refusal)) => {
                 let or_enough = |bytes| format!(", or with {bytes} bytes free (diskSpaceEnoughBytes)");
@@ -152,8 +152,8 @@ impl Store {
 
     async fn delete_oldest_segment(&self) -> Result<(), StoreError> {
         let segments = self.log.segments();
-        // Keep a segment until its queue entries are fsynced. Recovery rebuilds lost entries from the log, and without
-        // it their offsets would be assigned twice.
+        // Keep a segment until its consume queue entries are fsynced. Recovery rebuilds lost entries from the log, so
+        // if the segment were gone too, their queue offsets would be assigned a second time.
         let deletable = self.log.flushed().min(self.log.confirmed()).min(self.queues_synced.load(Ordering::Acquire));
         let pinned = match self.env.canary(Canary::RetentionTakesTimers) {
             true => u64::MAX,

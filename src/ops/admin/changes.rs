@@ -25,8 +25,9 @@ use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::names;
 
-/// How long a topic change waits for an exchange with the other replica groups, which fixes an ordered topic's queue
-/// list or finds a new topic's consumer groups. The exchange continues after the timeout.
+/// How long a topic change waits for this master's next exchange with the other replica groups. That exchange stores
+/// the list of queues to which an ordered topic's message keys map, and finds the consumer groups that already read a
+/// new topic elsewhere. It continues after the timeout.
 const ROUND_LIMIT: Duration = Duration::from_millis(500);
 
 /// Creates or updates topics, either all or none. New topics count towards the limit of `user`.
@@ -36,8 +37,9 @@ pub(crate) async fn update_topics(
     user: Option<&User>,
     configs: Vec<TopicConfig>,
 ) -> Result<(), BrokerError> {
-    // An ordered topic that has just received its first messages needs its key-to-queue list stored now, because the
-    // tool may next add the topic to another broker.
+    // An ordered topic maps message keys to a stored list of queues. If the topic has messages but no such list yet,
+    // wait for the list to be stored first: the admin tool may next add the topic to another broker, which would change
+    // the mapping.
     let awaits_list = |config: &TopicConfig| {
         tables.topic_directory.get(&config.topic_name).is_some_and(|stored| lacks_list(stored.config()))
             && node.statistics.has_puts(&config.topic_name)
@@ -64,8 +66,9 @@ pub(crate) async fn save_topics(
 ) -> Result<(), BrokerError> {
     only_on_master(node, "its topics are")?;
     let mut effects = Vec::new();
-    // Collect the POP groups of growing topics from the POP state. The offset table lists such a group only once its
-    // journal records are durable, also after a crash.
+    // For each topic that gains queues, find the groups that consume it by POP, because they need offsets in the new
+    // queues. Ask the POP state: the offset table lists such a group only once its POP journal records are durable,
+    // also after a crash.
     let grows = |new: &&TopicConfig| {
         tables.topic_directory.get(&new.topic_name).is_some_and(|old| old.read_queues() < new.read_queue_nums)
     };
@@ -82,7 +85,8 @@ pub(crate) async fn save_topics(
             configs.iter().filter_map(|config| tables.topic_directory.get(&config.topic_name)).collect();
         user.map_or(Ok(()), |user| topics.claim(user, &mut configs))?;
         topics.update(configs, node.wall(), &mut of_topics)?;
-        // The offsets are saved first: a crash must not leave the new queues without them.
+        // Save the groups' offsets in the new queues before the topics, so that a crash cannot leave those queues
+        // without offsets.
         for old in before {
             let added = old.read_queues()..topics.get(old.name()).map_or(0, |new| new.read_queues());
             let groups = poppers.get(&**old.name()).cloned().unwrap_or_default();
@@ -109,8 +113,8 @@ pub(crate) async fn delete_topics(node: &Node, tables: &Arc<Tables>, topics: &[&
     save(node, tables, effects, Effect::PersistTopics).await
 }
 
-/// With failover, deletes a topic's queues only once the whole in-sync set has saved the deletion. Otherwise the next
-/// master could still have the topic while this broker lacks its messages.
+/// With automatic failover, deletes a topic's queues only once the whole in-sync set has saved the deletion. Otherwise
+/// the next master could still have the topic while this broker lacks its messages.
 ///
 /// A separate task does the work, so that the topic's name is freed even if the request is cancelled.
 async fn delete_when_confirmed(env: Env, tables: Arc<Tables>, mut effects: Vec<Effect>) -> Result<(), BrokerError> {
@@ -231,18 +235,20 @@ pub(crate) async fn set_readable(
     Ok(is_readable)
 }
 
-/// With failover, shares changed settings with the replica group. A master saves the settings that give guarantees to
-/// clients, such as the retention, for the whole group. It then waits until the in-sync set has saved them, and
-/// likewise for the start or end of a drain (INV-FO-8).
+/// With automatic failover, shares changed settings with the replica group. A master saves the settings that give
+/// guarantees to clients, such as the retention, for the whole group. It then waits until the in-sync set has saved
+/// them (INV-FO-8). It also waits after a change of `brokerPermission` or `unfinishedRetirement`, which close the group
+/// to producers or open it again.
 pub(crate) async fn share_settings(node: &Node, replication: &Replication, update: &Update) -> Result<(), BrokerError> {
     let Some(failover) = &node.failover else { return Ok(()) };
-    // Test the broker id, not the role: a deposed master keeps the id, and its last changes must fail.
+    // Test the broker id, not the role. A master that has just lost its role still has id 0, so it goes on to wait for
+    // the in-sync set, and the request fails as it should.
     let has_led = node.role.broker_id() == MASTER_ID;
     let changed_keys = Vec::from_iter(update.changes.iter().map(|(key, _)| key.clone()));
     let saved = failover.group_settings.change(|values| {
         for (key, value) in &node.settings().stored_promises {
-            // A slave adds no group setting. It updates those that it has, because a master of an older release sends
-            // none.
+            // A slave never adds a key to the settings shared by the replica group. It does update the keys that it
+            // already has, because a master of an older release sends no shared settings.
             if changed_keys.contains(key) && (has_led || values.contains_key(key)) {
                 values.insert(key.clone(), value.clone());
             }

@@ -9,8 +9,8 @@ use crate::maps::CollectMap;
 use crate::proto::body::client::QuerySubscriptionResponseBody;
 use crate::proto::body::{Connection, ConsumerConnection, ProducerConnection, ProducerInfo, ProducerTableInfo};
 
-/// Lists a consumer group's connections and subscriptions. A connection that a slave relays is listed only if its
-/// client has no other.
+/// Lists a consumer group's connections and subscriptions. A slave passes its clients' requests on to the master over
+/// extra connections. Such a connection is listed only if its client has no other.
 pub(crate) fn consumer_connections(group: &str, clients: &Clients) -> Result<ConsumerConnection, BrokerError> {
     let info = clients.consumers.info(group);
     let info = info.ok_or_else(|| BrokerError::ConsumerNotOnline { group: group.to_owned() })?;

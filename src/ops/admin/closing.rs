@@ -1,4 +1,4 @@
-//! Completes the closing of a master by `metaq broker retire`.
+//! Waits for the sends in flight when `metaq broker retire` makes a master refuse all further sends.
 
 use std::time::Duration;
 
@@ -9,12 +9,13 @@ use crate::config::broker::Update;
 use crate::config::retirement;
 use crate::env::Retry;
 
-/// How long to wait for the sends in flight to be confirmed when a master is closed.
+/// How long to wait for the sends in flight to be confirmed, after `metaq broker retire` has made a master refuse new
+/// ones.
 const SENDS_LIMIT: Duration = Duration::from_secs(5);
 
-/// If `update` closes this master to sends, waits until the sends that it has already accepted are visible to
-/// consumers. Otherwise the count of unread messages that follows would miss a send that still waits for the disk or a
-/// slave.
+/// If the settings change `update` makes this master refuse all sends, waits until those that it has already accepted
+/// are visible to consumers. `metaq broker retire` counts the unread messages next, and would otherwise miss a send
+/// that still waits for the disk or a slave.
 pub(crate) async fn await_sends(node: &Node, log: &Log, update: &Update) -> Result<(), BrokerError> {
     let closes = update.now.iter().any(|key| key == retirement::KEY) && retirement::is_closed(&node.settings());
     if !closes || !node.role.takes_writes() {

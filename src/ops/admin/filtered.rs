@@ -27,8 +27,8 @@ pub(super) fn subscription_of(clients: &Clients, group: &str, topic: &str) -> Op
     own.or_else(|| clients.pull_subscriptions.get(group, topic)).cloned()
 }
 
-/// A tag or SQL92 filter that excludes some messages from a group's lag. Filters that run a module are too costly for a
-/// report, and are ignored.
+/// A tag or SQL92 filter that excludes some messages from a group's lag. Filters that run a WebAssembly module are too
+/// costly for a report, and are ignored.
 #[derive(Debug)]
 pub(super) struct Selection {
     filter: Filter,

@@ -29,8 +29,8 @@ pub(super) struct Backlog {
 struct IncarnationProgress {
     backlog: Backlog,
     has_offset: bool,
-    /// Whether the group consumes the lite topic: it is a wildcard group, a member has subscribed, or it has no members
-    /// but an offset.
+    /// Whether the group consumes the lite topic. It does if it reads all lite topics of the parent (a wildcard group),
+    /// if a member has subscribed to this one, or if it has no members but an offset in this one.
     consumes: bool,
 }
 

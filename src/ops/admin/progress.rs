@@ -202,7 +202,8 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
         has_ledgers.then(|| tables.ledgers.read(|book| book.topics_of(group).cloned().collect())).flatten();
     let clients = tables.clients();
     let offsets = tables.offsets();
-    // Broadcasting members keep their own offsets, and never move those that a reset has left here.
+    // Broadcasting consumers keep their offsets locally. Any offsets that a reset has stored at the broker never
+    // advance, so they would show a false lag.
     let broadcasts = clients.consumers.info(group).is_some_and(|it| it.message_model == MessageModel::Broadcasting);
     if broadcasts && wanted == Wanted::All {
         return Vec::new();
@@ -269,8 +270,8 @@ fn follow_lite_group(tables: &Tables, store: &Store, group: &GroupView, wanted: 
         let Backlog { unread, open, stored_by } = backlogs.get(&id).copied().unwrap_or_default();
         let end = store.stored_end(lite.parent, id);
         *offsets = ((end - unread - open).max(0), (end - unread).max(0));
-        // Both estimates, by count and by time, are at or after the oldest unconsumed message, so the reported age is a
-        // lower bound.
+        // Estimate the oldest unconsumed message's offset in the parent's queue in two ways: from the size of the
+        // backlog, and from its store time. Neither is before the true offset, so the reported age is a lower bound.
         let queue = stored_by.zip(store.queue(lite.parent, id as u32));
         let by_time = queue.and_then(|(time, queue)| store.offset_by_time(&queue, time, Boundary::Lower).ok());
         progress.oldest.insert(id, by_time.map_or(offsets.0, |offset| offsets.0.min(offset.0 as i64)));

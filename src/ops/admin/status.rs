@@ -38,8 +38,9 @@ impl Status<'_> {
         let space = |path: &std::path::Path| node.env.disk.space(path).ok();
         let status = self.replication.ha.status();
         let slaves: Vec<Copy> = status.slaves.into_iter().map(copy).collect();
-        // With failover, report `minInSyncReplicas` as needed. Sends also wait for recently crashed and joining
-        // members, but the in-sync set can do without them.
+        // With automatic failover, report `minInSyncReplicas` as the number of replicas needed. Sends may currently
+        // wait for more, such as a broker that has just crashed or is joining, but the in-sync set may shrink to that
+        // minimum.
         let needed =
             node.member().and_then(|member| member.standing().group).map_or(status.needed, |it| it.min_in_sync);
         let copies = Copies { needed, in_sync: status.in_sync, slaves: &slaves };
@@ -152,8 +153,8 @@ impl Status<'_> {
                  fail whenever it is the master"
             ));
         }
-        // Object storage failures are warnings, because sends and local reads continue until the disk is full. But a
-        // store that no longer owns its bucket must not stay in service, so that is an error.
+        // Object storage failures are warnings, because sends and local reads continue until the disk is full. But if
+        // the bucket names another store as its owner, this broker must not stay in service, so that is an error.
         if let Some(tier) = log.tier.get() {
             let notices = tier.report().notices.clone();
             let mut lines = tier.errors().into_iter().chain(notices).map(|line| format!("object storage: {line}"));

@@ -34,8 +34,9 @@ pub(crate) struct Starts<'a> {
     pub tables: &'a Tables,
 }
 
-/// Records the deletion of `topics` in each group's start, the record of when it first subscribed (INV-OFF-5). A
-/// running group that has offsets but no start in such a topic gets a start first.
+/// Marks `topics` as deleted in each group's start, the record of when it first subscribed to a topic. The mark keeps
+/// offsets from the deleted topic from skipping messages in a new one of the same name (INV-OFF-5). A running group
+/// that has offsets but no start in such a topic gets a start first.
 pub(super) fn on_topics_deleted(node: &Node, tables: &Tables, topics: &BTreeSet<&str>, out: &mut Vec<Effect>) {
     let start = GroupStart { time: node.wall(), readers: Readers::Choosing, ..GroupStart::default() };
     let mut groups = tables.groups();
@@ -106,8 +107,8 @@ impl Starts<'_> {
         Ok(saved.await?)
     }
 
-    /// Call this before an offset reset. If the group has a start policy, it sets the group's first offsets, so that
-    /// the queues outside the reset have offsets and lag too.
+    /// Call this before an offset reset. If the group's `start` attribute says where it begins to consume, this sets
+    /// the group's first offsets, so that the queues outside the reset have offsets and lag too.
     pub(crate) async fn before_reset(self, lane: &Lane, group: &str, topic: &str) -> Result<(), BrokerError> {
         let has_policy = self.tables.group_directory.get(group).is_some_and(|view| view.start_policy().is_some());
         match has_policy && self.tables.is_master() {
@@ -133,8 +134,8 @@ impl Starts<'_> {
         }
     }
 
-    /// Returns the start (subscription time and log position) of a group that first subscribes to `topic` now. Returns
-    /// `None` if no start is recorded for such a group or topic.
+    /// Builds the record (subscription time and log position) for a group that first subscribes to `topic` now. Returns
+    /// `None` for the kinds of groups and topics for which no such record is kept.
     fn start_for(self, group: &GroupView, topic: &str, wish: RequestedStart) -> Option<GroupStart> {
         // A lite group always begins at the first message, and system groups are shared by tools, so neither gets a
         // recorded start.
@@ -229,7 +230,8 @@ impl Starts<'_> {
     }
 
     /// Merges another master's record of when the group first subscribed with this master's, and returns the result.
-    /// This master had no such record when its log ended at `log_end`.
+    /// `log_end` is where this master's log ended before it asked the other one. It replaces the log position in
+    /// `theirs`, which refers to the other master's log.
     pub(crate) async fn adopt(
         self,
         lane: &Lane,
@@ -253,7 +255,8 @@ impl Starts<'_> {
         tables.groups().begin(group, &[(topic, theirs)], starts_max(self.node), &mut effects);
         tables.submit(effects);
 
-        // A subscription time of `BEFORE_ALL` may just mean that the time is unknown, so it moves no existing offset.
+        // The subscription time `BEFORE_ALL` (zero) means "read every stored message", but also stands for an unknown
+        // time. So it moves no existing offset back.
         let Some(own) = own.filter(|own| own.readers == Readers::Told && agreed.time > BEFORE_ALL) else {
             return Ok(agreed);
         };

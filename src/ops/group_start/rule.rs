@@ -1,6 +1,7 @@
 //! The one rule for the offset at which a consumer group reads a queue (INV-OFF-3).
 //!
-//! A queue is *young* if it is empty, or its very first message is still stored and recent.
+//! A queue is *young* if it is empty, or its very first message is still stored and *recent*: so close to the log's end
+//! that it counts as in memory (`accessMessageInMemoryMaxRatio`).
 //!
 //! - A group that has a committed offset reads from there.
 //! - Otherwise it reads from the first message stored after it first subscribed to the topic, at any master. In a queue
@@ -30,8 +31,8 @@ const FIRST_REBALANCE_MS: u64 = 30_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Requester {
-    /// A remoting member of the group. With `takes_young`, it reads a queue from offset 0 if the queue's first message
-    /// is still recent.
+    /// A member of the group that uses the remoting protocol. With `takes_young`, it reads a queue from offset 0 if the
+    /// queue's first message is still close enough to the log's end to count as in memory.
     Member { takes_young: bool },
     /// An admin tool, a POP receive, or a member whose heartbeat has not arrived yet.
     Other,
@@ -128,8 +129,9 @@ impl Starts<'_> {
         let log_end = self.log.store.confirmed().0;
         let elsewhere = other_starts::ask(self.node, self.tables, group, topic).await;
         let mut agreed = own;
-        // Another master's time of `BEFORE_ALL` may just mean that the time is unknown. A consumer that chooses its own
-        // first offset is then better served by its own policy.
+        // Another master's subscription time of `BEFORE_ALL` (zero) means "read every stored message", but also stands
+        // for an unknown time. Ignore it if the consumer chooses its first offset itself, so that the consumer's own
+        // start policy applies.
         let broker_chooses = own.is_some_and(|own| own.readers == Readers::Told);
         if let Some(theirs) = elsewhere.start.filter(|theirs| broker_chooses || theirs.time > BEFORE_ALL) {
             self.ensure_group(group);
@@ -206,8 +208,8 @@ impl Starts<'_> {
         Ok(firsts)
     }
 
-    /// Returns the group's committed offset. If it has none, returns 0 if the queue's first message was still recent
-    /// when the log ended at `young_at`, and otherwise `None`.
+    /// Returns the group's committed offset. If it has none, returns 0 if the queue's first message is close enough to
+    /// the log position `young_at` to have counted as in memory when the log ended there, and otherwise `None`.
     async fn stored_or_young(
         self,
         lane: &Lane,
@@ -233,14 +235,15 @@ impl Starts<'_> {
             first_is_recent,
         };
         if is_new() && !tables.offsets().knows_who_is_new() {
-            // The offsets are not synced yet. A client that took this for "no offset" would begin at its start policy
-            // (OTH-6).
+            // This slave has not copied its master's offsets yet. Return an error instead of "no offset", which would
+            // make the client begin where its `consumeFromWhere` says (OTH-6).
             return Err(BrokerError::NotSyncedYet);
         }
         Ok(tables.offsets().query(group, (topic, queue_id), young_at.is_some(), facts))
     }
 
-    /// Whether the queue is empty, or its first message is still stored and was recent when the log ended at `log_end`.
+    /// Whether the queue is empty, or its first message is still stored and counted as in memory
+    /// (`accessMessageInMemoryMaxRatio`) when the log ended at `log_end`.
     pub(crate) async fn was_young(self, lane: &Lane, queue: Option<Arc<ConsumeQueue>>, log_end: u64) -> bool {
         let Some(queue) = queue.filter(|queue| queue.max().0 > 0) else { return true };
         let store = Arc::clone(&self.log.store);

@@ -7,22 +7,23 @@ use super::sources::Sources;
 use crate::broker::pop::{Batch, Book, Offer, Terms, Token};
 use crate::env::{Millis, Rng};
 
-/// The polling interval of a receive that waits for a condition without a wake-up: room below `popOpenMax`, or
-/// permission to lease FIFO messages.
+/// How often a POP receive checks again, in ms, when it waits for something that sends no wake-up: for the group's
+/// unacknowledged messages to drop below `popOpenMax`, or for this broker to be allowed to deliver FIFO messages.
 pub(super) const RESCAN_MS: i64 = 100;
 
 /// The messages available to a POP receive at one moment, according to the group's delivery state.
 #[derive(Default)]
 pub(super) struct Candidates {
     pub queues: Vec<Candidate>,
-    /// Set if the receive repeats the attempt id of a batch that is still leased. Holds that batch's token, and how
-    /// often it was repeated.
+    /// Set if the client has retried a receive, with the same attempt id, whose batch is still leased. Holds the token
+    /// that identifies that delivery in receipt handles, and how often the receive was repeated.
     pub repeats: Option<(Token, u32)>,
     /// How many more unacknowledged messages the group may have (`popOpenMax`).
     pub room: usize,
     /// The number of never-delivered messages in all queues.
     pub unread: u64,
-    /// The queues to watch while long polling: each one's index among the sources, and its next undelivered offset.
+    /// The queues to watch while long polling: each one's index in the receive's list of queues, and its next
+    /// undelivered offset.
     pub watched: Vec<(usize, u64)>,
     /// The latest time at which a waiting receive must check again.
     pub changes_at: Option<Millis>,
@@ -77,8 +78,8 @@ impl Candidates {
         self.queues.iter().any(|candidate| candidate.new_from.is_some() || !candidate.offer.due.is_empty())
     }
 
-    /// Keeps either one message that must be delivered alone, because it may have made an earlier response unreadable,
-    /// or all the other messages. The choice is random, so that neither side starves.
+    /// Handles a message that must be delivered alone, because the client may have failed to decode an earlier response
+    /// that held it. Keeps either only that message, or only the others. The choice is random, so that neither starves.
     pub(super) fn isolate_suspect(&mut self, rng: &dyn Rng) {
         let Some(at) = self.queues.iter().position(|candidate| candidate.offer.is_alone) else { return };
         let suspect = Candidate { new_from: None, ..self.queues[at].clone() };

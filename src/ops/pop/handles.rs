@@ -14,19 +14,20 @@ use crate::store::epoch::Epochs;
 /// How soon the messages of a consumer that terminates become visible.
 pub(crate) const HIDDEN_AFTER_TERMINATION_MS: u64 = 1_000;
 
-/// The incarnation id used for a lite topic that has expired. No POP state has this id, so every such receipt handle is
-/// stale.
+/// The id used for a lite topic that has expired, in place of the id of its current lifetime (incarnation). No POP
+/// state has this id, so every receipt handle for that lite topic is stale.
 const NO_INCARNATION: u64 = u64::MAX;
 
 /// The kind of change to a message's invisible time.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Hiding {
     Change,
-    /// Also excludes the current delivery from the message's delivery attempts.
+    /// Changes the invisible time, and does not count the current delivery towards the message's delivery attempts.
     Suspend,
 }
 
-/// Returns the hash under which a receive's attempt id is stored; `None` for a missing or empty id.
+/// Returns the hash under which an attempt id is stored. That is the id by which a client marks retries of the same POP
+/// receive. `None` for a missing or empty id.
 pub(super) fn attempt_of(attempt_id: Option<&str>) -> Option<u64> {
     let mut hasher = DefaultHasher::new();
     attempt_id.filter(|id| !id.is_empty())?.hash(&mut hasher);
@@ -135,8 +136,8 @@ pub(crate) fn renew(
     })
 }
 
-/// Releases a message that the broker which forwarded the receive could not pass on. The delivery is not counted as an
-/// attempt.
+/// Makes a leased message visible again, because another broker received it on a client's behalf and could not pass it
+/// on to that client. The delivery is not counted as an attempt.
 pub(crate) fn take_back(
     pop_context: PopContext<'_>,
     group: &str,
@@ -170,8 +171,8 @@ pub(crate) fn holder_gone(PopContext { node, tables, .. }: PopContext<'_>, holde
 mod tests {
     use super::*;
 
-    /// The hash is stored on disk, so it must never change. If a new Rust changes `DefaultHasher`, take SipHash-1-3
-    /// with a zero key from a crate.
+    /// The hash of a POP receive's attempt id is stored on disk, so it must never change. If a new Rust changes
+    /// `DefaultHasher`, take SipHash-1-3 with a zero key from a crate.
     #[test]
     fn an_attempt_has_its_released_hash() {
         assert_eq!(attempt_of(Some("attempt-1")), Some(10_182_457_597_172_076_010));

@@ -148,8 +148,8 @@ impl Reading {
         room: &mut Room,
     ) -> Result<(), StoreError> {
         let Candidate { source, offer, new_from, .. } = candidate;
-        // Old redeliveries and new messages can be too far apart in offset for one response. One of the two kinds is
-        // then chosen at random.
+        // The offsets of one queue in one response must span less than `SPAN_MAX`, because a batch ack is a bit set. If
+        // the redeliveries and the new messages are too far apart for that, one of the two kinds is chosen at random.
         let is_apart =
             new_from.zip(offer.due.first()).is_some_and(|(new, due)| new.saturating_sub(*due) > SPAN_MAX / 2);
         let skips_due = is_apart && room.new > 0 && node.env.rng.next_u64() & 1 == 0;

@@ -55,9 +55,9 @@ impl ReceiveRequest<'_> {
     }
 }
 
-/// Whether this broker may lease FIFO messages. Two masters must never lease from the same FIFO queue, so the
-/// conditions are those for queue locks. With failover, replication ensures this: a lease is delivered only once the
-/// whole in-sync set has it.
+/// Whether this broker may lease FIFO messages. Two masters must never lease from the same FIFO queue. So, as for queue
+/// locks, no unknown client may still hold a lock, and this broker must check that it is still the master. With
+/// automatic failover that check is not needed, because a lease is delivered only once the whole in-sync set has it.
 pub(super) async fn may_lease_in_order(PopContext { node, tables, replication, .. }: PopContext<'_>) -> bool {
     let is_contested = tables.locks().has_unknown_holders(node.now());
     !is_contested && (node.member().is_some() || is_still_master(node, tables, replication).await)

@@ -72,8 +72,9 @@ fn is_stranded(log: &Log, tables: &Tables, group: &str, queue: &ConsumeQueue) ->
         && is_pulled != (**queue.topic() == *pulled)
 }
 
-/// Whether the group's retries of `topic` stay in the POP retry topics. The existence of POP state alone does not
-/// decide that: it is dropped only as members pull each queue, which is after their first heartbeat.
+/// Whether the group's retries of `topic` stay in the POP retry topics, instead of moving to `%RETRY%group`. It is not
+/// enough that the group has POP state: after a switch to pulling, that state remains until the members have pulled
+/// each queue, which is later than their first heartbeat.
 fn stays_with_receivers(tables: &Tables, group: &str, topic: &str) -> bool {
     let has_pop_mode = tables.modes().get(topic, group).is_some_and(|mode| mode.request == MessageRequestMode::Pop);
     tables.receives(group, topic) && (has_pop_mode || !tables.clients().consumers.has_puller(group, topic))
@@ -103,8 +104,8 @@ impl Mover {
             return None;
         }
         let mut moving = lock(&tables.ledgers.moving_retries);
-        // After a failure, pause until the log is confirmed: copies may still wait for slaves, and each new attempt
-        // would add duplicates.
+        // After a failed move, pause for `AGAIN_MS` and until the log written by then is confirmed. The retries that
+        // were already copied may still wait for slaves, and each new attempt would copy them again.
         let pauses = |(at, end)| node.now().since(at) < AGAIN_MS || log.store.confirmed() < end;
         moving.retain(|_, failed| failed.is_none_or(pauses));
         if moving.contains_key(group) {

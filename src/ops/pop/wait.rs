@@ -17,7 +17,9 @@ use crate::env::Millis;
 /// A guard that keeps a waiting receive in the count of long polls, and removes it however the wait ends.
 struct Parked<'a>(&'a LongPolls);
 
-/// Waits until `candidates` is out of date and it is this receive's `turn` to look again. `false` once `deadline` has passed.
+/// Long-polls until the messages available to a POP receive may differ from `candidates`. Receives that wait for the
+/// same queues are woken one at a time: the woken one holds `turn`, and dropping that wakes the next. Returns `false`
+/// if `deadline` had already passed.
 pub(super) async fn for_change(
     pop_context: PopContext<'_>,
     (request, sources, candidates): (&ReceiveRequest<'_>, Sources, Candidates),
@@ -31,8 +33,9 @@ pub(super) async fn for_change(
     in_line(pop_context, (group.name(), line_key), watch, turn, deadline).await
 }
 
-/// Long-polls in the FIFO `line` of requests that wait for the same queues, until this one is woken or times out.
-/// Returns `false` if `deadline` had already passed.
+/// Adds a request to the FIFO wait list (`line`) of those that want the same queues, and long-polls until it is woken
+/// or times out. A woken request holds `turn`, and dropping that wakes the next. Returns `false` if `deadline` had
+/// already passed.
 pub(super) async fn in_line(
     PopContext { node, tables, long_polls, .. }: PopContext<'_>,
     line: (&Arc<str>, LineKey),

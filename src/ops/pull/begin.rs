@@ -177,7 +177,8 @@ impl PullParameters<'_> {
     }
 }
 
-/// [`OffsetTable::pull`] for a group whose members may hold offsets from a deleted topic of this name (INV-OFF-5).
+/// [`OffsetTable::pull`] for a group whose members may hold offsets from a deleted topic of this name. Such an offset
+/// must not skip unread messages of the new topic (INV-OFF-5).
 #[cold]
 fn pull_outlived(
     offsets: &mut OffsetTable,
@@ -198,7 +199,8 @@ fn pull_outlived(
     offsets.pull(PullStep { group: &group, commit: None, ..step }, now, out).or_else(|| offsets.pull(step, now, out))
 }
 
-/// Whether the pull may come from a running member that has only just connected again, after an election or a restart.
+/// Whether a pull for a group without registered members may come from a consumer that has just reconnected, after an
+/// election or a broker restart, and has not sent its heartbeat yet.
 fn may_lack_heartbeat(node: &Node, tables: &Tables, request: &PullRequest<'_>) -> bool {
     node.member().is_some()
         || tables.offsets().committed_offset(request.group, request.topic, request.queue_id).is_some()

@@ -39,7 +39,8 @@ impl Pull {
         let (Some(queue), Ok(from)) = (&self.queue, u64::try_from(self.from)) else { return };
         let records = match *self.filter {
             Filter::Tags(_) => self.limits.records.min(self.limits.recent.records.max(self.limits.cold.records)),
-            // Other filters must read the records to choose among them, so the prefetch has no record limit.
+            // Filters that do not select by tag must read the records to choose among them, so the prefetch has no
+            // record limit.
             _ => u32::MAX,
         };
         log.store.prefetch(queue, QueueOffset(from), records.max(1) as usize, |code| self.filter.matches_code(code));

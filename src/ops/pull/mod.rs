@@ -160,10 +160,12 @@ impl Pull {
         }
     }
 
-    /// Returns the offset from which a pull beyond the queue's end should continue, if not from the end (INV-OFF-5).
+    /// For a pull whose offset is beyond the queue's end, returns the group's committed offset, or 0, as the place to
+    /// continue. With `None`, the pull continues from the queue's end.
     ///
-    /// The pull's offset comes from a lost log tail or a deleted topic, so the messages stored since are unread. Only
-    /// for a client that commits does the broker know what it has read.
+    /// Such an offset comes from a lost log tail or a deleted topic, so continuing from the end would skip the messages
+    /// stored since (INV-OFF-5). But the broker knows what a client has read only if the client commits its offsets
+    /// here.
     #[cold]
     fn group_offset(&self, Reader { node, tables, .. }: Reader<'_>) -> Option<i64> {
         (self.commits && node.role.takes_writes() && !node.env.canary(Canary::StaleOffsetCounts)).then(|| {

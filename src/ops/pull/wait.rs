@@ -52,7 +52,8 @@ impl Pull {
             return None;
         }
         let group = self.group.name();
-        // If the reset was another group's, return early, so that this pull is not recorded as the queue's latest.
+        // The counter covers the resets of all groups. If this group and queue were not reset, return before the call
+        // to `pull` below, which would record this old request as the group's latest pull of the queue.
         if !tables.offsets().is_resetting(group, (self.topic.name(), self.queue_id)) {
             return None;
         }

@@ -281,8 +281,9 @@ impl<R: ReplyToken> SendBatch<R> {
     }
 }
 
-/// Refuses a send to a lite topic if it would exceed the limit of lite topics, or if their index is too far behind.
-/// Sends that are already queued for the log writer can exceed both limits.
+/// Refuses a send to a lite topic if it would exceed the limit on the number of lite topics, or if too many entries of
+/// the lite topic index still wait to be written. Sends that are already queued for the log writer can exceed both
+/// limits.
 #[cold]
 fn check_lite_room(writer: &Writer<'_>, settings: &Settings, parent: &str, name: &str) -> Result<(), BrokerError> {
     let lite = &writer.log.store.lite;

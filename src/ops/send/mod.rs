@@ -217,8 +217,9 @@ impl<R: ReplyToken> Sends<R> {
     }
 }
 
-/// Whether a send is acknowledged before the fsync and the replicas that others wait for, as its property `WAIT=false` asks.
-/// Some client libraries set that by mistake, so with failover the operator has to allow it (INV-FO-3).
+/// Whether a send is acknowledged without waiting for the fsync and replication, as its property `WAIT=false` asks.
+/// Some client libraries set that by mistake, so with automatic failover it takes effect only if the operator allows it
+/// (INV-FO-3).
 #[inline]
 fn skips_wait(
     Writer { node, log, tables, quorum, .. }: &Writer<'_>,
@@ -263,7 +264,8 @@ pub(crate) fn note_refused_one_way(node: &Node, tables: &Tables, group: &str, er
     }
 }
 
-/// Converts a send plan's code into the tags code that the log writer stores in the consume queue entry.
+/// Converts the tag hash or delay of a checked send into the tags code that the log writer stores in the consume queue
+/// entry.
 pub(crate) fn tags_code(entry_code: EntryCode) -> TagsCode {
     match entry_code {
         EntryCode::Tag(code) => TagsCode::Fixed(code),

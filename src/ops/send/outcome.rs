@@ -99,8 +99,8 @@ fn sent<'a, R>(
     if durability == Durability::SyncFailed {
         return Err(unknown("the fsync of the commit log failed"));
     }
-    // With failover, report a flush or replication timeout as an error. The Java client returns those status codes as
-    // results, and retries only after an error.
+    // With automatic failover, report a flush or replication timeout as an error. The Java client returns those status
+    // codes as results, and retries only after an error.
     if durability != Durability::AsPromised && node.member().is_some() {
         return Err(unknown("the in-sync set has not confirmed the message"));
     }

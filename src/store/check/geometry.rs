@@ -27,7 +27,8 @@ pub(super) fn detect(file: &dyn File) -> io::Result<Option<IndexGeometry>> {
         }
         first = first.or(Some(geometry));
     }
-    // No geometry fits the content of a corrupt file. The best guess is then a usual one that matches its length.
+    // If the file is corrupt, no numbers of slots and entries fit its content. Then fall back to the first common
+    // configuration that matches its length.
     Ok(search(file, len, &header)?.or(first))
 }
 
@@ -75,7 +76,8 @@ fn search(file: &dyn File, len: u64, header: &[u8; HEADER_SIZE]) -> io::Result<O
             let Ok(decoded) = IndexHeader::decode(header, geometry) else { continue };
             let entry: &[u8; ENTRY_SIZE] = chunk.try_into().expect("a chunk has the size of an entry");
             let entry = IndexEntry::decode(entry);
-            // A used slot followed by empty ones would also pass for an entry of the record at position 0.
+            // The scan also passes over the hash slots. A used slot followed by empty ones looks like an index entry
+            // for the record at log position 0, so such a match is skipped.
             let may_be_slot = entry.phy_offset == 0 && entry.key_hash < decoded.index_count;
             if !may_be_slot && begins(&entry, &decoded) && fits(file, header, geometry)? {
                 return Ok(Some(geometry));

@@ -249,7 +249,8 @@ impl QueueChecker {
             state.went_back = true;
             state.superseded += state.missing.cut(number);
         }
-        // A deleted topic's offsets are not always reused, since a later master may have missed the deletion.
+        // A record from before its topic's deletion needs no queue entry. It may still have one, if a later master
+        // missed the deletion and continued the queue, and is then checked as usual.
         if at.0 < state.deleted_at && found.is_none_or(|found| found.phy_offset != expected.phy_offset) {
             state.superseded += 1;
             return Ok(());

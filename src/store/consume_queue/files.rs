@@ -60,7 +60,8 @@ impl QueueFiles {
         at / self.file_size * self.file_size
     }
 
-    /// Makes the first file of a queue whose first entry is at byte `at`, and fills it up to there.
+    /// Creates the first file of a queue whose first entry is at byte `at`, and writes placeholder entries before that
+    /// byte. Returns the byte position at which the file begins.
     pub(super) fn begin(&self, queue: &ConsumeQueue, at: u64) -> io::Result<u64> {
         let base = self.base(at);
         let filler = QueueEntry::FILLER.encode().repeat(((at - base) as usize) / CQ_UNIT_SIZE);

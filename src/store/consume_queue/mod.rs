@@ -191,8 +191,9 @@ impl ConsumeQueue {
         self.max.store(max, Ordering::Release);
     }
 
-    /// Removes all files of a queue whose records have expired, and keeps its next offset. The removal is fsynced,
-    /// because a file that a power cut brought back would keep the queue from adopting its master's offsets.
+    /// Removes all files of a queue whose records have expired, and keeps its next offset. The removal is fsynced: a
+    /// slave sets a queue's next offset to its master's only if the queue has no files, so a power cut must not bring
+    /// one back.
     pub(crate) async fn forget_all(&self, files: &QueueFiles) -> io::Result<()> {
         let bases = files.bases(self)?;
         for base in &bases {

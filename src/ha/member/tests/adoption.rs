@@ -5,7 +5,8 @@ use crate::ha::group::ReplicaGroup;
 use crate::ha::member::record::Opening;
 use crate::proto::controller::RunningMaster;
 
-/// Returns the controllers' response that a master without failover runs at `address`, with a log that ends at 800.
+/// Returns a heartbeat response in which the controllers report that the group's master runs at `address`, still
+/// without automatic failover, and that its log ends at 800.
 fn master_runs_at(address: &str) -> Event {
     let running_master = Some(RunningMaster { address: address.to_owned(), end: 800, ..Default::default() });
     responded(HeartbeatAnswer { running_master, ..Default::default() })
@@ -82,7 +83,8 @@ fn the_group_goes_back_to_promotion_by_hand() {
     let manual = |master| changed(Group { manual: true, ..group(3, 2, Some(master)) });
     in_each_phase(manual(1), &[(&PHASES[1..6], Some(Reopening), "SaveManualRole Resign")]);
     for (master, slave, stage) in [(1, 2, Stage::ReleasedMaster), (2, 1, Stage::ReleasedSlave)] {
-        // The controllers have committed this new store, but it has yet to learn its id.
+        // The controllers have already admitted this new broker to the group, but the broker has not learned its member
+        // id yet.
         let mut driver = Driver::opening(record(Stage::Member));
         let commands = driver.on(manual(master));
         let Command::SaveManualRole { id: 1, group, record } = &commands[0] else { panic!("{commands:?}") };

@@ -68,7 +68,7 @@ fn a_store_asks_for_the_id_that_it_has_had_and_else_for_that_of_its_settings() {
         (known_record(), false, Some(1)),
         (record(Stage::Member), false, Some(4)),
         (record(Stage::MovingIn), false, Some(4)),
-        // A promoted master may still have its slave's id in its settings.
+        // A slave that was promoted by hand may still have its old broker id in its settings, and must not ask for it.
         (record(Stage::MovingIn), true, None),
     ] {
         let mut driver = Driver::opening_with(record, |start| {

@@ -20,7 +20,8 @@ use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
 
 const PHASES: [Phase; 7] = [Manual, Joining, Slave, Promoting, Master, HandingOver, Reopening];
-/// The start (incarnation) number of the member under test, which has id 1 and store 100. Member 2 has store 200.
+/// The number that identifies the current run (incarnation) of the broker under test. That broker has member id 1 and
+/// store id 100. Member 2 has store id 200.
 const START: u64 = 11;
 
 fn group(version: u64, epoch: i32, master: Option<u64>) -> Group {
@@ -46,7 +47,7 @@ fn tick() -> Event {
     Event::Tick(Facts::default())
 }
 
-/// The facts of a store whose log is of this epoch.
+/// Returns the broker state ([`Facts`]) that a member is given when its log has only the epoch `number`.
 fn log_of_epoch(number: i32) -> Facts {
     let mut epochs = Epochs::default();
     epochs.begin_numbered(PhysicalOffset(0), number);
@@ -134,8 +135,8 @@ impl Driver {
         out
     }
 
-    /// Handles `event`, and returns the names of the resulting commands, except the routine ones of every change or
-    /// tick.
+    /// Handles `event`, and returns the names of the resulting commands. Leaves out the three that follow almost every
+    /// event: `Publish`, `UpdateInSyncSet` and `HoldRetention`.
     fn names(&mut self, event: Event) -> String {
         let name = |command: Command| format!("{command:?}").split([' ', '(']).next().unwrap().to_owned();
         let is_routine = |name: &String| ["Publish", "UpdateInSyncSet", "HoldRetention"].contains(&name.as_str());

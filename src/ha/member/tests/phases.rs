@@ -58,7 +58,7 @@ fn a_master_that_stops_does_not_say_that_it_was_deposed() {
     assert!(says_deposed(Driver::in_phase(Master)));
     assert!(!says_deposed(Driver::in_phase(HandingOver)));
 
-    // The controllers' response can come before the new version of the group.
+    // The hand-over of the master role can end before this broker receives the group state that names the new master.
     let mut driver = Driver::in_phase(HandingOver);
     driver.on(Event::HandOverEnded);
     assert!(!says_deposed(driver));

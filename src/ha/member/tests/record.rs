@@ -1,4 +1,4 @@
-//! What a member saves in its record, and what that means for its next start.
+//! Tests the state that a broker with automatic failover saves in `member.json`, and its effect on the next start.
 
 use super::*;
 use crate::config::broker::BrokerRole::{self, AsyncMaster, SyncMaster};
@@ -63,7 +63,8 @@ fn segments_that_retention_has_deleted_do_not_count_as_lost() {
 fn a_store_that_has_lost_a_segment_tells_each_master_until_it_is_trusted_again() {
     let mut driver = Driver::opening_with(known_record(), |start| start.log_min = 100);
     let doubting = Group { doubted: [1].into(), ..group(2, 2, Some(2)) };
-    // The first group version after a restart may trust the member only because no master knows of the loss yet.
+    // The controllers learn of a lost segment only through a master. So the first group state after the restart may not
+    // list the member as `doubted` yet, and the member must still report the loss.
     for (group, expected) in [(group(1, 1, Some(2)), 100), (doubting, 100), (group(3, 3, Some(2)), 0)] {
         let version = group.version;
         assert_eq!(reported_loss(&mut driver, group, 100), expected, "version {version}");
@@ -82,8 +83,8 @@ fn settings(has_flag: bool, role: BrokerRole) -> BrokerSettings {
 #[test]
 fn a_store_opens_in_the_stage_and_role_that_its_record_and_the_flag_give_it() {
     use Stage::{MovingIn, ReleasedMaster, ReleasedSlave};
-    // Columns: the saved stage, whether failover is enabled, the role in the settings, and whether the store has run or
-    // was promoted. Then the expected stage, and the slave id that overrides the settings.
+    // Columns: the saved `Stage`, whether automatic failover is enabled, the role in the settings, and whether the
+    // broker has run or was promoted before. Then the expected stage, and the slave id that overrides the settings.
     for (saved, has_flag, role, has_past, expected) in [
         (None, false, AsyncMaster, true, None),
         (None, true, AsyncMaster, false, Some((Stage::Member, Some(1)))),

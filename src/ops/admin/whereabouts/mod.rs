@@ -29,7 +29,8 @@ const STAGING_TOPICS: [&str; 4] = [SCHEDULE_TOPIC, TIMER_TOPIC, TRANS_HALF_TOPIC
 /// The maximum number of op (commit or rollback) records that are searched for one transaction's outcome.
 const OPS_MAX: u64 = 100_000;
 const OPS_AT_ONCE: u64 = 256;
-/// A clock may have stepped back between a half message and its decision.
+/// The search for a transaction's commit or rollback record begins this many ms before the half message's store time,
+/// because the clock may have stepped back between the two.
 const CLOCK_STEP_MS: i64 = 5_000;
 
 /// Waits up to 2 s for the key index to reach the log's confirmed position. Returns `false` if it is still behind.

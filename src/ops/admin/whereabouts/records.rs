@@ -19,7 +19,7 @@ pub(super) struct Record {
     pub position: PhysicalOffset,
     pub stored: Millis,
     pub retries: i32,
-    /// The whole encoded record, which a filter module needs.
+    /// The whole encoded record, which a WebAssembly filter module takes as its input.
     pub bytes: Vec<u8>,
     born: (Millis, SocketAddr),
     host: SocketAddr,

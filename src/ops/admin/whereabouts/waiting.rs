@@ -54,7 +54,8 @@ impl Finder<'_> {
         let levels = delayed::progress(self.parts.node, self.parts.log, self.parts.tables);
         let mut all = Vec::from_iter(levels.iter().map(|it| (it.level, it.delivered)));
         if let Some(timer) = store.queue(TIMER_TOPIC, TIMER_QUEUE) {
-            // A timer record that must wait longer than the roll window is rewritten, so older records need no scan.
+            // A timed message that still has long to wait is appended to the log again every `ROLL_WINDOW_SEC`. So each
+            // waiting message has a recent record, and older records need no scan.
             let since = self.parts.node.wall().plus(-2 * ROLL_WINDOW_SEC * 1000);
             all.push((TIMER_LEVEL, store.offset_by_time(&timer, since, Boundary::Lower).map_err(unreadable)?.0));
         }

@@ -22,10 +22,12 @@ use crate::env::{Canary, Millis};
 use crate::proto::message::receipt::Origin;
 use crate::store::lite::{IncarnationView, LiteRead, LiteReadRequest};
 
-/// How long a lite topic is skipped after it could not be read, or FIFO leases were not allowed.
+/// How long a receive skips a lite topic, in ms, for example after a failed read, or while this broker may not deliver
+/// FIFO messages.
 const PAUSE_MS: i64 = 1_000;
 
-/// The ready lite topics that a receive has taken to scan. Dropping this puts back those that it has not handled.
+/// The lite topics that a receive has taken from its consumer's list of those that may have messages. Dropping this
+/// puts back those that it has not handled.
 struct Taken<'a> {
     tables: &'a Tables,
     reader: Reader,
@@ -38,15 +40,15 @@ struct Taken<'a> {
 
 struct Found {
     incarnation: IncarnationView,
-    /// The selected offsets. `pick.number` is not set yet, because the group's POP state for this lite topic may not
-    /// exist.
+    /// The selected offsets. `pick.number`, the id of the group's POP state for this lite topic, is not set yet,
+    /// because that state may not exist.
     pick: Pick,
     records: Vec<u8>,
     /// The offsets of messages due for redelivery that have expired or are corrupt.
     lost: Vec<u64>,
 }
 
-/// One pass of a receive over the lite topics that are ready.
+/// One pass of a receive over the lite topics that may have messages for its consumer.
 struct Scan<'a> {
     pop_context: PopContext<'a>,
     lane: &'a Lane,
@@ -166,8 +168,8 @@ fn reader_of(
     }
 }
 
-/// Marks the next chunk of existing lite topics as ready for a new wildcard group, which must scan each of them once.
-/// Returns `false` if none were left.
+/// A new wildcard group, which reads all lite topics of its parent, must scan each existing one once. This adds the
+/// next chunk of them to the group's list of lite topics to scan. Returns `false` if none were left.
 fn visit_incarnations(PopContext { log, tables, .. }: PopContext<'_>, reader: &Reader) -> bool {
     let Some(from) = tables.ledgers.subscriptions().unvisited(reader, crate::store::lite::PIECE) else { return false };
     let mut incarnations = log.store.lite.incarnations_from(from);
@@ -255,8 +257,8 @@ impl Scan<'_> {
         let Some(read) = self.read(&incarnation, due[0]..due[0] + count as u64, count).await? else { return Ok(()) };
         let (due, lost): (Vec<_>, _) =
             due.iter().filter(|it| **it < read.next).partition(|it| read.offsets.contains(it));
-        // If messages were lost, deliver none now. The rest of the batch begins at another offset, so it is scanned
-        // again.
+        // If some of the messages to redeliver have expired or are corrupt, deliver none in this pass. The remaining
+        // ones begin at another offset, so the lite topic is scanned again.
         let (due, records) = if lost.is_empty() { (due, read.records) } else { Default::default() };
         self.taken.found.push(Found { incarnation, pick: Pick { due, ..Pick::default() }, records, lost });
         Ok(())
@@ -366,8 +368,8 @@ impl Scan<'_> {
             lost.iter().for_each(|offset| book.finish(pick.number, *offset, node.now()));
             let queue = || QueueKey::new(format!("{}/{}", incarnation.parent, incarnation.name), 0);
             let first = *pick.new.first().unwrap_or(&pick.to);
-            // Count the skipped messages as lost here too: retention may not have counted them yet, or not at this
-            // master.
+            // Add the messages that the group skips, because they have expired or are corrupt, to its count of lost
+            // messages. Retention counts them too, but may not have done so yet, or only at an earlier master.
             let skipped = lost.first().zip(lost.last()).map_or(pick.from..first, |(first, last)| *first..last + 1);
             if had_offset && !skipped.is_empty() && incarnation.id < log.store.min().0 {
                 tables.add_lite_loss(group, incarnation, skipped);
