@@ -206,8 +206,8 @@ fn lost() -> BucketError {
     BucketError::Unavailable("the connection was reset".to_owned())
 }
 
-/// Parses from an object's name a commit log position up to which the object holds the log. Backups and retention
-/// policies have none.
+/// The commit log position that the object called `name` is known to reach, parsed from that name. `None` for backups
+/// and retention policies, which hold no part of the log.
 fn log_end_of(name: &str) -> Option<u64> {
     let mut parts = name.rsplit('/');
     let mut numbers = parts.next()?.split('-');

@@ -469,7 +469,8 @@ pub fn hunt_all(binary: &Path, only: &str, earlier: &str, jobs: usize, on_hunt: 
     hunts.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner).into_iter().flatten().collect()
 }
 
-/// The result of shrinking the plan in which a planted bug was found.
+/// The result of shrinking a run's plan: removing faults and client operations from it while it still exposes a planted
+/// bug.
 #[derive(Clone, Debug, Serialize)]
 pub struct Small {
     /// The name of the planted bug.

@@ -72,7 +72,8 @@ impl Oscillator {
         }
     }
 
-    /// Advances the wall clock and the steady clock but no timer, as when a machine was suspended.
+    /// Simulates a suspended machine: advances the wall clock and [`Clock::steady`], which counts suspended time, but
+    /// not the monotonic clock or any timer.
     pub fn pass(&self, millis: i64) {
         self.shift(millis);
         let mut state = self.lock();

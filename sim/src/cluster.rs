@@ -33,7 +33,7 @@ pub const NAMESERVER_PORT: u16 = 9876;
 pub const BROKER_PORT: u16 = 10_911;
 /// The port at which masters accept replication connections from slaves.
 pub const HA_PORT: u16 = 10_912;
-/// The brokers' gRPC port, which is open only in plans with workloads.
+/// The brokers' gRPC port. It is open only if the run's plan has workloads (simulated applications).
 pub const GRPC_PORT: u16 = 8081;
 /// The broker id that the first demoted master gets when it returns as a slave.
 const OLD_MASTER_ID: u64 = 9;
@@ -83,7 +83,7 @@ pub struct Cluster {
     groups: Vec<String>,
     /// Whether NameServers are addressed by host name instead of IP address.
     named: bool,
-    /// Whether the plan has workloads, which need gRPC.
+    /// Whether the run's plan has workloads (simulated applications), for which the brokers must serve gRPC.
     has_workloads: bool,
     /// The brokers' object storage settings, if the plan uses a bucket.
     tiering: String,
@@ -250,8 +250,8 @@ impl Cluster {
         self.slaves.push(old);
     }
 
-    /// Records in the history that messages may be lost, unless the master is a SYNC_MASTER, whose slaves have all
-    /// acknowledged ones.
+    /// Records in the history that this change of master may lose acknowledged messages. Does nothing for a
+    /// SYNC_MASTER, since its slaves have every acknowledged message.
     fn master_changes(&self) {
         if self.config.broker_role != BrokerRole::SyncMaster {
             self.world.history().add(NodeId::WORLD, Event::MayLose);

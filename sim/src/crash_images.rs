@@ -36,7 +36,8 @@ enum Step {
     Settle,
     /// Writes index entries.
     Index,
-    /// Waits until the queue table and the checkpoint are due to be saved, and saves them.
+    /// Waits until the checkpoint and the queue table (the saved offset range of each queue) are due to be saved, and
+    /// saves them.
     Table,
     /// Closes the store. This must be the last step.
     Close,

@@ -31,8 +31,8 @@ pub struct Draft {
 /// Upper bounds for the delay between a trigger event and its fault: from at once, through the length of an fsync, to a
 /// flush interval.
 const AIM_US: [u64; 6] = [1, 300, 3_000, 20_000, 500_000, 2_000_000];
-/// How long a run waits for a fault's trigger event. This is longer than the intervals at which brokers save their
-/// tables.
+/// How long a run waits for the event that triggers a fault. This is longer than the intervals at which brokers save
+/// their metadata, such as consumer offsets, so such a save can be the trigger.
 const AIM_WITHIN_US: u64 = 30_000_000;
 
 /// Upper bounds for the size of a message body.
@@ -104,7 +104,7 @@ impl Draft {
             self.bursts(self.random("bursts"));
         }
         if seeks && !self.is_usual && self.plan.failover.is_none() && self.plan.operations() > 0 {
-            // The pause allows for some hundred look-ups during the workload.
+            // With this pause, the client makes about a hundred message look-ups while the producers work.
             let pause_ms = (self.plan.workload_us() / 100_000).max(10);
             self.plan.clients.push(Client::Seeker { name: "seeker".to_owned(), pause_ms });
         }
@@ -114,7 +114,8 @@ impl Draft {
     /// Merges random sequences of sends into bursts: batched, pipelined or one-way. The pauses within a burst move to
     /// its first send.
     fn bursts(&mut self, mut random: Stream) {
-        // A plan with expectations may count acknowledgements, so it gets no one-way sends and no oversized batches.
+        // The extra conditions in `plan.expect` may count acknowledged sends. A plan that has any therefore gets no
+        // one-way sends and no oversized batches, which are never acknowledged.
         let is_counted = !self.plan.expect.is_empty();
         let manners = [SendMode::Batched, SendMode::Batched, SendMode::Pipelined, SendMode::Oneway];
         let (manners, bytes_max) = if is_counted { (&manners[..3], 3_000) } else { (&manners[..], 5_000) };
@@ -170,7 +171,7 @@ impl Draft {
         self.plan.failover.get_or_insert_default()
     }
 
-    /// Sets `minInSyncReplicas` to 1 in one of five plans with failover.
+    /// If the plan has automatic failover, sets `minInSyncReplicas` to 1 with a probability of one in five.
     pub(crate) fn sometimes_one_copy(&mut self) -> &mut Draft {
         let is_drawn = self.random("one copy").chance(200);
         if let Some(layout) = self.plan.failover.as_mut().filter(|_| is_drawn) {
@@ -392,8 +393,9 @@ impl Draft {
         self
     }
 
-    /// Makes `per_mille` of 1,000 broker faults so far wait for one of the events in `moments`. They are dropped if
-    /// none occurs before the other faults end.
+    /// Changes `per_mille` of 1,000 of the broker faults planned so far, so that one of the events in `moments`
+    /// triggers them instead of a fixed time. Such a fault is dropped if its event has not occurred when the other
+    /// faults end.
     pub(crate) fn aim_some(&mut self, per_mille: u64, moments: &[Moment]) -> &mut Draft {
         let mut random = self.random("aim some");
         let mut is_aimed = |timed: &Timed| {
@@ -411,8 +413,8 @@ impl Draft {
         self
     }
 
-    /// Gives triggers to the faults from index `first` on. For a broker's fault, a server-side event must occur at that
-    /// same broker.
+    /// Makes each planned fault from index `first` on wait for a random one of the events in `moments`. If the fault
+    /// hits a broker and the event is one that occurs at servers, it has to occur at that same broker.
     fn aim_from(&mut self, first: usize, moments: &[Moment]) -> &mut Draft {
         for index in first..self.plan.faults.len() {
             let mut random = self.random(&format!("aim {index}"));
@@ -488,7 +490,8 @@ impl Draft {
             Harm::Process,
             Harm::UnsyncedAndProcess,
         ]);
-        // The protocol has no checksum, so a client library is not responsible for what a corrupt send stores.
+        // Leave out corrupted frames too: the remoting protocol has no checksum, so the client library cannot prevent a
+        // broker from storing a corrupted send.
         let unfit = |fault: &Fault| matches!(fault, Fault::Client(_) | Fault::Wire(WireFault::DamageFrames(_)));
         self.plan.faults.retain(|timed| !unfit(&timed.fault));
         self

@@ -19,17 +19,17 @@ pub fn plan_name(path: &Path) -> String {
     path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
 }
 
-/// The file that lists the runs that the tests execute.
+/// The file that lists the simulated runs, by scenario and seed, that the test suite executes.
 pub fn selected_runs() -> PathBuf {
     sources().join("runs.txt")
 }
 
-/// The file that lists how many mutants each run kills.
+/// The file with the results of mutation testing: how many mutants of the product each simulated run detects.
 pub fn kills() -> PathBuf {
     sources().join("kills.txt")
 }
 
-/// The file with the measurements from which the tests' runs were selected.
+/// The file with the measurements of candidate runs, from which `sim select` chooses the runs of the test suite.
 pub fn measured_runs() -> PathBuf {
     pages().join("measured.json")
 }

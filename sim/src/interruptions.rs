@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::is_default;
 
-/// The interruptions of CLI commands in a plan. Each command is run once per mishap and interruption point, all on one
-/// cluster.
+/// The interruptions of CLI commands in a plan. Each command is run once for each way of interrupting it ([`Mishap`])
+/// and each request at which it is interrupted, all on one cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Interruptions {
@@ -28,21 +28,22 @@ pub enum Mishap {
     LostResponse,
     /// The host that gets the request is killed.
     LostHost,
-    /// The host of a master is killed just before the command begins. For this mishap, a point selects a replica group
-    /// and not a request.
+    /// The host of a master is killed just before the command begins. Here the number in [`Points`] selects the
+    /// master's replica group, and not one of the command's requests.
     LostMaster,
     /// The command is paused while a producer with a stale route sends to the queue in [`Case::removes`].
     StaleSend,
 }
 
-/// Selects the points at which a command is interrupted. A point is a request of its undisturbed run, or a stretch of
-/// read-only requests.
+/// Selects the points at which a CLI command is interrupted. Each request that the command sends when it runs
+/// undisturbed is a point, but consecutive read-only requests count as one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Points {
     /// The command is interrupted at every point, one per execution.
     All,
-    /// The point at this percentage of the command's points. A stale send is also tried at the first point.
+    /// The command is interrupted once, this many percent of the way through its requests. [`Mishap::StaleSend`] is
+    /// also tried at the first request.
     Percent(usize),
     /// The points with these indexes, counted from 0.
     Numbers(Vec<usize>),
@@ -74,7 +75,8 @@ pub struct Case {
     /// Whether repeating the finished command undoes it. If so, the operator repeats it only while it is unfinished.
     #[serde(default, skip_serializing_if = "is_default")]
     pub toggles: bool,
-    /// Whether the command chooses masters. An election or a restart undoes that effect.
+    /// Whether the command's effect is to choose which brokers are masters. A later election or restart undoes that
+    /// effect.
     #[serde(default, skip_serializing_if = "is_default")]
     pub places_masters: bool,
     /// The broker name and queue id of a queue of the topic `Plain` that the command removes, after checking that it is

@@ -32,8 +32,9 @@ pub fn unsafe_for(plan: &Plan) -> Duration {
     }
 }
 
-/// Checks the history against the guarantees of the plan's configuration. After a broker's clock was moved, the times
-/// of its deliveries are exempt here. The final checks of the run still compare them with the broker's own clock.
+/// Checks the clients' history against the guarantees of the plan's configuration. Once a fault has changed a broker's
+/// clock, the delivery times of its delayed and timed messages are not checked here. The final checks of the run still
+/// compare them with the broker's own clock.
 pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     if plan.canaries.contains(&Canary::FailOnPurpose) && Stream::new(plan.seed, "on purpose").chance(100) {
         return Err(Violation::new("the pipeline canary", "this run fails on purpose"));
@@ -41,8 +42,8 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     judge_promised(plan, world, &world.history().events(), promised(plan, world), acknowledged)
 }
 
-/// Runs the checkers of the history. `timed` lacks the events whose loss is allowed. `all` has every event, and is used
-/// to check the consumers.
+/// Runs the checkers of the clients' history. `timed` is the history without the messages that the configuration allows
+/// a crash to lose. `all` has every event, and is used to check the consumers.
 pub(crate) fn judge_promised(
     plan: &Plan,
     world: &World,
@@ -104,9 +105,10 @@ fn delayed(plan: &Plan) -> BTreeSet<Message> {
     sends.filter(|send| send.delay_level > 0).map(|send| send.message).collect()
 }
 
-/// Returns the `Found` events for the check that each message is stored once. Each copy of a delayed message is
-/// renumbered as a separate message. Retry queues are left out: a message that was sent back is stored there too, even
-/// if its consumer got an error, since the data of a failed fsync may survive.
+/// Returns the `Found` events (the messages that the final read of all queues returned) for the check that each message
+/// is stored once. A delayed message may be delivered twice, so each copy gets a separate message number. Retry queues
+/// are left out: a message that was sent back is stored there too, even if its consumer got an error, since the data of
+/// a failed fsync may survive.
 pub fn as_sent(events: &[Event], plan: &Plan) -> Vec<Event> {
     let delayed = delayed(plan);
     let found = |event: &Event| match event {

@@ -1,5 +1,5 @@
-//! Tests alternating large and small writes, for which the store prepares the log's pages in chunks of different sizes.
-//! The scenarios' logs are too short to cover this.
+//! Tests alternating large and small writes. The store fills the commit log's pages with zeros ahead of its writes, in
+//! chunks whose size depends on the size of those writes. The scenarios' logs are too short to cover this.
 
 use metaq::store::{open, FlushMode, Opened, StoreOptions};
 
@@ -20,8 +20,8 @@ fn len(message: u64) -> usize {
     [256 << 10, 100][message as usize % 2]
 }
 
-/// The simulated disk also asserts that the store never prepares zeroed pages over a record, or beyond the end of the
-/// file.
+/// Besides this test's assertions, the simulated disk asserts that the store never writes zeros ahead over an existing
+/// record, or beyond the end of the file.
 #[test]
 fn synced_messages_survive_a_truncation_and_a_power_cut() {
     simulate(1, |world| async move {

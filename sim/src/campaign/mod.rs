@@ -21,8 +21,8 @@ use crate::scenarios::SUBJECTS;
 use crate::sweep::{child, in_parallel, ChildRun};
 use crate::trace::Fnv;
 
-/// One run in this many is repeated and compared, to check determinism. The number is prime, because the scenarios take
-/// turns and a common divisor would leave some of them unchecked.
+/// One run in this many is repeated and compared, to check determinism. The number is prime because the scenarios run
+/// round-robin: if it shared a divisor with their number, some scenarios would never be repeated.
 const AUDIT_EVERY: usize = 47;
 
 /// The parameters of a sweep over many simulated runs.

@@ -1,4 +1,4 @@
-//! Decides which scenario of a timed sweep runs next.
+//! Decides which scenario runs next in a sweep (a batch of simulated runs) that has a time limit.
 //!
 //! Each scenario first gets one run. After that, half of the time is shared equally, so that a cheap scenario sees many
 //! seeds. In the other half, each scenario's number of runs is in proportion to its weight. The halves alternate, so a
@@ -6,14 +6,15 @@
 
 use std::time::Duration;
 
-/// The real time that each scenario of a sweep has used so far.
+/// The real time that each scenario has used so far in a sweep, which is a batch of simulated runs.
 pub(super) struct Shares {
     scenarios: Vec<Share>,
     /// The number of scenarios whose first run has begun.
     begun: usize,
-    /// One cycle of the runs that are allotted by weight, as indexes into `scenarios`.
+    /// The order of the runs in the half of the time that is shared by the scenarios' weights, as indexes into
+    /// `scenarios`. It repeats when its end is reached.
     round: Vec<usize>,
-    /// The number of runs that have been allotted by weight.
+    /// The number of runs begun in the half of the time that is shared by the scenarios' weights.
     weighted_runs: usize,
     equal_time: Duration,
     weighted_time: Duration,
@@ -21,9 +22,10 @@ pub(super) struct Shares {
 
 struct Share {
     name: &'static str,
-    /// The real time that the scenario's runs took, without those that were allotted by weight.
+    /// The real time that the scenario's runs took. Runs in the half of the time that is shared by weight do not count.
     used: Duration,
-    /// The number of the scenario's runs in progress, without those that were allotted by weight.
+    /// The number of the scenario's runs in progress. Runs in the half of the time that is shared by weight do not
+    /// count.
     running: usize,
 }
 
@@ -70,7 +72,8 @@ impl Shares {
             self.weighted_runs += 1;
             return Some(self.begin(index, Reason::Weighted));
         }
-        // A run that has not ended may still take long, so its scenario comes last.
+        // Pick the scenario that has used the least time. One with a run in progress comes last, because that run's
+        // time is not counted yet and may be long.
         let indexes = 0..self.scenarios.len();
         let least_used = indexes.min_by_key(|index| (self.scenarios[*index].running, self.scenarios[*index].used))?;
         Some(self.begin(least_used, Reason::Equal))

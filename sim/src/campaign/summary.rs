@@ -77,8 +77,9 @@ pub struct Summary {
     pub never_varied: Vec<String>,
     #[serde(skip)]
     varied: Varied,
-    /// For each feature and each kind of fault: the features that never occurred together with it in a run with
-    /// workloads.
+    /// The gaps in pairwise coverage. For each feature of a plan (such as its cluster layout, security level or a
+    /// workload) and each kind of fault: the features that never occurred in the same run. Only runs with workloads
+    /// (simulated applications) count.
     pub never_met: BTreeMap<String, Vec<String>>,
     #[serde(skip)]
     pairs: Pairs,
@@ -174,8 +175,9 @@ impl Summary {
         text
     }
 
-    /// Lists the pairs of features and faults that never occurred in the same run. The text is empty if no run had
-    /// workloads. Only `--json` prints the full list.
+    /// Lists the pairs of a fault or a plan's feature (such as its cluster layout) and another feature that never
+    /// occurred in the same run. Only runs with workloads (simulated applications) count; without any, the text is
+    /// empty. Only `--json` prints the full list.
     pub fn pairs_table(&self) -> String {
         const SHOWN: usize = 3;
         const ROWS: usize = 20;

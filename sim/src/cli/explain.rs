@@ -96,7 +96,8 @@ fn page_of_passing(plan: &Plan, path: &Path) -> anyhow::Result<String> {
     page.with_context(|| String::from_utf8_lossy(&made.stderr).into_owned())
 }
 
-/// `sim why`: branches a failing run at several moments, to find when its failure became inevitable.
+/// `sim why`: finds when a run's failure became inevitable. It replays the run up to several moments, continues from
+/// each with `branches` different random choices, and counts how many of those fail.
 pub fn why(plan: &Plan, jobs: usize, branches: u64) -> anyhow::Result<ExitCode> {
     let mut lines = Vec::new();
     let outcome = replay(plan, &Filter::default(), &mut |line| lines.push(line));

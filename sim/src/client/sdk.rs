@@ -14,9 +14,9 @@ use crate::cluster::GRPC_PORT;
 use crate::security;
 use crate::world::{NodeId, World};
 
-/// Java's SDK ends a connection that responds to no ping for this long.
+/// The keep-alive timeout of the Java SDK, which closes a connection whose pings get no response for this long.
 pub(crate) const KEEP_ALIVE: Duration = Duration::from_secs(30);
-/// nginx leaves out an endpoint for this long after a failure.
+/// How long the simulated proxy sends no calls to an endpoint that has failed, as nginx does.
 const AVOIDED_FOR: Duration = Duration::from_secs(10);
 
 pub(crate) struct Sdk {

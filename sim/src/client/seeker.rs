@@ -45,8 +45,8 @@ const MONITORING: &[i32] = &[
 pub struct Seeker {
     world: World,
     remote: Remote,
-    /// The lookup checker's state, and the number of the connection that it is valid for. The next connection may reach
-    /// another process.
+    /// The lookup checker's state, and the number of the connection that it is valid for. The state is reset on a new
+    /// connection, because the broker may have restarted.
     lookups: (Lookups, u64),
 }
 

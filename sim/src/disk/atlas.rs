@@ -8,7 +8,8 @@ use crate::world::NodeId;
 /// A file's kind, by whether its content can be recovered after a loss.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Content {
-    /// A file that can be rebuilt from the commit log: consume queues, index, checkpoint, queue table.
+    /// A file that can be rebuilt from the commit log: consume queues, index, checkpoint, and the table of the queues'
+    /// offset ranges.
     Derived,
     /// A config file that has a backup, or that backup. One of the two may be destroyed.
     Backed,
@@ -36,7 +37,8 @@ impl Content {
 pub struct Atlas {
     /// For each replica group: all of its machines, and those whose copy is intact.
     groups: Vec<(BTreeSet<NodeId>, BTreeSet<NodeId>)>,
-    /// For each config file that a fault has hit, by machine and path without `.bak`: whether it hit the backup.
+    /// For each config file that a fault has destroyed, by machine and path without `.bak`: true if the destroyed copy
+    /// was the `.bak` backup, false if it was the file itself.
     backed: BTreeMap<(NodeId, String), bool>,
 }
 

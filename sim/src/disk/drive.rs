@@ -214,7 +214,8 @@ impl Drive {
         stall + state.faults.delay(now + stall, Duration::from_nanos(nanos + transfer), bytes as u64)
     }
 
-    /// Completes an fsync of `file` that covers the changes before `mark`, or fails it if a fault is active.
+    /// Completes an fsync of `file`, or fails it if a fault is active. The fsync covers the file's first `mark`
+    /// changes, which were made before it began.
     pub(super) fn finish_sync(&self, file: &FileRef, mark: u64, reported_errors: &mut u64) -> io::Result<()> {
         let mut state = self.lock();
         let State { faults, crashes, tree, .. } = &mut *state;

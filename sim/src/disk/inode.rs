@@ -38,7 +38,7 @@ pub(super) struct Inode {
     pub(super) cache: Pages,
     pub(super) modified: Millis,
     pub(super) durable: Pages,
-    /// Unsynced changes in order; `settled` counts the ones before them.
+    /// The unsynced changes, in order. The field `settled` counts the earlier changes, which have left this list.
     changes: Vec<Change>,
     settled: u64,
     arena: Vec<u8>,
@@ -49,7 +49,8 @@ pub(super) struct Inode {
     pub(super) is_error_reported: bool,
     /// Pages that a failed sync left clean in the cache though the device does not have them.
     lost: BTreeSet<usize>,
-    /// Pages that were evicted. `cache` keeps their content.
+    /// The indexes of the pages that count as evicted from the page cache, so that reading them takes time. Their bytes
+    /// stay in the field `cache`.
     pub(super) cold: BTreeSet<usize>,
 }
 
@@ -125,12 +126,13 @@ impl Inode {
         self.arena.len()
     }
 
-    /// Makes all changes before `mark` durable.
+    /// Makes the file's first `mark` changes durable.
     pub(super) fn settle(&mut self, mark: u64) {
         self.settle_by(mark, &mut |_| Landing::Right);
     }
 
-    /// As [`Inode::settle`], `device` deciding where each write goes.
+    /// Writes the file's first `mark` changes to the device. `device` decides for each write whether it is stored
+    /// correctly, misdirected or lost.
     pub(super) fn settle_by(&mut self, mark: u64, device: &mut dyn FnMut(u64) -> Landing) {
         let count = (mark.saturating_sub(self.settled) as usize).min(self.changes.len());
         for change in &self.changes[..count] {
@@ -160,8 +162,8 @@ impl Inode {
         self.forget(count);
     }
 
-    /// Simulates a failed fsync of the changes before `mark`: only some sectors reach the device, but all pages are
-    /// marked clean.
+    /// Simulates a failed fsync of the file's first `mark` changes: only some sectors reach the device, but all pages
+    /// are marked clean.
     pub(super) fn fail(&mut self, mark: u64, choose: &mut dyn Choose) {
         let count = (mark.saturating_sub(self.settled) as usize).min(self.changes.len());
         for change in &self.changes[..count] {

@@ -10,7 +10,7 @@ use metaq::env::Millis;
 use super::crash::{Choose, Style};
 use super::inode::Inode;
 
-/// A file that may have names and open handles.
+/// A shared reference to a file, as the directory tree and open handles hold it.
 pub(super) type FileRef = Arc<Mutex<Inode>>;
 
 /// A directory entry: the id of a file or of a subdirectory.

@@ -7,10 +7,10 @@ use crate::triggers::{Moment, Trigger};
 use crate::workload::generated::{Choice, Script};
 use crate::workload::{Consumes, Filter, Flow, Sends, Via, Work};
 
-/// Faults that heal begin within this time.
+/// In a plan with workloads (simulated applications), temporary faults begin within this many seconds.
 const FAULTS_WITHIN_S: u64 = 8;
-/// The longest duration of a fault that heals. It is enough for an election, and longer faults would only add idle
-/// time.
+/// The longest duration of a temporary fault in a plan with workloads (simulated applications). It is long enough for
+/// the election of a new master, and longer faults would only add idle time.
 const FAULT_MS_MAX: u64 = 6_000;
 
 impl Draft {
@@ -37,8 +37,9 @@ impl Draft {
         self.work(Work::Flow(Flow { topic, sends, sends_via, consumes, consumes_via, filter, resized, messages: 24 }))
     }
 
-    /// Adds the generated workload, a random sequence of the operations that `rows` selects. Its steps are drawn last,
-    /// when it is known which operations fit the plan.
+    /// Adds the generated workload: a random sequence of operations, such as sends, commits and topic deletions, of the
+    /// kinds that `rows` selects. The sequence is drawn only when the plan is finished, since it is then known which
+    /// operations fit the plan.
     pub(crate) fn generated(&mut self, rows: Choice, has_spare: bool) -> &mut Draft {
         self.rows = Some(rows);
         let script = Script::without_steps(&mut self.random("script"), has_spare);
@@ -128,7 +129,8 @@ impl Draft {
             // The protocol has no checksum, and the checkers of leases and timers rely on correct clocks.
             ("damage_frames", _) | (_, Harm::Time | Harm::Data) => false,
             (name, _) if name.ends_with("_requests") || name.ends_with("_responses") => !is_encrypted,
-            // With failover, the fault `restart` replaces `clean_stop`, because it does not add a wait of a minute.
+            // With automatic failover, drop the fault `clean_stop`. The fault `restart` also stops a broker cleanly,
+            // and does not make the run wait for a minute.
             ("clean_stop", _) => !has_failover,
             (_, Harm::Group) => has_failover,
             (_, harm) => has_failover || is_sync_flush || !harm.takes_unsynced(),

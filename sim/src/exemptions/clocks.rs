@@ -24,7 +24,8 @@ impl MovedClocks {
             let mut machines = [roster.brokers, roster.slaves].concat();
             machines.retain(|name| may_share_log(name, &broker_name(broker)));
             if plan.failover.is_some() {
-                // Members compare their clocks with the controllers'.
+                // With automatic failover, brokers check their clocks against those of the controllers, which run in
+                // the NameServers. So a NameServer's clock fault counts too.
                 machines.extend(roster.nameservers);
             }
             let first = machines.iter().filter_map(|name| first_clock_fault(world, world.find(name)?)).min()?;

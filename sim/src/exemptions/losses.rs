@@ -1,5 +1,5 @@
-//! The records that elections and failing disks were allowed to lose. Checkers exempt only these records, and the
-//! requests that wrote them.
+//! Tracks the commit log records that a run is allowed to lose, in the election of a new master or through a failing
+//! disk. Checkers exempt only these records, and the requests that wrote them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -13,7 +13,7 @@ use crate::ledger::Record;
 use crate::plan::{broker_name, Plan};
 use crate::world::World;
 
-/// A record that a new master lacks.
+/// A commit log record that was lost, for example because a newly elected master does not have it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LostRecord {
     pub message: Message,
@@ -40,15 +40,15 @@ impl From<&Record> for LostRecord {
     }
 }
 
-/// The records lost in one election that was forced, or before which faults had destroyed records at every member of
-/// the in-sync set.
+/// The commit log records that one election of a master was allowed to lose. That is allowed if an operator forced the
+/// election, or if faults had destroyed records at every member of the in-sync set.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Loss {
     pub broker: usize,
     pub elected_at: Duration,
     pub records: Vec<LostRecord>,
-    /// When the new master had left the in-sync set, if it had. It may lack later changes of topics, groups and other
-    /// tables.
+    /// The time at which the elected master had left the in-sync set, if it was outside the set. It may lack the
+    /// changes of topics, groups and other metadata that were made after that time.
     pub left_set_at: Option<Duration>,
 }
 
@@ -105,15 +105,17 @@ impl Losses {
         records.any(|it| (it.queue, it.offset) == (queue, offset) && it.topic == topic)
     }
 
-    /// Whether a loss may have undone a request that writes to the system topic `journal`. Records do not identify
-    /// their requests, so this is true of every request between the first lost record of that topic and the election.
+    /// Whether a failover may have lost the effect of a request that writes a record to the system topic `journal`.
+    /// `request` is the time from its sending to its response. Records do not identify their requests, so this is true
+    /// of every request that overlaps the time from the first lost record of that topic to the election.
     pub fn may_undo(&self, broker: usize, journal: &str, request: Range<Duration>) -> bool {
         let later = self.of(broker).filter(|loss| request.start <= loss.elected_at);
         later.flat_map(|loss| &loss.records).any(|it| it.written_at <= request.end && it.topic == journal)
     }
 
-    /// Whether a loss may have undone a request that changes a table, such as the topics or locks. That is true between
-    /// the new master's leaving the in-sync set and its election.
+    /// Whether a failover may have lost the effect of a request that changes metadata, such as topics or queue locks.
+    /// `request` is the time from its sending to its response. True if that overlaps the time in which the new master
+    /// was outside the in-sync set before its election.
     pub fn may_undo_change(&self, broker: usize, request: Range<Duration>) -> bool {
         let mut later = self.of(broker).filter(|loss| request.start <= loss.elected_at);
         later.any(|loss| loss.left_set_at.is_some_and(|left| left <= request.end))
@@ -158,7 +160,8 @@ impl Losses {
         history
     }
 
-    /// The position of the broker's first lost record. From there on, its log has had more than one content.
+    /// The commit log position of the first record that this replica group has lost. From there on, a position may have
+    /// held two different records: the lost one, and one that was written later.
     pub fn fork(&self, broker: usize) -> Option<u64> {
         self.of(broker).flat_map(|loss| &loss.records).map(|record| record.position).min()
     }

@@ -1,4 +1,4 @@
-//! Faults of the bucket of object storage. Only plans with the workload `tier` use the bucket.
+//! Faults of the object storage bucket. Only runs with the workload `tier`, which tests tiered storage, use the bucket.
 
 use std::time::Duration;
 
@@ -39,8 +39,8 @@ pub(super) const KINDS: &[Kind] = &[
     kind("bucket_forgets", |d| Fault::Bucket(BucketFault::BucketForgets { for_us: seconds(d) })),
 ];
 
-/// A random duration in microseconds. Some exceed a request's timeout, and the time that a segment's deletion waits for
-/// the consume queues.
+/// A random duration of a bucket fault, from 0.5 to 16 s, in microseconds. Some are long enough for a broker's request
+/// to the bucket to time out.
 fn seconds(d: &mut Draw<'_>) -> u64 {
     d.random.between(500_000, 16_000_000)
 }

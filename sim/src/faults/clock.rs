@@ -79,8 +79,8 @@ fn clock_jump(d: &mut Draw<'_>) -> Fault {
 }
 
 impl ClockFault {
-    /// Whether this is a jump of a day or more. With failover, the controllers' clocks overrule such a jump, so that
-    /// all guarantees about time still hold.
+    /// Whether this is a clock jump of a day or more. With automatic failover, a broker whose clock is that far off
+    /// uses the controllers' time instead, so all guarantees about time still hold.
     pub(crate) fn is_outvoted(&self) -> bool {
         matches!(self, ClockFault::ClockJump { by_ms, .. } if by_ms.abs() >= DAY_MS)
     }
@@ -125,8 +125,9 @@ impl ClockFault {
     }
 }
 
-/// Whether the process that ran on `node` at `at` had used a clock that faults had set a day or more ahead. A member
-/// uses its machine's clock until it has received two controllers' times that agree.
+/// Whether the broker process that ran on `node` at the time `at` had by then used a clock that faults had set a day or
+/// more ahead. With automatic failover, a broker uses its machine's clock unchecked only until it has received the same
+/// time from two controllers.
 pub(crate) fn went_days_ahead(world: &World, node: NodeId, at: Duration) -> bool {
     let mut ahead_ms = 0;
     let mut is_checked = false;

@@ -169,7 +169,8 @@ fn lie(world: &World, node: NodeId, lasts: Duration, down: Duration) -> bool {
     if allowed {
         world.disk(node).lie(true);
         world.later(lasts, move |world| {
-            // A power cut during this period has lost the data of the faked fsyncs just as well.
+            // If the machine is already down, no power cut is added: one during this period has lost the data of the
+            // faked fsyncs just as well.
             world.disk(node).lie(false);
             if world.is_alive(node) {
                 world.power_cut(node);
@@ -196,7 +197,8 @@ fn swap(world: &World, nodes: [NodeId; 2], down: Duration) -> bool {
     allowed
 }
 
-/// Kills the process and flips bits of some records that all other machines with a copy have.
+/// Kills the broker on `node`, and flips bits in some of its commit log records. Only records that all other members of
+/// its replica group have are corrupted.
 fn rot(world: &World, node: NodeId) -> bool {
     let others = world.with_atlas(|atlas| atlas.copies_of(node));
     let everywhere = others.iter().map(|other| log_length(world, *other)).min().unwrap_or(0);

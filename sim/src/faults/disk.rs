@@ -241,8 +241,8 @@ impl DiskFault {
             }
             DiskFault::WriteBackFails { .. } => {
                 world.excuse(node);
-                // The broker stays allowed to fail after the restart, because a later process may be the first to fsync
-                // the file and get the error.
+                // The permission to exit without a violation (`excuse`) is not withdrawn at the restart, because the
+                // restarted broker may be the first to fsync the file and get the error.
                 disk.fail_write_back();
                 world.later(lasts, move |world| restart(world, node));
             }
@@ -309,15 +309,16 @@ pub(crate) fn restart_after_failed_write_backs(world: &World) -> bool {
     !failed.is_empty()
 }
 
-/// Whether an fsync has reported an injected write-back error to the current process. The pages may be those of an
-/// earlier process.
+/// Whether an fsync has reported an injected write-back error to the process that now runs on `node`. The data that
+/// failed to be written may stem from before that process started.
 fn got_write_back_error(world: &World, node: NodeId) -> bool {
     const REPORTED: &str = "disk sync tells of a failure";
     let events = || world.noted(node, |noted| matches!(noted.what, "restarted" | REPORTED).then_some(noted.what));
     world.is_alive(node) && world.is_excused(node) && events().last() == Some(&REPORTED)
 }
 
-/// Ends all faults of disks, and restarts each broker whose disk still had a fault that may have failed it.
+/// Ends all faults of disks. Restarts each broker that is still allowed to fail because of a disk fault, since it may
+/// have got a disk error.
 pub(super) fn heal(world: &World) {
     for node in world.nodes_by_name().into_values() {
         let disk = world.disk(node);

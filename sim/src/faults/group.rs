@@ -29,19 +29,23 @@ pub enum GroupFault {
     Restart { machine: String, down_us: u64 },
     /// Each server in turn is restarted, as soon as all replica groups have recovered.
     RollingRestart { down_us: u64 },
-    /// `metaq broker promote --id`, perhaps with `--force`.
+    /// An operator makes this machine the master with `metaq broker promote --id`, and adds `--force` if `force` is
+    /// set.
     Promote { machine: String, force: bool },
     /// The machine returns with an empty disk. Only one machine of a run can lose synced data.
     DiskEmptied { machine: String, down_us: u64 },
     /// The process is killed, and a bit of the first record of its log flips.
     FirstRecordRots { machine: String, down_us: u64 },
-    /// The process is killed, and the oldest of several segments is gone. An operator empties the disk 2 s after its return.
+    /// The broker is killed, and the oldest of its commit log segments is deleted. An operator wipes the disk 2 s after
+    /// the broker has restarted.
     OldestSegmentLost { machine: String, down_us: u64 },
-    /// NameServers are restarted with `--peers`, then slaves and masters with `--failover`.
+    /// An operator migrates the cluster to automatic failover: restarts the NameServers with `--peers`, and then the
+    /// slaves and masters with `--failover`.
     MoveIn { down_us: u64 },
     /// All controllers are killed and lose their files.
     ControllersWiped { down_us: u64 },
-    /// `metaq broker manual`, and each member is restarted without its flag.
+    /// An operator turns automatic failover off: runs `metaq broker manual`, and restarts each broker without
+    /// `--failover`.
     MoveOut { down_us: u64 },
 }
 

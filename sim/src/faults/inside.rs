@@ -14,7 +14,8 @@ use crate::random::Stream;
 use crate::thresholds::Thresholds;
 use crate::world::{current_machine, NodeId};
 
-/// The coverage mark that is recorded when a task is paused at an injection point. Crashes can be triggered by it.
+/// The name of the coverage point that is recorded when a task is paused at an injection point, a named place in the
+/// product's code. A planned crash can use it as its trigger.
 pub(crate) const PAUSED: &str = "a task was paused at a point";
 pub(crate) const REFUSED: &str = "an append was refused at a point";
 

@@ -14,8 +14,8 @@ use crate::replicas::{disk_of, LOG};
 use crate::world::{NodeId, World};
 use crate::{marks, sometimes};
 
-/// The system topics whose record a fault may corrupt if it is the log's first. Most logs begin with a record of
-/// `rmq_sys_changes`.
+/// The system topics whose corrupt records a broker repairs. A fault corrupts the commit log's first record only if
+/// that belongs to a user topic or to one of these. Most logs begin with a record of `rmq_sys_changes`.
 const REPAIRED: [&str; 3] = [TIMER_TOPIC, SCHEDULE_TOPIC, "rmq_sys_changes"];
 
 /// A process that has not ended so long after SIGTERM is killed, as by a service manager.
@@ -209,7 +209,8 @@ impl DiskFate {
         }
     }
 
-    /// Whether `other` has the first record of this machine's second segment, so that their logs stay related without the oldest.
+    /// Whether the second commit log segment of `node` begins with the same bytes at `other`. If so, the two logs still
+    /// have a record in common after `node` has lost its oldest segment.
     pub(crate) fn shares_second_segment(world: &World, node: NodeId, other: NodeId) -> bool {
         let Some(name) = world.disk(node).peek_names(Path::new(LOG)).get(1).cloned() else { return false };
         let head = |node| world.disk(node).peek_cached(&Path::new(LOG).join(&name), 0, 64);

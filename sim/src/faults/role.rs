@@ -7,14 +7,15 @@ use serde_json::Value;
 use super::{Fault, Operator};
 use crate::world::{NodeId, World};
 
-/// The member that won the last election, also if it has died since.
+/// The broker that won its replica group's last election of a master, even if it has died since.
 pub const MASTER: &str = "@master";
-/// The member that won the election before the last one.
+/// The previous master: the broker that won its replica group's election before the last one.
 pub const FORMER: &str = "@former";
-/// The first member other than the master. Trusted members (in sync, and without a crash since they joined) come first,
-/// then the rest of the in-sync set.
+/// The first of a replica group's slaves, in this order: members of the in-sync set that have not crashed since they
+/// joined it, then the rest of the in-sync set, then all others.
 pub const SLAVE: &str = "@slave";
-/// The last member other than the master or a learner, in the order that [`SLAVE`] describes.
+/// The last of a replica group's slaves, when those in the in-sync set come first (see [`SLAVE`]). Learners, whose
+/// acknowledgements do not count towards the quorum, are left out.
 pub const LAST_SLAVE: &str = "@last-slave";
 /// The controller that was last voted the leader.
 pub const LEADER: &str = "@leader";

@@ -16,7 +16,8 @@ use crate::world::{NodeId, World};
 
 /// The size of the file that fills a disk. It is so large that the log's growth changes the disk's usage little.
 const FOREIGN_BYTES: u64 = 8 << 20;
-/// A machine whose disk was emptied is back, and its controller has joined, after this long.
+/// The time within which a machine whose disk was wiped has restarted, and its controller has rejoined the Raft
+/// cluster.
 const JOINS_WITHIN: Duration = Duration::from_secs(10);
 /// The time within which servers stop using wrong addresses, once stale DNS records are corrected.
 const NAMES_SETTLE_WITHIN: Duration = Duration::from_secs(3);
@@ -72,13 +73,13 @@ impl SiteFault {
                 world.network().slow_names(Duration::from_micros(*later_us));
                 world.later(lasts, |world| world.network().slow_names(Duration::ZERO));
             }
-            // Host names have to resolve correctly when a node joins with an empty folder (docs/limits.md), so the
-            // fault is skipped then.
+            // Skip the fault if a server's disk was just wiped: host names have to resolve correctly while a node joins
+            // the cluster with an empty data folder (docs/limits.md).
             SiteFault::StaleNames { .. } if servers().into_iter().any(|node| was_just_emptied(world, node)) => {
                 return false
             }
             SiteFault::StaleNames { restart, .. } => {
-                // Without machines of their own, NameServers run beside the first broker's members.
+                // If there are no `ns-` machines, the NameServers run on the machines of the first replica group.
                 let hosts = Some(named(world, "ns-")).filter(|own| !own.is_empty());
                 let hosts = hosts.unwrap_or_else(|| named(world, "broker-0-"));
                 for (&host, next) in hosts.iter().zip(hosts.iter().cycle().skip(1)) {

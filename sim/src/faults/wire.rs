@@ -60,7 +60,8 @@ pub enum WireFault {
     PortRefuses(Host),
     /// A server's port ignores new connections, so that they time out.
     PortSilent(Host),
-    /// A master's HA port refuses connections, and those to its slaves are reset: they get its tables, but not its log.
+    /// A master's HA port refuses connections, and its connections to slaves are reset. The slaves still copy its
+    /// topics, groups and offsets, but not its commit log.
     HaPortRefuses(Host),
     /// A machine cannot resolve host names.
     NamesFail(Host),

@@ -1,5 +1,6 @@
-//! Checks the deliveries of delayed and timed messages in the [ledger](crate::ledger) of disk writes, whose times
-//! include no delays of the network or of consumers.
+//! Checks when and how often a broker delivers delayed and timed messages, that is, writes them to their real topic
+//! once they are due. The times come from the [ledger](crate::ledger) of disk writes, so they include no delays of the
+//! network or of consumers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,24 +16,29 @@ use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
-/// The checker that delayed and timed messages are delivered neither early nor late. A clock fault while a message
-/// waits excuses an early delivery. A late one is excused by any earlier clock fault, disk waits and errors, pauses, a
-/// full disk, and a move to the timer. Clusters with slaves are exempt from all checkers of this file.
+/// The checker that delayed and timed messages are written to their real topic neither early nor late. A clock fault
+/// while a message waits excuses an early delivery. A late one is excused by any earlier clock fault, disk waits and
+/// errors, pauses, a full disk, and retention having moved delayed messages to the timer topic. Clusters with slaves
+/// are exempt from all checkers of this file.
 pub(crate) const PUNCTUAL: &str = "due messages are written on time";
-/// The checker that due messages are delivered in order. Disk errors and a full disk excuse a wrong order.
+/// The checker that delayed and timed messages that are due are written to their real topic in order. Disk errors and a
+/// full disk excuse a wrong order.
 pub(crate) const IN_ORDER: &str = "due messages keep their order";
 /// The checker that a delayed or timed message is delivered twice only after a crash. A repetition is also excused by
 /// disk errors, pauses, and a stop whose last fsync takes over 2 s.
 pub(crate) const REPEATED: &str = "a delivery is repeated only after a crash";
 
-/// How late a delivery may be. The task of a delay level that has caught up sleeps for 100 ms.
+/// How long after it is due a delayed or timed message may be written to its real topic. This allows for the task of a
+/// delay level, which sleeps for 100 ms when it has nothing to deliver.
 const LATE_MAX: Duration = Duration::from_millis(200);
-/// The interval at which the scheduler retries saving its progress while it waits for the log's fsync.
+/// The interval at which a broker retries saving how far it has delivered delayed messages, while those deliveries are
+/// not yet fsynced in the commit log.
 const SAVE_RETRY_MS: u64 = 500;
-/// How long a stopping broker surely waits for the fsync of its deliveries: two seconds, by a clock that may drift.
+/// How long a stopping broker is sure to wait for the fsync of the delayed and timed messages that it has written to
+/// their real topics. It waits for 2 s by its own clock, which may run fast.
 const STOP_WAITS: Duration = Duration::from_millis(1_900);
 
-/// A master without slaves, and what happened to its machine.
+/// The commit log records of a master without slaves, and the restarts and faults of its machine.
 #[derive(Debug, Default)]
 pub(crate) struct Machine<'a> {
     records: &'a [Record],
@@ -44,7 +50,8 @@ pub(crate) struct Machine<'a> {
     stops: Vec<Duration>,
     /// The periods in which the clock was set or wrong.
     clock_faults: Vec<(Duration, Duration)>,
-    /// From when on deliveries may have been refused for lack of space.
+    /// The time at which a fault first shrank the disk. From then on, writing a due message to its real topic may have
+    /// failed for lack of space.
     small_disk_from: Option<Duration>,
 }
 
@@ -81,7 +88,8 @@ pub(super) fn check(world: &World, node: NodeId) -> Verdict {
 
 impl Machine<'_> {
     fn check(&self, hindered: Hindered<'_>) -> Verdict {
-        // Delayed messages that retention moves to the timer hold up the deliveries after them.
+        // Before retention deletes a segment, it moves the delayed messages that still wait there to the timer topic.
+        // That holds up later deliveries, so it excuses lateness.
         let has_moves = self.records.iter().any(|record| record.origin.is_some() && record.topic == TIMER_TOPIC);
         let mut last_copies = BTreeMap::new();
         let mut last_of_series = BTreeMap::new();
@@ -140,7 +148,8 @@ impl Machine<'_> {
         Err(Violation::new(PUNCTUAL, format!("{copy} was due at {due_at:.3?} and written at {:.3?}", copy.written_at)))
     }
 
-    /// When a process stopped cleanly, if its deliveries became durable while the stop waited for them.
+    /// The time at which the broker process with this index finished a clean stop. `None` if it did not stop cleanly,
+    /// or if a delayed or timed message that it delivered was not durable within [`STOP_WAITS`] of the signal to stop.
     fn stopped_in_order(&self, process: usize) -> Option<Duration> {
         let life = self.processes[process].started_at..self.processes.get(process + 1)?.started_at;
         let stopped_at = self.stops.iter().find(|at| life.contains(*at))?;
@@ -149,8 +158,8 @@ impl Machine<'_> {
         copies.all(|copy| copy.durable_at.is_some_and(|at| at <= *asked_at + STOP_WAITS)).then_some(*stopped_at)
     }
 
-    /// Checks a repeated delivery. It is a violation if the process that wrote the first copy had the time to save its
-    /// progress.
+    /// Checks a delayed or timed message that was written to its real topic twice, as `first` and `second`. That is a
+    /// violation if the broker process that wrote `first` had the time to save its delivery progress.
     fn may_repeat(&self, first: &Record, second: &Record, hindered: Hindered<'_>) -> Verdict {
         let process = &self.processes[first.process];
         let (Some(config), Some(_)) = (&process.config, first.durable_at) else { return Ok(()) };
@@ -160,7 +169,8 @@ impl Machine<'_> {
             FlushDiskType::SyncFlush => 0,
             FlushDiskType::AsyncFlush => config.flush_interval_commit_log,
         };
-        // An earlier snapshot may have to wait for the log, and then the one that covers this delivery.
+        // The delivery progress is saved only once the log is fsynced that far. Allow for two such waits: one of a save
+        // that was already pending, and one of the save that covers this delivery.
         let saved_within = config.flush_delay_offset_interval.max(100) + 2 * (sync_ms + SAVE_RETRY_MS);
         let limit = Duration::from_millis(saved_within + saved_within / 50);
         let had_time = first.process == second.process || process.activity.idle(first.written_at, until) > limit;

@@ -14,9 +14,10 @@ use crate::scenarios::Verdict;
 
 /// The checker of the SYNC_FLUSH guarantee. With slaves, a durable copy at any member is enough.
 pub(crate) const DURABLE_FIRST: &str = "nothing is acknowledged or consumed before it is durable";
-/// The checker that a topic is saved before its first message is acknowledged, since a crash would hide that message.
-/// The first save of a name on any machine is enough, so a scenario must not delete a topic while its first send waits.
-/// Exempt: system topics, and a store without a broker, which saves no topics.
+/// The checker that a topic's configuration is saved before its first message is acknowledged. Otherwise a crash could
+/// lose the topic, and leave the message unreadable. The checker knows only the first save of each topic name on any
+/// machine, so a scenario must not delete a topic while its first send is unanswered. Exempt: system topics, and a
+/// store that runs without a broker, which saves no topics.
 const TOPIC_FIRST: &str = "nothing is acknowledged before its topic is saved";
 
 /// Commit log records by message number. A recall's record is listed under the message that it recalls.

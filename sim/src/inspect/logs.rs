@@ -11,8 +11,8 @@ pub type Segments = BTreeMap<String, Vec<u8>>;
 /// Compares two logs from the first segment that both still have, since each broker deletes old segments independently.
 /// A preallocated segment holds nothing and may be missing.
 ///
-/// Corrupt records are repaired from other brokers. The filler after a segment's last record is not, and holds no
-/// message. A slave whose disk has faked fsyncs (`has_lied`) may therefore lack the filler.
+/// A slave whose disk has faked fsyncs (`has_lied`) may lack the filler that pads a segment after its last record.
+/// Corrupt records are repaired from other brokers, but the filler is not, since it holds no message.
 ///
 /// # Errors
 /// Names the first byte that differs.

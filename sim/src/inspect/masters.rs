@@ -32,12 +32,14 @@ impl Masters {
         self.present = self.candidates.len() - 1;
     }
 
-    /// The current term. Take it when a send begins, and pass it to [`Masters::may_acknowledge`].
+    /// Identifies the last successful promotion so far. Call this when a send begins, and pass the result to
+    /// [`Masters::may_acknowledge`].
     pub fn term(&self) -> Term {
         Term(self.present)
     }
 
-    /// Whether `node` had the right to acknowledge a send that began in `term`.
+    /// Whether `node` was allowed to acknowledge a send. `term` identifies the last promotion that had succeeded when
+    /// the send began.
     pub fn may_acknowledge(&self, node: NodeId, term: Term) -> bool {
         self.candidates[term.0..].contains(&node)
     }

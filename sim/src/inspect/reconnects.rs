@@ -7,15 +7,17 @@ use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 
-/// The least mean pause between a server's connection attempts at one port. Up to three machines listen at a port, and
-/// a master tries each one that is down five times in 2 s: to register, to send heartbeats and to look up routes.
+/// The shortest allowed average pause between a server's connection attempts to one port number. Up to three machines
+/// listen on the same port number, and a master tries each one that is down five times in 2 s: to register, to send
+/// heartbeats and to look up routes.
 const PAUSE_MIN: Duration = Duration::from_millis(125);
 /// The number of connection attempts that may come in a burst without pauses, as at a start or an election.
 const BURST_MAX: u32 = 60;
-/// With many clients, a whole burst of connection attempts may come again after this time.
+/// The longest time in which a server regains its full allowance for a burst of connection attempts. With many clients
+/// the allowance is large, so this permits shorter pauses than [`PAUSE_MIN`].
 const BURST_EVERY: Duration = Duration::from_secs(10);
-/// The further connection attempts allowed in a burst, for each client whose requests a member forwards. Each such
-/// client has a separate connection, whose backoff doubles from 20 ms.
+/// The further connection attempts allowed in a burst, for each client whose requests a broker forwards to another
+/// broker. Each such client has a separate connection, whose backoff doubles from 20 ms.
 const BURST_PER_CLIENT: u32 = 10;
 
 /// Checks the rate of a server's connection attempts. Each restart resets the allowance, because a starting process may
@@ -35,7 +37,7 @@ pub(super) fn have_pauses(world: &World, server: NodeId, clients: usize) -> Verd
 fn are_bounded(machine: &str, attempts: &[(Duration, u64)], clients: usize) -> Verdict {
     let burst = BURST_MAX + clients as u32 * BURST_PER_CLIENT;
     let pause = PAUSE_MIN.min(BURST_EVERY / burst);
-    // For each port, when the next attempt would be due if all had kept the pause.
+    // A leaky bucket for each port: the earliest time of the next attempt, had all attempts so far been `pause` apart.
     let mut due_by_port: BTreeMap<u64, Duration> = BTreeMap::new();
     for &(at, port) in attempts {
         let due = due_by_port.entry(port).or_default();

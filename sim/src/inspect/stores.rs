@@ -20,7 +20,7 @@ use crate::sometimes;
 use crate::world::{NodeId, World};
 
 /// Ends the disk faults of the running brokers, and stops those brokers. Returns the ones that stopped cleanly. A
-/// broker whose store a disk error had poisoned exits in another way, which is no violation.
+/// broker whose store has failed after a disk error exits without a clean stop, which is no violation.
 pub(super) async fn stop(world: &World, brokers: &[NodeId]) -> Result<Vec<NodeId>, Violation> {
     let mut stopping: Vec<(NodeId, u64)> = Vec::new();
     for node in brokers.iter().copied().filter(|node| world.is_serving(*node)) {
@@ -42,8 +42,8 @@ pub(super) async fn stop(world: &World, brokers: &[NodeId]) -> Result<Vec<NodeId
     }
 }
 
-/// Checks that `metaq store check` reports nothing worse than notes for a stopped broker's store. Disks that a fault
-/// has corrupted are exempt.
+/// Checks that `metaq store check` finds no problem in a stopped broker's store; findings of the lowest severity,
+/// `Note`, are allowed. Disks that a fault has corrupted are exempt.
 pub(super) fn is_sound(world: &World, plan: &Plan, node: NodeId) -> Verdict {
     sometimes!("a store was checked at the end of a run");
     let config = plan.config().expect("a plan that was read or drawn has good settings");

@@ -25,8 +25,8 @@ impl Tables {
         same("the offset in queue", &self.offsets, &master.offsets)
     }
 
-    /// As [`Tables::are_those_of`], but allows additional topics and groups. A slave keeps those that its master could
-    /// not save, and lost in a restart.
+    /// Checks that a slave has all topics, groups and offsets of its `master`, but allows it further topics and groups.
+    /// A master loses those that it could not save when it restarts, while the slave keeps its copies.
     pub(crate) fn include_those_of(&self, master: &Tables) -> Result<(), String> {
         let mut shared = self.clone();
         shared.topics.retain(|name, _| master.topics.contains_key(name));
@@ -34,7 +34,8 @@ impl Tables {
         shared.are_those_of(master)
     }
 
-    /// These tables without those `automatic` groups that the master lacks. A slave creates a consumer's group by itself.
+    /// A slave's topics, groups and offsets, without the consumer groups that are listed in `automatic` and that its
+    /// master lacks. A slave creates such a group by itself when a consumer uses it there.
     pub(crate) fn without_own_groups(&self, master: &Tables, automatic: &[String]) -> Tables {
         let mut copied = self.clone();
         copied.groups.retain(|name, _| master.groups.contains_key(name) || !automatic.contains(name));

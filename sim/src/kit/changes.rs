@@ -3,10 +3,10 @@
 use metaq::proto::remoting::{own_request, Command};
 use serde_json::Value;
 
-/// A response to [`list`].
+/// A broker's audit log of the administrative requests that it has executed, from the response to [`list`].
 pub struct Record(Value);
 
-/// The request for a broker's whole record of changes.
+/// The request for a broker's whole audit log of administrative requests.
 pub fn list() -> Command {
     Command::request(own_request::GET_CHANGES).with_body(r#"{"limit":100000}"#)
 }
@@ -16,13 +16,13 @@ pub fn read(answer: &Command) -> Record {
     Record(serde_json::from_slice(&answer.body).unwrap_or_default())
 }
 
-/// Whether the response to an administrative request says that the request is in the record of changes.
+/// Whether the response to an administrative request says that the broker has added the request to its audit log.
 pub fn is_recorded(answer: &Command) -> bool {
     answer.ext("unrecorded").is_none()
 }
 
 impl Record {
-    /// Whether the record of changes is complete: the broker has dropped no entry.
+    /// Whether the broker's audit log of administrative requests is complete: it has dropped no entry.
     pub fn is_whole(&self) -> bool {
         self.0["isWhole"] == true
     }

@@ -26,7 +26,8 @@ pub(crate) fn at_step(step: &str, nth: u32) -> Option<Trigger> {
     Some(Trigger { event: Moment::Step(step.to_owned()), on: None, nth, delay_us: 0, within_us: 0 })
 }
 
-/// Plans a kill, a power cut or a clean stop at `per_mille` of the first `points` crash points.
+/// Plans a kill, a power cut or a clean stop of the broker for each of the first `points` times that the scenario calls
+/// [`Stage::crash_point`], each with a probability of `per_mille` in 1,000.
 pub(crate) fn crashes(draft: &mut Draft, points: u32, per_mille: u64) {
     let mut random = draft.random("crashes");
     for nth in 1..=points {
@@ -43,7 +44,8 @@ pub(crate) fn crashes(draft: &mut Draft, points: u32, per_mille: u64) {
     }
 }
 
-/// The random stream for a scenario's own choices. Saved plans replay only as long as the stream keeps its name.
+/// The random stream for a scenario's own choices. The stream's name determines its numbers, so renaming it would
+/// change the runs of saved plans.
 pub(crate) fn choices(world: &World) -> Stream {
     world.random("bench")
 }

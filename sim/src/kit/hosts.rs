@@ -124,8 +124,8 @@ impl Hosts {
         std::future::pending().await
     }
 
-    /// Starts and stops a machine's member of a replica group, to match the desired state. A member of a retired group
-    /// stops by itself.
+    /// Starts and stops the broker that is this machine's member of a replica group, to match the desired state. The
+    /// broker also stops by itself when an operator retires its group, that is, removes it from the cluster.
     async fn keep_member(self, node: NodeId, group: usize) -> anyhow::Result<()> {
         let env = self.env(node, &broker_name(group));
         loop {
@@ -144,7 +144,9 @@ impl Hosts {
                 "{}",
                 failure.unwrap_or_default()
             );
-            // The operator may restart a retired member before it has stopped.
+            // If the broker failed because its replica group was removed from the cluster, wait for the desired state
+            // to change. Watch for that during the stop, since the operator may restart the broker before it has
+            // stopped.
             let restarted = async {
                 if failure.is_some() {
                     self.until(&env, group, is_over).await;

@@ -1,4 +1,5 @@
-//! The typed client: requests to one broker, repeated by a [`Retry`] policy. A request that fails for good is a violation.
+//! A client of one broker with a method for each common request. Failed requests are repeated as a [`Retry`] policy
+//! allows, and the failure of the last attempt is a violation.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

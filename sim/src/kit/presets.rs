@@ -1,5 +1,5 @@
-//! Scenarios that run the generated workload with only a few kinds of operations, and with faults right after its
-//! changes.
+//! Scenarios that run the generated workload (a random sequence of operations that a model checks) with only a few
+//! kinds of operations. Faults are injected right after an operation has changed the broker's state.
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
@@ -10,7 +10,8 @@ use crate::triggers::Moment;
 use crate::workload::generated::Choice;
 use crate::workload::CHANGED;
 
-/// The coverage mark that a run of the generated workload reaches once the model has checked all state.
+/// The coverage point that a run of randomly generated operations reaches once the cluster's whole state has been
+/// compared with the model's.
 pub const MODELLED: &str = "the model has judged all state";
 
 pub const MODEL: Scenario = Scenario::new("model", "plain requests to one broker, which an operator restarts", |d| {

@@ -411,7 +411,8 @@ pub fn configure(lines: impl Into<Vec<u8>>) -> Command {
     Command::request(request::UPDATE_BROKER_CONFIG).with_body(lines)
 }
 
-/// Makes a slave the master.
+/// Makes a slave the master. `despite_master` forces that although the NameServers list a master, and `despite_others`
+/// although other slaves are unreachable or have a longer log.
 pub fn promote(despite_master: bool, despite_others: bool) -> Command {
     Command::request(own_request::PROMOTE_BROKER).with_ext(&PromoteBroker { despite_master, despite_others })
 }

@@ -15,7 +15,7 @@ pub fn create(user: &str) -> Command {
     about(user, request::AUTH_CREATE_USER, &json!({ "password": secret_of(user) }))
 }
 
-/// Sets a user's entries for these resources. `decision` is `Allow` or `Deny`.
+/// Sets a user's ACL entries: `decision`, which is `Allow` or `Deny`, applies to `actions` on each of `resources`.
 pub fn decide(user: &str, decision: &str, actions: &[&str], resources: &[String]) -> Command {
     let entry = |resource| json!({ "resource": resource, "actions": actions, "decision": decision });
     let entries: Vec<Value> = resources.iter().map(entry).collect();

@@ -1,4 +1,5 @@
-//! Checks what a process leaves behind at the moment when it marks its store as closed.
+//! Checks that a broker has no unsynced files and no replication sessions at the moment when it marks its store as
+//! cleanly closed.
 
 use super::{Process, VOUCHED};
 use crate::checkers::Violation;
@@ -6,20 +7,22 @@ use crate::cluster::HA_PORT;
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 
-/// The checker that no replication session outlives its store. With failover the process reopens its store and may
-/// truncate it, so an old session could send a slave a diverged log. Exempt: a session that may be in its handshake,
-/// one that has ever waited for its slave to read, and a machine whose page cache was cold. Such a session ends when
-/// its wait does.
+/// The checker that a master has no replication session with a slave left when it has closed its store. With automatic
+/// failover, the same process reopens the store and may truncate the log, so an old session could send its slave
+/// diverged data. A session that is waiting ends only when its wait does, so these are exempt: a session that may be in
+/// its handshake, one that has ever waited for its slave to read, and all sessions of a machine whose page cache was
+/// evicted.
 const NO_SESSIONS: &str = "a closed store has no replication session";
 
-/// A master sends fewer bytes than this for TLS and for its challenge.
+/// An upper bound on the bytes that a master sends a slave before replication begins: the TLS handshake and the
+/// authentication challenge.
 const HANDSHAKE_BYTES: u64 = 4_096;
-/// The next start ignores the content of these files.
+/// The files of a store that need no fsync before it is closed, because the next start ignores their content.
 const DISPOSABLE: [&str; 2] = ["lock", "unfinished"];
 
 impl Process {
-    /// Checks that every file that the process wrote was fsynced after its last write. Segments are checked by their
-    /// records instead. Exempt: a process that met a disk error.
+    /// Checks that every file that the broker process wrote was fsynced after its last write. Commit log segments are
+    /// left out, since another check covers each of their records. Exempt: a process that got a disk error.
     pub(super) fn has_synced_its_files(&self, world: &World, node: NodeId) -> Verdict {
         let drive = world.disk(node);
         let now = world.now();

@@ -15,11 +15,13 @@ use crate::kit::peer::Peer;
 use crate::scenarios::Verdict;
 use crate::world::World;
 
-/// The checker of rebalancing. Members get 5 s, 15 s more with batched notifications, and 31 s more for a dead member's
-/// locks. After a series of random faults they get 180 s. Consistent hashing may be uneven.
+/// The checker that a consumer group's rebalancing gives each queue one owner, and shares the queues evenly. The group
+/// gets 5 s for that, 15 s more if the broker batches its notifications of membership changes, and 31 s more if a dead
+/// member's queue locks have to expire. After a series of random faults it gets 180 s. Allocation by consistent hashing
+/// may be uneven.
 const SHARED: &str = "queues are shared evenly, with one owner each";
-/// The checker that consumed offsets get committed. Members get 6 s, 41 s after a broker's crash, and 180 s after a
-/// series of random faults.
+/// The checker that a consumer group commits the offsets that it has consumed. It has to do so within 6 s, within 41 s
+/// after a broker's crash, and within 180 s after a series of random faults.
 const COMMITTED: &str = "what is consumed is committed";
 
 /// Repeats `check` until it passes. Once `limit` is over, returns its last failure.
@@ -47,8 +49,9 @@ pub fn admin_at(cluster: &Cluster, broker: usize) -> Peer {
 pub async fn converge(cluster: &Cluster, members: usize) -> Verdict {
     let world = &cluster.world;
     until(world, SETTLE, async || are_shared(cluster, members, true).await).await?;
-    // Send a new message to each queue, so that its owner commits again. A former owner may have moved the offset back
-    // as the last puller (INV-OFF-1), and the owner commits only a change.
+    // Send a new message to each queue, so that the consumer that now owns the queue commits again; it commits only
+    // when its offset changes. A former owner may have lowered the committed offset, because a broker accepts a lower
+    // offset from the client that pulled the queue last (INV-OFF-1).
     for (broker, queue) in queues(cluster) {
         until(world, SETTLE, async || send(cluster, broker, queue).await).await?;
     }

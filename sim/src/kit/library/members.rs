@@ -76,8 +76,8 @@ enum Running {
     Polling(PullConsumer),
 }
 
-/// A member of a consumer group on its machine. The member is the machine's program, so faults of processes kill and
-/// restart it.
+/// A member of a consumer group on a simulated machine. It is registered as the process that the machine runs at each
+/// boot, so faults can kill and restart it.
 pub struct Member {
     pub node: NodeId,
 }
@@ -90,7 +90,7 @@ impl Member {
         member
     }
 
-    /// Makes the member the program of its machine, and starts it.
+    /// Starts the consumer, and registers it as the process that its machine runs at each boot.
     pub fn run(&mut self, world: &World, cluster: &Cluster, listening: &Listening) {
         let node = self.node;
         let nameservers = cluster.nameserver_addresses().join(";");

@@ -24,8 +24,8 @@ pub(crate) const REJOINED: Duration = Duration::from_secs(4);
 pub(crate) async fn begin(world: &World, plan: &Plan) -> Result<Cluster, Violation> {
     let cluster = begin_in_sync(world, plan).await?;
     cluster.members().into_iter().for_each(|node| world.disk(node).make_steady());
-    // Wait out the effects of a slow fsync that began earlier: a slave pauses for ten times as long as its last copy of
-    // the tables took.
+    // Wait out the effects of a slow fsync that began earlier: after copying its master's topics, groups and offsets, a
+    // slave pauses for ten times as long as that took.
     world.sleep(Duration::from_secs(3)).await;
     all_caught_up(&cluster, REJOINED).await?;
     Ok(cluster)

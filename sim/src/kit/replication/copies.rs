@@ -24,7 +24,7 @@ use crate::{faults, sometimes, triggers};
 /// Time for a slave to find its master again and to copy what it lacks.
 pub(crate) const COPIED_WITHIN: Duration = Duration::from_secs(90);
 
-/// Time for a slave that follows its master to copy and save the tables.
+/// The time within which a connected slave copies and saves its master's topics, groups and offsets.
 pub(crate) const SAVED_WITHIN: Duration = Duration::from_secs(5);
 
 pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
@@ -67,8 +67,8 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     judge_replaced(&plan, &world)
 }
 
-/// Waits until the producers have finished and the planned faults are over, then ends all faults. Triggers fire only
-/// until then, since the events that they wait for come with the workload.
+/// Waits until the producers have finished and the faults with fixed times are over, then ends all faults. Faults that
+/// still wait for a trigger event are dropped then, since those events occur only while clients work.
 pub(crate) async fn heal_after(world: &World, plan: &Plan, workload: &Workload) {
     let end = |timed: &Timed| match timed.after {
         Some(_) => Duration::ZERO,
@@ -83,8 +83,8 @@ pub(crate) async fn heal_after(world: &World, plan: &Plan, workload: &Workload) 
     faults::heal(world);
 }
 
-/// Checks the messages at slaves that have replaced their masters. Deliveries are not checked, because consumers began
-/// anew there.
+/// Checks the messages stored at slaves that have replaced their masters. What consumers received is not checked,
+/// because they started over at the new masters.
 pub(crate) fn judge_replaced(plan: &Plan, world: &World) -> Verdict {
     let events = world.history().events();
     let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();

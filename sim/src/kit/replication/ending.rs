@@ -21,8 +21,8 @@ use crate::stage::{Bounds, TCP_TIMEOUT};
 
 /// The interval at which the history or a slave is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The time within which a slave that has the whole log has to report the right epochs. They are saved by then, so this
-/// only allows for a lost request.
+/// The time within which a slave that has its master's whole log has to report the right master epochs for that log.
+/// The slave has already saved them, so this only allows for a lost status request.
 const EPOCHS_WITHIN: Duration = Duration::from_secs(30);
 
 /// Waits until every consumer group has got every message, for [`Bounds::delivered`] at most. Later checkers report
@@ -64,7 +64,9 @@ fn is_all_consumed(cluster: &Cluster, plan: &Plan, history: &[Timed]) -> bool {
         let disk = world.disk(*master);
         let log = log.update(&disk);
         let is_done = |message: &Message| groups.iter().all(|group| consumed.contains(&(*group, *message)));
-        // The log index stops at a corrupt record, so on a corrupt disk a message that it lacks may still be stored.
+        // A message that is not in this master's log need not be consumed. But the checker's scan of the log
+        // (`LogIndex`) stops at a corrupt record, so on a corrupt disk a message that it did not find may still be
+        // stored.
         sent.iter().all(|message| is_done(message) || log.of(*message).is_empty() && !disk.is_corrupt())
     })
 }
@@ -107,7 +109,7 @@ async fn compare_epochs(cluster: &Cluster, slave: &Slave) -> Result<(), String> 
     }
 }
 
-/// The epochs that have bytes between these physical offsets.
+/// The master epochs in which a part of the commit log between the physical offsets `min` and `end` was written.
 fn covering(epochs: &Epochs, min: u64, end: u64) -> Vec<Epoch> {
     let mut epochs = epochs.clone();
     epochs.cut(PhysicalOffset(if min < end { end } else { 0 }));

@@ -22,8 +22,9 @@ pub(crate) struct OneMaster {
 }
 
 impl OneMaster {
-    /// Starts the sends. The cluster must have one broker name, whose old master either can learn of a promotion or
-    /// waits for slaves before it acknowledges.
+    /// Starts sending to the master and all slaves. The cluster must have only one broker name. Its old master must
+    /// either be able to learn that a slave was promoted, or wait for slaves before it acknowledges; otherwise it may
+    /// rightly go on acknowledging.
     pub(crate) fn watch(cluster: &Cluster) -> OneMaster {
         let each = cluster.members().into_iter().map(|node| keep_sending(cluster.clone(), node));
         let (sends, handle) = join_all(each).map(drop).remote_handle();
@@ -39,9 +40,9 @@ async fn keep_sending(cluster: Cluster, node: NodeId) {
     }
 }
 
-/// Sends one message to `node`, and reports a violation if a broker other than the master acknowledges it. A send that
-/// began before a promotion's response is exempt. The topic is the one named after the broker, which the history does
-/// not cover.
+/// Sends one message to `node`, and reports a violation if `node` acknowledges it without being the master. The old
+/// master may still acknowledge a send that began before a promotion had succeeded. The message goes to the topic that
+/// is named after the broker, so the checkers of the clients' history do not see it.
 pub(crate) async fn send_once(cluster: &Cluster, node: NodeId) {
     let term = cluster.masters(0).term();
     let is_acknowledged = send_to(cluster, node, &cluster.broker_name(0)).await == Some(response::SUCCESS);

@@ -40,12 +40,13 @@ pub(crate) const PROMOTED: &str = "a slave was promoted";
 const NEVER_BACK: &str = "no offset goes back at a slave";
 /// The checker that slaves copy their master's topics, groups and offsets within 60 s.
 const SAME: &str = "slaves have their master's tables";
-/// The time within which a slave saves its master's confirmed position and the list of the other slaves.
+/// The time within which a slave saves its master's confirmed position (the high watermark of the commit log) and the
+/// list of the other slaves.
 pub(crate) const NOTED: Duration = Duration::from_secs(4);
 /// How long one request may take.
 const LIMIT: Duration = Duration::from_secs(2);
-/// The time within which a slave that can reach its master has copied its tables. That allows for noticing a dead
-/// connection, querying the NameServer, and retrying.
+/// The time within which a slave that can reach its master has copied the master's topics, groups and offsets. That
+/// allows for noticing a dead connection, querying the NameServer, and retrying.
 pub(crate) const COPIED: Duration = Duration::from_secs(60);
 
 /// Starts a cluster, and waits until its slaves have their masters' topics, groups and offsets.
@@ -66,8 +67,8 @@ pub(crate) async fn end_in_sync(cluster: &Cluster, plan: &Plan) -> Verdict {
     slaves_are_copies(cluster, COPIED + repair).await
 }
 
-/// Ends all faults, checks that broker 0 takes messages, waits for the consumers, and reads all queues. Slaves are not
-/// checked, so they may refuse to follow.
+/// Ends all faults, checks that the first master accepts sends, waits for the consumers, and reads all queues. Slaves
+/// are not checked, so this also suits scenarios in which a slave refuses to replicate.
 pub(crate) async fn end_well(cluster: &Cluster, plan: &Plan) -> Verdict {
     let bounds = Bounds::of(plan);
     crate::faults::heal(&cluster.world);
@@ -129,7 +130,8 @@ pub(crate) async fn promote_newest(cluster: &mut Cluster) -> Verdict {
         let mut logs = Vec::new();
         for slave in cluster.slaves.clone() {
             let state = replication_at(cluster, slave.node).await;
-            // A slave that dies after it has saved its role, and before it responds, starts as the master.
+            // An earlier promotion request may have succeeded without a response: a slave that dies after it has saved
+            // its new role restarts as the master.
             if asked.contains(&slave.node) && state.as_ref().is_some_and(|state| state.master) {
                 cluster.masters(slave.broker).promoting(slave.node);
                 has_been_promoted(cluster, slave);
@@ -217,7 +219,7 @@ pub(crate) async fn in_sync(cluster: &Cluster) -> Verdict {
     tables_become(cluster, Tables::are_those_of).await
 }
 
-/// Waits until `compare` accepts every slave's tables beside its master's.
+/// Waits until `compare` accepts the topics, groups and offsets of every slave, when given those of its master too.
 pub(crate) async fn tables_become(
     cluster: &Cluster,
     compare: impl Fn(&Tables, &Tables) -> Result<(), String>,

@@ -170,7 +170,8 @@ impl Seller {
         self.start();
     }
 
-    /// Starts the producer as its machine's program, so that it is restarted after a fault.
+    /// Starts the producer, and registers it as the process that its machine runs at each boot, so that it is restarted
+    /// after a fault.
     pub(crate) fn install(&self) {
         let seller = self.clone();
         self.world.set_program(self.node, move |_| seller.start());
@@ -293,7 +294,8 @@ impl Seller {
         if random.chance(habits.silent) {
             return;
         }
-        // After its immunity time a transaction is decided only by a back-check.
+        // Record when the decision is sent, unless the half message has an immunity time before its first back-check.
+        // Once that time is over, the broker accepts a decision only in response to a back-check.
         self.database.note(message, false, (!is_immune).then(|| self.world.now()));
         self.send_decision(&prepared, &connection, commit, random.chance(500)).await;
         if random.chance(habits.twice) {
