@@ -56,7 +56,8 @@ async fn turns_out_misled(env: &Env, address: &str, peer: IpAddr, connection: &C
         }
         if env.resolve(name).await.is_ok_and(|found| !found.iter().any(is_peer)) {
             match address_in_cluster(&*env.clock, connection).await {
-                // Keep checking: an empty controller can join under a stale name, and take its real one later.
+                // Keep checking afterwards: a controller without Raft state can join its cluster under a name that
+                // stale DNS resolved to it, and get its real name later.
                 Some(own) if own == address => has_claimed_name = true,
                 None if has_claimed_name => {}
                 _ => return true,

@@ -46,8 +46,8 @@ impl Saved {
             T::parse(bytes)
         })?;
         if let Loaded::Backup { main, .. } = &loaded {
-            // `content` identifies the backup. After a crash between the two renames of a save, the journal applies to
-            // that version.
+            // `content` is now the backup's fingerprint. That is right after a crash between the two renames of a save,
+            // because the journal of changes was written on top of the version that is now the backup.
             crate::sometimes!("a config file was read from its backup");
             tracing::warn!(path = %path.display(), reason = main, "the file cannot be read, its backup is used");
         }

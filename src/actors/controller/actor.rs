@@ -1,5 +1,5 @@
-//! `ControllerActor`: passes brokers' heartbeats and requests to the [`Judge`]. At the Raft leader, it proposes the
-//! elections and other changes that the judge decides.
+//! `ControllerActor`: passes brokers' heartbeats and requests to the [`Judge`], the state machine that decides
+//! elections. At the Raft leader, it proposes those elections and the judge's other changes to Raft.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -57,7 +57,7 @@ pub(super) struct State {
     judge: Judge,
     /// Heartbeats that wait for their response.
     polls: BTreeMap<ConnectionId, (Box<Heartbeat>, Reply<HeartbeatAnswer>)>,
-    /// The broker names for which one of the judge's proposals is under way.
+    /// The broker names for which an election or another change that the [`Judge`] decided is being proposed to Raft.
     proposing: BTreeSet<String>,
     led: bool,
 }

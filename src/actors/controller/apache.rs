@@ -155,8 +155,8 @@ fn set_epoch(group: &Group) -> u64 {
     group.version & i32::MAX as u64
 }
 
-/// The response that lists the in-sync sets. A member that has crashed and may lack its log's end (doubted) is listed
-/// as not in sync. Unknown names are left out, as in RocketMQ.
+/// The response that lists the in-sync sets of the broker names `names`. A member that may have lost the end of its log
+/// in a crash is listed as not in sync. Unknown names are left out, as in RocketMQ.
 fn sets(overview: &Overview, names: &[String]) -> Response {
     let mut table = Map::new();
     for name in names {

@@ -31,9 +31,11 @@ use crate::proto::marks::MissedChange;
 
 /// How long an operator's command waits for the master to hand its role over.
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(5);
-/// How many times a hand-over is proposed again after other changes of its group have committed first.
+/// How many times a master's request to hand its role to a slave is proposed again, when another change of the replica
+/// group has been committed first.
 const HAND_OVER_REPEATS: u32 = 2;
-/// The pause between the two steps of an operator's command, in which members act on the first.
+/// The pause between the two steps of a forced promotion in a replica group that the controllers do not manage yet. The
+/// first step puts the group under their management, and its brokers need this time to react.
 const FIRST_STEP_PAUSE: Duration = Duration::from_secs(1);
 
 /// A running controller.
@@ -160,7 +162,7 @@ impl ControllerHandle {
         self.consensus.view(|view| view.groups.managed(name).filter(|_| view.is_informed).map(|group| group.id))
     }
 
-    /// The groups with failover that are not retired.
+    /// The replica groups whose master the controllers elect, except those that an operator has retired.
     pub(crate) fn managed_groups(&self) -> Vec<ManagedGroup> {
         self.consensus.view(|view| {
             let managed = view.groups.iter().filter(|(_, group)| !group.manual && !group.retired);
@@ -177,7 +179,7 @@ impl ControllerHandle {
             return Err(Refusal::Because("brokers copy users only with inner credentials".to_owned()).into());
         }
         let reports = self.actor.ask(Message::Reports).await?;
-        // Only a member of 0.4 or later reports its process.
+        // Brokers of releases before 0.4 send no `process` id in their heartbeats, so it is 0.
         let is_old = |name: &&String| reports.get(*name).is_some_and(|it| it.living.values().any(|it| it.process == 0));
         if let Some(name) = missed.lacking.iter().find(is_old) {
             return Err(Refusal::Because(format!("{name} has a member of a release before 0.4.0")).into());
@@ -210,8 +212,9 @@ impl ControllerHandle {
         }
         let first = self.group(order.name())?;
         self.clock.sleep(FIRST_STEP_PAUSE).await;
-        // The election that follows a group's adoption may itself fulfil the order: before the second step, in a race
-        // with it, or once a slow member is ready.
+        // The first step has put the replica group under the controllers' management, which leads to an election. That
+        // election may itself choose the requested master: before the second step, in a race with it, or once a slow
+        // member is ready.
         let is_requested = |master| matches!(*order, Order::Promote { id, .. } if id.is_none_or(|id| id == master));
         let is_done = |group: &Group| group.epoch > first.epoch && group.master.is_some_and(is_requested);
         let group = self.group(order.name())?;

@@ -50,7 +50,7 @@ impl GroupSettings {
         Ok(Saved::open::<Content>(env, root)?.1.settings)
     }
 
-    /// Deletes `config/groupSettings.json`, when the store leaves failover.
+    /// Deletes `config/groupSettings.json` from the store at `root`, when its broker stops using automatic failover.
     pub(crate) async fn remove(env: &Env, root: &Path) -> Result<()> {
         for path in files(root).iter().filter(|path| env.disk.exists(path)) {
             env.disk.remove_file(path).with_context(|| format!("cannot remove {}", path.display()))?;

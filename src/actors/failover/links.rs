@@ -33,7 +33,8 @@ const LINKS_MAX: usize = 32;
 pub(crate) struct ControllerView {
     /// The newest version of this broker's replica group.
     pub group: Option<Arc<Group>>,
-    /// The leader's last heartbeat response, without its group, and the number of the broker start that it was for.
+    /// The Raft leader's last heartbeat response, without its replica group. The number is the heartbeat's `start`, a
+    /// random id that changes each time the broker opens its store.
     pub leader: Option<(u64, HeartbeatAnswer)>,
     /// Counts how often a controller has responded again after a failure.
     pub returns: u64,
@@ -59,7 +60,8 @@ pub(crate) struct Links {
     /// The address of the controller that last reported being the leader.
     leader: Mutex<String>,
     leader_heard: Mutex<Option<Millis>>,
-    /// The number of this process's first start. It identifies the process across reopenings of its store.
+    /// The random id (`start`) of this process's first opening of its store. Later openings get new ids, so this one
+    /// identifies the process to the controllers.
     process: OnceLock<u64>,
     /// The content of the next heartbeats; `None` stops them. A change that notifies subscribers is sent at once.
     heartbeat: Published<Option<Heartbeat>>,
@@ -186,8 +188,9 @@ impl Links {
         }
     }
 
-    /// Passes a controller's wall-clock time to the check of this broker's clock. Ignores a slow response, whose time
-    /// is stale, and a link under an alias, so that no controller counts twice.
+    /// Passes a controller's wall-clock time to the check for skew of this broker's clock. Ignores a slow response,
+    /// whose time is stale. Also ignores a connection whose address is not in `controllers`: it may be a second name of
+    /// a listed controller, which would then count twice.
     fn note_time(&self, link: &Link, peer: SocketAddr, time: Millis, sent_at: Millis, controllers: &[String]) {
         let Some(clock) = &self.env.checked_clock else { return };
         if self.env.clock.steady().since(sent_at) < SKEW_MS_MAX / 2 && controllers.contains(&link.address) {

@@ -24,11 +24,12 @@ use crate::ha::succession::Succession;
 use crate::proto::controller::{Fitness, Group, Heartbeat, MasterRequest, Wish};
 use crate::proto::marks::Served;
 
-/// The timeout for the controllers to confirm that this broker is the master. Clients wait only a second for their
-/// locks.
+/// The timeout for the controllers to confirm that this broker is still the master. A client's request for a queue lock
+/// may be waiting for that, and times out after a second.
 const PROBE_LIMIT: Duration = Duration::from_millis(700);
 
-/// The timeout for reporting to the controllers that missed changes have been applied.
+/// The timeout for reporting to the controllers that this master has applied the changes of topics, consumer groups or
+/// users that its replica group had missed.
 const SERVED_LIMIT: Duration = Duration::from_secs(3);
 
 /// A broker's failover state, which outlives reopenings of its store. Cheap to clone.
@@ -42,14 +43,16 @@ pub(crate) struct Inner {
     pub(super) links: Arc<Links>,
     /// The member id that this broker requests: its setting `brokerId`, if that is above 0.
     pub(super) configured_id: Option<u64>,
-    /// The state of the rules for handing the master's role over, as of the `FailoverAgent`'s last tick.
+    /// The state that decides when a broker that cannot store messages hands the master role over, as of the
+    /// `FailoverAgent`'s last tick.
     pub(super) succession: Mutex<Succession>,
     pub(crate) group_settings: GroupSettings,
     /// Whether this broker's settings give weaker guarantees than those of the last master that it copied from.
     pub(super) promises_less: AtomicBool,
     /// When the master last responded on its client port.
     pub(super) master_responded: Mutex<Option<Millis>>,
-    /// The kind of refusal, if the broker fails because its start is refused. Set before `failure`.
+    /// Set if the broker fails because its replica group is retired, or its store or settings do not fit that group.
+    /// Set before `failure`.
     start_refusal: OnceLock<StartRefusal>,
     /// Notified when the store must be closed, for a reopening or a stop.
     pub(super) reopen: Notify,
@@ -95,7 +98,7 @@ impl Failover {
         self.links.tell(heartbeat, |_, _| true);
     }
 
-    /// Resets the published state for a new opening of the store. See [`Standing::begin_run`].
+    /// Resets this broker's published failover state for a new opening of the store. See [`Standing::begin_run`].
     pub(crate) fn begin_run(&self, start: u64, is_member: bool) {
         self.standing.send_modify(|standing| standing.begin_run(start, is_member));
     }
@@ -127,7 +130,7 @@ impl Failover {
         }
     }
 
-    /// Fails the broker because its start is refused.
+    /// Fails the broker because it may not start as a member of its replica group.
     pub(crate) fn fail_as_refused(&self, kind: StartRefusal, reason: String) {
         if self.failure.borrow().is_none() {
             let _ = self.start_refusal.set(kind);
@@ -139,7 +142,7 @@ impl Failover {
         self.start_refusal.get().copied()
     }
 
-    /// A snapshot of this broker's place in its replica group.
+    /// A snapshot of this broker's failover state: its phase, its member id and its view of the replica group.
     pub(crate) fn standing(&self) -> Standing {
         self.standing.borrow().clone()
     }
@@ -154,7 +157,8 @@ impl Failover {
         self.standing.borrow().is_cut_off
     }
 
-    /// Subscribes to changes of this broker's place in its replica group.
+    /// Subscribes to changes of this broker's failover state: its phase, its member id and its view of the replica
+    /// group.
     pub(crate) fn watch(&self) -> Subscriber<Standing> {
         self.standing.subscribe()
     }

@@ -1,4 +1,4 @@
-//! With failover, a slave whose disk has lost its oldest segments fetches them from the master again.
+//! With automatic failover, a slave whose disk has lost its oldest segments fetches them from the master again.
 
 use std::sync::atomic::Ordering;
 
@@ -10,8 +10,9 @@ use crate::store::fetched::Fetched;
 use crate::store::StoreOptions;
 
 impl Following {
-    /// Fetches the lost segments over `link`, after the two logs were reconciled. Only a failure of the connection
-    /// leads to another attempt at the same master.
+    /// Downloads from the master the oldest segments, which this slave's disk has lost. Call it after the two logs were
+    /// reconciled. If the connection fails, the next one tries again. If the segments cannot be written, the slave goes
+    /// on replicating without them.
     pub(super) async fn fetch_lost(&self, link: MasterLink<'_>) -> Result<(), End> {
         let options =
             StoreOptions { segment_size: self.ha.store().segment_size(), ..self.ha.store().options().clone() };
@@ -34,7 +35,8 @@ impl Following {
         Ok(())
     }
 
-    /// Copies from the master the epochs of restored segments, which this slave may have dropped as expired.
+    /// Copies the master's epochs that precede this slave's first one, if this log begins before that epoch. That
+    /// happens after lost segments were fetched again, because the slave may have dropped their epochs as expired.
     pub(super) async fn complete_epochs(&self, master: &MasterHandshake) -> Result<(), End> {
         let own = self.ha.epochs();
         let first = own.list().first().filter(|first| self.followed.is_some() && first.start > self.ha.store().min());

@@ -222,7 +222,8 @@ impl State {
                 true => "this broker is a slave itself",
                 false => "too many connections",
             };
-            // With failover this is normal, and not logged: slaves connect to an elected master during its promotion.
+            // With automatic failover this is normal, and not logged: slaves connect to an elected master during its
+            // promotion.
             if self.ha.is_slave() && self.ha.member().is_some() {
                 return;
             }

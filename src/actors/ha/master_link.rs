@@ -48,7 +48,7 @@ pub(super) struct MasterLink<'a> {
     /// Bytes for the master, of which the first `written` are sent.
     out: Vec<u8>,
     written: usize,
-    /// The log signal's count of changes at the last poll.
+    /// How often the `LogSignal`, which announces changes of the local log, had been notified at the last poll.
     seen: u64,
     /// Log bytes that were received but not yet appended.
     log: PartBuffer,
@@ -198,8 +198,8 @@ impl<'a> MasterLink<'a> {
                 FlushMode::Sync => store.end(),
                 FlushMode::Async => store.end(),
             };
-            // Acknowledge less often while catching up. An acknowledgement costs both sides as much as 30 KB of log,
-            // and no send waits for bytes below the confirmed position.
+            // Acknowledge less often while catching up. An acknowledgement is as much work for both sides as
+            // transferring 30 KB of log, and no send waits for bytes below the confirmed position.
             let catches_up = held.0 < self.confirmed && self.more_waits;
             if !catches_up || held.0 >= reported + CATCH_UP_REPORT_BYTES {
                 self.follower.on_held(held.0, task.now(), &mut self.out);

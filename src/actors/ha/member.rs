@@ -16,8 +16,8 @@ use crate::store::epoch::Epochs;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Followed {
     pub hello: Hello,
-    /// A log tail from this epoch on that the master lacks was never acknowledged, so it can be truncated without
-    /// keeping a copy.
+    /// The last epoch whose master may have lacked acknowledged messages. If this log ends in that epoch or a later
+    /// one, records that the master lacks were never acknowledged, and can be truncated without keeping a copy.
     pub unsure_epoch: i32,
     /// The epoch of the last forced election, in which an operator accepted the loss of records from older epochs.
     pub forced_epoch: i32,
@@ -49,15 +49,17 @@ pub(super) struct MemberState {
     left_behind: Mutex<Option<PhysicalOffset>>,
     has_fetched: AtomicBool,
     settings_copy: Mutex<SettingsCopy>,
-    /// The last epoch for which the slave has compared its delay levels with the master's, and may go on with its own.
+    /// The last epoch in which this slave has compared its delay levels (`messageDelayLevel`) with the master's, and
+    /// found that it may go on replicating with the levels that it runs with.
     levels_checked_epoch: AtomicI32,
-    /// No table is copied until the `Replica` has compared this log with the master's.
+    /// While set, the master's tables (topics, groups and so on) are not copied, because the `Replica` must first
+    /// compare this log with the master's.
     tables_await_comparison: AtomicBool,
     turned: Notify,
 }
 
 impl HaState {
-    /// Switches replication to failover mode. Call it before replication starts.
+    /// Switches replication to automatic failover. Call it before replication starts.
     pub(crate) fn set_for_member(&self, beat_ms: u64, lag_ms_max: u64) {
         self.member_cell().get_or_init(|| MemberState { beat_ms, ..MemberState::default() });
         self.quorum().set_for_member(lag_ms_max);

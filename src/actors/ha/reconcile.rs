@@ -39,7 +39,7 @@ impl Following {
         match epochs.parting(end, &master.epochs, master.end) {
             Parting::At(_) if epochs.last().is_none() && end.0 > 0 => self.compare_tails(Protocol::Switch).await,
             Parting::At(at) => match self.truncate_to(at, &master.epochs).await {
-                // No forced election has allowed discarding this whole log.
+                // The logs share nothing, and no election forced by an operator has allowed discarding this one.
                 Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.keeps_whole_log() => Err(self.foreign()),
                 Err(End::Store(StoreError::Confirmed { .. })) if epochs.up_to(end).left_behind_by(&master.into()).is_some() => {
                     crate::sometimes!("a running slave had confirmed messages that a promotion left behind");
@@ -85,7 +85,8 @@ impl Following {
         End::Refused(format!("this log has nothing in common with the master's, so nothing is copied: {way_out}"))
     }
 
-    /// With failover: whether this log must not be discarded whole. That needs a forced election after its last epoch.
+    /// With automatic failover: whether this log must be kept even if it shares nothing with the master's. It may be
+    /// discarded only if it begins at position 0, and an operator has forced an election after its last epoch.
     fn keeps_whole_log(&self) -> bool {
         let store = self.ha.store();
         let last = self.ha.epochs().up_to(store.end()).last_epoch();
@@ -203,8 +204,8 @@ impl Following {
         match answer.code {
             response::SUCCESS => Ok(Some(answer.body)),
             response::NO_PERMISSION | response::REQUEST_CODE_NOT_SUPPORTED => Ok(None),
-            // Apache's ACL 1.0 denies with this code. An elected metaq master sends it while it reopens its store,
-            // which is an error.
+            // Apache's ACL 1.0 denies a request with this code. From a master that the controllers elected, it means
+            // that the master is reopening its store, and so counts as an error below.
             response::SYSTEM_ERROR if self.followed.is_none() => Ok(None),
             refusal => Err(io::Error::other(format!("it refuses request {code} with code {refusal}"))),
         }
@@ -212,8 +213,8 @@ impl Following {
 
     /// Truncates the log at `at`, and drops the epochs from there on.
     ///
-    /// An empty log adopts the master's first epoch at once. A promotion numbers its epoch from that one, so that the
-    /// old master recognizes its successor.
+    /// An empty log copies the master's first epoch at once. If this slave is then promoted, its new epoch is numbered
+    /// after that one, so that the old master recognizes it as its successor.
     async fn truncate_to(&self, at: PhysicalOffset, masters: &[Epoch]) -> Result<(), End> {
         if at < self.ha.store().end() {
             self.operate(Change::Truncate(at)).await?;

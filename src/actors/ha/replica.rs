@@ -29,7 +29,7 @@ use crate::store::{ReplicateError, StoreError};
 pub(super) const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 /// The pause before reconnecting.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// The shortest pause before reconnecting with failover.
+/// The shortest pause before reconnecting with automatic failover.
 const MEMBER_RETRY_AFTER: Duration = Duration::from_millis(20);
 /// The pause before retrying a master that this slave has refused to follow.
 const REFUSED_AGAIN_AFTER: Duration = Duration::from_secs(10);
@@ -270,8 +270,8 @@ impl Following {
                     | ReplicateError::FileSize { .. }
                     | ReplicateError::NeedsBucket),
                 ) => (FollowState::Refusing(error.to_string()), REFUSED_AGAIN_AFTER),
-                // With failover, retry soon: the master may be finishing its promotion, and sends will wait for this
-                // slave.
+                // With automatic failover, retry soon: the master may be finishing its promotion, and sends will wait
+                // for this slave.
                 _ if self.followed.is_some() => {
                     let waited = Duration::from_millis(self.now().since(began));
                     (FollowState::Connecting, (waited / 4).clamp(MEMBER_RETRY_AFTER, 10 * MEMBER_RETRY_AFTER))
@@ -296,17 +296,19 @@ impl Following {
         }
     }
 
-    /// Makes a member outside the in-sync set wait until it runs with its group's settings. It must copy no record
-    /// before, because its consume queues store delivery times computed from its delay levels.
+    /// Makes a slave outside the in-sync set wait until it runs with the settings that its replica group shares. It
+    /// must copy no record before that, because its consume queues store delivery times computed from its delay levels.
     async fn await_group_settings(&self) {
         let Some(followed) = self.followed else { return };
-        // The settings come with the tables, so waiting for them would never end if those wait for this task.
+        // The settings are copied with the master's tables. If that copy waits for this task to compare the logs,
+        // waiting for the settings here would deadlock.
         let cannot_wait = || self.is_stopped() || self.ha.tables_await_comparison();
         if !followed.is_in_set {
             self.publish_state(FollowState::Connecting);
             self.until(|| cannot_wait() || self.ha.settings_copy() == SettingsCopy::InEffect).await;
         }
-        // The new master may already run with the delay levels that this member has only saved.
+        // This slave has saved new delay levels but still runs with the old ones, while the master may already use the
+        // new ones. Wait until the two are compared.
         if followed.has_pending_levels {
             self.publish_state(FollowState::Connecting);
             self.until(|| cannot_wait() || self.ha.are_levels_checked(followed.hello.epoch)).await;
@@ -331,7 +333,7 @@ impl Following {
         self.until(|| self.is_stopped()).await;
     }
 
-    /// Waits until `holds` returns true. Code that makes it true must notify the log signal.
+    /// Waits until `holds` returns true. Code that makes it true must notify the `LogSignal`, which wakes this task.
     async fn until(&self, holds: impl Fn() -> bool) {
         let mut seen = 0;
         std::future::poll_fn(|cx| {
@@ -345,8 +347,8 @@ impl Following {
         .await;
     }
 
-    /// Whether this slave has failover on, but follows a master whose group the controllers have not adopted yet. Its
-    /// acknowledgements must not count then, because a manual promotion would not know of this slave.
+    /// Whether this slave has automatic failover on, but its replica group is not managed by the controllers yet. Its
+    /// acknowledgements must not count towards sends then, because a manual promotion would not know of this slave.
     pub(super) fn copies_before_adoption(&self) -> bool {
         self.followed.is_none() && self.ha.member().is_some()
     }

@@ -63,7 +63,7 @@ pub(super) struct Session {
     /// Set by the `HaMaster` to end the session.
     pub stopped: Arc<AtomicBool>,
     pub link: Link,
-    /// The link's count of acknowledgements when the quorum was last updated.
+    /// How many acknowledgements the slave had sent when the last one was passed to the `Quorum`.
     pub reports: u64,
     /// Whether the record at the slave's start position was checked for corruption.
     pub looked: bool,
@@ -72,11 +72,11 @@ pub(super) struct Session {
     /// Bytes for the slave, of which the first `written` are sent.
     pub out: Vec<u8>,
     pub written: usize,
-    /// The log signal's count of changes at the last poll.
+    /// How often the `LogSignal`, which announces changes of the local log, had been notified at the last poll.
     pub seen: u64,
     /// The peer's first bytes, kept to recognize a client of another protocol.
     pub beginning: Vec<u8>,
-    /// With failover: buffers the first bytes until it is clear whether they are a [`Hello`].
+    /// With automatic failover: buffers the first bytes until it is clear whether they are a [`Hello`].
     pub greeting: Option<Vec<u8>>,
     pub hello: Option<Hello>,
 }
@@ -201,7 +201,8 @@ impl Session {
         }
     }
 
-    /// Strips the [`Hello`] with which a failover slave begins, and checks its epoch. Returns the bytes for the link.
+    /// Strips the [`Hello`] that a slave with automatic failover sends first, and checks that it names this master's
+    /// epoch. Returns the remaining bytes, which belong to the replication protocol.
     fn greet<'a>(&mut self, bytes: &'a [u8]) -> Result<Cow<'a, [u8]>, End> {
         let Some(mut greeting) = self.greeting.take() else { return Ok(bytes.into()) };
         greeting.extend_from_slice(bytes);

@@ -204,8 +204,8 @@ impl HaState {
         Ok(())
     }
 
-    /// Removes the last epoch, in which nothing may have been written. An empty log keeps it, because nothing else ties
-    /// that log to its replica group's history.
+    /// Removes the last epoch, which must not contain any record yet. Does nothing if the log is empty, because only
+    /// the epoch then ties that log to its replica group's history.
     ///
     /// # Errors
     /// If the epoch file cannot be saved. The epochs are then unchanged.

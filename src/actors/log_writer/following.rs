@@ -69,8 +69,8 @@ impl State {
             }
             Err(error) => Err(error),
         };
-        // If the master sends no confirmed position, there is no limit. A newly elected master keeps its limit, because
-        // only its in-sync set may confirm its tail.
+        // Confirm no further than the master has, or without a limit if it sends no confirmed position. A broker that
+        // was just elected master keeps its old limit, because only its in-sync set may confirm the rest of its log.
         if writer.is_following() || !self.quorum.is_for_member() {
             writer.set_confirm_limit(confirmed);
         }
@@ -93,7 +93,8 @@ impl State {
     pub(super) fn set_following(&mut self, following: bool) {
         if let Some(writer) = &mut self.writer {
             writer.set_following(following);
-            // Lower the limit: the old master's confirmed position may lie beyond the end of this log.
+            // An elected master must confirm nothing more until its in-sync set has it. The old master's confirmed
+            // position is no safe limit for that, since it may lie beyond the end of this log.
             if !following && self.quorum.is_for_member() {
                 writer.set_confirm_limit(Some(writer.store().confirmed()));
             }

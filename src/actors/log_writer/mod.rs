@@ -270,8 +270,11 @@ impl State {
         let is_lone = matches!(&writing[..], [only] if only.batch.items.len() == 1);
         let mut rest = writing.drain(..).peekable();
         while let Some(first) = rest.next() {
-            // Joining saves system calls under SYNC_FLUSH. ASYNC_FLUSH writes small batches through the mapping.
-            // A full disk takes or refuses a whole write, so its batches must agree in `makes_room`.
+            // Joining batches saves system calls under SYNC_FLUSH. ASYNC_FLUSH needs none for small batches, which it
+            // copies into the memory-mapped segment.
+            //
+            // A full disk refuses sends, but accepts batches that let retention free space (`makes_room`). A write is
+            // accepted or refused as a whole, so the two kinds are never joined.
             let makes_room = first.batch.makes_room;
             let joins = |bytes: usize, next: &PendingBatch| {
                 self.flush == FlushMode::Sync

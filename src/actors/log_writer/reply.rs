@@ -10,7 +10,7 @@ use crate::store::{AppendBatch, AppendResult};
 
 /// How durable an appended batch was at the time of the reply.
 ///
-/// The variants name the status that a producer gets. With failover, all but the first are errors instead.
+/// The variants name the status that a producer gets. With automatic failover, all but the first are errors instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
     /// No wait for the fsync or for slaves has failed (SEND_OK).

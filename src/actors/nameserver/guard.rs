@@ -108,8 +108,8 @@ impl Guard {
     /// Asks the masters in `clusters`, a response to GET_BROKER_CLUSTER_INFO, to authorize a request. One approval is
     /// enough. The error is the response for the client.
     ///
-    /// If no master decides and the request is an ORDER_GROUP, the brokers that wait to join a replica group are asked
-    /// too: that command may be what lets them join.
+    /// If no master decides and the request is an ORDER_GROUP (an operator's command to the controllers), the brokers
+    /// that wait to join a replica group are asked too: that command may be what lets them join.
     pub(super) async fn ask_brokers(
         &self,
         access_check: AccessCheck,

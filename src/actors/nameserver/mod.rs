@@ -267,7 +267,8 @@ pub struct Saved {
     files: Files,
     /// The new KV config, if one was saved. It takes effect only when the actor receives this result.
     kv: Option<KvConfig>,
-    /// The response to the request that caused the save. `None` if the save only recorded new broker names.
+    /// The response to the request that caused the save. `None` if no request did, because the save only recorded the
+    /// names of newly registered brokers.
     response: Option<(Response, Reply)>,
 }
 
@@ -443,8 +444,9 @@ impl State {
         }
     }
 
-    /// Starts the next save, unless one is running: new broker names first, otherwise the oldest waiting request. It
-    /// runs in a task, so that route lookups do not wait for the disk.
+    /// Starts the next save, unless one is running. The names of newly registered brokers are saved first, otherwise
+    /// the change of the oldest waiting request. The save runs in a task, so that route lookups do not wait for the
+    /// disk.
     fn save_next(&mut self, myself: ActorRef<NameServerMessage>) {
         if self.files.is_none() {
             return;

@@ -142,8 +142,9 @@ impl NameServerService {
         Ok(())
     }
 
-    /// Claims a connection slot, for the cluster or for the peer's address. A connection that gets none stays
-    /// provisional. It is served until newer ones evict it, because it may carry an administrator's command.
+    /// Counts a connection against the connection limit: as one of the cluster's servers, or else under the peer's IP
+    /// address. A connection for which there is no room is still served until newer ones evict it, because it may carry
+    /// an administrator's command.
     fn claim_slot(&self, connection: &mut NameServerConnection, head: &Head<'_>, body: &[u8]) {
         let Some(slot) = &connection.slot else { return };
         let is_new = std::mem::take(&mut connection.is_new);

@@ -21,7 +21,8 @@ pub(super) struct Shedder {
 }
 
 impl Shedder {
-    /// Starts the periodic scan. Returns `None` without a controller and without `closeClientsBesideMaster`.
+    /// Starts the periodic scan for client connections to close. Returns `None` if none ever needs closing: the
+    /// NameServer runs no controller, and `closeClientsBesideMaster` is off.
     pub(super) fn start(
         env: &Env,
         controller: Option<ControllerHandle>,

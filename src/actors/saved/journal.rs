@@ -18,7 +18,7 @@ const JOURNAL_LEN_MIN: usize = 1 << 20;
 /// The journal bytes allowed per entry of a large table, so that a rewrite costs about as much as the changes before
 /// it.
 const JOURNAL_LEN_OF_ENTRY: u64 = 200;
-/// The largest journal that is read. At most half of this is written.
+/// The size limit for reading a journal. Writing keeps a journal within half of this size.
 const JOURNAL_LEN_MAX: u64 = 16 << 20;
 /// The number of periodic offset saves after which the journal is merged into the file, where RocketMQ can read it too.
 const TICKS_MAX: u32 = 6;
@@ -33,7 +33,8 @@ pub(crate) trait Journaled {
     /// The number of entries from which changes go to the journal. A smaller table is rewritten each time, as in
     /// RocketMQ.
     const JOURNAL_FROM: usize;
-    /// The bug, planted for the simulator, that skips this table's journal at a start.
+    /// The deliberate bug that makes a start ignore this table's journal. The simulator enables it to test its
+    /// checkers.
     const FORGETS: Canary;
 
     fn entry_count(&self) -> usize;

@@ -114,8 +114,9 @@ impl AccessControl {
         }
     }
 
-    /// Creates the users that the settings name. The store must be locked. In a new store they are only
-    /// [provisional](Table::is_provisional) if this broker can copy another broker's users.
+    /// Creates the users that the settings name. The store must be locked. If the store is new and this broker can copy
+    /// another broker's users, these are marked [provisional](Table::is_provisional): none is served until it is known
+    /// whether the cluster has revoked them.
     pub(crate) async fn add_configured_users(
         self: &Arc<Self>,
         config: &AccessConfig,
@@ -157,8 +158,9 @@ impl AccessControl {
         self.withhold(Withheld { ordinary, ..Withheld::clone(&self.withheld.get()) });
     }
 
-    /// The rules for checking a request on behalf of a NameServer that has no other broker to ask. They lift the
-    /// blanket refusals of a starting or cut-off broker.
+    /// The access rules for checking a request on behalf of a NameServer that has no other broker to ask. A broker that
+    /// is starting, or is cut off from its cluster, refuses whole classes of users because its copy of them may be
+    /// stale. These rules omit those refusals.
     pub(crate) fn rules_of_last_resort(&self) -> Rules {
         let Rules { mode, members, table, trusted, withheld } = &*self.snapshot().rules;
         Rules {
@@ -300,7 +302,8 @@ impl AccessControl {
     }
 }
 
-/// As Apache does: the file, and the YAML files in the folder `acl` beside it. One of them must exist.
+/// Loads the ACL 1.0 accounts as Apache RocketMQ does: from the file `main`, and from the YAML files in the folder
+/// `acl` beside it. At least one of these files must exist.
 fn load_plain(files: &mut Files<'_>, main: &Path) -> Result<PlainAcl, String> {
     let mut paths = files.list(&main.with_file_name("acl"))?;
     paths.retain(|path| path.extension().is_some_and(|extension| extension == "yml" || extension == "yaml"));

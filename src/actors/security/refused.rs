@@ -94,7 +94,8 @@ impl RefusedConsumers {
         );
     }
 
-    /// The last right that a consumer lacked, and still lacks. `topics` are those that the group has read.
+    /// The latest refusal of one of `group`'s consumers for a permission that its user still lacks. `topics` are those
+    /// that the group has read.
     pub(crate) fn lacking(
         &self,
         rules: &Rules,
@@ -114,7 +115,8 @@ impl RefusedConsumers {
         refusals.min_by_key(|refusal| refusal.age_ms)
     }
 
-    /// The last failed login of one of the group's consumers, or else of a client that may be one.
+    /// The last failed login of one of `group`'s consumers. If there is none, that of a client that may be one, because
+    /// it asked for the route of one of the group's `topics`.
     pub(crate) fn failed_login(
         &self,
         rules: &Rules,

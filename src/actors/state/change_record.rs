@@ -39,8 +39,9 @@ struct Read {
 }
 
 impl Log {
-    /// At a master: appends administrative changes to the history, without waiting for a poll. The future returns
-    /// whether they are as durable as an acknowledged send.
+    /// At a master: appends administrative changes to their history in the commit log. The append is queued at once,
+    /// even if the future is never polled. The future returns whether the changes are as durable as an acknowledged
+    /// send.
     pub(crate) fn record_changes(
         &self,
         mut changes: Vec<RecordedChange>,

@@ -58,8 +58,9 @@ impl ColdReads {
 }
 
 impl Lane {
-    /// A copy of this lane whose results are not charged to the response budget. It is for responses that a session
-    /// does not take while the budget is exhausted, and that would keep it so.
+    /// A copy of this connection's share of the disk-read permits, whose reads ignore the memory budget for unwritten
+    /// responses. Use it for results that a session does not collect while that budget is exhausted: if they were
+    /// charged to it, it would stay exhausted.
     pub(crate) fn unmetered(&self) -> Lane {
         Lane { responses: None, ..self.clone() }
     }

@@ -1,4 +1,5 @@
-//! The messages and the handle of the `MetadataFlusher`, which applies the effects of changes to the tables.
+//! The messages and the handle of the `MetadataFlusher`. It carries out the effects of a change to topics, groups or
+//! offsets, such as saving a file or notifying consumers.
 
 use std::future::Future;
 
@@ -35,7 +36,8 @@ pub enum FlusherMessage {
     Scan,
     /// Notifies consumers of the batched changes of their groups' members, so that they rebalance.
     Notify,
-    /// Samples the statistics, and sends deferred membership notices. Sent every second.
+    /// Samples the statistics, and sends the deferred notices that tell consumers of a change in their group's members.
+    /// Sent every second.
     Sample,
     /// Applies the queued effects, and saves all tables.
     Flush {

@@ -60,7 +60,8 @@ impl Tables {
         lag
     }
 
-    /// The number of finished messages, if the group consumes the queue by POP.
+    /// If the group consumes the queue by POP, the equivalent of its committed offset: the next offset to deliver,
+    /// minus the number of unfinished messages below it.
     fn done_by_pop(&self, group: &str, topic: &Arc<str>, queue_id: i32) -> Option<u64> {
         if !self.ledgers.has_any() {
             return None;

@@ -43,10 +43,12 @@ pub(crate) struct DeadLetter {
     pub saved: Saved,
 }
 
-/// The time of a failed attempt to move a group's retry messages, and the end of the log at that time.
+/// The time of a failed attempt to move a group's retry messages between its pull and POP retry topics, and the end of
+/// the log at that time.
 pub(crate) type FailedMove = (Millis, PhysicalOffset);
 
-/// The waiters and dead letters that are queued for the POP journal's next append.
+/// What is queued for the next append of POP state to the log: the callers that wait for it to be durable, and the
+/// messages for dead-letter topics.
 #[derive(Default)]
 pub(crate) struct Gathered {
     pub waiting: Vec<Saved>,
@@ -70,7 +72,8 @@ pub(crate) struct Ledgers {
     pub lines: ReceiveLines,
     /// The lite groups' subscriptions to lite topics. No other lock is taken while this one is held.
     subscriptions: Mutex<Subscriptions>,
-    /// The groups whose retry messages are being moved (`None`), or whose last move has failed.
+    /// The groups whose retry messages are being moved between their pull and POP retry topics (`None`), or whose last
+    /// such move has failed.
     pub moving_retries: Mutex<BTreeMap<Arc<str>, Option<FailedMove>>>,
     /// The number of journal records that were acknowledged to consumers although too few slaves had them.
     pub unreplicated: AtomicU64,
@@ -148,8 +151,8 @@ impl Ledgers {
         }
     }
 
-    /// Takes the waiters and dead letters for the journal's next append. Ledger changes read afterwards include those
-    /// of all these waiters.
+    /// Takes the waiting callers and the dead letters for the `PopJournal`'s next append. Call it before collecting the
+    /// ledgers' changes, so that the append includes every change that these callers wait for.
     pub(crate) fn take_gathered(&self) -> Gathered {
         let mut guarded = lock(&self.guarded);
         guarded.is_announced = false;

@@ -12,7 +12,8 @@ use crate::proto::message::system::LITE_ENDS_TOPIC;
 use crate::store::lite::{Change, Ends, IncarnationView};
 use crate::store::{AppendBatch, StoreError, SystemTopic};
 
-/// The most lite topics that one record expires. The record is also limited to a quarter of a segment.
+/// The most lite topics whose expiry is written in one log record. The record is also limited to a quarter of a
+/// segment.
 const RECORD_INCARNATIONS_MAX: usize = 4096;
 /// The most lite topics that one pass expires. The others wait for the next pass.
 const PASS_INCARNATIONS_MAX: usize = 100_000;
@@ -38,8 +39,8 @@ pub(crate) fn listen(log: &Log, tables: &Arc<Tables>) {
                 tables.ledgers.lines.wake(name);
             }
             Change::Ended { incarnations, master } if tables.is_master() => {
-                // Count losses only for expiries by this broker: a promotion has dropped the offsets in lite topics
-                // that the old master expired.
+                // Count unread messages as lost only if this broker expired the lite topics. If a former master did,
+                // this broker's promotion has dropped the groups' offsets in them.
                 if *master == tables.node.advertised {
                     tables.note_ended_incarnations(incarnations);
                 }

@@ -87,7 +87,7 @@ impl Log {
         self.drop_queues_below(&deletions).await
     }
 
-    /// Removes each topic's messages below its position, see [`Store::delete_topic_below`].
+    /// Removes each topic's messages below the log position that is paired with it. See [`Store::delete_topic_below`].
     pub(crate) async fn drop_queues_below(&self, deletions: &[(&str, PhysicalOffset)]) -> Result<(), String> {
         if deletions.is_empty() {
             return Ok(());

@@ -11,8 +11,8 @@ use crate::store::Store;
 pub(super) const LOGGED_MAX: usize = 20;
 
 impl Tables {
-    /// Locks the counts of lost messages, after dropping those of groups that neither have offsets in their topic nor
-    /// are bound to it.
+    /// Locks the counts of messages that were deleted unread, by group and topic. First drops the counts of groups that
+    /// no longer consume the topic: they have no offsets in it, and are not lite groups with it as their parent topic.
     pub(crate) fn losses(&self) -> MutexGuard<'_, Losses> {
         let mut losses = lock(&self.losses);
         losses.retain(|group, topic| {

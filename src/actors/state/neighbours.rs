@@ -19,7 +19,8 @@ const KEPT_MAX: usize = 64;
 /// The other masters' knowledge of a consumer group in a topic, merged from those that responded in time.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Elsewhere {
-    /// The group's earliest start at another master. Its `log_end` refers to that master's log.
+    /// The earliest point at which another master has recorded that the group began to consume the topic. Its `log_end`
+    /// is a position in that master's log.
     pub start: Option<GroupStart>,
     pub has_offsets: bool,
 }
@@ -32,15 +33,16 @@ struct Kept {
     until: Millis,
 }
 
-/// Messages of the `NeighboursActor`. The permits bound its mailbox.
+/// Messages of the `NeighboursActor`. `Wake` and `Wait` each hold a semaphore permit, which bounds the mailbox.
 pub(crate) enum NeighboursMessage {
-    /// Requests a round of synchronization: periodically, or after an election, a new topic or a newly missed change.
+    /// Requests a round of synchronization with the other replica groups. Sent periodically, after an election, after a
+    /// topic is created, and when this replica group is found to have missed a change.
     Wake {
         /// The only permit for this message, so that further wake-ups merge with this one.
         _permit: OwnedSemaphorePermit,
     },
-    /// Requests a round of synchronization for a request that has created a topic, and waits for its consumer groups'
-    /// offsets.
+    /// Requests a round of synchronization with the other replica groups, and is notified when it has ended. A request
+    /// that creates a topic waits in this way for the offsets of the topic's consumer groups.
     Wait(RoundWaiter),
     /// Runs each synchronization job once. Only the actor sends this, and one at a time.
     Round,

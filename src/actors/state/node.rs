@@ -114,7 +114,8 @@ impl Node {
         })
     }
 
-    /// Records a load balancer's request for `/masterz`, unless it came over loopback.
+    /// Records a load balancer's health check of `/masterz`, the HTTP path that tells whether this broker is the
+    /// master. Checks over loopback are ignored.
     #[cfg(feature = "operations")]
     pub(crate) fn on_balancer_check(&self, from: std::net::IpAddr, is_for_any: bool) {
         let checker = crate::proto::body::peers::Checker { from: from.to_canonical(), is_for_any };
@@ -129,7 +130,7 @@ impl Node {
         self.failover.as_ref().filter(|_| self.is_member)
     }
 
-    /// Whether this broker is a failover member that can neither serve clients nor reach a master.
+    /// Whether this broker uses automatic failover, and can neither serve clients nor reach a master.
     pub(crate) fn is_cut_off(&self) -> bool {
         self.failover.as_ref().is_some_and(Failover::is_cut_off)
     }
@@ -144,8 +145,8 @@ impl Node {
         self.env.clock.monotonic_ms()
     }
 
-    /// Whether a change of settings moves the advertised addresses at once. With failover it does not, because the
-    /// controllers keep them until the next start.
+    /// Whether a run-time change of settings changes this broker's advertised addresses at once. With automatic
+    /// failover it does not, because the controllers keep the old addresses until the broker's next start.
     pub(crate) fn moves_by_request(&self) -> bool {
         self.failover.is_none()
     }

@@ -19,10 +19,11 @@ pub(crate) struct Replication {
     pub group: Arc<KnownGroup>,
     /// Wakes slaves that wait for a change of topics, groups or the replica group.
     pub metadata_changed: Arc<Notify>,
-    /// When the latest registration began in which a NameServer accepted this broker's role, in monotonic ms.
+    /// The last time at which a NameServer is known to have had no newer master than this broker: the start of the
+    /// latest registration that it accepted, in monotonic ms. Granting queue locks may depend on it.
     pub named_master: Arc<AtomicI64>,
-    /// Whether this broker has, since opening its store, copied the tables of a master that the controllers did not
-    /// elect.
+    /// Whether this broker has, since opening its store, copied the tables (topics, groups and so on) of a master that
+    /// has its role from its settings or an operator, and not from the controllers.
     pub has_copied_tables: AtomicBool,
 }
 

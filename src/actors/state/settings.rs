@@ -1,4 +1,4 @@
-//! The settings in effect, and what the rules derive from them.
+//! The broker's settings in effect, and the values derived from them for handling sends and pulls.
 
 use std::net::SocketAddr;
 use std::ops::Deref;

@@ -40,11 +40,12 @@ pub(crate) struct Tables {
     pub group_directory: Arc<Directory<GroupView>>,
     /// The state of POP consumers.
     pub ledgers: Ledgers,
-    /// Applies the effects of all tables.
+    /// Carries out what a change of any table requires, such as saving its file or notifying consumers.
     pub flusher: FlusherHandle,
     /// Reaches the actor that keeps these tables consistent with the other replica groups.
     pub neighbours: Neighbours,
-    /// With failover: the time until which this master may grant queue locks. Locked while the lease is being renewed.
+    /// With automatic failover: the time until which this master may grant queue locks. Locked while the lease is being
+    /// renewed.
     pub lease: futures::lock::Mutex<Option<Millis>>,
     has_unconfirmed_topics: Arc<AtomicBool>,
     /// Counts offset resets and deletions, which slaves must copy at once. See [`TableMarks::resets`].
@@ -158,9 +159,11 @@ impl Tables {
         lock(&self.offsets)
     }
 
-    /// For an offset commit: returns the id of the group's client on `connection`, and that of the client that holds
-    /// the queue's lock. The connection on which the lock was granted also identifies its client, whose heartbeat may
-    /// still be to come.
+    /// For an offset commit on `connection`: returns the id of the committing client, and the id of the client that
+    /// holds the queue's lock.
+    ///
+    /// The committing client is known from its heartbeat. If it has sent none yet, but the lock was granted on this
+    /// same connection, it is taken to be the lock's holder.
     pub(crate) fn committer(
         &self,
         group: &str,
@@ -180,7 +183,8 @@ impl Tables {
         self.node.role.takes_writes()
     }
 
-    /// Whether a group consumes a topic by POP. Removed queues do not count, since no pulling member ends their ledgers.
+    /// Whether a group consumes a topic by POP. Only the topic's current read queues count: the POP state of a removed
+    /// queue stays even after the group has switched to pulling, because no consumer pulls that queue.
     pub(crate) fn receives(&self, group: &str, topic: &str) -> bool {
         let queues = self.topic_directory.get(topic).map_or(0, |topic| topic.read_queues());
         self.ledgers.read(|book| book.consumes(group, topic, queues)) == Some(true)
@@ -249,7 +253,7 @@ impl Tables {
         marks
     }
 
-    /// The change counters of the tables that slaves copy under failover.
+    /// The change counters of the tables that slaves copy under automatic failover.
     pub(crate) fn table_marks(&self) -> TableMarks {
         // Read `resets` first, because it is raised after the offsets have changed.
         let resets = self.resets.load(Ordering::Acquire);
@@ -261,13 +265,14 @@ impl Tables {
         TableMarks { run: incarnation as i64, topics, groups, modes, locks, users, resets, offsets, delays }
     }
 
-    /// Notes an offset reset or a deletion, which failover slaves must copy before they acknowledge the next table
-    /// change.
+    /// Notes an offset reset or a deletion, which slaves with automatic failover must copy before they acknowledge the
+    /// next table change.
     pub(crate) fn on_reset(&self) {
         self.resets.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// Records that a consumer uses `group`, and ends the group's idle state if it had one.
+    /// Records that a consumer uses `group`. At a master, also clears the stored mark that says since when the group
+    /// has been unused.
     #[inline]
     pub(crate) fn note_use(&self, group: &GroupView) {
         if group.note_use(self.node.wall()) && self.is_master() {
@@ -277,8 +282,8 @@ impl Tables {
         }
     }
 
-    /// Marks the groups that have become idle, and drops the groups' recorded starts in topics that have been gone for
-    /// long enough.
+    /// Marks the consumer groups that are no longer used as idle. Also drops a group's recorded start position in a
+    /// topic one day after that topic was deleted.
     pub(crate) fn scan_groups(&self) {
         let wall = self.node.wall();
         let mut effects = Vec::new();
@@ -297,14 +302,15 @@ impl Tables {
         lock(&self.unconfirmed_sends)
     }
 
-    /// Whether this queue is so new that the disk or a replica may lack it ([`TopicTable::is_unconfirmed`]). Takes a
-    /// lock only while there is such a topic.
+    /// Whether this queue was created so recently that its topic config may not be saved on this disk, or at a member
+    /// of the in-sync set ([`TopicTable::is_unconfirmed`]). Takes a lock only while there is such a topic.
     #[inline]
     pub(crate) fn is_unconfirmed(&self, topic: &str, queue_id: i32) -> bool {
         self.has_unconfirmed_topics.load(Ordering::Acquire) && self.topics().is_unconfirmed(topic, queue_id)
     }
 
-    /// Queues effects, in order, and does not wait for them.
+    /// Queues the effects of a table change, such as saving a file or notifying consumers, in order. Does not wait for
+    /// them.
     pub(crate) fn submit(&self, effects: Vec<Effect>) {
         if !effects.is_empty() {
             self.flusher.submit(effects);

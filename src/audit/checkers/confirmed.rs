@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::audit::history::{Event, Place};
 
-/// The name under which violations are reported. Under ASYNC_FLUSH, the simulator exempts the records that were not on
-/// the device at a power cut or a failed fsync. With failover, it exempts a forced election, and records that faults
-/// removed from every member of the in-sync set.
+/// The name under which this checker reports violations.
+///
+/// The simulator tolerates some lost messages. Under ASYNC_FLUSH, it tolerates those that were not on the device at a
+/// power cut or a failed fsync. With automatic failover, it tolerates those lost in an election that an operator
+/// forced, and those that injected faults removed from every member of the in-sync set.
 const NAME: &str = "nothing is read above the confirmed position";
 
 /// Checks that every consumed message is still at the same offset at the end of the run. If one is not, a consumer read

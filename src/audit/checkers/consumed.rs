@@ -7,7 +7,8 @@ use super::Violation;
 use crate::audit::history::{Event, Message, Place};
 
 /// Checks that `group` consumed every acknowledged message, from its queue or from the retry queue. The simulator
-/// allows the group 5 s for this after a handover of queues, and 180 s after a storm of faults.
+/// allows the group 5 s for this after queues have moved between its consumers, and 180 s after a period of injected
+/// faults.
 pub fn everything_consumed(history: &[Event], group: &str) -> Result<(), Violation> {
     let consumed: BTreeSet<Message> = consumed_by(history, group).map(|(message, _)| message).collect();
     match acknowledged(history).find(|(message, _)| !consumed.contains(message)) {

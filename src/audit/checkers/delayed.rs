@@ -6,8 +6,9 @@ use std::time::Duration;
 use super::Violation;
 use crate::audit::history::{Event, Timed};
 
-/// The name under which violations are reported. A send that was lost under ASYNC_FLUSH is exempt. If only the delivery
-/// to the target queue was lost, the broker must repeat it.
+/// The name under which this checker reports violations. Under ASYNC_FLUSH, a crash may lose the delayed message
+/// itself, which is no violation. If it loses only the copy that was delivered to the target queue, the broker must
+/// deliver the message again.
 const NAME: &str = "delayed messages are kept and on time";
 /// The tolerance for an early delivery: brokers measure time in whole milliseconds.
 const PRECISION: Duration = Duration::from_millis(1);

@@ -16,8 +16,9 @@ const NAME: &str = "the reference model explains the history";
 /// queue. The send must have started by then, and must never be refused. The final read of a queue must find every
 /// message that the model has, from the first message found onwards.
 ///
-/// For a message sent before an [`Event::MayLose`], only two kinds of event are checked: an [`Event::Found`] after the
-/// last `MayLose`, and an acknowledgement with that same queue and offset.
+/// An [`Event::MayLose`] marks a fault that is allowed to lose earlier messages. For a message sent before one, only
+/// two kinds of event are checked: an [`Event::Found`] after the last `MayLose`, and an acknowledgement with that same
+/// queue and offset.
 pub fn follow(history: &[Event]) -> Result<(), Violation> {
     let sends = Sends::of(history);
     let mut queues: BTreeMap<&Queue, QueueReplay> = BTreeMap::new();
@@ -51,7 +52,8 @@ struct Sends<'a> {
     /// The messages that were sent only once, and refused.
     refused: BTreeSet<Message>,
     last_loss: Option<usize>,
-    /// The messages found after the last [`Event::MayLose`]. Empty if the history has no such event.
+    /// The messages that a read of their queue found after the last fault that is allowed to lose messages
+    /// ([`Event::MayLose`]). Empty if the history has no such fault.
     survivors: BTreeSet<Seen<'a>>,
 }
 

@@ -7,9 +7,12 @@ use super::Violation;
 use crate::audit::history::{Event, Place, Timed};
 use crate::maps::CollectMap;
 
-/// The name under which violations are reported. Under ASYNC_FLUSH, the simulator exempts exactly the records that were
-/// not on the device at a power cut or a failed fsync. It also exempts the loss of two disks of a SYNC_MASTER's group.
-/// With failover, it exempts a forced election, and records that faults removed from every member of the in-sync set.
+/// The name under which this checker reports violations.
+///
+/// The simulator tolerates some lost messages. Under ASYNC_FLUSH, it tolerates exactly those that were not on the
+/// device at a power cut or a failed fsync. It also tolerates losses after two disks of a SYNC_MASTER's replica group
+/// are lost. With automatic failover, it tolerates those lost in an election that an operator forced, and those that
+/// injected faults removed from every member of the in-sync set.
 const NAME: &str = "acknowledged messages are kept";
 const SYNCED: &str = "what is old enough to be synced is kept";
 

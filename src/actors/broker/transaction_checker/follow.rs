@@ -1,5 +1,5 @@
-//! Builds the ledger of open transactions from the log. A start or a promotion replays the half queue and the op queue
-//! from the saved progress. After that, only new half messages are read.
+//! Builds the ledger, the in-memory table of open transactions, from the log. A start or a promotion replays the half
+//! queue and the op queue from the offsets saved for them (the progress). After that, only new half messages are read.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
@@ -17,8 +17,9 @@ use crate::store::{AppendBatch, ConsumeQueue, StoreError};
 
 /// The most consume queue entries that are read at a time.
 const READ_MAX: usize = 1024;
-/// How many of a queue's last messages recovery searches for a commit without an op record. In a log that metaq wrote
-/// it is the very last, but RocketMQ's broker writes op records some seconds later.
+/// How many messages at the end of a queue recovery searches for a committed message whose op record a crash has lost.
+/// In a log that metaq wrote, such a message is the very last. RocketMQ's broker writes op records some seconds later,
+/// so other messages may follow it.
 const COMMITTED_MAX: u64 = 64;
 /// The maximum number of half messages in one op record of `store_missing_ops`.
 const HALVES_PER_OP_MAX: usize = 500;
@@ -31,7 +32,8 @@ struct Op {
 }
 
 impl State {
-    /// At a master that has no ledger yet: rebuilds it, and stores the missing op records.
+    /// At a master that has not loaded its open transactions yet: reads them from the log, and stores the op records
+    /// that ended transactions lack.
     pub(super) async fn load(&mut self) -> Result<(), StoreError> {
         if self.ledger.is_some() || self.is_slave() {
             return Ok(());
@@ -41,7 +43,8 @@ impl State {
         Ok(())
     }
 
-    /// Rebuilds the ledger from the log. It appends nothing, so a slave can do it during its promotion.
+    /// Rebuilds the table of open transactions from the log. It appends nothing, so a slave can do it during its
+    /// promotion.
     pub(super) fn read_log(&mut self) -> Result<(), StoreError> {
         let mut ledger = loaded(&self.node, &self.log, &self.tables, &mut self.queues)?;
         find_committed(&self.log, &mut ledger)?;
@@ -60,7 +63,7 @@ impl State {
         Ok(())
     }
 
-    /// Reads the half messages that were stored since the last call into the ledger.
+    /// Adds the half messages that were stored since the last call to the table of open transactions.
     pub(super) fn follow(&mut self) {
         let State { node, log, tables, queues, ledger: Some(ledger), followed, .. } = self else { return };
         let now = node.now();
@@ -105,8 +108,10 @@ fn half_queue(log: &Log, queues: &mut QueueCache) -> Result<std::sync::Arc<Consu
     Ok(queues.handles(log, system::TRANS_HALF_TOPIC, 0)?.queue)
 }
 
-/// Replays the half queue and the op queue from the saved progress. They are merged in log order, which tells a new
-/// transaction that reuses an ended one's id from a rewritten half message.
+/// Rebuilds the open transactions by replaying the half queue and the op queue from their saved offsets.
+///
+/// The two queues are merged in log order. A half message with a known transaction id is a copy if it precedes that
+/// transaction's op record, and begins a new transaction if it follows it.
 fn loaded(node: &Node, log: &Log, tables: &Tables, queues: &mut QueueCache) -> Result<HalfLedger, StoreError> {
     let halves = half_queue(log, queues)?;
     let ops = queues.handles(log, system::TRANS_OP_HALF_TOPIC, 0)?.queue;
@@ -356,12 +361,14 @@ mod tests {
         bytes
     }
 
-    /// INV-TXN-2: the next master may lack the op record, and would then skip an open half message.
+    /// A new master must not save its offsets in the half and op queues past an unconfirmed op record (INV-TXN-2). The
+    /// next master may lack that record, and would then skip a half message that is still open.
     #[tokio::test]
     async fn a_new_master_saves_progress_over_inherited_records_only_once_they_are_confirmed() {
         let inherited = log_with_a_rollback().await;
         let end = PhysicalOffset(inherited.len() as u64);
-        // The only controller closes each connection, so the member neither follows nor leads by itself.
+        // The only controller closes each connection, so the broker is given no role and only this test changes its
+        // log.
         let mut controller = real::env().net.listen(ANY_PORT).await.unwrap();
         let as_member =
             format!("enableFailover=true\nlistenPort=0\nnamesrvAddr={}\n", controller.local_addr().unwrap());

@@ -35,7 +35,8 @@ use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
 
 use checks::Pass;
 
-/// How often an elected slave with missing op records checks whether its promotion is over, so that it can write them.
+/// How often a slave that is being promoted checks whether it has become the master. Only then can it write the op
+/// records that ended transactions lack.
 const ELECTED_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A request to end or resume a transaction.
@@ -78,8 +79,8 @@ pub enum TransactionMessage {
         /// Gets the result once the log is read.
         done: oneshot::Sender<Result<(), StoreError>>,
     },
-    /// Stores the queued requests. If there are none, rewrites the open half messages in segments that retention wants
-    /// to delete. A round of back-checks is separate: see `Check` and `Ask`.
+    /// Stores the queued commits, rollbacks and resumes. If there are none, appends new copies of the open half
+    /// messages in segments that retention wants to delete. Back-checks are sent by `Check` and `Ask` instead.
     Round,
     /// Starts a round of back-checks. Sent every `transactionCheckInterval`.
     Check,
@@ -87,9 +88,9 @@ pub enum TransactionMessage {
     Ask,
     /// Commits the offsets from which recovery reads the half queue and the op queue.
     Save,
-    /// Stores the queued requests and saves the progress. All later messages are ignored.
+    /// Stores the queued requests, and commits the offsets from which recovery reads. All later messages are ignored.
     Stop {
-        /// Notified once the progress is handed to the offset table.
+        /// Notified once those offsets are handed to the consumer offset table.
         done: oneshot::Sender<()>,
     },
 }
@@ -140,7 +141,7 @@ impl TransactionHandle {
         self.ask(|done| TransactionMessage::Load { done }).await?.map_err(|error| error.to_string())
     }
 
-    /// Stores the queued requests, saves the progress, and refuses all later requests.
+    /// Stores the queued requests, commits the offsets from which recovery reads, and refuses all later requests.
     pub(crate) async fn stop(&self) -> Result<(), Stopping> {
         self.ask(|done| TransactionMessage::Stop { done }).await
     }
@@ -173,9 +174,10 @@ pub struct State {
     pass: Option<Pass>,
     /// When the half queue was last read to its end, in monotonic time.
     followed: Millis,
-    /// Holds the progress back until the records that it depends on are durable.
+    /// Holds back the progress (the half and op queue offsets at which recovery begins) until the records that it
+    /// depends on are durable.
     progress: FlushedProgress<Progress>,
-    /// The progress that was last committed to the offset table.
+    /// The half and op queue offsets that were last committed to the consumer offset table.
     saved: Option<Progress>,
     save_armed: bool,
     stopped: bool,
@@ -255,7 +257,8 @@ impl State {
             TransactionMessage::Load { done } => {
                 let _ = done.send(self.read_log());
                 if self.node.member().is_some() {
-                    // The ledger was built from the unconfirmed tail too, so its progress must wait for the whole log.
+                    // The open transactions were read from unconfirmed records too. So the offsets at which recovery
+                    // begins may be saved only once the whole current log is confirmed.
                     self.progress.on_written(self.log.store.end());
                     myself.cast(TransactionMessage::Round)?;
                 }
@@ -294,10 +297,11 @@ impl State {
         self.node.role.is_slave()
     }
 
-    /// With failover: stores the missing op records as soon as the promotion is over.
+    /// With automatic failover: as soon as this broker's promotion is over, stores the op records that ended
+    /// transactions lack.
     ///
     /// They cannot wait for a round of back-checks. Another election may follow within seconds, and the next master
-    /// finds a commit without an op record only among the last messages of its queue.
+    /// finds a committed message that has no op record only if it is among the last messages of its queue.
     async fn store_missing_ops_when_elected(&mut self, myself: &ActorRef<TransactionMessage>) {
         if self.node.member().is_none() || self.ledger.as_ref().is_none_or(|ledger| ledger.owed().is_empty()) {
             return;
@@ -322,8 +326,8 @@ impl State {
         }
     }
 
-    /// Commits the progress to the offset table, once the records that it depends on are durable. The `MetadataFlusher`
-    /// saves that table periodically.
+    /// Commits the progress (the half and op queue offsets at which recovery begins) to the consumer offset table, once
+    /// the records that it depends on are durable. The `MetadataFlusher` saves that table periodically.
     fn save(&mut self) {
         let Some(ledger) = &mut self.ledger else { return };
         self.progress.stage(|| Some(ledger.progress()));
@@ -350,7 +354,8 @@ impl State {
         self.tables.submit(effects);
     }
 
-    /// Saves the progress at shutdown, after waiting for the fsync of the last decisions.
+    /// At shutdown: waits for the fsync of the last commits and rollbacks, then commits the offsets at which recovery
+    /// begins.
     async fn save_last(&mut self) {
         self.progress.wait_for_flush(&self.node, &self.log).await;
         // The first call may save an older, staged snapshot. The second saves the current progress.
@@ -358,7 +363,8 @@ impl State {
         self.save();
     }
 
-    /// Adds an op record that lists `halves` to `batch`, as part of the unit `group`. Returns its index in the batch.
+    /// Adds an op record that lists `halves` to `batch`, and returns its index there. Records with the same `group` are
+    /// stored all or none.
     fn push_op(&mut self, batch: &mut AppendBatch, group: GroupId, halves: &[QueueOffset]) -> Result<usize, Unmoved> {
         let body = op_body(halves);
         let op = NewRecord {

@@ -1,4 +1,5 @@
-//! Ensures that a given-up message is resumed only once. Each further resume could commit a duplicate.
+//! Ensures that an operator can resume a given-up transaction (one that no producer decided in time) only once. Each
+//! further resume could commit a duplicate.
 //!
 //! A resume writes a marker record to a system topic of metaq's own, directly before the new half message. Being in the
 //! log, the marker survives restarts and promotions, and is kept at least as long as the given-up message.

@@ -1,7 +1,7 @@
 //! The file `controller/state`: a voter's id, vote, log and snapshot.
 //!
 //! Each save replaces the whole file, which is small and seldom changes. So recovery never has to tell a torn write
-//! from corruption, and a voter cannot lose its vote or log but keep its id (INV-FO-9).
+//! from corruption. Nor can a voter lose its vote or log but keep its id, which would let it vote twice (INV-FO-9).
 
 use std::io;
 use std::path::{Path, PathBuf};

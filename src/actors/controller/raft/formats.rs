@@ -206,7 +206,8 @@ pub(super) enum Message {
         successor: u64,
         last: Option<Place>,
     },
-    /// Orders the process with the id `run` to discard its Raft state, which must not vote, and to draw a new voter id.
+    /// Orders the controller process whose [`Hello::run`] is `run` to discard its Raft state and draw a new voter id.
+    /// Sent if that state is a copy of another voter's, or belongs to a voter that is no longer in the cluster.
     Renew {
         run: u64,
     },
@@ -232,8 +233,8 @@ pub(super) enum Reply {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Hello {
     pub voter: u64,
-    /// A random id drawn when the process starts. It distinguishes two addresses of one process from two copies of one
-    /// folder.
+    /// A random id drawn when the process starts. If two addresses report the same voter id, it shows whether they lead
+    /// to one process, or to two that run on copies of the same Raft state.
     pub run: u64,
     /// The id of the controller's Raft cluster. `None` while its log is empty.
     pub cluster: Option<u64>,
@@ -242,7 +243,8 @@ pub(super) struct Hello {
     pub roster: Roster,
     /// Whether the controller is the leader or follows one.
     pub led: bool,
-    /// Whether the controller can read pending changes and the other log entries that release 0.3 lacks.
+    /// Whether the controller can read the Raft entries that release 0.3 lacks, such as those that record a change of
+    /// topics or users which a replica group has missed.
     #[serde(default)]
     pub knows_marks: bool,
     /// Whether the controller can read [`Step::MarkShared`], which release 0.4 lacks.

@@ -18,7 +18,7 @@ use crate::env::{name_and_port, Retry};
 const LEARN_LIMIT: Duration = Duration::from_secs(8);
 
 impl Voter {
-    /// Adds the empty controller at `address` to the cluster as a voter.
+    /// Adds the controller at `address`, which must not belong to another cluster, to this cluster as a voter.
     pub(super) async fn add(&self, address: &str) -> Result<(), String> {
         check_peer(address)?;
         let _changing = self.changing.try_lock().map_err(|_| BUSY)?;
@@ -86,8 +86,8 @@ impl Voter {
         Ok(())
     }
 
-    /// Takes the next step to enrol the process that sent `hello` at `address`: adds it as a learner, or makes it
-    /// discard stale state.
+    /// Takes the next step to make the controller that sent `hello` from `address` a member of this cluster. One with
+    /// an empty Raft log is added as a learner. One with an outdated or copied Raft state is told to discard it first.
     pub(super) async fn enrol(&self, address: &str, hello: &Hello) -> Result<(), String> {
         let cluster = self.files.state().cluster;
         if let Some(theirs) = hello.cluster.filter(|theirs| *theirs != cluster) {
@@ -122,8 +122,8 @@ impl Voter {
         self.site.links.call(address, renew, CALL_LIMIT).await.map(drop)
     }
 
-    /// Checks that the process at `address`, which has the id of the voter at `home`, runs on a copy of that voter's
-    /// files. Only then may it discard them.
+    /// Checks that the process at `address`, which reports the same voter id as the controller at `home`, is a second
+    /// process that runs on a copy of that controller's files. Only then may it be told to discard its Raft state.
     async fn check_copy(&self, address: &str, home: &str, hello: &Hello) -> Result<(), String> {
         let may_be_stale = name_and_port(address).is_some() && self.roster().at(address).next().is_some();
         match self.site.links.hello(home).await {

@@ -84,8 +84,9 @@ impl Voter {
                 Ok(reply)
             }
             Message::Vote { ballot, last, trial, invited } => {
-                // The request does not name the leader that transferred the leadership, so assume this voter's leader.
-                // That may end its lease early, but no read depends on the lease.
+                // After a leadership transfer, openraft needs to know the old leader, but the request does not name it.
+                // So assume that it is the one in this voter's current vote. A wrong guess may end that leader's lease
+                // early, but no read depends on the lease.
                 let inviter = self.files.state().ballot.filter(|_| invited);
                 let request = VoteRequest {
                     vote: ballot.into(),

@@ -81,7 +81,8 @@ pub(super) fn judge(own: &Hello, responses: &Responses) -> Finding {
     if own.led {
         return Finding::Fine;
     }
-    // A lagging follower may not list this controller yet, so it counts as removed only if all informed peers agree.
+    // A lagging follower may not list this controller yet. So this controller counts as removed only if every peer with
+    // a reliable membership list omits it.
     let mut informed = responded.iter().filter(|(_, hello)| is_informed(hello)).peekable();
     if informed.peek().is_some() && informed.all(|(_, hello)| !hello.roster.addresses.contains_key(&own.voter)) {
         return Finding::Wrong(
@@ -135,7 +136,7 @@ fn not_listed(own: &Hello) -> String {
     format!("no address in --peers `{}` leads to this NameServer. Add its own address to the list", list(&own.peers))
 }
 
-/// Explains what an empty controller waits for, when a peer is already in a cluster.
+/// Explains what a controller with an empty Raft log waits for, when a peer is already in a cluster.
 fn newcomer(own: &Hello, responded: &[(&String, &Hello)]) -> Finding {
     let Some((_, led)) = responded.iter().find(|(_, hello)| is_informed(hello)) else {
         return Finding::Waiting("this controller is empty; waiting for the others to elect a leader".to_owned());
@@ -208,7 +209,7 @@ mod tests {
         Hello { cluster: Some(7), roster: Roster { voters: vec![[1, 2, 3].into()], addresses }, ..empty(voter) }
     }
 
-    /// The finding of the first of three controllers, given the `Hello` of each.
+    /// What the first of three controllers concludes about the cluster, as text, given the `Hello` response of each.
     fn finding(hellos: [Option<Hello>; 3]) -> String {
         let own = hellos[0].clone().unwrap();
         let responses = PEERS.iter().zip(hellos).map(|(at, hello)| ((*at).to_owned(), hello.ok_or("down".to_owned())));

@@ -14,8 +14,8 @@ use crate::env::Canary;
 use crate::maps::CollectMap;
 
 const PAUSE: Duration = Duration::from_millis(100);
-/// How often a controller queries its peers while it has no cluster. The next two apply during a problem, and
-/// otherwise.
+/// How often a controller queries its peers while it has no cluster. `TROUBLED_SURVEY_EVERY` applies while it has a
+/// problem, and `CALM_SURVEY_EVERY` otherwise.
 const EMPTY_SURVEY_EVERY: Duration = Duration::from_millis(100);
 const TROUBLED_SURVEY_EVERY: Duration = Duration::from_millis(500);
 const CALM_SURVEY_EVERY: Duration = Duration::from_secs(10);
@@ -106,8 +106,8 @@ impl Voter {
         }
     }
 
-    /// At the leader: enrols any process that responds at a controller's address with another id, and logs absent
-    /// controllers. Returns the reason if one is refused.
+    /// At the leader: logs the controllers that do not respond. If one responds with an unexpected voter id, for
+    /// example after losing its files, begins to add it to the cluster again. Returns the reason if that fails.
     async fn look_after(&self, responses: &Responses, absent: &mut BTreeSet<String>) -> Option<String> {
         let _changing = self.changing.try_lock().ok()?;
         let mut refusal = None;

@@ -55,7 +55,7 @@ struct Notes {
     renewal: Option<&'static str>,
 }
 
-/// Why a voter has ended.
+/// Why this controller's Raft node has stopped running.
 pub(super) enum End {
     Failed(String),
     Renew(&'static str),

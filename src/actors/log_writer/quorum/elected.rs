@@ -27,7 +27,7 @@ const TABLES_LIMIT: Duration = Duration::from_secs(3);
 #[error("the in-sync set has not confirmed the change, so it may be lost; try again")]
 pub(crate) struct NotConfirmed;
 
-/// The part of a [`Quorum`] that exists only with failover.
+/// The part of a [`Quorum`] that exists only with automatic failover.
 pub(super) struct Elected {
     /// How long a slave may lag before it is removed from the in-sync set (`haMaxTimeSlaveNotCatchup`).
     lag_ms_max: u64,
@@ -60,7 +60,8 @@ impl Elected {
 }
 
 impl Quorum {
-    /// Switches to failover mode, in which only an in-sync set confirms records. Call it before the log writer starts.
+    /// Switches to automatic failover, in which only an in-sync set confirms records. Call it before the log writer
+    /// starts.
     pub(crate) fn set_for_member(&self, lag_ms_max: u64) {
         self.0.elected.get_or_init(|| Elected {
             lag_ms_max,
@@ -174,7 +175,7 @@ impl Quorum {
         self.0.elected.get().is_some_and(|elected| self.stuck_ms() > 2 * elected.lag_ms_max)
     }
 
-    /// At an elected master: its epoch, and the members whose reports it waits for, itself included.
+    /// At an elected master: its epoch, and the ids of the members that must acknowledge a write, itself included.
     pub(crate) fn counted(&self) -> Option<(i32, BTreeSet<u64>)> {
         self.with_set(|set| (set.group().epoch, set.counted().collect()))
     }
@@ -192,7 +193,8 @@ impl Quorum {
         self.with_set(|set| set.stamp()).unwrap_or(0)
     }
 
-    /// Records that member `id`, in its incarnation `start`, has saved the tables of `epoch` up to `stamp`.
+    /// Records that member `id` has saved the table changes (topics, groups and so on) of `epoch` up to the one
+    /// numbered `stamp`. `start` is a random id that changes each time that member opens its store.
     pub(crate) fn tables_saved(&self, id: u64, start: u64, epoch: i32, stamp: u64) {
         let Some(elected) = self.0.elected.get() else { return };
         let is_outside = elected.with(|set| {
@@ -205,8 +207,8 @@ impl Quorum {
         }
     }
 
-    /// Completes once the whole in-sync set has saved the table change numbered `stamp`. Without failover, completes at
-    /// once.
+    /// Completes once the whole in-sync set has saved the table change numbered `stamp`. Without automatic failover,
+    /// completes at once.
     pub(crate) async fn tables_confirmed(&self, stamp: u64) -> Result<(), NotConfirmed> {
         let Some(elected) = self.0.elected.get() else { return Ok(()) };
         let mut tables = elected.tables.subscribe();

@@ -41,7 +41,8 @@ struct Inner {
     /// Whether the log writer has yet to handle a `Replicated` message. No second one is sent meanwhile.
     is_wake_pending: AtomicBool,
     writer: OnceLock<ActorRef<LogMessage>>,
-    /// Set with failover. The in-sync set then decides what is replicated, and `replicas` only lists the slaves.
+    /// Set with automatic failover. The in-sync set then decides what is replicated, and `replicas` only lists the
+    /// slaves.
     elected: OnceLock<Elected>,
 }
 
@@ -81,14 +82,15 @@ impl Quorum {
         }
     }
 
-    /// Changes how many replicas must have a record. Ignored with failover, where the in-sync set decides.
+    /// Changes how many replicas must have a record. Ignored with automatic failover, where the in-sync set decides.
     pub fn set_needed(&self, needed: usize) {
         if self.is_for_member() {
             return;
         }
         self.replicas().set_needed(needed);
         self.0.waits.store(needed > 1, Ordering::Relaxed);
-        // The log writer does not clear this flag while sends do not wait for slaves.
+        // Clear the flag here, or a stale `true` would suppress the wake-up: the log writer does not clear it while
+        // sends do not wait for slaves.
         self.0.is_wake_pending.store(false, Ordering::Release);
         self.wake_writer();
     }
@@ -100,8 +102,8 @@ impl Quorum {
         self.0.in_sync_min.store(limits.in_sync_min, Ordering::Relaxed);
     }
 
-    /// The position up to which enough replicas have the log. `None` if there are too few or, with failover, if this
-    /// broker is not the master. After this call, the next acknowledgement wakes the log writer again.
+    /// The position up to which enough replicas have the log. `None` if there are too few or, with automatic failover,
+    /// if this broker is not the master. After this call, the next acknowledgement wakes the log writer again.
     pub fn replicated(&self) -> Option<u64> {
         self.0.is_wake_pending.store(false, Ordering::Release);
         let end = self.0.store.end().0;

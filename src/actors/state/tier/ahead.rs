@@ -15,7 +15,8 @@ use crate::store::ConsumeQueue;
 
 /// The most queues with a read-ahead in progress.
 const TASKS_MAX: usize = 64;
-/// The most log ranges that one read-ahead covers. A sparse topic has one block in each.
+/// The most log ranges (stretches of the commit log that were uploaded together) that one read-ahead covers. A topic
+/// with few messages has only one block in each.
 const RANGES_MAX: usize = 8;
 const GET_BYTES_MAX: u32 = 1 << 20;
 
@@ -43,8 +44,8 @@ impl Tier {
         });
     }
 
-    /// Loads the missing blocks within `window` bytes from `offset`. Does nothing until half the window is missing, or
-    /// the GETs would shrink to one block each.
+    /// Loads the queue's blocks within `window` bytes from `offset` that are not cached yet. Does nothing while the
+    /// first half of the window is cached, because otherwise each GET would fetch only one block.
     async fn fill_window(
         self: &Arc<Self>,
         queue: &Arc<ConsumeQueue>,

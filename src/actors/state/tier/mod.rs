@@ -20,14 +20,15 @@ use crate::store::Store;
 
 /// How long a failed read from the bucket is reported, unless a later read succeeds.
 const READ_FAILURE_MS: u64 = 600_000;
-/// How long an order to shorten retention stays valid: a little longer than the command waits. Later, it could apply to
-/// a retention that no operator has confirmed.
+/// How long an operator's command to shorten the retention in the bucket stays pending: a little longer than the
+/// command-line tool waits. Any later, it could apply to a retention time that the operator has not confirmed.
 const ORDER_MS: i64 = 70_000;
 const LAST_BACKUP_LIMIT: Duration = Duration::from_secs(3);
 
 /// Messages of the `TierActor`.
 pub(crate) enum TierMessage {
-    /// Replays new catalog records and, at a master, starts the next job that is due. Schedules the next `Tick`.
+    /// Reads new log records into the catalog, the list of what is in the bucket. At a master, also starts the next job
+    /// that is due, such as an upload. Schedules the next `Tick`.
     Tick,
     /// Does the work of a `Tick` at once, for example after an operator's command.
     Wake,
@@ -92,7 +93,7 @@ pub(crate) enum Concern {
     Owner,
     Catalog,
     Journal,
-    /// A member of the in-sync set has no bucket yet.
+    /// A member of the in-sync set has no bucket configured yet.
     Members,
     Job(Work),
     RetentionPolicy,
@@ -113,13 +114,16 @@ pub(crate) struct Governance {
     /// `tieredStoreFileReservedTime` when this broker became the master, and whether a request has changed it since.
     pub started_with_hours: u32,
     pub is_default_requested: bool,
-    /// The pending orders to shorten a topic's retention at once, each with the monotonic time at which it lapses.
+    /// Operators' pending commands to shorten a topic's retention at once, each with the monotonic time at which it
+    /// lapses. The key `None` stands for the default retention.
     pub at_once: BTreeMap<Option<String>, Millis>,
-    /// The owner named in the retention policy, if that is another store.
+    /// Set if another broker's store has taken the bucket over: the owner that the bucket's retention policy names. An
+    /// owner is identified by a timestamp, and the later one wins.
     pub rival: Option<Millis>,
     /// The objects that the last check could not repair. The next check reads them in full.
     pub damaged: BTreeSet<Name>,
-    /// A notice for the operator if the bucket holds an earlier store of this broker name.
+    /// A notice for the operator if the bucket also holds objects that an earlier store uploaded under this broker
+    /// name.
     pub predecessor: Option<String>,
 }
 
@@ -133,7 +137,7 @@ pub(crate) struct KnownPolicy {
 pub(crate) struct Tier {
     env: Env,
     store: Arc<Store>,
-    /// The bucket's objects for this broker name, across all catalogs.
+    /// Access to the objects that are stored in the bucket under this broker name, whichever catalog lists them.
     pub objects: Objects,
     /// The status for operators, except for errors and traffic, which [`Tier::status`] adds.
     status: Mutex<TierStatus>,

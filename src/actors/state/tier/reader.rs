@@ -191,11 +191,11 @@ impl Tier {
         }
     }
 
-    /// Finds the first block of the queue that ends above `offset`, and returns it with those that follow in its log
-    /// range.
+    /// Finds the queue's first block in the bucket that ends above `offset`. Returns its log range (a stretch of the
+    /// commit log that was uploaded together), and the queue's blocks in that range from the found one on.
     ///
-    /// A queue's next offset rises from range to range. The search gallops from the log position `near`, which is below
-    /// the block. Without one, it tries the oldest range and then bisects.
+    /// A queue's offsets rise from range to range. If `near` gives a log position below the block, the search starts
+    /// there, with steps that double. Otherwise it tries the oldest range and then bisects.
     pub(super) async fn locate(
         &self,
         queue: &ConsumeQueue,
@@ -227,8 +227,8 @@ impl Tier {
         Ok(None)
     }
 
-    /// Among the log ranges within `positions`, picks the one `step` places after the first, but at most the middle
-    /// one.
+    /// Picks the next uploaded log range for a search to probe. Of the ranges within the log positions `positions`, it
+    /// is the one `step` places after the first, or the middle one if that comes earlier.
     fn range_between(&self, positions: Range<u64>, step: usize) -> Option<LogRange> {
         let pick = self.store.tier.catalog(|catalog| {
             let low = catalog.range_after(positions.start);
