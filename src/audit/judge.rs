@@ -122,7 +122,8 @@ struct Case<'a> {
     merged: &'a Merged,
     timed: Vec<Timed>,
     events: Vec<Event>,
-    /// All events, except those that locate a message in a topic that was not read to its end.
+    /// All events, except those that report a message's queue and offset in a topic that no process has read to its
+    /// end.
     read: Vec<Event>,
     found: Vec<Event>,
     /// Whether a message may rightly be found in two queues: some message was delayed, or a retry topic was read too.
@@ -184,9 +185,9 @@ impl<'a> Case<'a> {
         groups
     }
 
-    /// Returns the `Consumed` events of `group`, and the `Found` events of the messages that it should have received.
-    /// Exempt are messages below a committed offset that it first resumed from, messages of clients that do not record,
-    /// and messages whose retries it used up.
+    /// Returns the `Consumed` events of `group`, and the `Found` events of the messages that the group should have
+    /// received. It need not receive messages below the committed offset from which it first resumed, messages whose
+    /// senders recorded no history, or messages whose retries it used up.
     fn due_to(&self, group: &str) -> Vec<Event> {
         let given_up: BTreeSet<u64> =
             self.given_up().filter(|(by, _)| *by == group).map(|(_, message)| message).collect();

@@ -24,7 +24,7 @@ pub struct Fingerprint {
     pub checksum: u32,
 }
 
-/// The released name of [`Fingerprint`].
+/// The former name of [`Fingerprint`], kept because it is part of the released API.
 pub type Mark = Fingerprint;
 
 /// The number of the `count`-th message of a recorder.

@@ -199,15 +199,15 @@ impl Model {
         }
     }
 
-    /// Models a broker restart, after which all earlier locks have expired. Clears the in-memory state: locks and
-    /// members.
+    /// Models a broker restart followed by a wait long enough for all earlier queue locks to expire: clears the locks
+    /// and the group members.
     pub fn restarted(&mut self) {
         self.locks.clear();
         self.members.clear();
     }
 
-    /// Sets a group's offset to `told`, the one that the real broker returned. A crash may revert it to an older saved
-    /// offset.
+    /// Sets a group's offset in the model to `told`, the offset that the real broker returned. After a crash, the real
+    /// broker may have gone back to the offset that it last saved.
     pub fn adopt_offset(&mut self, group: &str, queue: &Queue, told: Option<u64>) {
         let key = (group.to_owned(), queue.clone());
         match told {

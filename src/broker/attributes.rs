@@ -104,13 +104,14 @@ pub const TOPIC_ATTRIBUTES: [Attribute; 5] = [
     Attribute { key: DEDUPLICATION_WINDOW, changeable: true, values: &[] },
 ];
 
-/// [`TOPIC_ATTRIBUTES`], plus the expiration attribute of a lite topic's parent.
+/// [`TOPIC_ATTRIBUTES`], plus the attribute that sets when a topic's lite topics (the named queues within it) expire.
 pub(crate) const SETTABLE_TOPIC_ATTRIBUTES: [Attribute; 6] = {
     let [first, second, third, fourth, fifth] = TOPIC_ATTRIBUTES;
     [first, second, third, fourth, fifth, Attribute { key: lite::EXPIRATION, changeable: true, values: &[] }]
 };
 
-/// [`SETTABLE_TOPIC_ATTRIBUTES`], plus the attributes that commands and brokers maintain.
+/// [`SETTABLE_TOPIC_ATTRIBUTES`], plus the attributes that metaq's commands and brokers maintain: the queues to which
+/// ordering keys map, the record of a pause of sends, and the topic's creator.
 pub(crate) const STORED_TOPIC_ATTRIBUTES: [Attribute; 9] = {
     let [first, second, third, fourth, fifth, sixth] = SETTABLE_TOPIC_ATTRIBUTES;
     let key_queues = Attribute { key: key_queues::ATTRIBUTE, changeable: true, values: &[] };
@@ -251,7 +252,8 @@ pub fn alter(
     Ok(altered)
 }
 
-/// A request for a BatchCQ gets a SimpleCQ, which serves the same clients. A topic from Apache's store keeps its attribute.
+/// Drops a request for `queue.type=BatchCQ` from `changes`, so that the topic gets a SimpleCQ, which serves the same
+/// clients. A topic that is already stored as BatchCQ, as by an Apache broker, keeps that attribute.
 pub(crate) fn simplify_queue_type(stored: Option<&BTreeMap<String, String>>, changes: &mut BTreeMap<String, String>) {
     let is_batch = |kind: &String| kind == "BatchCQ";
     if changes.get("+queue.type").is_some_and(is_batch)

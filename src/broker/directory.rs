@@ -1,8 +1,8 @@
 //! Lets sessions look up topics and consumer groups for every request without locking their tables.
 //!
-//! The owner of a table publishes each entry here as an immutable handle. A session keeps the handles it uses in a
-//! [`Cache`] and asks the directory again only when its version has moved, so that the usual lookup is one load and one
-//! search in a small map of its own.
+//! The owner of a table publishes each entry here as an immutable `Arc`. A session (the handler of one client
+//! connection) keeps the entries it uses in a [`Cache`], and asks the directory again only when the directory's version
+//! has changed. So the usual lookup is one atomic load and one search in the session's own small map.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -48,7 +48,7 @@ impl<V> Directory<V> {
 /// The most entries that a cache keeps. A full cache is cleared.
 const CACHED_MAX: usize = 1024;
 
-/// One session's view of a directory.
+/// A cache of a [`Directory`]'s entries, private to one session (the handler of one client connection).
 #[derive(Debug)]
 pub struct Cache<V> {
     version: u64,

@@ -410,8 +410,8 @@ impl BrokerError {
             BrokerError::Sql92Disabled => Some(Reason::SqlFilterDisabled),
             BrokerError::ProtectedKey => Some(Reason::ProtectedSetting),
             BrokerError::BucketBusy { .. } => Some(Reason::BucketBusy),
-            // The flusher's message type is released API and returns only a text, so the reason is derived from that
-            // text.
+            // The actor that saves the tables reports a failure only as a text, and its message type is released API
+            // that cannot change. So the reason is derived from that text.
             BrokerError::NotApplied { what } => error_texts::reason_of_remark(code::SYSTEM_ERROR, what),
             _ => None,
         }

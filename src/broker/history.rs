@@ -1,5 +1,5 @@
-//! The index of the history of administrative changes: which changes are retained, and where each is in the commit log
-//! (INV-TEAM-3).
+//! An in-memory index of the recorded administrative changes: which are retained, and where each is in the commit log.
+//! An acknowledged change stays until an age or size limit drops it (INV-TEAM-3).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,13 +10,13 @@ use crate::proto::PhysicalOffset;
 pub(crate) const CHANGES_MAX: usize = 10_000;
 const BYTES_MAX: u64 = 4 << 20;
 
-/// The size limit of one [`History`]. Its records are appended again when retention deletes their segment. If that
-/// filled a segment, the rewriting would never end.
+/// The size limit of one [`History`]. Its records are appended to the commit log again when retention deletes their
+/// segment. If the copies filled a whole segment, the rewriting would never end.
 pub(crate) fn bytes_max(segment_size: u64) -> usize {
     BYTES_MAX.min(segment_size / 4) as usize
 }
 
-/// The retained administrative changes of one queue.
+/// The administrative changes that are retained from one of the internal queues in which they are recorded.
 #[derive(Default)]
 pub(crate) struct History {
     kept: BTreeMap<Key, Kept>,

@@ -21,8 +21,8 @@ pub const PROGRESS_EVERY_MS: i64 = 1_000;
 pub const HOLD_MS: i64 = 20_000;
 /// A slave's delay before it retries a failed synchronization, in ms.
 pub const RETRY_MS: u64 = 1_000;
-/// A field of the response to WAIT_METADATA_CHANGE: the master has pull or POP modes, which the slave fetches with the
-/// groups.
+/// A field of the response to WAIT_METADATA_CHANGE: the master has settings from SET_MESSAGE_REQUEST_MODE (pull or
+/// POP), which the slave must fetch together with the consumer groups.
 pub(crate) const HAS_MODES: &str = "hasModes";
 /// A field of the response to WAIT_METADATA_CHANGE: the offsets that were reset or lowered at the master, as JSON.
 /// Absent if the slave knows them all.
@@ -32,8 +32,8 @@ pub(crate) const REWINDS: &str = "rewinds";
 const REST_FACTOR: u64 = 10;
 /// The longest pause of a slave between two copies, in ms.
 const REST_MS_MAX: u64 = 60_000;
-/// How often a slave fetches its replica group's state while it pauses between copies, in ms. If it is promoted, it
-/// needs the master's current quorum.
+/// How often a slave fetches its replica group's state while it pauses between copies of the tables, in ms. If the
+/// slave is promoted, it must know how many replicas the master last required to acknowledge a send.
 pub(crate) const GROUP_EVERY_MS: u64 = 500;
 
 /// The change counters of a master's tables. They are comparable only within one process of the master.

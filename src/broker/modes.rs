@@ -6,8 +6,8 @@ use super::{BrokerError, Effect};
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{MessageRequestMode, SetMessageRequestModeRequestBody};
 
-/// The most modes in the table. That many of one topic fit a frame even with the longest names, and a slave copies them
-/// topic by topic.
+/// The most pull or POP settings in the table, one per topic and group. A slave fetches them topic by topic, and this
+/// many fit into one response frame even with the longest names.
 const MODES_MAX: usize = 16_384;
 
 /// How one group consumes one topic.

@@ -6,14 +6,15 @@ use std::sync::Arc;
 use super::Violation;
 use crate::audit::history::{Event, Message};
 
-/// The name under which violations are reported. No message has to wait for an unacknowledged send.
+/// The name under which this checker's violations are reported.
 const NAME: &str = "messages of a key keep their order";
 
 /// Checks the order per key: before a group first consumes a message, it must have consumed every message of the same
 /// key that was acknowledged before that message's send started. `key_of` returns `None` for unordered messages.
 ///
-/// Redeliveries may come in any order: a consumer that rewinds repeats all later messages too, but a retried send may
-/// be stored twice. The guarantee holds for orderly consumer groups, if no acknowledged message may be lost.
+/// A message whose send was never acknowledged need not be consumed before any other. Only a message's first delivery
+/// to a group is checked: a retried send may be stored twice, so redeliveries may come in any order. The guarantee
+/// holds for orderly consumer groups, if no acknowledged message may be lost.
 pub fn keys_in_order(history: &[Event], key_of: impl Fn(Message) -> Option<u64>) -> Result<(), Violation> {
     let mut acknowledged: BTreeMap<u64, Vec<Message>> = BTreeMap::new();
     // For each message: its key, and how many messages of that key were acknowledged when its send started.

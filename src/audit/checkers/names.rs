@@ -46,7 +46,8 @@ pub fn members_true(history: &[Timed], limit: Duration) -> Result<(), Violation>
             Event::Left(group, client) => {
                 groups.entry(group).or_default().insert(client, (false, *at));
             }
-            // A client's name ends in `@` and its machine, so all members on this machine have left.
+            // A client's name ends in `@` and the name of its machine. That machine went down, so its clients have left
+            // their groups.
             Event::Down(machine) => {
                 let lived_there = |client: &str| client.rsplit_once('@').is_some_and(|(_, at)| at == &**machine);
                 for members in groups.values_mut() {

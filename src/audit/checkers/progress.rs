@@ -7,7 +7,8 @@ use std::time::Duration;
 use super::Violation;
 use crate::audit::history::{Event, Queue, Timed};
 
-/// The name under which violations are reported. The simulator exempts commits of the last 5 or 10 s before a crash.
+/// The name under which violations are reported. Brokers save offsets only periodically, so the simulator allows a
+/// crash to lose the commits of the last 5 or 10 s.
 const NAME: &str = "offsets are what was committed";
 
 #[derive(Default)]

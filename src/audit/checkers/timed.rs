@@ -7,8 +7,9 @@ use super::Violation;
 use crate::audit::history::{Event, Timed};
 use crate::proto::message::names;
 
-/// The name under which a lost message is reported. A send or recall that was lost under ASYNC_FLUSH is exempt from
-/// these checkers. If only the delivery to the target queue was lost, the broker must repeat it.
+/// The name under which a lost timed message is reported. Under ASYNC_FLUSH, a crash may lose a send or a recall that
+/// was not fsynced, which is no violation. If it loses only the copy that the timer wrote to the destination queue, the
+/// broker must write that copy again.
 const KEPT: &str = "timed messages are kept";
 const ONCE: &str = "timed messages come once";
 const EARLY: &str = "timed messages are not early";

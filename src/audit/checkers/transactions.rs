@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Violation;
 use crate::audit::history::{Event, Place};
 
-/// The name under which violations are reported. Under ASYNC_FLUSH, two things are exempt: an acknowledgement less than
-/// one flush before a power cut, and the offset at which a consumer saw a message.
+/// The name under which violations are reported. Under ASYNC_FLUSH, a power cut may lose what was acknowledged since
+/// the last fsync, and a committed message may then reappear at another offset. Neither is a violation.
 const NAME: &str = "a transaction takes effect exactly as first decided";
 
 /// The assumptions about a run that decide how strictly [`transactions_as_decided`] checks it.

@@ -6,8 +6,8 @@ use super::*;
 
 const SENDER: u32 = 7;
 
-/// Builds the complete history of one process: the entries `about`, then the events that `words` gives in text
-/// notation.
+/// Builds the complete history of one process: the entries `about`, then the events in `words`, which are written like
+/// `send 1, ack 1 q0:0` (see [`parse`]).
 fn history(about: &[Entry], words: &str) -> Merged {
     let events = parse(words).into_iter().map(|(at, mut event)| {
         if let Some(message) = event.message_mut() {

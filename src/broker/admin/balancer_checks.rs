@@ -1,15 +1,16 @@
-//! Records when load balancers have requested `/masterz`. No tool can make a balancer connect to a slave, so these
-//! health checks are the only evidence that the balancer can reach it.
+//! Records when load balancers have requested `/masterz`, the health check by which they find the master. A balancer
+//! sends no client connections to a slave, so these requests are the only evidence that it can reach the slave.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::env::Millis;
 use crate::proto::body::peers::{BalancerCheck, Checker};
 
-/// The number of health checks kept per checker: enough to distinguish a load balancer from a person, and to show its
-/// interval.
+/// The number of health checks kept for each source of `/masterz` requests: enough to distinguish a load balancer from
+/// a person, and to show the balancer's check interval.
 const SERIES: usize = 4;
-/// The most checkers that are tracked. Beyond this, the one that has been silent for longest is forgotten.
+/// The most sources of `/masterz` requests that are tracked. Beyond this, the one that has been silent for longest is
+/// forgotten.
 #[cfg(feature = "operations")]
 const CHECKERS_MAX: usize = 64;
 

@@ -1,4 +1,5 @@
-//! Digests of the tables that should be equal at all brokers, so that `metaq cluster health` need not read equal ones.
+//! Digests of the tables that should be equal at all brokers: users, consumer groups and topics. `metaq cluster health`
+//! compares the digests, and need not fetch the tables if they match.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,8 +31,9 @@ pub(crate) fn of_users(table: &Table) -> String {
     digest(table.users.values().map(|user| (user.info(), user.acl(""))))
 }
 
-/// HMACs of all users' secrets, one keyed with each of the cluster's inner credentials, separated by `,`. Two brokers
-/// have the same user secrets if they have one HMAC in common.
+/// HMACs of all users' secrets, separated by `,`: one keyed with each of the `inner` credentials, with which the
+/// cluster's servers authenticate to each other. Two brokers have the same user secrets if they have one HMAC in
+/// common.
 pub(crate) fn of_secrets(table: &Table, inner: &[Arc<Credentials>]) -> String {
     let keyed = inner.iter().map(|credentials| {
         let mut context =

@@ -10,7 +10,8 @@ pub(crate) const WARNING_PREFIX: &str = "healthWarning_";
 /// The value is `true` at a master that refuses writes because another broker was promoted, or because it lost a part
 /// of its log.
 pub(crate) const FENCED: &str = "fenced";
-/// At a master: the ids of the slaves that it remembers, separated by commas.
+/// At a master: the broker ids of the slaves that took part in the last promotion or have replicated from it since,
+/// separated by commas.
 pub(crate) const KNOWN_SLAVES: &str = "haKnownSlaves";
 /// With `diskSpaceEnoughBytes`: the free bytes of the log's disk divided by that setting. At 1 or more, the disk usage
 /// thresholds do not apply.

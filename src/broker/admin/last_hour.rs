@@ -204,7 +204,8 @@ mod tests {
         let rows = hour.lags.0.len() + hour.messages_in.0.len() + hour.messages_out.0.len();
         assert_eq!(rows, 3 * NAMES_MAX);
 
-        // The allocator adds 16 bytes to a ring, and a B-tree's nodes are over a third full. The names are shared.
+        // An upper bound for one row: its ring buffer, 16 bytes of allocator overhead, and three times its map entry,
+        // because B-tree nodes are over a third full. Group and topic names are shared `Arc`s, so they are not counted.
         let row_bytes = size_of::<[u32; MINUTES]>() + 16 + 3 * size_of::<(Arc<str>, Box<[u32; MINUTES]>)>();
         assert!(rows * row_bytes <= 20_000_000, "{rows} rows of {row_bytes} bytes");
     }

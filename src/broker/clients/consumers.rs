@@ -73,8 +73,8 @@ pub struct Member {
     pub(crate) joined: Millis,
     /// Whether the member is a gRPC client, connected here or to a broker that forwards its calls.
     pub(crate) is_grpc: bool,
-    /// Whether a slave relays this connection, so that it duplicates the client's direct one. See
-    /// [`ConsumerGroups::note_secondary`].
+    /// Whether this connection is one that a slave forwards to the master for a client. The client also has a direct
+    /// connection, so this is not an additional consumer. See [`ConsumerGroups::note_secondary`].
     pub(crate) is_secondary: bool,
     consume_type: ConsumeType,
     broadcasts: bool,
@@ -385,8 +385,8 @@ impl ConsumerGroups {
         self.groups.get(group).is_some_and(|group| group.consume_from_where == ConsumeFromWhere::ConsumeFromTimestamp)
     }
 
-    /// The start position that a remoting member subscribed to the topic asks for. gRPC members are left out: the gRPC
-    /// endpoint sets their group's start position.
+    /// Where the group wants to begin consuming the topic, according to a subscribed member that uses the remoting
+    /// protocol. gRPC members are left out: the gRPC endpoint sets their group's start position.
     pub(crate) fn wish(&self, group: &str, topic: &str) -> Option<RequestedStart> {
         let group = self.groups.get(group)?;
         group.members.values().filter(|member| !member.is_grpc).find_map(|member| {

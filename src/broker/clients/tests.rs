@@ -216,7 +216,8 @@ fn res_1_nothing_stays_of_producers_that_left() {
     assert_eq!(broker.clients.producers.connection_of("client1"), None);
 }
 
-/// RES-2: a live producer vanished because registering and the idle scan raced. All orders of both around the limit.
+/// RES-2: a live producer was dropped because its heartbeat raced with the scan for expired clients. Runs the two in
+/// both orders, at times around the 120 s expiry.
 #[test]
 fn res_2_who_has_just_registered_is_findable() {
     for beat_at in [119_000, 120_000, 120_001, 125_000] {

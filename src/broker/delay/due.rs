@@ -134,7 +134,7 @@ mod tests {
 
     const RECORDS: &[u8] = include_bytes!("../../../tests/vectors/store/captured/records.bin");
 
-    /// A record that an Apache broker stored, by its place in the captured file.
+    /// Parses the record at byte offset `at` of `records.bin`, a test vector of records that an Apache broker stored.
     fn captured(at: usize) -> RecordView<'static> {
         match parse(&RECORDS[at..], BodyCrc::Verify) {
             Ok(Parsed::Record(view)) => view,

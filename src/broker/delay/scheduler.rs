@@ -30,8 +30,8 @@ const SLEEP_MS_MAX: i64 = 1000;
 const PAUSE_MS_MIN: i64 = 100;
 const PAUSE_MS_MAX: i64 = 10_000;
 
-/// The timer delivers in whole seconds. Messages that follow one that was moved to the timer wait up to this much
-/// longer, so as not to overtake it.
+/// A delayed message is moved to the timer topic if retention needs to delete its segment, and the timer delivers in
+/// whole seconds. Later messages of that delay level wait up to this much longer, so as not to overtake it.
 const BEHIND_TIMER_MS: i64 = 2000;
 
 /// Both clocks at one moment.
@@ -99,13 +99,14 @@ pub(super) struct Level {
     failed: bool,
     not_before: Millis,
     guard: Option<Guard>,
-    /// When the last message that moved to the timer is due.
+    /// The due time of the last message that was moved from this level to the timer topic, so that retention could
+    /// delete its segment.
     moved_until: Option<Millis>,
     pub(super) ever_used: bool,
 }
 
-/// A monotonic deadline for use after the wall clock was set back. Entries below `up_to` were already stored when it
-/// was set, so their delay is over at `due`.
+/// A monotonic deadline for use after the wall clock was set back. The entries below offset `up_to` were already stored
+/// when this deadline was computed, so their delay is over at `due` at the latest.
 #[derive(Clone, Copy, Debug)]
 struct Guard {
     up_to: QueueOffset,

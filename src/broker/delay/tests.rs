@@ -58,7 +58,8 @@ fn messages_are_due_in_order_and_never_early() {
     assert_eq!(due_offsets(&mut scheduler, at(12_000), range(0, 3), &entries), [1, 2]);
 }
 
-/// DLY-1: when delivering a due message failed, the retry began at the following entry.
+/// DLY-1, a RocketMQ bug: after a failed delivery, the retry began at the following entry and skipped the failed
+/// message.
 #[test]
 fn dly_1_a_failed_delivery_is_tried_again_and_nothing_else_is() {
     let (mut scheduler, _) = level_3(0, range(0, 3));

@@ -10,7 +10,7 @@ pub use budget::ByteBudget;
 
 use super::BrokerError;
 
-/// The budgets that one session's requests draw on.
+/// The two byte budgets that the requests of one client connection (a session) draw on: its own and the broker's.
 #[derive(Clone, Debug)]
 pub struct SessionFlow {
     session: ByteBudget,

@@ -1,7 +1,7 @@
 //! Tracks for how long each consumer group has been unused.
 //!
-//! The table changes only when a group becomes idle and when it is used again. A group that is not stored as idle counts as
-//! used at a master's start, so a restart or an election never overstates an idle time.
+//! The saved group table changes only when a group becomes idle and when it is used again. A starting master treats
+//! every group that is not saved as idle as just used, so a restart or an election never overstates an idle time.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;

@@ -22,7 +22,8 @@ use super::metadata_sync::{take_over, Table};
 use super::role::Role;
 use super::{BrokerError, Effect};
 
-/// One group as sessions see it: an immutable handle. A change publishes a new one.
+/// An immutable snapshot of one consumer group, which request handlers read without a lock. A change publishes a new
+/// one.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupView {
     name: Arc<str>,
@@ -30,7 +31,8 @@ pub struct GroupView {
     /// The group's denied permission bits, by topic.
     forbidden: BTreeMap<String, i32>,
     history: GroupHistory,
-    /// Whether the group's history has a start position in a topic that was deleted since.
+    /// Whether any topic for which the group has a start position (the time from which it must get every message) has
+    /// been deleted since.
     has_deleted_topic: bool,
     last_use: LastUse,
 }
@@ -163,12 +165,14 @@ impl GroupTable {
         GroupTable { role, ..self }
     }
 
-    /// Marks the data version when this slave becomes the master; see [`DataVersion::promote`].
+    /// Raises the table's data version when this slave becomes the master, so that it counts as newer than any table of
+    /// the old master; see [`DataVersion::promote`].
     pub fn promote(&mut self) {
         self.version.promote();
     }
 
-    /// With failover, a promotion sets the state version to the epoch.
+    /// Sets the `stateVersion` of the table's data version. Under automatic failover, a promotion sets it to the new
+    /// master's epoch.
     pub(crate) fn set_state_version(&mut self, state_version: i64) {
         self.version.state_version = state_version;
     }
@@ -395,7 +399,7 @@ impl GroupTable {
         declared.map(|(name, group)| (name.clone(), group.clone())).collect()
     }
 
-    /// [`GroupTable::stored_page`] of some of the groups.
+    /// Like [`GroupTable::stored_page`], but pages through `groups`, a subset of the table.
     pub(crate) fn page_from(
         &self,
         groups: &Table<GroupView>,

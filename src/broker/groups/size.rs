@@ -27,7 +27,8 @@ pub(super) fn check_settings(
 }
 
 impl GroupView {
-    /// The group's size in a page of the table. Its name is a key in three maps; the pager counts the first.
+    /// The group's size in bytes in one page of a paged response. Its name is a key in three JSON maps. Only two of
+    /// them are counted here, because the paging code adds the key's length once itself.
     pub(super) fn row_bytes(&self) -> usize {
         2 * self.name.len() + json_len(&(&self.config, &self.forbidden, &self.history))
     }

@@ -106,7 +106,7 @@ impl RequestedStart {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Moment {
     pub wall: Millis,
-    /// The end of the confirmed log.
+    /// The commit log position up to which records are confirmed, and so visible to consumers.
     pub log_end: u64,
     /// The group has an offset above 0 but no recorded start position, as after a tool or an earlier release set the
     /// offset. It therefore began at an unknown earlier time.
@@ -141,9 +141,9 @@ fn subscribed_at(version: i64, wall: Millis) -> Millis {
     }
 }
 
-/// The ms to add to another master's timestamps to convert them to this clock. Its clock showed `theirs` at some moment
-/// within `during`. Returns 0 if the clocks may agree, and otherwise the smallest possible shift, so that no time
-/// becomes too late.
+/// The ms to add to another master's timestamps to convert them to this broker's clock. The other clock showed `theirs`
+/// at some moment while this one was within `during`. Returns 0 if the clocks may agree. Otherwise returns the lowest
+/// shift that fits, so that a converted start time errs towards too early, which skips no message.
 pub(crate) fn clock_shift(theirs: Millis, during: RangeInclusive<Millis>) -> i64 {
     if during.contains(&theirs) {
         0
@@ -157,8 +157,9 @@ pub(crate) fn shifted(start: GroupStart, shift_ms: i64) -> GroupStart {
     GroupStart { time: if start.time > BEFORE_ALL { start.time.plus(shift_ms) } else { BEFORE_ALL }, ..start }
 }
 
-/// Whether a group's existing start position `own` is kept when a further member brings `new`. It is replaced only if
-/// the broker has more control over where the new member begins.
+/// Whether a group's existing start position `own` is kept when a further member's subscription yields `new`. It is
+/// replaced only if `new` ranks higher by how members find their first offset. From high to low: the broker tells them,
+/// they choose it themselves, they broadcast and keep their own offsets.
 pub(crate) fn is_kept_over(own: &GroupStart, new: &GroupStart) -> bool {
     let rank = |start: &GroupStart| match start.readers {
         Readers::Broadcasting => 0,

@@ -73,16 +73,17 @@ pub(crate) struct Changed {
 struct Member {
     /// Where to send the member's notifications; `None` for a wildcard group.
     contact: Option<Contact>,
-    /// The cached [`Reader::line`]: the key of the member's long-polling requests, which every new message needs.
+    /// The key under which the member's long-polling requests wait ([`Reader::line`]). Cached, because every new
+    /// message needs it to wake them.
     line: Arc<str>,
     ready: Ready,
-    /// The digest of the subscribed set, unless that has changed since the client last sent it whole. Clients repeat
-    /// their sets every 30 s, and comparing digests avoids a cache miss for each name.
+    /// A digest of the set of subscribed lite topics; `None` if the set has changed since the client last sent it
+    /// whole. Clients resend their sets every 30 s, and comparing digests avoids a CPU cache miss for each name.
     digest: Option<SetDigest>,
     /// The monotonic time of the member's last request.
     seen: Millis,
-    /// For a wildcard group: the id from which its first scan of all existing lite topics continues. `None` once that
-    /// is complete.
+    /// For a wildcard group, which subscribes to all lite topics of a parent topic: the lite topic id at which its
+    /// initial scan of the existing ones continues. `None` once that scan is complete.
     unvisited: Option<u64>,
 }
 
@@ -317,7 +318,8 @@ impl Subscriptions {
         self.member(reader)?.ready.next_timer()
     }
 
-    /// Whether the reader may get messages of the lite topic `name` (INV-LITE-3).
+    /// Whether the consumer subscribes to the lite topic `name`. It may get messages only of such lite topics
+    /// (INV-LITE-3).
     pub(crate) fn wants(&self, reader: &Reader, name: &str) -> bool {
         self.member(reader).is_some_and(|member| member.ready.wants(name))
     }

@@ -11,11 +11,12 @@ use crate::env::Millis;
 use crate::proto::body::{from_slice, to_vec};
 use crate::proto::pages::{json_len, Paged};
 
-/// An elected master grants and renews locks for this long after it sent a probe that was confirmed.
+/// The master lease: an elected master grants and renews locks for this long after it sent a check that it is still the
+/// master, once the whole in-sync set or a majority of the controllers has confirmed that check.
 pub(crate) const MASTER_LEASE_MS: i64 = 3_000;
 
-/// The lease of a lock that a newly elected master inherits. The old master may renew the lock until its own lease
-/// ends, and the client trusts that renewal.
+/// The lease of a queue lock that a newly elected master inherits. The old master may still renew the lock for
+/// [`MASTER_LEASE_MS`], and the client then trusts that renewal for [`LEASE_WITHOUT_CONNECTION_MS`].
 const INHERITED_MS: i64 = LEASE_WITHOUT_CONNECTION_MS + MASTER_LEASE_MS;
 
 const NEVER: Millis = Millis(i64::MAX);
@@ -24,7 +25,8 @@ const NEVER: Millis = Millis(i64::MAX);
 const LOCK_BYTES: usize = 24;
 
 impl QueueLocks {
-    /// Switches to being a slave with failover: locks stop expiring, and only [`QueueLocks::mirror`] ends one.
+    /// Switches to being a slave under automatic failover: locks stop expiring, and only [`QueueLocks::mirror`] ends
+    /// one.
     pub(crate) fn follow_elected(&mut self) {
         self.follows = true;
         self.confirmed = Some(0);
@@ -32,8 +34,8 @@ impl QueueLocks {
         self.groups.values_mut().flat_map(|locks| locks.values_mut()).for_each(|lock| lock.lease_ms = i64::MAX);
     }
 
-    /// Marks the lock holders as unknown. This broker follows a master whose locks it does not copy, and may be elected
-    /// if its replica group switches to failover.
+    /// Marks the lock holders as unknown. This broker is a slave without automatic failover, so it does not copy its
+    /// master's locks. It may still be elected master if its replica group later switches to automatic failover.
     pub(crate) fn on_holders_unknown(&mut self, out: &mut Vec<Effect>) {
         self.unknown_until = Some(NEVER);
         self.changes += 1;
@@ -51,13 +53,13 @@ impl QueueLocks {
         out.push(Effect::PersistLocks);
     }
 
-    /// Takes over the copied locks after an election, each with a new lease. The old master cannot begin a master lease
-    /// after `now`.
+    /// After this broker's election, gives each lock that it copied from the old master a new lease. That lease counts
+    /// from `now`, because the old master can no longer extend the time during which it may renew locks.
     pub(super) fn on_elected(&mut self, now: Millis) {
         self.follows = false;
         self.unknown_until = self.unknown_until.map(|_| now.plus(UNKNOWN_MS));
-        // A grant that was never acknowledged may have reached only this broker, so each lock's first renewal waits for
-        // the in-sync set.
+        // A lock that the old master never acknowledged may have been replicated only to this broker. So count every
+        // lock as changed: its first renewal then waits until the whole in-sync set has saved it.
         self.changes += 1;
         for lock in self.groups.values_mut().flat_map(|locks| locks.values_mut()) {
             crate::sometimes!("an elected master took over a held lock");

@@ -9,9 +9,9 @@
 //! file lists every client that may rely on a lock. A restarted broker reserves these locks for
 //! [`LEASE_WITHOUT_CONNECTION_MS`], and a holder that reconnects meanwhile continues at once (REB-2).
 //!
-//! A promoted slave, or a broker without the file, does not know the holders. It grants no lock for that time plus
-//! 10 s, which is how long a partitioned master keeps granting ([`HEARD_WITHIN_MS`]). With failover, slaves know the
-//! holders.
+//! A slave that was promoted by hand, or a broker without the file, does not know the holders. It grants no lock for
+//! that time plus 10 s, which is how long a partitioned master keeps granting ([`HEARD_WITHIN_MS`]). Under automatic
+//! failover, slaves copy the locks, and so know the holders.
 
 mod member;
 mod saved;
@@ -58,7 +58,8 @@ pub struct QueueLocks {
     changes: u64,
     /// All changes up to this one are in the file.
     saved: u64,
-    /// With failover: the whole in-sync set has saved the changes up to this one.
+    /// Under automatic failover: the number of the last change of lock holders that the whole in-sync set has saved.
+    /// `None` without automatic failover.
     confirmed: Option<u64>,
     /// Whether this table is a slave's copy of an elected master's locks.
     follows: bool,
@@ -75,7 +76,7 @@ struct Lock {
     /// The time of the last grant or renewal.
     granted: Millis,
     lease_ms: i64,
-    /// The change that made this client the holder.
+    /// The sequence number of the table change that made this client the holder.
     change: u64,
 }
 
@@ -220,8 +221,8 @@ impl QueueLocks {
         self.unlock_over(NEWEST, group, client, queues);
     }
 
-    /// Like [`QueueLocks::unlock_batch`], for a request over `connection`. A lock that was also granted over a newer
-    /// connection is only shortened.
+    /// Like [`QueueLocks::unlock_batch`], for a request over `connection`. If a lock was also granted over a newer
+    /// connection, the request may be stale, so the lock is not released and only its lease is shortened.
     pub(crate) fn unlock_over(&mut self, connection: ConnectionId, group: &str, client: &str, queues: &[QueueKey]) {
         let Some(locks) = self.groups.get_mut(group).filter(|_| !self.follows) else { return };
         for queue in queues {
@@ -245,8 +246,8 @@ impl QueueLocks {
         self.on_unregistered_over(NEWEST, group, client);
     }
 
-    /// Like [`QueueLocks::on_unregistered`], for a request over `connection`. A lock that was also granted over a newer
-    /// connection is only shortened.
+    /// Like [`QueueLocks::on_unregistered`], for a request over `connection`. If a lock was also granted over a newer
+    /// connection, the request may be stale, so the lock is not released and only its lease is shortened.
     pub(crate) fn on_unregistered_over(&mut self, connection: ConnectionId, group: &str, client: &str) {
         if !self.follows {
             self.retain(Some(group), |lock| &*lock.client != client || !lock.give_back(connection));
@@ -266,8 +267,9 @@ impl QueueLocks {
         }
     }
 
-    /// Handles this broker's promotion to master. Without failover it does not know the old master's locks, and grants
-    /// none until they have all expired. With failover it has copied them, and keeps each for its holder.
+    /// Handles this broker's promotion to master. After a promotion by hand it does not know the old master's locks,
+    /// and grants none until they have all expired. Under automatic failover it has copied them, and keeps each for its
+    /// holder.
     pub fn on_promoted(&mut self, now: Millis) {
         if self.confirmed.is_some() {
             return self.on_elected(now);

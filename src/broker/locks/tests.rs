@@ -49,7 +49,7 @@ fn a_late_request_over_an_older_connection_does_not_end_a_lock_that_is_trusted()
         let mut locks = QueueLocks::new(100);
         let is_held = |locks: &QueueLocks, at| locks.holder("g", &queue(0), Millis(at)).is_some();
         lock(&mut locks, "g", "a", B, &[queue(0)], 0);
-        // A renewal was stuck in the older connection too.
+        // A renewal that was delayed in the older connection `A` arrives after the grant over the newer connection `B`.
         lock(&mut locks, "g", "a", A, &[queue(0)], 0);
         give_back(&mut locks, A);
         assert!(is_held(&locks, LEASE_WITHOUT_CONNECTION_MS) && !is_held(&locks, LEASE_WITHOUT_CONNECTION_MS + 1));

@@ -4,7 +4,8 @@ use super::*;
 
 const CONTAINS: &str = include_str!("../../../examples/contains.wat");
 
-/// A module with some more fields, whose `matches` has this body.
+/// Assembles a filter module from WebAssembly text. `fields` are additional module-level declarations, and `matches` is
+/// the body of the exported filter function.
 fn wasm(fields: &str, matches: &str) -> Vec<u8> {
     let text = format!(
         r#"(module {fields} (memory (export "memory") 1)

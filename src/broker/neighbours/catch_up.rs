@@ -16,8 +16,9 @@ use crate::proto::{key_pause, key_queues};
 /// missed.
 #[derive(Default)]
 pub(crate) struct CatchUp {
-    /// The finished steps that the controllers still list as pending. None is repeated: the controllers may have
-    /// cleared it without their response arriving, and a command may have changed the entry since.
+    /// The deletions and copies that this master has finished, but that the controllers last listed as pending. None is
+    /// repeated: the controllers may have cleared it without their response arriving, and a repeat could then overwrite
+    /// a newer change of the same topic, group or user.
     done: BTreeSet<Served>,
     /// The topics whose creation this replica group has missed and not yet applied.
     coming_topics: BTreeSet<String>,
@@ -45,7 +46,8 @@ impl CatchUp {
 
         let open = pending_changes.into_iter().filter(|pending| !self.is_done(pending));
         let (deletions, mut copies): (Vec<_>, Vec<_>) = open.partition(|pending| pending.deletion.is_some());
-        // Topics come last: their routes bring consumers, which would create their groups with the defaults.
+        // Copy topics last. Once a topic is in the routes, consumers connect, and would auto-create their groups with
+        // default settings if those were not copied yet.
         copies.sort_by(|one, other| other.row.cmp(&one.row));
         Steps { deletions, copies }
     }
@@ -107,8 +109,9 @@ pub(crate) fn topic_update(
     })
 }
 
-/// The `+key` and `-key` entries that turn the attributes of `own` into those of `theirs`. An existing topic keeps its
-/// creator and its own record of a pause.
+/// The `+key` and `-key` entries that turn the attributes of `own` into those of `theirs`. An existing topic keeps two
+/// of its own attributes: its creator, and `key.pause`, which records that sends are paused while ordering keys move to
+/// other queues.
 fn attribute_changes(own: Option<&TopicConfig>, theirs: &TopicConfig) -> BTreeMap<String, String> {
     let mut target = theirs.attributes.clone();
     if let Some(own) = own {

@@ -3,10 +3,11 @@
 use crate::access::Table;
 use crate::proto::roster::Listed;
 
-/// Whether the master needs this replica group's response before it may keep the users of its own settings.
+/// Whether a master with a new store must ask this replica group for the cluster's users, before it may fall back to
+/// the users in its own configuration.
 ///
-/// A replica group without failover counts only while its master is registered. Otherwise the wait might never end:
-/// no broker could authenticate the administrator who wants to retire that group.
+/// A replica group without automatic failover has to be asked only while its master is registered. Otherwise the wait
+/// might never end: no broker could authenticate the administrator who wants to retire that group.
 pub(crate) fn must_ask(neighbour: &Listed) -> bool {
     neighbour.managed.is_some() || neighbour.routed_master().is_some()
 }

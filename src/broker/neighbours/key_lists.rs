@@ -1,8 +1,8 @@
 //! Chooses an ordered topic's *key queues* (the stored list of queues to which its ordering keys map) if no command has
 //! set them.
 //!
-//! Such a topic comes from an older release or from Apache's tool. Its list is its route with all replica groups up, so
-//! no key moves to another queue.
+//! Such a topic comes from an older release or from Apache's tool. Its list is taken from its route while all replica
+//! groups are up. Producers already map keys to those queues, so no key moves to another queue.
 //!
 //! | the topic is at | it gets its list |
 //! | --- | --- |
@@ -25,8 +25,9 @@ use crate::proto::roster::Roster;
 /// The interval between scans of the routes. A route is trusted once two scans in a row find it unchanged, because
 /// tools create a topic at one broker after the other.
 const SCAN_INTERVAL_MS: i64 = 10_000;
-/// How long an ordered topic that exists only in this replica group, and gets no sends, stays without a stored list of
-/// queues for its keys.
+/// A producer picks an ordered topic's queue by mapping the message's ordering key onto a list of queues, which brokers
+/// store with the topic. If a topic lacks that list, exists only in this replica group and gets no sends, the list is
+/// stored after this time.
 const IDLE_MS: i64 = 300_000;
 /// How many routes one scan looks up.
 const TOPICS_MAX: usize = 200;
@@ -35,29 +36,31 @@ const TOPICS_MAX: usize = 200;
 #[derive(Default)]
 pub(crate) struct KeyLists {
     next_scan: Millis,
-    /// The ordered topics without a stored list of queues for their keys.
+    /// The ordered topics that do not store yet which queues producers map their ordering keys to.
     unlisted: BTreeMap<Arc<str>, Unlisted>,
     /// The topic table's change count when `unlisted` was last updated.
     seen_changes: Option<u64>,
     /// The position in `unlisted` of the next topic to scan.
     cursor: usize,
-    /// The queue lists, by topic, that the previous scan found and that this scan has to confirm.
+    /// By topic: the queues for ordering keys that the previous scan derived from the route. This scan has to find the
+    /// same.
     previous: BTreeMap<Arc<str>, KeyQueues>,
-    /// The queue lists, by topic, that this scan has found and that the next scan has to confirm.
+    /// By topic: the queues for ordering keys that this scan has derived from the route. The next scan has to find the
+    /// same.
     current: BTreeMap<Arc<str>, KeyQueues>,
 }
 
 #[derive(Clone, Copy)]
 struct Unlisted {
-    /// When the topic was first seen without a list of queues for its keys.
+    /// When the topic was first seen without the stored list of the queues to which producers map ordering keys.
     since: Millis,
     /// The earliest time of the next check whether only this replica group has the topic.
     next_check: Millis,
 }
 
 impl KeyLists {
-    /// The ordered topics whose list of key queues is to be stored now, provided that no other replica group has the
-    /// topic. Call it after [`KeyLists::on_round`].
+    /// The ordered topics that should now store which queues their ordering keys map to, provided that no other replica
+    /// group has the topic. Call it after [`KeyLists::on_round`].
     pub(crate) fn due_if_alone(&mut self, now: Millis, has_sends: impl Fn(&str) -> bool) -> Vec<Arc<str>> {
         let mut due = Vec::from_iter(self.unlisted.iter_mut());
         due.retain(|(topic, it)| it.next_check <= now && (it.since.plus(IDLE_MS) <= now || has_sends(topic)));
@@ -89,8 +92,8 @@ impl KeyLists {
         self.unlisted.keys().skip(first).take(TOPICS_MAX).cloned().collect()
     }
 
-    /// Takes the route of a topic that several replica groups have. Returns the list of queues for its keys, if the
-    /// previous scan found the same.
+    /// Takes the route of an ordered topic that several replica groups have. Returns the queues to which producers map
+    /// ordering keys under this route, if the previous scan found the same queues.
     pub(crate) fn on_route(&mut self, topic: &Arc<str>, route: &TopicRouteData) -> Option<KeyQueues> {
         let list = list_of(route).filter(|list| list.len() > 1 || route.broker_datas.len() > 1)?;
         if self.previous.get(topic) == Some(&list) {
@@ -131,8 +134,8 @@ pub(crate) fn lacks_list(topic: &TopicConfig) -> bool {
     is_ordered && !topic.attributes.contains_key(key_queues::ATTRIBUTE)
 }
 
-/// Whether routes are complete enough to derive key queues from: every other replica group has a master and has missed
-/// no change.
+/// Whether routes are complete enough to derive from them the queues to which ordering keys map: every other replica
+/// group has a master, and has missed no change of a topic, group or user.
 pub(crate) fn are_routes_complete(others: &Roster) -> bool {
     others.values().all(|it| it.routed_master().is_some() && it.pending_changes().is_empty())
 }

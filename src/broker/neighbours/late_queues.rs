@@ -3,10 +3,11 @@
 //! A consumer without an offset may start at a queue's end, and skip messages. So a master *seeds* each topic that it
 //! creates: the groups that consume the topic at other brokers get the offset 0 here.
 //!
-//! While a replica group does not respond, the unseeded topics are saved in the offset table, where the next master finds
-//! them. That entry may be saved too late. So a master's first pass also seeds all *young* queues: those whose first
-//! message is so recent that any group would start there anyway. In the other queues it applies the groups' start
-//! positions that it has missed.
+//! While another replica group does not respond, the names of the unseeded topics are saved in the offset table, where
+//! the next master finds them. A master may fail before that save. So a new master's first pass also seeds all *young*
+//! queues: those whose first message is so recent that any group would start there anyway. In the other queues, it
+//! derives first offsets from the groups' start positions (the times from which they must get every message) that it
+//! has missed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -41,8 +42,8 @@ pub(crate) struct LateQueues {
 /// Why the other replica groups have to be queried for their consumer groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reason {
-    /// The set of new topics that still need first offsets has changed. If the round fails, the set has to be saved for
-    /// the next master.
+    /// The set of new topics in which consumer groups still need their first offsets has changed. If the query fails,
+    /// the set has to be saved for the next master.
     NewTopics,
     /// Some replica group has not responded yet.
     Incomplete,
@@ -122,14 +123,14 @@ impl LateQueues {
     }
 }
 
-/// The pairs of topic and consumer group in another replica group's offset table, except those whose deletion it has
-/// missed.
+/// The pairs of topic and consumer group in another replica group's offset table. Leaves out topics and consumer groups
+/// that were deleted in the cluster, but whose deletion that replica group has not applied yet.
 pub(crate) fn consumers(neighbour: &Listed, table: &ConsumerOffsetSerializeWrapper) -> Vec<(String, String)> {
     let is_deleted =
         |row: Row| neighbour.pending_changes().iter().any(|pending| pending.row == row && pending.deletion.is_some());
     let consumed = table.offset_table.iter().filter(|(_, queues)| queues.values().any(|offset| *offset >= 0));
     let pairs = consumed.filter_map(|(key, _)| key.split_once('@')).filter(|(topic, group)| {
-        // The key of a broadcasting consumer's offsets has a third part.
+        // A broadcasting consumer's offsets have a key with a second `@`, which ends up in `group` here. Skip them.
         let is_ordinary =
             !is_retry_topic(topic) && !is_dlq_topic(topic) && !is_system_group(group) && !group.contains('@');
         is_ordinary && !is_deleted(Row::Topic((*topic).to_owned())) && !is_deleted(Row::Group((*group).to_owned()))

@@ -6,9 +6,11 @@ use crate::env::Millis;
 
 /// The pause between two rounds, unless a request or an election ends it early.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The pause after a failure that is not logged yet. Clients may be waiting for users or topics.
+/// The shorter pause after a failed round of synchronization, until rounds have failed for [`GRACE_MS`]. Clients may be
+/// waiting for the users or topics that a round copies.
 const URGENT_PAUSE: Duration = Duration::from_millis(200);
-/// How long rounds may fail before that is logged. Replica groups that start together wait for each other.
+/// How long rounds of synchronization with the other replica groups may fail before that is logged. Brief failures are
+/// normal when replica groups start together.
 const GRACE_MS: u64 = 5_000;
 
 /// Tracks for how long the rounds have been failing.

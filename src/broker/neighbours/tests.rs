@@ -39,7 +39,7 @@ fn deletion_of(row: Row) -> PendingChange {
     PendingChange { deletion: Some(Edit::Delete), ..copy_of(row) }
 }
 
-/// A replica group with failover and a registered master.
+/// Another replica group, with automatic failover and a registered master, that has missed `pending_changes`.
 fn neighbour(pending_changes: Vec<PendingChange>) -> Listed {
     Listed {
         cluster: "C".to_owned(),

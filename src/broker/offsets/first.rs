@@ -1,5 +1,6 @@
-//! Gives a consumer group its first offset in a queue, and keeps members from starting at a later one (INV-OFF-3,
-//! INV-OFF-5).
+//! Gives a consumer group its first offset in a queue, and keeps members from starting at a later one. So the group
+//! gets every message stored since it subscribed (INV-OFF-3), also in a topic that was deleted and created again
+//! (INV-OFF-5).
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -10,7 +11,7 @@ use crate::broker::{Effect, QueueKey};
 use crate::env::{Canary, Millis};
 use crate::maps::CollectMap;
 
-/// Messages that a group skipped at its start are reported for a day.
+/// If a group begins to consume a queue at too late an offset, the messages that it skipped are reported for a day.
 const PASSED_KEPT_MS: u64 = 86_400_000;
 
 /// Marks that a member's offset query returned "not found", so that the member chooses its start offset itself.
@@ -33,8 +34,8 @@ pub(crate) enum Remedy {
     Count,
 }
 
-/// By group and topic: the number of messages skipped at the group's start, and the time of the last skip. It has no
-/// more entries than the offset table.
+/// By group and topic: the number of messages that the group skipped by beginning at too late an offset, and the time
+/// of the last skip. It has no more entries than the offset table.
 pub(super) type Passed = BTreeMap<(Arc<str>, Arc<str>), (i64, Millis)>;
 
 impl OffsetTable {
@@ -100,8 +101,9 @@ impl OffsetTable {
         }
     }
 
-    /// Call it before a pull at `offset`, or a commit. A member's first one shows which start offset it has chosen.
-    /// Returns the offset to move the member to, if it must be moved.
+    /// Call it before a pull or commit at `offset`. If the member's offset query returned "not found", its first pull
+    /// or commit shows which start offset it has chosen. If that skips messages, applies the [`Remedy`]. Returns the
+    /// offset to move the member to, if it must be moved.
     #[inline]
     pub(super) fn check_choice(
         &mut self,
@@ -131,8 +133,8 @@ impl OffsetTable {
         self.passed.insert((group.into(), topic.into()), (before.saturating_add(messages), now));
     }
 
-    /// By topic: the number of messages that were stored after the group's start, and that it has skipped in the last
-    /// day without a reset.
+    /// By topic: the number of messages that the group should have got, but skipped in the last day by beginning at too
+    /// late an offset. Skips that a reset has undone are not counted.
     pub(crate) fn passed_over(&self, group: &str, now: Millis) -> BTreeMap<String, i64> {
         let of_group = self.passed.range((Arc::from(group), Arc::from(""))..).take_while(|((of, _), _)| **of == *group);
         let recent = of_group.filter(|(_, (_, last))| now.since(*last) < PASSED_KEPT_MS);

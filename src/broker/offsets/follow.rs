@@ -5,8 +5,9 @@
 //! too, or for [`KEEP_MS`] after the master's return. After that, a lower offset counts as deliberate, as after a
 //! reset. An offset beyond the end of the slave's own queue is never kept.
 //!
-//! A restarted master may have lost its latest offsets, so the slave keeps its copies of them in the same way. A copy is older
-//! than any commit at the restarted master. So it never goes back to the master, and it yields to a rewind there.
+//! A restarted master may have lost its latest offsets, so the slave keeps its replicated copies of them in the same
+//! way. Such a copy is older than any commit at the restarted master. So it is never sent back to the master, and it is
+//! replaced if the offset is reset or lowered there.
 
 use std::collections::BTreeMap;
 
@@ -59,7 +60,8 @@ impl OffsetTable {
                         // Keep offsets that the new master lacks entirely: it may have lost its disk.
                         Teller::Unknown => !master.offset_table.contains_key(&Wrapper::key(topic, group)),
                     };
-                    // The progress of transactions is valid for one log only, so it is never kept against the master's.
+                    // The transaction checker's offsets are valid for one commit log only, so the slave never prefers
+                    // its own to the master's.
                     let keeps = keeps && **group != *TRANS_CONSUMER_GROUP;
                     for position in queues.values_mut() {
                         if !position.take_beyond_log() && keeps {
@@ -77,8 +79,8 @@ impl OffsetTable {
         }
     }
 
-    /// At a master: all offsets that were reset or lowered since its start, provided that one was after
-    /// [change](Self::changes) number `changes`.
+    /// At a master: all offsets that were reset or lowered since its start. `None` if no offset was reset or lowered
+    /// after [change](Self::changes) number `changes`, so that the slave already knows them all.
     pub(crate) fn rewinds_after(&self, changes: u64) -> Option<Wrapper> {
         let is_new = self.last_rewind > changes && !self.canaries.has(Canary::RewindUndone);
         is_new.then(|| self.collect(self.entries_after(None), REWINDS_BYTES_MAX, Position::is_rewound).0)
@@ -103,7 +105,8 @@ impl OffsetTable {
         }
     }
 
-    /// With failover: replaces this slave's offsets with the master's, except for the progress of transactions.
+    /// Under automatic failover: replaces this slave's offsets with the master's, except for the progress of
+    /// transactions.
     pub(crate) fn mirror(&mut self, master: &Wrapper, now: Millis, out: &mut Vec<Effect>) {
         self.following = Following { is_connected: true, has_synced: true };
         let before = self.count;
@@ -140,8 +143,9 @@ impl OffsetTable {
                     let target = master.reset_table.get(key).and_then(|queues| queues.get(queue_id));
                     let kept = position.committed().filter(|_| position.is_kept(now));
                     let was_reset = position.follow_reset(target.copied());
-                    // An elected master sends its offsets only once after each change, so apply them even if a reset
-                    // has just ended.
+                    // If the pending reset has just changed, the master's offset is normally left for the next
+                    // synchronization. An elected master sends its offsets only once after each change, so apply its
+                    // offset at once if the reset has ended.
                     let follows = !was_reset || is_exact && target.is_none();
                     changed |= was_reset | (follows && position.follow(*offset, now));
                     debug_invariant!(
@@ -250,8 +254,8 @@ impl OffsetTable {
         moved
     }
 
-    /// Drops the offsets that the master lacks, such as those of deleted groups, unless they are kept here. Returns
-    /// whether any were dropped.
+    /// Drops the offsets that the master lacks, such as those of deleted groups, unless this slave still protects them
+    /// against the master's (see [`KEEP_MS`]). Returns whether any were dropped.
     fn forget_missing(&mut self, master: &Wrapper, now: Millis) -> bool {
         let before = self.count;
         self.groups.retain(|group, topics| {
@@ -423,7 +427,8 @@ mod tests {
         commit(&mut master, "here", 0, NOW);
         master.reset("reset", ("t", 0), 1, &mut Vec::new());
         commit(&mut slave, "here", 10, NOW);
-        // The group has completed its reset before the slave learns of it.
+        // The group `reset` has completed its reset at the master before the slave learns of it, so the slave sees only
+        // a lower offset.
         follow(&mut slave, &[("lowered", 0), ("reset", 1), ("lost", 8), ("here", 0)], Restarted, NOW);
         slave.follow_rewinds(&master.rewinds_after(0).unwrap(), NOW);
         assert_eq!(groups.map(|group| at(&slave, group)), [0, 1, 9, 10].map(Some));

@@ -86,7 +86,7 @@ pub struct PullStep<'a> {
     pub queue_id: i32,
     /// The offset at which the pull starts reading.
     pub from: i64,
-    /// The offset to commit, if the pull carries one and is being executed for the first time.
+    /// The offset to commit, if the pull carries one. `None` when a suspended long poll is executed again.
     pub commit: Option<i64>,
     /// The sender of the pull.
     pub by: Who<'a>,
@@ -254,7 +254,8 @@ impl OffsetTable {
         }
     }
 
-    /// Whether the group still has only its initial offsets in a topic.
+    /// Whether all of the group's offsets in a topic are still the first ones that this broker assigned, with no commit
+    /// since.
     pub(crate) fn is_untouched(&self, group: &str, topic: &str) -> bool {
         let queues = self.groups.get(group).and_then(|topics| topics.get(topic));
         queues.is_some_and(|queues| queues.values().all(Position::is_untouched))

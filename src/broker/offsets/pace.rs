@@ -38,8 +38,8 @@ impl Pace {
         if done < self.done {
             self.samples = [(now, done); 2];
         } else if now.since(self.moved_at) > 2 * PACE_WINDOW_MS {
-            // After a long gap, spread the progress over one window: a slow member reaches each of its queues only now
-            // and then.
+            // The count stood still for over two windows. Attribute the new progress to the last window alone, and not
+            // to the whole gap: a slow member reaches each of its queues only now and then.
             self.samples = [(now.plus(-(PACE_WINDOW_MS as i64)), self.done), (now, done)];
         } else if now.since(self.samples[1].0) >= PACE_WINDOW_MS {
             self.samples = [self.samples[1], (now, done)];
@@ -94,7 +94,8 @@ impl Activity {
         self.seen_at = now;
     }
 
-    /// A former owner may commit once more, which does not make it the owner again.
+    /// Records a commit. The committing member replaces the recorded one only if that has been silent for
+    /// [`PULL_EVERY_MS`], because a former owner of the queue may commit once more after a rebalance.
     #[inline]
     pub(super) fn on_commit(&mut self, member: &Arc<str>, committed: i64, now: Millis) {
         if self.member == *member || now.since(self.seen_at) > PULL_EVERY_MS {

@@ -7,6 +7,9 @@
 //!                                                                                      puller's apply
 //! ```
 //!
+//! The diagram shows the phases of an offset reset, and below each which commits are applied. In `Settling`, those are
+//! only the commits of the member that pulled the queue last.
+//!
 //! RocketMQ forgets a reset as soon as it has responded to one pull with it. A client that had not yet processed that
 //! response, or crashed on it, then restored the old offset with its next commit (OFF-3, OFF-7).
 
@@ -54,14 +57,14 @@ pub enum Commit {
     Stored,
     /// The commit was ignored because a reset is in progress; the response's remark says so.
     Resetting,
-    /// The commit was ignored: it came from a former owner of the queue, and would have moved the current owner
-    /// (OTH-7).
+    /// The commit was ignored: it came from a member that no longer consumes the queue, and would have overwritten the
+    /// offset of the member that does now (OTH-7).
     Late {
         /// The committed offset, which is unchanged.
         kept: i64,
     },
-    /// The commit was refused: the queue is locked, and the sender is unidentified. It may be a former holder on a new
-    /// connection.
+    /// The commit was refused: the queue is locked, and the sender's connection belongs to no registered member. The
+    /// sender may be a former lock holder that has reconnected.
     Locked,
     /// The offset table is full.
     NoRoom,
@@ -97,8 +100,8 @@ pub(super) struct Position {
 struct Reset {
     target: i64,
     phase: Phase,
-    /// In a forward reset, the queue's previous owner, which must be notified in any case: it may pull exactly at the
-    /// target and still hold earlier messages.
+    /// In a reset to a higher offset: the member that consumed the queue before. It must be told of the reset even if
+    /// its next pull is exactly at the target, because it may still hold earlier messages.
     overtaken: Option<Arc<str>>,
 }
 
@@ -175,7 +178,8 @@ impl Position {
         }
         let not_last = self.last_puller.as_ref().is_some_and(|last| !by.is(last));
         if by == Who::Other && not_last && self.reset.is_some() {
-            // The unidentified sender may be a former owner on a new connection.
+            // The sender is not a registered member. It may be the queue's former consumer on a new connection, with an
+            // offset from before the reset.
             return Commit::Resetting;
         }
         if matches!(by, Who::Member(_)) {
@@ -213,7 +217,8 @@ impl Position {
             self.hand_over.take_if(|it| from < it.received.start);
             self.active(member, now).on_pull(member, now);
         }
-        // An unidentified puller may be a former owner on a new connection.
+        // A puller that is not a registered member may be the queue's former consumer on a new connection, with an
+        // offset from before the reset.
         let is_doubtful = by == Who::Other && self.reset.is_some();
         if !is_doubtful && !self.last_puller.as_ref().is_some_and(|last| by.is(last)) {
             self.last_puller = by.client();
@@ -296,7 +301,8 @@ impl Position {
         }
     }
 
-    /// Keeps the offset against a master that may have lost it in a restart.
+    /// On a slave, protects this offset until `until` against a lower one from the master, which may have lost its
+    /// latest offsets in a restart.
     pub(super) fn keep_over_restart(&mut self, now: Millis, until: Millis) {
         self.is_copy |= !self.is_kept(now);
         self.kept_until = Some(until);
@@ -326,7 +332,8 @@ impl Position {
         }
     }
 
-    /// Returns and clears the flag that [`unprotect_beyond`](Self::doubt_beyond) found the offset above the queue's end.
+    /// Returns and clears the flag that [`unprotect_beyond`](Self::unprotect_beyond) found the offset above the queue's
+    /// end.
     pub(super) fn take_beyond_log(&mut self) -> bool {
         std::mem::take(&mut self.beyond_log)
     }
@@ -385,8 +392,9 @@ impl Reset {
                 Some(target)
             }
             Phase::Answered { .. } => Some(target),
-            // A new owner starts at an offset that it fetched after the reset. A member that pulls elsewhere is a
-            // former owner: redirect it, so that it does not become the last puller, whose commits are accepted.
+            // A member that was assigned the queue after the reset pulls between the target and the committed offset.
+            // One that pulls elsewhere still has its offset from before the reset. Redirect it: otherwise it would
+            // become the member that pulled last, whose commits are accepted.
             Phase::Settling { notified, .. } => {
                 let client = by.client().filter(|client| !notified.contains(client))?;
                 let committed = committed.unwrap_or(target);
@@ -413,7 +421,8 @@ mod tests {
         ("a".into(), "b".into())
     }
 
-    /// OTH-7: A's late commit after a rebalance moved B, the new owner, back.
+    /// OTH-7: after a rebalance gave the queue from member A to member B, a late commit of A lowered B's committed
+    /// offset.
     #[test]
     fn oth_7_a_late_commit_of_the_former_owner_does_not_lower() {
         let (a, b) = clients();
@@ -428,8 +437,8 @@ mod tests {
         assert_eq!(position.committed(), Some(50));
     }
 
-    /// OTH-7: after a broker restart the last puller is unknown. A lower commit is then accepted: duplicates are safer
-    /// than losses.
+    /// OTH-7: after a restart, the broker does not know which member pulled the queue last. It then accepts any
+    /// member's commit of a lower offset: duplicates are safer than losses.
     #[test]
     fn oth_7_without_a_known_owner_a_member_may_go_back() {
         let (a, _) = clients();

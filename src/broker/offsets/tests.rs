@@ -93,7 +93,8 @@ fn first_offsets_are_saved_and_leave_half_of_the_table_to_commits() {
     assert_eq!([0, 1].map(|id| commit(&mut table, "g", ("t", id), 1)), [Commit::Stored; 2]);
 }
 
-/// OFF-5: first commits of a new group for two queues at once: one was lost. All orders of the four commits.
+/// OFF-5: when a new group made its first commits in two queues at once, one was lost. Tests all orders of four
+/// commits.
 #[test]
 fn off_5_first_commits_do_not_replace_each_other() {
     for order in 0..24 {
@@ -112,7 +113,7 @@ fn off_5_first_commits_do_not_replace_each_other() {
     }
 }
 
-/// OFF-3 and OFF-7: the piggybacked offset of the pull that fetched a reset is not committed.
+/// OFF-3 and OFF-7: if the response to a pull reports a reset, the commit offset that this pull carried is not applied.
 #[test]
 fn off_7_the_pull_that_fetches_a_reset_does_not_undo_it() {
     let mut table = table();
@@ -286,7 +287,8 @@ fn off_7_a_reset_survives_a_restart_and_goes_to_slaves() {
     assert_eq!(commit, Commit::Stored);
 }
 
-/// A former owner that reconnects is unidentified until its next heartbeat.
+/// A queue's former consumer that reconnects is not known as a group member until its next heartbeat. Its commits
+/// meanwhile must not undo a reset.
 #[test]
 fn off_7_a_nameless_commit_does_not_undo_a_reset_that_was_taken_up() {
     let mut table = table();

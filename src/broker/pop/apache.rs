@@ -108,7 +108,8 @@ mod tests {
             br#"{"bm":1,"bn":"a","c":"cg","d":[0,1,4,5,7],"it":600,"n":5,"pt":1000,"q":5,"so":10,"t":"T"}"#,
         );
         records.on_record("bAck", br#"{"ao":0,"aol":[15],"c":"cg","pt":1000,"q":5,"so":10,"t":"T"}"#);
-        // An ack of another delivery, and a changed invisible time: a new check point and an ack of the old one.
+        // First an ack that belongs to another delivery (a different `pt`). Then a change of offset 17's invisible
+        // time, which Apache writes as a new checkpoint plus an ack of the old one.
         records.on_record("ack", br#"{"ao":14,"c":"cg","pt":900,"q":5,"so":10,"t":"T"}"#);
         records.on_record("ck", br#"{"bm":0,"c":"cg","it":5000,"n":1,"pt":1200,"q":5,"so":17,"t":"T"}"#);
         records.on_record("ack", br#"{"ao":17,"c":"cg","pt":1000,"q":5,"so":10,"t":"T"}"#);

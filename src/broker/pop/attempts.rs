@@ -1,7 +1,8 @@
 //! Persists the attempt ids of POP requests. A client repeats its attempt id when it retries a request, so the next
 //! master can repeat a response that was lost with its predecessor.
 //!
-//! They are a property of a journal record, not operations in its body: releases that do not know them read the record as before.
+//! The ids are stored as a message property of a record of the POP journal (the log of deliveries and acks), and not in
+//! its body. So releases that do not know them can still read the record.
 
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use base64::Engine;
@@ -12,7 +13,8 @@ use super::{Number, Token};
 use crate::proto::message::properties;
 
 const PROPERTY: &str = "ATTEMPTS";
-/// The size limit of one journal record's attempts, before base64. Further attempts are left out.
+/// The size limit of the attempt ids and their messages in one record of the POP journal, before base64. Further
+/// attempts are left out.
 const BYTES_MAX: usize = 16 << 10;
 
 /// The messages that one POP request, identified by its attempt id, got from one queue.
@@ -65,7 +67,8 @@ mod tests {
         assert_eq!(encode(&[], usize::MAX), "");
     }
 
-    /// A stored data folder cannot test this format, because the leases in it have expired.
+    /// The data folders kept from earlier releases cannot test this format, because the invisible times of their POP
+    /// messages have expired. So the property's value is kept in a file of its own.
     #[test]
     fn the_released_property_is_read() {
         let value = include_str!("../../../tests/released/8/attempts.txt").trim_end();

@@ -1,5 +1,6 @@
-//! [`Book`]: all POP ledgers of a broker (one group's delivery state in one queue each), and their changes that are not
-//! in the journal yet. `now` is monotonic time.
+//! [`Book`]: all POP ledgers of a broker, and their changes that are not in the journal yet. A *ledger* is one group's
+//! delivery state in one queue, and the *journal* is the internal topic that persists the ledgers. `now` is monotonic
+//! time.
 
 mod holders;
 mod leases;
@@ -27,11 +28,13 @@ use crate::proto::PhysicalOffset;
 #[derive(Debug, Default)]
 struct Group {
     queues: BTreeMap<QueueKey, Number>,
-    /// The group's ledgers for lite topics, by the id of the lite topic's incarnation.
+    /// The numbers of the group's ledgers (POP delivery state) for lite topics, by incarnation id. A lite topic gets a
+    /// new incarnation when it is used again after it expired or was deleted.
     incarnations: BTreeMap<u64, Number>,
     compact_tables: BTreeSet<Number>,
-    /// For each idle lite topic whose ledger was reduced to one offset: the table that holds the offset. If the lite
-    /// topic also has a ledger, that takes precedence.
+    /// The group's POP state in an idle lite topic is reduced to one offset, which is stored in a table with others.
+    /// This maps the lite topic's incarnation id to the number of that table. If the lite topic also has a full ledger,
+    /// that takes precedence.
     compacted: BTreeMap<u64, Number>,
     open: usize,
     /// The rate at which the group finishes messages, over all its lite topics.
@@ -46,12 +49,12 @@ pub(crate) struct Book {
     /// dead-lettered.
     open: usize,
     dead_letterings: usize,
-    /// The number of idle lite topics, over all groups, whose ledger was reduced to one offset.
+    /// The number of idle lite topics, over all groups, whose POP delivery state was reduced to one offset.
     compacted: usize,
     pub(super) next_number: Number,
     epoch: i32,
-    /// The latest `pop_time` issued so far. Removing a ledger raises `earliest_pop_time` above it, so that old receipt
-    /// handles cannot match in the ledger's successor.
+    /// The latest `pop_time` put into a receipt handle so far. Removing a ledger (a group's POP state in a queue)
+    /// raises `earliest_pop_time` above it, so that old receipt handles cannot match in a ledger that replaces it.
     latest_pop_time: i64,
     earliest_pop_time: i64,
     holders: BTreeMap<Holder, Holdings>,
@@ -78,14 +81,14 @@ impl Book {
         self.epoch
     }
 
-    /// Sets the log's segment size. With small segments, ledger snapshots are rewritten sooner: after a quarter of a
-    /// segment.
+    /// Sets the commit log's segment size. With small segments, the snapshots of the groups' POP state are rewritten to
+    /// the journal sooner: after a quarter of a segment.
     pub(crate) fn fit_to_segments(&mut self, segment_bytes: u64) {
         self.checkpoints.segment_bytes =
             Some(segment_bytes).filter(|_| !self.canaries.has(Canary::PopStatesNotRewritten));
     }
 
-    /// The number of ledgers.
+    /// The number of ledgers, each of which is one group's POP state in one queue or lite topic.
     pub(crate) fn len(&self) -> usize {
         self.ledgers.len()
     }
@@ -119,7 +122,7 @@ impl Book {
         self.ledgers.get(&number)
     }
 
-    /// All ledgers, including those of lite topics.
+    /// All ledgers (one group's POP state in one queue each), including those of lite topics.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Ledger> {
         self.ledgers.values()
     }
@@ -141,7 +144,8 @@ impl Book {
         number
     }
 
-    /// Adds unacknowledged messages that another broker had delivered, with the times at which they become visible.
+    /// Adds unacknowledged messages to the ledger (one group's POP state in one queue) `number`, with the times at
+    /// which they become visible. They were delivered before the ledger existed, for example by an Apache broker.
     pub(crate) fn adopt(&mut self, number: Number, messages: impl IntoIterator<Item = (u64, Millis)>) {
         self.checkpoints.unsaved.insert(number);
         self.with(number, |ledger| {
@@ -164,8 +168,8 @@ impl Book {
     }
 
     pub(crate) fn drop_ledger(&mut self, number: Number) {
-        // The journal may still describe an older ledger that this one replaced. Overwrite that with an empty snapshot
-        // first.
+        // This ledger has no snapshot in the journal yet, so the journal may still describe an older ledger of the same
+        // group and queue. Write an empty snapshot first, so that a replay does not restore the older one.
         if let Some(ledger) =
             self.numbered(number).filter(|it| it.is_of_queue() && self.checkpoints.place(number).is_none())
         {
@@ -278,7 +282,8 @@ impl Book {
         std::mem::take(&mut self.woken)
     }
 
-    /// The oldest unacknowledged offset of each queue's ledger that has changed since the last call.
+    /// For each ledger (one group's POP state in one queue) that changed since the last call: its number and its oldest
+    /// unacknowledged offset. Ledgers of lite topics are left out.
     pub(crate) fn take_moved(&mut self) -> Vec<(Number, u64)> {
         let moved = std::mem::take(&mut self.moved).into_iter();
         let offset = if self.canaries.has(Canary::PopOffsetPassesOpen) { Ledger::next } else { Ledger::oldest };
@@ -326,8 +331,8 @@ impl Book {
         self.checkpoints.bytes += bytes;
     }
 
-    /// Handles a journal write that failed, fully or in part. The next write stores snapshots of the affected ledgers
-    /// instead.
+    /// Handles a write of POP state changes to the journal that failed, fully or in part. The changes are not retried:
+    /// the next write stores full snapshots of the affected ledgers instead.
     pub(crate) fn on_refused(&mut self, turn: Turn) {
         let mut ends = Vec::new();
         for op in turn.ops {
@@ -340,7 +345,7 @@ impl Book {
         self.pending.splice(..0, ends);
     }
 
-    /// The log position of the oldest ledger snapshot that a replay of the journal needs.
+    /// The commit log position of the oldest snapshot that is still needed to rebuild the POP state from the journal.
     pub(crate) fn needed_from(&self) -> Option<PhysicalOffset> {
         self.checkpoints.oldest_but(&BTreeSet::new()).map(|place| place.position)
     }

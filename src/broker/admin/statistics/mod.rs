@@ -443,8 +443,8 @@ pub fn local_day(wall: Millis, utc_offset_seconds: i32) -> i64 {
 }
 
 impl Tables {
-    /// Messages stored and read since the start, without system topics. Subtracting here spares sends and pulls a
-    /// second counter.
+    /// Messages stored and read since the start, without system topics. Their counts are subtracted from the
+    /// broker-wide totals here, so that sends and pulls need not update a second counter.
     fn without_system_topics(&self, broker: &BrokerCounters) -> [u64; 2] {
         let puts = self.topics.values().filter(|topic| topic.is_system).map(|topic| topic.counters.puts.sum());
         let gets = self.groups.values().filter(|group| group.is_system).map(|group| group.counters.gets.sum());
@@ -454,7 +454,7 @@ impl Tables {
     }
 
     fn new_day(&mut self, broker: &BrokerCounters, day: i64) {
-        // The first tick only learns which day it is: everything was counted today.
+        // `day` is 0 until the first tick. That tick only records the day, and does not roll the daily totals over.
         if self.day != 0 {
             let [puts, gets] = self.without_system_topics(broker);
             for (totals, now) in [(&mut self.puts, puts), (&mut self.gets, gets)] {

@@ -83,8 +83,8 @@ impl Window {
         item(last.sum - first.sum, last.calls - first.calls, end.since(begin))
     }
 
-    /// Sum, rate and average for a window that ends `now`, between two samples. The share of the oldest step that has
-    /// left the window is subtracted.
+    /// Sum, rate and average for a window that ends at `now`, between two sampling times. The oldest sampling interval
+    /// then lies partly outside the window, so a proportional part of its count is subtracted.
     fn item_until(&self, now: Sample) -> BrokerStatsItem {
         let begin = now.at.plus(-self.step_ms * self.steps);
         let Some(first) = self.samples.front() else { return BrokerStatsItem::default() };

@@ -1,4 +1,5 @@
-//! With failover: subscriptions that outlast their connections, and that slaves copy.
+//! Under automatic failover, keeps consumers' subscriptions after their connections close. Slaves copy them from the
+//! master.
 //!
 //! A client that reconnects pulls before its next heartbeat, and these subscriptions filter such pulls. They are in
 //! memory only.
@@ -100,7 +101,8 @@ impl KeptSubscriptions {
 }
 
 impl ConsumerGroups {
-    /// Keeps a member's subscriptions after its heartbeat. If members disagree, no filter is right for all, so none is kept.
+    /// Copies a member's subscriptions, after its heartbeat, into the table that outlasts connections. If the group's
+    /// members subscribe differently, no filter is right for all, so none is kept.
     pub(crate) fn keep_subscriptions(&mut self, name: &str, connection: ConnectionId, now: Millis) {
         let Some(group) = self.groups.get(name) else { return };
         let Some(member) = group.members.get(&connection) else { return };

@@ -79,8 +79,8 @@ impl Group {
         if let Some(owner) = owner.filter(|member| !member.broadcasts && !member.receives(topic)) {
             return Some(Arc::clone(&owner.client));
         }
-        // Pulling members take an unowned queue at their next rebalance, unless that rebalance also assigns queues to a
-        // member that uses POP.
+        // No pulling member reads the queue now. One will take it at the next rebalance, so POP requests must skip it,
+        // unless a member that uses POP takes part in that rebalance too and may be assigned the queue.
         let is_shared = self.members.values().any(|member| member.can_pull() && member.receives(topic));
         self.readers(topic).pulling.pop().filter(|_| !is_shared)
     }
@@ -137,7 +137,8 @@ impl ConsumerGroups {
         true
     }
 
-    /// The client ids among which pulling members divide the queues; all if none can pull.
+    /// The client ids among which a rebalance divides the queues: those of the non-broadcasting members that are able
+    /// to pull, or of all members if there are none.
     pub(crate) fn sharers(&self, group: &str) -> BTreeSet<Arc<str>> {
         let members = self.groups.get(group).into_iter().flat_map(|group| group.members.values());
         Some(client_ids(members.filter(|member| member.can_pull() && !member.broadcasts)))

@@ -1,4 +1,5 @@
-//! Auto-renewed POP leases. They last while their client is active, at any broker and on any connection (INV-POP-11).
+//! Auto-renewed POP leases. A *lease* is the time for which a delivered message stays invisible. An auto-renewed one
+//! lasts while its client is active, at any broker and on any connection (INV-POP-11).
 //!
 //! The journal records only that a lease is renewable. Its holder and its deadline are kept in memory.
 
@@ -13,8 +14,8 @@ use crate::env::{debug_invariant, Canary, Millis};
 
 /// The longest time for which automatic renewal keeps a message invisible.
 const HELD_MS_MAX: i64 = 3 * 3_600_000;
-/// A silent client's leases get their final deadline this long before it is reached. This is longer than the interval
-/// between scans for silent clients.
+/// This long before an inactive client's messages are to become visible again, their automatic renewal is replaced by a
+/// fixed deadline. It is longer than the interval between scans for inactive clients, so the deadline is not missed.
 const NOTICE_MS: u64 = 2_000;
 
 /// Identifies the gRPC client that holds a lease: a digest of its client id and its user.
@@ -33,7 +34,7 @@ impl Holder {
 pub(super) struct Holdings {
     /// The time of the client's last activity.
     seen: Millis,
-    /// The ledgers in which the client has held messages.
+    /// The ledgers (one group's POP state in one queue each) in which the client has had auto-renewed messages.
     ledgers: BTreeSet<Number>,
     /// The attempt id of the client's last batch from lite topics, and the ledgers that the batch came from.
     lite_batch: Option<(u64, Vec<Number>)>,
@@ -54,7 +55,8 @@ impl Book {
         }
     }
 
-    /// Remembers the ledgers from which a push consumer of lite topics got its latest batch.
+    /// Remembers the ledgers (the POP state of one lite topic each) from which a push consumer got its latest batch, so
+    /// that [`Book::on_lite_attempt`] can take the batch back.
     pub(crate) fn note_lite_batch(&mut self, terms: &Terms, numbers: Vec<Number>) {
         if let (Hide::WhileAlive(holder), Some(attempt)) = (terms.hide, terms.attempt) {
             self.holders.entry(holder).and_modify(|holdings| holdings.lite_batch = Some((attempt, numbers)));
@@ -92,8 +94,8 @@ impl Book {
         Validity::Valid
     }
 
-    /// Records that a delivery was part of the response to the request with this attempt id. A new master may not know
-    /// that, since another process sent the response.
+    /// Records that the message of `handle` was in the response to the POP request with the id `attempt`, so that a
+    /// retry of that request gets it again. A new master may not know this, because the old master sent the response.
     pub(crate) fn learn_attempt(&mut self, group: &str, handle: &Handle, attempt: u64) {
         if let Some(number) = self.of_handle(group, handle).map(|ledger| ledger.number) {
             self.with(number, |ledger| ledger.add_to_batch(attempt, handle.token, handle.offset));
@@ -116,8 +118,8 @@ impl Book {
         }
     }
 
-    /// Makes the messages of a silent client visible in `hidden_ms`. Their deliveries are counted, because a message
-    /// may have crashed the client.
+    /// Makes the unacknowledged messages of a client that has become inactive visible in `hidden_ms`. Their deliveries
+    /// count towards the retry limit, because one of the messages may have crashed the client.
     pub(crate) fn on_holder_gone(&mut self, holder: Holder, hidden_ms: u64, now: Millis) {
         for number in self.holders.remove(&holder).into_iter().flat_map(|holdings| holdings.ledgers) {
             for offset in self.numbered(number).map(|ledger| ledger.held_by(holder, now)).unwrap_or_default() {
