@@ -98,7 +98,7 @@ impl Role {
         self.is_slave() && self.broker_id() == MASTER_ID
     }
 
-    /// With failover, a slave learns its id from the controllers.
+    /// Sets a slave's broker id. Under automatic failover, the controllers assign it.
     pub(crate) fn set_slave_id(&self, id: u64) {
         self.0.broker_id.store(id, Ordering::Release);
     }
@@ -120,8 +120,9 @@ pub enum Step {
     /// could go on acknowledging sends (ROL-3). The step fails if another slave has a newer log, or one that might have
     /// is unreachable.
     AskOthers,
-    /// Stop copying the old master's tables. This broker now owns the log, so every record in it counts as confirmed.
-    /// This cannot come earlier: a slave whose promotion the others refuse must still be able to follow one of them.
+    /// Stop copying the old master's metadata tables. This broker now owns the log, so every record in it counts as
+    /// confirmed. This cannot come before `AskOthers`: if that step fails, this broker must still be able to follow
+    /// another slave that is promoted instead.
     StopCopying,
     /// Lower consumer offsets that are above the end of their queue. The messages in between were lost with the old
     /// master, and new ones will reuse their offsets.
@@ -129,8 +130,8 @@ pub enum Step {
     /// Begin a new epoch at the log's end, so that the other brokers of the replica group can find where their logs
     /// diverge from this one.
     BeginEpoch,
-    /// Load the open transactions before any append, while a commit that lost its op record is still the log's last
-    /// record.
+    /// Load the open transactions. This must precede any append: a committed message whose op record (which marks its
+    /// transaction as ended) was lost is recognized only while it is the log's last record.
     LoadTransactions,
     /// Persist the master role, so that it survives a restart.
     SaveRole,

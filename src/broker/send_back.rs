@@ -144,7 +144,8 @@ pub(crate) fn dead_letter(
 /// Shortens a property text to fit a record, if necessary. The longest properties are dropped first, and those that
 /// identify the message last.
 pub(crate) fn fitted(text: String) -> String {
-    /// Room for the count of dropped properties, and for the properties that a redrive adds.
+    /// The bytes left free for the property `DROPPED_PROPERTIES`, and for the properties that are added when a dead
+    /// letter is redriven (sent to its group again).
     const SPARE_BYTES: usize = 512;
     const NAMING: [&str; 5] = [
         properties::UNIQ_KEY,

@@ -21,7 +21,7 @@ pub(crate) const HOLD_MS: u64 = 3_000;
 /// The change counters of a master's tables, one per table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct TableMarks {
-    /// The id of the master's current start. Counters of different starts are not comparable.
+    /// Identifies the master's current run, which ends when it restarts. Counters of different runs are not comparable.
     pub run: i64,
     pub topics: u64,
     pub groups: u64,
@@ -68,8 +68,8 @@ pub(crate) struct Delta<V> {
 }
 
 impl<V: Serialize> Delta<V> {
-    /// Builds a delta from the changed names, each with its entry or `None` if deleted. Returns `None` if that exceeds
-    /// a page, so that the response fits one frame.
+    /// Builds a delta from the changed names, each with its entry or `None` if deleted. Returns `None` if the delta
+    /// would exceed `PAGE_BYTES`, so that the response fits one frame.
     pub(super) fn of(version: DataVersion, changes: impl Iterator<Item = (Arc<str>, Option<V>)>) -> Option<Delta<V>> {
         let mut delta = Delta { version, put: Vec::new(), removed: Vec::new() };
         let mut left = PAGE_BYTES;
@@ -98,10 +98,11 @@ pub(crate) struct TableChanges {
     pub groups: Option<Delta<GroupEntry>>,
     /// Whether the master's `brokerPermission` allows writes. Older releases do not send it.
     pub writable: Option<bool>,
-    /// The master's `unfinishedRetirement` setting. Older releases do not send it.
+    /// The master's `unfinishedRetirement` setting, which is set while a `metaq broker retire` has closed the replica
+    /// group to sends. Older releases do not send it.
     pub retirement: Option<String>,
-    /// The settings that apply to the whole replica group, as far as requests have changed them. Older releases do not
-    /// send them.
+    /// Those settings for the whole replica group that an operator's requests have changed at runtime. Older releases
+    /// do not send them.
     pub group_settings: Option<Values>,
     /// The master's values of all settings that affect its guarantees to clients. Older releases send none.
     #[serde(default)]

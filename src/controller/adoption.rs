@@ -1,5 +1,5 @@
 //! Adoption: how the controllers start to manage a replica group that they do not know. The group may be new, may have
-//! run without failover, or its controllers may have lost their files.
+//! run without automatic failover, or its controllers may have lost their files.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,15 +7,16 @@ use super::groups::{because, Refusal, MEMBERS_MAX};
 use crate::proto::controller::{Application, Group, Report, RunningMaster};
 use crate::store::epoch::Epochs;
 
-/// The error for a store that ran without failover and cannot join the replica group of its name, with the two
-/// remedies.
+/// The error for a broker that ran without automatic failover, and cannot join the replica group of its broker name
+/// because its log is unrelated to the group's. The text gives the two remedies.
 pub(crate) const OTHER_HISTORY: &str =
     "this store has another history than the group of its brokerName, which was formed without it. To keep the group, start \
      this member on an empty folder. To keep this store instead, stop the group's members and all NameServers, delete every \
      controller/ folder, and start this member first and the others on empty folders";
 
-/// An adopted group's version starts this far above the highest version that a member remembers. The gap is needed
-/// because members save the version only when the membership changes.
+/// When the controllers take over a replica group that they do not know, its version starts this far above the highest
+/// version that a member remembers. The gap is needed because members save the version only when the membership
+/// changes.
 const VERSION_GAP: u64 = 1_000;
 /// A new replica group's first epoch is a random number below this limit.
 const FIRST_EPOCH_LIMIT: u64 = 1_000_000_000;
@@ -25,9 +26,10 @@ const MIB: f64 = 1024.0 * 1024.0;
 #[derive(Default)]
 pub(super) struct Adoption<'a> {
     applicants: Vec<&'a Application>,
-    /// The applicants' heartbeat reports, by the random number that identifies each broker start.
+    /// The heartbeat reports of the brokers that have applied, by the random number that a broker draws each time it
+    /// starts.
     reports: BTreeMap<u64, &'a Report>,
-    /// The address of a broker that will apply once its store is open.
+    /// The address of a broker that is still opening its store, and will then apply to join the replica group.
     opening: Option<&'a str>,
 }
 
@@ -36,7 +38,7 @@ impl<'a> Adoption<'a> {
         Adoption { opening, ..Adoption::default() }
     }
 
-    /// Adds an applicant, unless it contradicts an earlier one.
+    /// Adds a broker that applies to form the replica group, unless its application conflicts with an earlier one.
     pub(super) fn add(&mut self, new: &'a Application, report: Option<&'a Report>) -> Result<(), Refusal> {
         if self.applicants.len() >= MEMBERS_MAX {
             return because(format!("the group has {MEMBERS_MAX} members"));
@@ -71,23 +73,24 @@ impl<'a> Adoption<'a> {
         Ok(())
     }
 
-    /// Returns the applicants whose logs share one epoch history: that of former members if there are any, otherwise
-    /// that of a running master, otherwise that of the first applicant with a log. The other applicants are refused
-    /// once the group exists.
+    /// Returns those of the applying brokers whose logs share one epoch history: that of former members if there are
+    /// any, otherwise that of a running master, otherwise that of the first broker with a log. The other brokers are
+    /// refused once the replica group exists.
     fn members(&self) -> impl Iterator<Item = &'a Application> + '_ {
         let with_log = self.applicants.iter().filter(|it| it.past.epoch != 0);
         let epoch = with_log.min_by_key(|it| (it.group.is_none(), !it.past.is_master)).map(|it| it.past.epoch);
         self.applicants.iter().copied().filter(move |it| epoch.is_none_or(|epoch| has_history_of(it, epoch)))
     }
 
-    /// Returns the applicant that serves as the master without failover, unless it was replaced and does not know that
-    /// yet.
+    /// Returns the application of the broker that still serves as the master without automatic failover, unless another
+    /// broker has replaced it and it does not know that yet.
     fn serving(&self) -> Option<&'a Application> {
         let state_version = self.members().map(|it| it.past.state_version).max()?;
         self.members().find(|it| it.past.was_master && it.past.is_master && it.past.state_version == state_version)
     }
 
-    /// Returns the master that still serves without failover. The other applicants must catch up with its log.
+    /// Returns the master that still serves without automatic failover. The other brokers that apply to form the
+    /// replica group must catch up with its log.
     pub(super) fn running_master(&self) -> Option<RunningMaster> {
         let member = &self.serving()?.member;
         let end = self.reports.get(&member.start)?.end;
@@ -98,13 +101,14 @@ impl<'a> Adoption<'a> {
         self.members().flat_map(|applicant| &applicant.past.expected).copied().collect()
     }
 
-    /// Describes, for an operator, which brokers the adoption still waits for. Returns `None` if it waits for none.
+    /// Describes, for an operator, which brokers the controllers still wait for before they form the replica group.
+    /// Returns `None` if they wait for none.
     pub(super) fn awaited(&self) -> Option<String> {
         if let Some(address) = self.opening {
             return Some(format!("the broker at {address} to open its store"));
         }
-        // Id 0 means the master without failover. If the group was adopted before, that master has become an ordinary
-        // member, so any former member satisfies id 0.
+        // The expected id 0 stands for the master from before automatic failover. If controllers have managed the group
+        // before, that master has become an ordinary member, so any former member satisfies id 0.
         let is_master = |it: &Application| it.past.was_master || it.group.is_some();
         let has = |id: u64| self.members().any(|it| it.id == Some(id) || id == 0 && is_master(it));
         let name = |id: u64| if id == 0 { "the master".to_owned() } else { format!("member {id}") };
@@ -116,8 +120,9 @@ impl<'a> Adoption<'a> {
         }
     }
 
-    /// Describes the replicas that must still catch up with a running master, if any. After the adoption, sends wait
-    /// for `minInSyncReplicas` members, so the master serves as before until that many, and at least two, have its log.
+    /// Describes the replicas that must still catch up with a master that runs without automatic failover, if any. Once
+    /// the controllers manage the group, sends wait for `minInSyncReplicas` members. So the master serves as before
+    /// until that many, and at least two, have its log.
     fn awaited_copies(&self) -> Option<String> {
         let master = &self.serving()?.member;
         let others = || self.members().map(|it| &it.member).filter(|it| !it.learner && it.start != master.start);
@@ -159,7 +164,8 @@ impl<'a> Adoption<'a> {
             members.insert(id, applicant.member.clone());
             if !applicant.member.learner {
                 set.insert(id);
-                // A master with an older state version was replaced and does not know that yet.
+                // Only a running master is known to have the whole log. One whose `stateVersion` is lower than another
+                // broker's was replaced, and does not know that yet.
                 if !applicant.past.is_master || applicant.past.state_version < state_version {
                     doubted.insert(id);
                 }
@@ -196,8 +202,8 @@ impl<'a> Adoption<'a> {
     }
 }
 
-/// Whether the applicant's log may share its epoch history with a log in `epoch`. A former member always passes,
-/// because its group's id is checked instead.
+/// Whether the log of a broker that applies to join may share its epoch history with a log in `epoch`. A former member
+/// of a replica group always passes, because its group's id is checked instead.
 pub(super) fn has_history_of(application: &Application, epoch: i32) -> bool {
     let own = application.past.epoch;
     application.group.is_some() || own == 0 || Epochs::are_related(own, epoch)

@@ -10,14 +10,16 @@ use crate::proto::controller::{Application, Group, Heartbeat, Report};
 pub(super) const CONTACTS_MAX: usize = 10_000;
 /// The longest name or address, in bytes.
 pub(super) const TEXT_MAX: usize = 300;
-/// The longest epoch file, in bytes.
+/// The maximum size, in bytes, of the epoch history (the text of the broker's epoch file) in a heartbeat.
 pub(super) const EPOCHS_TEXT_MAX: usize = 64 << 10;
-/// The maximum number of member ids that a broker may list as known from its past.
+/// The maximum number of broker ids that a starting broker may report as the members that it remembers of its replica
+/// group.
 pub(super) const EXPECTED_MAX: usize = 1_000;
 /// Member ids must be below this limit, as the replication handshake requires.
 const ID_LIMIT: u64 = 1 << 32;
 
-/// The last heartbeat of one start (incarnation) of a broker.
+/// The last heartbeat of one incarnation of a broker. Each time a broker opens its store, it begins a new incarnation
+/// with a random *start* number.
 pub(super) struct Contact {
     pub heartbeat: Heartbeat,
     /// When the first heartbeat of this broker start arrived.
@@ -85,15 +87,15 @@ impl Contacts {
         !contact.closed && now.since(contact.last_heartbeat) < self.timeout_ms
     }
 
-    /// Returns the reports of the group's live members, by member id. A member is live if the start (incarnation) that
-    /// the group lists for it sends heartbeats.
+    /// Returns the heartbeat reports of the group's live members, by member id. A member is live if heartbeats arrive
+    /// from the incarnation (run since opening its store) that the group lists for it.
     pub(super) fn living(&self, name: &str, group: &Group, now: Millis) -> BTreeMap<u64, &Report> {
         let report = |start| self.get(name, start).filter(|it| self.lives(it, now)).map(|it| &it.heartbeat.report);
         group.members.iter().filter_map(|(id, member)| Some((*id, report(member.start)?))).collect_map()
     }
 
-    /// Whether no other live start (incarnation) of the same store has sent a later heartbeat. The check is needed
-    /// because a start that lost power still looks alive until the timeout.
+    /// Whether, among the live incarnations of one broker, the one numbered `start` has sent the latest heartbeat. The
+    /// check is needed because an earlier incarnation that lost power still looks alive until the timeout.
     pub(super) fn is_latest_start(&self, name: &str, start: u64, now: Millis) -> bool {
         let Some(own) = self.get(name, start) else { return false };
         let mut of_store = self.all[name].values().filter(|it| it.heartbeat.store == own.heartbeat.store);

@@ -76,7 +76,7 @@ impl Ballot<'_> {
     /// Returns the best candidate for master. In order of priority, it prefers a member:
     ///
     /// - with better fitness (the ability to store messages);
-    /// - whose host an operator has not vacated;
+    /// - that is not on a host which an operator wants free of masters;
     /// - that did not win the last election, because that promotion may have failed;
     /// - whose settings are no weaker than the master's, for example in retention;
     /// - whose log begins earlier, because the other member may have deleted unread messages;

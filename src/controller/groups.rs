@@ -73,8 +73,8 @@ pub enum Step {
         /// The group version for which the step was proposed. The step is refused at any other version.
         version: u64,
     },
-    /// Records that some replica groups have missed a change of a topic, consumer group or user. The step concerns all
-    /// groups, so its broker name is empty.
+    /// Records that some replica groups have missed a change of a topic, consumer group or user, for example because
+    /// they were down. The step concerns all groups, so [`Change::name`] is empty.
     Mark(MissedChange),
     /// Records that the group's master has applied metadata changes that it had missed.
     Served {
@@ -104,9 +104,9 @@ pub enum Step {
     },
     /// Replaces [`Group::vacated`], the members that an operator does not want as the master.
     Vacate(BTreeMap<u64, u64>),
-    /// Like [`Step::Mark`], for a group that has reached its own limit of missed changes and uses the limit that all
-    /// groups share. This is a separate step because controllers of release 0.4.0 refuse such a `Mark`, and all
-    /// controllers must apply a step in the same way.
+    /// Like [`Step::Mark`], when a replica group already has as many missed changes recorded as one group may have. A
+    /// larger limit, for the total of all groups, then applies. This is a separate step because controllers of release
+    /// 0.4.0 refuse such a `Mark`, and all controllers must apply a step in the same way.
     MarkShared(MissedChange),
 }
 
@@ -334,7 +334,8 @@ fn start(group: &mut Group, application: &Application, canaries: &Canaries) -> R
     let mut member = application.member.clone();
     if let Some(before) = group.members.get(&id) {
         let is_clean = application.clean_start == Some(before.start);
-        // After a crash, the flush mode of the crashed run decides what is on disk, not only that of the new run.
+        // After a crash, the broker's log counts as written with SYNC_FLUSH only if the crashed run used that mode too,
+        // not only the new run.
         member.sync_flush &= is_clean || before.sync_flush;
         if !is_clean && group.set.contains(&id) && !canaries.has(Canary::CrashedTrusted) {
             crate::sometimes!("a member of the in-sync set was doubted after a crash");

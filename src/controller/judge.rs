@@ -145,8 +145,8 @@ impl Judge {
         }
     }
 
-    /// Asks one master to hand over its role, because an operator has vacated its host or the host has too many
-    /// masters. Returns the broker name and the successor's id. The Raft leader calls this after a tick.
+    /// Asks one master to hand over its role, because an operator wants no masters on its host or the host has too
+    /// many. Returns the broker name and the successor's id. The Raft leader calls this after a tick.
     ///
     /// The next master is asked only after the election, or some time after the request has expired.
     pub(crate) fn move_master(&mut self, groups: &Groups, now: Millis) -> Option<(String, u64)> {
@@ -176,8 +176,9 @@ impl Judge {
         Some((name.to_owned(), id))
     }
 
-    /// Records a change that the leader proposes. When a host fails, its groups hold elections concurrently, and each
-    /// must include the masters proposed for the others in the hosts' load.
+    /// Remembers an election that the Raft leader proposes. When a host fails, several replica groups hold elections at
+    /// once. To spread the new masters, each election must count those already proposed for the other groups in the
+    /// number of masters per host.
     pub(crate) fn on_proposed(&mut self, change: &Change) {
         if let Step::Elect { version, id, .. } = change.step {
             self.proposed.insert(change.name.clone(), (version, id));
@@ -354,8 +355,8 @@ impl Judge {
         let step = match wish {
             Wish::Probe => return Ok(None),
             Wish::Alter(alter) => Step::Alter { epoch: *epoch, alter: alter.clone() },
-            // A master of release 0.4.0 reports all the missed changes that it has applied in one request. The entry
-            // that covers all users is exempt from the limit, hence the `+ 1`.
+            // A master of release 0.4.0 reports in one request all the missed metadata changes that it has now applied.
+            // There can be one more than the limit: the pending change that stands for all ACL users.
             Wish::Served(served) if served.len() > SHARED_PENDING_CHANGES_MAX + 1 => {
                 return because("too many pending changes")
             }
@@ -452,9 +453,9 @@ impl Judge {
     }
 }
 
-/// Like [`admit`], but also refuses a store that was removed from the group, and a new store whose log has another
-/// epoch history. Only the leader checks these, before it proposes: all releases must apply a Raft entry in the same
-/// way.
+/// Like [`admit`], but also refuses a broker that was removed from the group, and a new broker whose log has another
+/// epoch history. Only the Raft leader checks these, before it proposes, because all releases must apply a Raft entry
+/// in the same way.
 fn admit_store(group: &Group, application: &Application) -> Result<u64, Refusal> {
     if group.forgotten.contains(&application.member.store) {
         crate::sometimes!("the store of a forgotten member was refused");
@@ -471,8 +472,9 @@ fn newer_group<'a>(groups: &'a Groups, heartbeat: &Heartbeat) -> Option<&'a Grou
     group.filter(|it| it.version > heartbeat.seen && it.id_of(heartbeat.store).is_some())
 }
 
-/// Returns the group's vacated members (which should not be the master) after adding those on `host`, or removing them
-/// if `undo` is set. Maps each member id to the number of its process.
+/// Returns the group's vacated members (which an operator does not want as the master) after adding those on `host`, or
+/// removing them if `undo` is set. Maps each member id to the number that identifies its running process, so that the
+/// entry lapses when the broker restarts.
 fn vacated(ballot: &Ballot<'_>, host: &str, undo: bool) -> BTreeMap<u64, u64> {
     let is_vacated = |id: u64| match ballot.group.members[&id].host() == host {
         true => !undo,
@@ -511,10 +513,10 @@ fn check_stays(ballot: &Ballot<'_>, id: u64) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Finds an absent member outside the in-sync set whose address a new store has taken over, as after a wiped disk. The
-/// old member can be removed once the new one is in sync.
+/// Finds an absent member outside the in-sync set whose address a newer member now has, as when a broker rejoins with a
+/// wiped disk. The old member can be removed once the new one is in sync.
 ///
-/// The id shows which store is newer, because for a moment after a crash the wiped store still looks alive.
+/// The member id shows which of the two is newer, because for a moment after a crash the old member still looks alive.
 fn replaced_member(ballot: &Ballot<'_>) -> Option<u64> {
     let group = ballot.group;
     let is_taken = |old: u64, address: &str| {

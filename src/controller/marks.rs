@@ -38,7 +38,8 @@ pub(super) fn add(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -
     Ok(())
 }
 
-/// Like [`add`], but applies the larger limit of missed changes that all replica groups share.
+/// Like [`add`], but limits the total of missed changes over all replica groups, instead of applying the smaller limit
+/// for each group.
 pub(super) fn add_shared(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -> Result<(), Refusal> {
     let marked = with_change(groups, change, SHARED_PENDING_CHANGES_MAX)?;
     let before: usize = groups.values().map(|group| group.marks.len()).sum();
@@ -86,8 +87,8 @@ fn with_change(
             if group.marks.len() <= limit {
                 continue;
             }
-            // Revoking a user must not fail at the limit, so one extra pending change replaces those of single users
-            // and covers all users.
+            // The group is at its limit of pending changes, but revoking an ACL user must not fail. So replace the
+            // pending changes of single users with one that copies all users, which may exceed the limit.
             let has_all_users = |name: &&String| groups.get(*name).is_none_or(has_users);
             let holders: BTreeSet<String> = holders.iter().filter(has_all_users).cloned().collect();
             if row.is_about_users() && !holders.is_empty() {
@@ -114,8 +115,8 @@ fn next_version(group: &Group) -> Group {
     Group { version: group.version.saturating_add(1), ..group.clone() }
 }
 
-/// Merges `edit` into the group's pending (missed) change of `row`. A pending deletion is kept when the row is created
-/// again, because the old messages and offsets must still be deleted.
+/// Merges `edit` into the change of `row` (a topic, consumer group or user) that the replica group has missed. A
+/// pending deletion is kept when the row is created again, because the old messages and offsets must still be deleted.
 fn put(group: &mut Group, row: &Row, edit: Edit, kept: KeptFields, holders: &BTreeSet<String>) {
     let earlier = group.marks.iter().position(|pending| pending.row == *row).map(|at| group.marks.remove(at));
     let earlier_deletion = earlier.as_ref().and_then(|pending| pending.deletion);
@@ -162,7 +163,8 @@ pub(super) fn stranded<'a>(groups: &'a BTreeMap<String, Group>, leaving: &str) -
     stranded.map(|(name, pending)| (name.as_str(), &pending.row))
 }
 
-/// Removes the group `leaving` from the sources of all missed changes. A change that only that group had is dropped.
+/// Removes the replica group `leaving` from the groups from which others can copy the metadata changes that they have
+/// missed. A change that only `leaving` could supply is dropped.
 pub(super) fn drop_holder(groups: &mut BTreeMap<String, Group>, leaving: &str) {
     for group in groups.values_mut().filter(|group| group.marks.iter().any(|pending| pending.holders.contains(leaving)))
     {
@@ -347,7 +349,8 @@ mod tests {
     #[test]
     fn only_copies_that_have_no_other_holder_are_given_up_with_a_group() {
         use Edit::{Add, Delete};
-        // The last column describes the pending change that remains: whether it deletes, and whether it copies.
+        // The last column describes the pending change that remains: whether it still deletes the local entry, and
+        // whether it still copies the entry from another replica group.
         for (edits, holders, is_stranded, remains) in [
             (&[Add][..], "a", true, None),
             (&[Add], "ac", false, Some((false, true))),

@@ -1,9 +1,9 @@
 //! An elected master's view of its in-sync set (Kafka's ISR): the confirmed position, and when to ask the controllers
 //! to grow or shrink the set.
 //!
-//! The master waits for the committed set, and for every member that it has asked to add, until it sees a newer version
-//! of the group. That covers every set that the controllers can hold for its epoch (INV-FO-5), so any member that they
-//! elect has all confirmed records.
+//! A write waits for the members of the set that the controllers have committed. It also waits for every member that
+//! the master has asked to add, until the master sees a newer version of the group. So it waits for every set that the
+//! controllers can have for this epoch (INV-FO-5), and any member that they elect has all confirmed records.
 //!
 //! The tables (topics, consumer groups and other metadata) are treated as a second log. Each saved change gets a
 //! sequence number, its *stamp*, and slaves report the stamp up to which they have saved the tables.
@@ -70,8 +70,8 @@ pub(crate) struct InSyncSet {
     lag_ms_max: u64,
     group: Arc<Group>,
     requested: Option<Alter>,
-    /// The slaves, by member id and start (incarnation) number. Reports of a start are used only once the controllers
-    /// have committed that start.
+    /// The slaves, by member id and the start number that identifies the slave's incarnation. A slave's
+    /// acknowledgements count only once the controllers have recorded that incarnation in the group.
     slaves: BTreeMap<(u64, u64), Slave>,
     stamp: u64,
     /// The highest log position and the highest metadata stamp (change number) that were ever returned as replicated.
@@ -101,8 +101,8 @@ impl InSyncSet {
         }
     }
 
-    /// Adopts a newer version of the replica group. A version with another master or epoch is ignored: this broker
-    /// keeps waiting for its old in-sync set, which fences it.
+    /// Takes over a newer version of the replica group. A version with another master or epoch is ignored. This deposed
+    /// master then keeps waiting for its old in-sync set, which follows it no more, and so cannot confirm writes.
     pub(crate) fn on_group(&mut self, group: Arc<Group>) {
         if group.version > self.group.version && (group.epoch, group.master) == (self.epoch, Some(self.own)) {
             // Acknowledgements from before a slave's restart do not show what the slave has now.
@@ -137,7 +137,8 @@ impl InSyncSet {
     /// Returns the state of this start (incarnation) of a slave, and creates it if needed. Returns `None` if the slave
     /// follows another epoch, or gives the master's own id.
     fn entry(&mut self, id: u64, start: u64, epoch: i32) -> Option<&mut Slave> {
-        /// The number of uncommitted slave starts, over all members, at which the disconnected ones are dropped.
+        /// How many slave incarnations that the controllers have not recorded in the group may be kept, over all
+        /// members, before the disconnected ones among them are dropped.
         const UNKNOWN_MAX: usize = 64;
         if epoch != self.epoch || id == self.own {
             return None;
@@ -186,7 +187,8 @@ impl InSyncSet {
         self.group.set.len() >= self.group.min_in_sync || self.canaries.has(Canary::ShrinkBelowMin)
     }
 
-    /// Whether the master's own copy is enough.
+    /// Whether writes need no slave's acknowledgement: the in-sync set is only the master, and `minInSyncReplicas`
+    /// allows that.
     pub(crate) fn is_alone(&self) -> bool {
         self.is_large_enough() && self.counted().all(|id| id == self.own)
     }
@@ -224,8 +226,8 @@ impl InSyncSet {
         replicated
     }
 
-    /// Whether an acknowledgement from member `id` could let it join the in-sync set: it is not a full member yet, and
-    /// no change of the set is in flight.
+    /// Whether an acknowledgement from member `id` could let it join the in-sync set. That requires that no change of
+    /// the set is in flight, and that the member is outside the set or may have lost part of its log in a crash.
     pub(crate) fn is_outside(&self, id: u64) -> bool {
         self.requested.is_none() && !self.group.trusts(id)
     }
@@ -296,7 +298,8 @@ impl InSyncSet {
         self.requested.as_ref()
     }
 
-    /// INV-FO-5: whichever set the controllers hold, all of its members have the log or the tables up to `replicated`.
+    /// Checks INV-FO-5: every slave in the committed in-sync set, and in the one that the master has requested, has
+    /// reached `replicated`. `of` gives a slave's position in the log or in the metadata changes.
     fn is_held_by_every_set(&self, replicated: u64, of: impl Fn(&Slave) -> u64) -> bool {
         let mut members = self.group.set.iter().chain(self.requested.iter().flat_map(|requested| &requested.set));
         members.all(|id| *id == self.own || self.slave(*id).map_or(0, &of) >= replicated)

@@ -161,8 +161,8 @@ impl Link {
 
     /// Returns the offset up to which the slave has acknowledged the log.
     ///
-    /// In DefaultHA, any eight bytes look like a report. So such a peer is believed only once its offset has advanced,
-    /// or a later report equals the end of the log.
+    /// DefaultHA has no handshake, so any eight bytes from any client look like a slave's offset report. A DefaultHA
+    /// peer's offset therefore counts only once it has advanced, or a later report equals the end of the log.
     pub fn acked(&self) -> Option<u64> {
         self.acked
     }
@@ -299,8 +299,9 @@ impl Link {
         if !fits {
             return Some(false);
         }
-        // The first bytes of a handshake look like a DefaultHA report of 4 GiB. The next eight decide: a second report
-        // would be at least 2^32, and a broker id is always less.
+        // The first eight bytes of an AutoSwitchHA handshake look like a DefaultHA report of the offset 4 GiB. The next
+        // eight decide: in DefaultHA they are a second report, of at least 2^32, and in a handshake they are the broker
+        // id, which is always less.
         let second: [u8; 8] = *self.input.get(8..)?.first_chunk()?;
         Some(u64::from_be_bytes(second) < 1 << 32)
     }

@@ -40,12 +40,12 @@ pub(crate) struct Turn {
 pub(super) struct Checkpoints {
     places: BTreeMap<Number, Place>,
     by_age: BTreeSet<(Place, Number)>,
-    /// The ledgers that the journal does not describe. The next write stores their snapshots instead of their
-    /// operations.
+    /// The ledgers whose current state a replay of the journal would not rebuild, such as new ones. The next write
+    /// stores their snapshots instead of their operations.
     pub unsaved: BTreeSet<Number>,
     /// The journal offset at which a replay starts, according to the last stored record.
     pub replay_from: Option<u64>,
-    /// The bytes of the journal, see [`Place::bytes`].
+    /// The total size of the journal's records so far, counted like [`Place::bytes`] from where the replay started.
     pub bytes: u64,
     /// The size of the log's segments, once it is known.
     pub segment_bytes: Option<u64>,

@@ -1,5 +1,6 @@
-//! The body of a record of the topic `rmq_sys_pop`: a version byte, where a replay starts, and operations, all in bincode's
-//! variable-length integers. Operations are stored by their number in [`Op`], so new ones go at its end.
+//! The format of the POP journal, the topic `rmq_sys_pop`. A record's body has a version byte, the journal offset at
+//! which a replay has to start, and operations, all in bincode's variable-length integers. Operations are stored by
+//! their number in [`Op`], so new ones go at its end.
 
 use std::sync::Arc;
 
@@ -57,7 +58,8 @@ pub(crate) enum Op {
         number: Number,
         below: u64,
     },
-    /// An ack that is valid only if the next record in the commit log is a dead letter of size `bytes`.
+    /// Finishes a message that was moved to the dead-letter queue. A replay applies this only if the next record in the
+    /// commit log is that dead letter, of size `bytes`.
     DeadLetter {
         number: Number,
         offset: u64,
@@ -170,8 +172,9 @@ pub(crate) enum JournalError {
     Malformed,
 }
 
-/// Encodes `ops` into record bodies of at most slightly more than `bytes_max`. The last one starts a replay at `after`.
-/// The others start it at `before`, because a crash may keep them and lose the ledger snapshots that follow.
+/// Encodes `ops` into record bodies of at most slightly more than `bytes_max`. Each body names the journal offset at
+/// which a replay has to start. The last body names `after`. The others name `before`, because a crash may keep them
+/// and lose the ledger snapshots that follow.
 pub(crate) fn records(ops: &[Op], (before, after): (u64, u64), bytes_max: usize) -> Vec<Vec<u8>> {
     let version = ops.iter().map(Op::version).max().unwrap_or(VERSION);
     let mut bodies = Vec::new();
@@ -186,7 +189,8 @@ pub(crate) fn records(ops: &[Op], (before, after): (u64, u64), bytes_max: usize)
     bodies
 }
 
-/// The body of the journal record that is stored directly before a dead letter.
+/// The body of a journal record that holds only `op`, an [`Op::DeadLetter`]. It is stored directly before the dead
+/// letter in the commit log.
 pub(crate) fn dead_letter_op_record(op: &Op, replay_from: u64) -> Vec<u8> {
     let mut bytes = body(VERSION, replay_from, &[]);
     put(&mut bytes, op);

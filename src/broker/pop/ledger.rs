@@ -14,7 +14,8 @@ use crate::env::{debug_invariant, Millis};
 
 /// How long an auto-renewed lease lasts after its client's last activity, or after the broker's start.
 pub(crate) const HELD_AFTER_LOSS_MS: u64 = 60_000;
-/// How many finished batches' attempt ids a ledger may keep, besides two for each unacknowledged message.
+/// A ledger remembers delivered batches by their request's attempt id, to respond to retries. It may keep this many,
+/// plus two for each unacknowledged message, before it forgets the finished ones.
 const SPARE_BATCHES: usize = 8;
 /// The most unacknowledged messages in one [`Op::Open`].
 const LISTED_MAX: usize = 32;
@@ -175,8 +176,8 @@ pub(crate) struct Ledger {
     deadlines: BTreeSet<(Millis, u64)>,
     /// The batches that were delivered to requests with an attempt id, by the hash of that id.
     batches: BTreeMap<u64, Batch>,
-    /// The unacknowledged messages of a response that its consumer could not read. Any of them may be the cause, so
-    /// each is redelivered alone.
+    /// The offsets of the unacknowledged messages from a POP response that the consumer could not read. Any of these
+    /// messages may be the cause, so each is redelivered alone.
     suspects: BTreeSet<u64>,
     /// The rate of finished messages; `None` before the ledger's first change in this process.
     pace: Option<Pace>,
@@ -389,8 +390,8 @@ impl Ledger {
         self.forget_finished_batches();
     }
 
-    /// Adds a delivery to the batch of an attempt id, unless it already belongs to a batch, or that id has got a
-    /// different batch since.
+    /// Adds the delivery of `offset` to the batch that is remembered for the request with this attempt id. Does nothing
+    /// if the delivery already belongs to a batch, or if that attempt id has since received a batch with another token.
     pub(super) fn add_to_batch(&mut self, attempt: u64, token: Token, offset: u64) {
         let has_it = |batch: &Batch| batch.token == token && batch.offsets.contains(&offset);
         if self.batches.get(&attempt).is_some_and(has_it) || self.batches.values().any(has_it) {
@@ -472,7 +473,8 @@ impl Ledger {
         debug_invariant!(self.deadlines.len() <= self.open.len(), "INV-POP-10: a deadline outlives its message");
         debug_invariant!(self.suspects.len() <= self.open.len(), "INV-POP-10: a suspect outlives its message");
         if self.open.is_empty() && !self.is_of_queue() {
-            // An emptied B-tree keeps a node, and very many ledgers of lite topics can wait for their compaction.
+            // Free the map's memory: an emptied B-tree keeps a node, and very many idle ledgers of lite topics can
+            // exist until each is reduced to one offset.
             self.open = BTreeMap::new();
             self.deadlines = BTreeSet::new();
         }
@@ -495,7 +497,9 @@ impl Ledger {
             (Moment::Replayed { now, .. }, Hidden::WhileHeld) => (now, HELD_AFTER_LOSS_MS, Phase::Renewable(None)),
             (Moment::Live { now, .. }, Hidden::For(ms)) => (now, ms, Phase::Leased),
             (Moment::Replayed { now, age_ms, is_promoted }, Hidden::For(ms)) => {
-                // A clock that is ahead of the old master's must not give a FIFO queue to a second consumer.
+                // After a promotion, the lease's age is too high if this broker's clock is ahead of the old master's.
+                // So keep a FIFO lease for a minimum time, or a second consumer could get the queue while the first
+                // still works on it.
                 let at_least = if is_promoted && self.is_ordered { ms.min(HELD_AFTER_LOSS_MS) } else { 0 };
                 crate::sometimes!(
                     at_least > ms.saturating_sub(age_ms),
@@ -571,7 +575,7 @@ impl Ledger {
         self.open.values().any(|open| open.is_leased() && open.deadline > now)
     }
 
-    /// The messages that this client holds.
+    /// The offsets of the messages whose auto-renewed lease belongs to this client and has not expired.
     pub(super) fn held_by(&self, holder: Holder, now: Millis) -> Vec<u64> {
         let held = self.open.iter().filter(|(_, open)| open.holder() == Some(holder) && open.deadline > now);
         held.map(|(offset, _)| *offset).collect()

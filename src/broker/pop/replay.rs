@@ -88,7 +88,8 @@ impl Replay {
         self.book.checkpoints.replay_from = Some(record.replay_from);
     }
 
-    /// Restores the attempt ids of the record that [`Replay::on_record`] has just applied.
+    /// Restores which batches were delivered to which attempt ids (the ids that clients repeat when they retry a POP
+    /// request), for the record that [`Replay::on_record`] has just applied.
     pub(crate) fn on_attempts(&mut self, attempts: Vec<Attempt>) {
         if self.canaries.has(Canary::PopAttemptsNotReplayed) {
             return;

@@ -104,7 +104,8 @@ fn inv_pop_4_a_handle_acts_only_on_its_own_delivery() {
     assert_eq!(world.ack(&first[1]), Validity::Stale, "its time is over");
     let second = world.receive(PLAIN, 0);
     assert_eq!((offsets(&second), world.ack(&first[1])), (vec![1], Validity::Stale));
-    // A reset in the same millisecond.
+    // Reset the group's offset in the same millisecond as the last delivery. That delivery's handle must still become
+    // stale.
     world.book.start(&Arc::from(GROUP), &world.queue, 1);
     let third = world.receive(PLAIN, 1);
     assert_eq!([world.ack(&second[0]), world.ack(&third[0])], [Validity::Stale, Validity::Valid]);

@@ -6,12 +6,13 @@ use crate::proto::filter::Filter;
 use crate::proto::message::record::{self, BodyCrc, Parsed};
 use crate::store::{EntryForFilter, MessageFilter};
 
-/// A subscription's filter for one read. It decides by consume queue entries where that is enough, otherwise by
-/// records.
+/// A subscription's filter for one read. It matches the tag hash in the consume queue entry where that is enough, and
+/// otherwise examines the message's record.
 pub struct Chosen<'a> {
     filter: &'a Filter,
     module: Option<&'a Module>,
-    /// The work that the filter has done in this read, which is limited to [`FUEL`].
+    /// The work that the filter has done in this read, in units of about one WebAssembly instruction. It is limited to
+    /// [`FUEL`].
     fuel: u64,
 }
 
@@ -19,7 +20,7 @@ impl<'a> Chosen<'a> {
     /// Creates the filter for one read.
     ///
     /// # Errors
-    /// If the filter calls a module that is not among `modules`.
+    /// If the filter calls a WebAssembly filter module that is not among `modules`.
     pub fn new(filter: &'a Filter, modules: &'a Modules) -> Result<Chosen<'a>, BrokerError> {
         Ok(Chosen { filter, module: modules.of(filter)?, fuel: 0 })
     }

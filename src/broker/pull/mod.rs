@@ -130,8 +130,8 @@ pub fn check(
         });
     }
     if let Some((kind, expression, _)) = request.own_expression() {
-        // Apache checks the group's forbidden topics only for pulls without their own expression, so there such clients
-        // keep reading.
+        // Apache RocketMQ skips this check of the group's forbidden topics for a pull that carries its own expression,
+        // so its clients can keep reading a forbidden topic.
         check_topic_allowed(group, request.topic)?;
         check_language(rules, &kind)?;
         return expressions.filter(kind, expression);

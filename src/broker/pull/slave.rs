@@ -96,7 +96,8 @@ mod tests {
         }
     }
 
-    /// REP-8: a consumer that came to a lagging slave was told that its offset was illegal, and began anew at 0.
+    /// Regression test for REP-8: a consumer that pulled from a lagging slave was told that its offset was illegal, and
+    /// started again at offset 0.
     #[test]
     fn rep_8_a_slave_moves_nobody() {
         let with = rules(true, false);

@@ -214,7 +214,8 @@ fn sub_3_a_newer_subscription_than_the_heartbeats_gets_everything() {
     assert!(filter.matches_code(tags_code("B")));
 }
 
-/// SUB-2: tags with one hash: nothing was left after the client's filter, and the offset did not move.
+/// Regression test for SUB-2: when two tags had the same hash, the client's own filter dropped all pulled messages, and
+/// its offset did not advance.
 #[test]
 fn sub_2_messages_that_only_share_a_hash_move_the_offset() {
     let filter = Filter::compile(&ExpressionType::Tag, "Aa").unwrap();
@@ -251,7 +252,7 @@ fn each_end_of_a_read_has_its_code_and_offset() {
     assert_eq!(answer(&empty(7)), (21, 0));
 }
 
-/// DSK-5: consumers a little above the end were sent back to offset 0.
+/// Regression test for DSK-5: consumers whose offset was a little above the queue's end were sent back to offset 0.
 #[test]
 fn dsk_5_beyond_the_end_is_the_end_and_is_reported() {
     let read = Read { examined_to: 100, ..read(ReadStatus::OffsetOverflowBadly, 103) };

@@ -91,9 +91,9 @@ pub struct Answer {
 /// Decides the response to a read, or that the pull waits. `may_wait` is true if the request allows long polling, has
 /// time left, and there is room to park it.
 ///
-/// A `woken` pull that reached the queue's end without a matching message keeps waiting from there. RocketMQ responds
-/// instead, and its client pulls again at once. We do that only if the read has not reached the end, so that other
-/// pulls get their turn.
+/// `woken` means that new messages woke the pull from a long poll. If none of them matches its filter and the read
+/// reached the queue's end, the pull keeps waiting from there. (RocketMQ responds instead, and its client pulls again
+/// at once.) If the read stopped before the end, the pull gets a response, so that it does not delay other pulls.
 pub fn verdict(read: &Read, may_wait: bool, woken: bool) -> Verdict {
     let end = read.max.max(read.min);
     let (code, next) = match read.status {

@@ -1,18 +1,19 @@
-//! Counts problematic sends that their producers cannot notice, so that health reports can name the producer groups.
+//! Counts sends with a problem that their producers cannot notice: refused one-way sends, and sends acknowledged before
+//! fsync or replication. Health warnings use the counts to name the producer groups.
 
 use std::collections::BTreeMap;
 
 use crate::env::Millis;
 
-/// A producer group is reported for an hour after its last such send.
+/// A producer group stays in the health warning for an hour after its last counted send.
 const KEPT_MS: u64 = 3_600_000;
 const GROUPS_MAX: usize = 64;
 /// The most producer groups that a warning lists by name.
 const NAMED_MAX: usize = 5;
-/// Longer names are no valid groups, and are counted without a name.
+/// The longest valid name of a producer group. Sends with a longer one are counted under the empty name.
 const NAME_BYTES_MAX: usize = 255;
 
-/// Counts of problematic sends by producer group. Times are monotonic.
+/// Counts one kind of problematic send, such as refused one-way sends, by producer group. Times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct SendCounts {
     /// The counts by producer group. The empty name collects the groups that did not fit into the table.

@@ -136,8 +136,8 @@ impl SendRules {
         if topic.is_lite() {
             lite_topic = Some(scan::lite_topic(request.properties, &found)?);
         } else if found.unserved.is_some() && !names::is_retry_topic(request.topic) {
-            // Retry topics are exempt, because a consumer that retries a stored message sends it with its original
-            // properties.
+            // The message has a priority or a lite topic property. Both are ignored in a retry topic, because a
+            // consumer that retries a stored message sends it with its original properties.
             queue_id = scan::queue_by_priority(request.properties, topic.write_queues())?;
         }
         if topic.is_compaction() && found.keys.is_none() {
@@ -260,7 +260,8 @@ impl SendRules {
     }
 
     fn check_topic(&self, request: &SendRequest<'_>, topic: &TopicView, random: u64) -> Result<i32, BrokerError> {
-        // An old route may still name a broker that was made read-only: RocketMQ refuses only where order is at stake.
+        // A client with an outdated route may still send to a broker that was made read-only. Like RocketMQ, refuse
+        // that only for an ordered topic.
         if !self.writable && topic.is_order() {
             return Err(BrokerError::BrokerNotWritable { address: self.address.clone() });
         }

@@ -178,7 +178,8 @@ pub struct BatchPlan<'a> {
     /// The UNIQ_KEY of the batch as a whole, for the response's transaction id.
     pub unique_key: Option<&'a str>,
     pub(super) shared: Vec<(&'a str, &'a str)>,
-    /// The broker's properties and the header's shared ones as one text, to append to each item that has none of them.
+    /// The properties that the broker adds (region, trace, cluster) and those that items inherit from the batch's
+    /// header, as one text. It is appended to each item that has none of these properties itself.
     pub(super) appended: String,
 }
 

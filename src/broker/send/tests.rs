@@ -314,7 +314,8 @@ fn items_of_a_batch_keep_their_own_key() {
     assert_eq!(find(&edited("", &edits), "UNIQ_KEY"), Some("MADE"));
 }
 
-/// PRO-4: in a batch the last property of a message was merged with the batch's own.
+/// Regression test for PRO-4: the last property of a message in a batch was merged with the properties of the batch's
+/// header.
 #[test]
 fn pro_4_a_batchs_properties_stay_apart_from_its_messages() {
     let plan = rules().plan_batch(&request("t", "A\u{1}1\u{2}B\u{1}2"), &topic(6, 4, 4), 0).unwrap();

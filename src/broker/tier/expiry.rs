@@ -1,5 +1,5 @@
-//! Expires messages in the bucket by their topic's current retention, range by range, and only after they have left the
-//! local log.
+//! Expires messages in the object storage bucket by their topic's current retention. It handles one uploaded range of
+//! the commit log at a time, and only ranges that the local disk no longer has.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -36,8 +36,8 @@ pub(crate) struct LogFacts {
     pub min: u64,
     /// The position up to which the log is confirmed and fsynced.
     pub safe: u64,
-    /// After this position the log has only records of the bucket's catalog, which trigger neither an upload nor a
-    /// backup.
+    /// The end of the last record that does not belong to the catalog (the list of the bucket's contents, which is
+    /// itself stored in the log). Catalog records alone trigger neither an upload nor a backup.
     pub payload_end: u64,
     pub segment_size: u64,
 }
@@ -57,20 +57,21 @@ pub(crate) fn range_to_cut(catalog: &Catalog, log: &LogFacts, now: Millis) -> Op
     (log.safe > from && (has_gap || is_due && log.payload_end > from)).then_some(from..limit.min(log.safe))
 }
 
-/// Whether the catalog's snapshot at `state_at` must be rewritten, because it alone keeps retention from deleting its
-/// segment. Retention wants to delete the log below `unwanted`.
+/// Whether the snapshot of the bucket's catalog, which is stored at log position `state_at`, must be written again at
+/// the log's end, because it alone keeps retention from deleting its segment. Retention wants to delete the log below
+/// `unwanted`.
 ///
-/// The oldest segment is always treated as deletable, because a slave with a full disk judges by that segment whether
-/// it is waiting for the bucket. The snapshot must also lie in the log of the next backup, or the restored broker would
-/// have no catalog.
+/// Retention is always assumed to want the oldest segment deleted, because a slave with a full disk checks that segment
+/// to tell whether it is waiting for uploads. The snapshot must also lie in the part of the log that the next backup
+/// covers, or a broker restored from it would have no catalog.
 pub(crate) fn must_rewrite_state(catalog: &Catalog, log: &LogFacts, state_at: u64, unwanted: u64) -> bool {
     let start = backup_start(catalog, log);
     let is_before_backup = state_at < start && start <= log.safe;
     is_before_backup || log.segment_end(state_at) <= unwanted.max(log.segment_end(log.min)).min(catalog.to)
 }
 
-/// The log position at which a backup begins. Another master may have deleted objects for ranges that this log still
-/// has.
+/// The log position at which a backup begins: the start of the local log, or later if the bucket's copy of the log is
+/// complete only from there. An earlier master may have deleted objects for ranges that this broker's log still has.
 pub(crate) fn backup_start(catalog: &Catalog, log: &LogFacts) -> u64 {
     log.min.max(catalog.whole_from.next_multiple_of(log.segment_size))
 }
@@ -100,10 +101,11 @@ pub(crate) fn outdated_backups(catalog: &Catalog, hours: u32, now: Millis) -> Ve
     outdated
 }
 
-/// The objects that may be deleted now (INV-TIER-4): the catalog record that dropped them is below the log position
-/// `safe`, and in every backup that the bucket may still have.
+/// The bucket's objects that may be deleted now (INV-TIER-4). The log record that removed such an object from the
+/// catalog is below the position `safe`, and is part of every backup that the bucket may still have. So neither a crash
+/// nor a restore can make the object needed again.
 ///
-/// Dropped backups among them have to be deleted before the others.
+/// The caller must delete the backups in the result before the other objects.
 pub(crate) fn deletable(catalog: &Catalog, safe: u64, now: Millis) -> Vec<Name> {
     let oldest_end = catalog.backups.iter().map(|backup| backup.end).min();
     let Some(oldest_end) = oldest_end.filter(|_| now >= catalog.paused_until) else { return Vec::new() };
@@ -128,7 +130,8 @@ fn is_dropped_for_good(catalog: &Catalog, name: Name, safe: u64) -> bool {
     catalog.backup_trash.iter().any(is_safe) || catalog.trash.iter().any(|it| is_safe(it) && is_in_every_backup(it))
 }
 
-/// The objects that a reader or a kept backup may need. The broker that a restore has replaced may have deleted its earlier backups.
+/// The bucket's objects that a reader or a kept backup may need. Backups from before the last restore are left out,
+/// because the broker that made them may have deleted them since.
 pub(crate) fn needed(catalog: &Catalog) -> impl Iterator<Item = Object> + '_ {
     let restored_at = catalog.paused_until.plus(-RESTORE_PAUSE_MS);
     let backups = catalog.backups.iter().filter(move |backup| backup.time >= restored_at);

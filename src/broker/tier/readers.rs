@@ -9,8 +9,8 @@ use std::ops::Range;
 use crate::env::Millis;
 
 const AHEAD_BYTES_MAX: usize = 8 << 20;
-/// Read-ahead may use one in this many parts of the cache. Blocks that were already read stay cached too, as more
-/// recently used.
+/// The cache's size divided by this number is available for read-ahead. The rest is needed because blocks that were
+/// already read stay cached too, and count as more recently used.
 const CACHE_PARTS: usize = 3;
 /// A reader is considered active for this long after it began to read a block.
 const READER_MS: u64 = 30_000;

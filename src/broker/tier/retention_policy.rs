@@ -17,8 +17,8 @@ pub(crate) const SHORTENING_DELAY_MS: i64 = 24 * HOUR_MS;
 pub(crate) struct DesiredPolicy {
     pub owner: Millis,
     pub default_ms: i64,
-    /// Whether a request has set the default retention. A default that a broker was merely started with never shortens
-    /// retention.
+    /// Whether an operator set the default retention by a request at runtime. A default that only comes from the
+    /// broker's startup configuration never shortens the bucket's retention.
     pub is_default_requested: bool,
     /// The retention in ms of each topic that overrides the default.
     pub topics: BTreeMap<Arc<str>, i64>,
@@ -56,8 +56,9 @@ impl Retention {
 }
 
 impl DesiredPolicy {
-    /// The policy for a bucket that has none yet. Messages older than every retention show that it was kept under a
-    /// longer default, which then stays in force for a day.
+    /// The policy for a bucket that has none yet. If the bucket has messages older than every configured retention, its
+    /// default retention must have been longer before. A default that covers those messages then stays in force for a
+    /// day.
     fn first_policy(&self, now: Millis) -> TierRetentionPolicy {
         let longest = self.topics.values().copied().fold(self.default_ms, i64::max);
         let age_hours = self.oldest.map_or(0, |oldest| now.since(oldest) as i64 / HOUR_MS);
@@ -96,8 +97,9 @@ impl DesiredPolicy {
 }
 
 impl TierRetentionPolicy {
-    /// A topic's effective retention. `own` gives the value in the topic table, which may be newer than this policy.
-    /// The topic that marks a group's dead letters is kept as long as its dead-letter queue.
+    /// A topic's effective retention. `own` gives the value in the topic table, which may be newer than this policy. A
+    /// group's `%DLM%` topic, which records the dead letters that were redriven or discarded, is kept at least as long
+    /// as its dead-letter queue.
     pub(crate) fn retention_ms(&self, topic: &str, own: &impl Fn(&str) -> Option<i64>) -> i64 {
         let of_letters = group_of_marks_topic(topic).map(|group| self.retention_ms(&dlq_topic(group), own));
         self.topics.get(topic).unwrap_or(&self.default).ms.max(own(topic).max(of_letters).unwrap_or(0))

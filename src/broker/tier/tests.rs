@@ -15,7 +15,8 @@ fn queue(topic: &str) -> QueueName {
     (topic.into(), 0)
 }
 
-/// Range `n` was stored in hour `n`. It has ten messages of `brief` in pack 0, and ten of `long` in pack 1.
+/// Builds a catalog of `ranges` uploaded log ranges. Range `n` was stored in hour `n`. It has ten messages of the topic
+/// `brief` in its data object (pack) 0, and ten of the topic `long` in pack 1.
 fn catalog(ranges: u64) -> Catalog {
     let mut catalog = Catalog::new(1, 0, Millis(0));
     for n in 0..ranges {

@@ -9,7 +9,7 @@ pub(crate) enum Work {
     Backup,
     Expire,
     Delete,
-    /// A job that only reads the retention policy, as every other job does first.
+    /// A job that only reads the bucket's retention policy. Every other kind of job also begins by reading it.
     Consult,
 }
 

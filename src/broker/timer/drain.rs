@@ -28,12 +28,13 @@ pub(super) struct Drain {
     pub recalls: Vec<(UnitPosition, Pending)>,
     unread_recalls: usize,
     recalled: Arc<BTreeSet<String>>,
-    /// The commit log position from which recovery must search for delivered copies that the timer log does not record
-    /// yet.
+    /// A delivery stores a copy of the timed message in its real queue. This is the commit log position from which
+    /// recovery must search for such copies, to find deliveries that the timer log does not record yet.
     pub scan_from: PhysicalOffset,
-    /// The commit log position at which the last delivered copy ends.
+    /// The commit log position at which the last delivered message (its copy in the real queue) ends.
     copies_end: PhysicalOffset,
-    /// The progress to record in the timer log once the commit log is fsynced past its copies.
+    /// The finished entries that are to be recorded as done in the timer log, once the messages that they delivered are
+    /// fsynced in the commit log.
     settling: Option<Settling>,
 }
 
@@ -188,8 +189,8 @@ impl Drain {
         self.units.range_mut(self.done_prefix..).filter(|item| item.state != ItemState::Done)
     }
 
-    /// The position up to which entries are finished and their copies fsynced (`flushed`), so that they survive a power
-    /// cut; `None` if that has not advanced.
+    /// The timer log position up to which this second's entries are finished, and their delivered messages would
+    /// survive a power cut; `None` if that has not advanced. The commit log is fsynced up to `flushed`.
     pub fn settled(&mut self, flushed: PhysicalOffset, log_end: PhysicalOffset) -> Option<UnitPosition> {
         if self.settling.is_none() {
             let through = self.done_prefix.checked_sub(1).and_then(|last| self.units.get(last))?.at;
@@ -213,7 +214,8 @@ impl Drain {
         }
     }
 
-    /// Whether finished entries are waiting for the commit log's fsync.
+    /// Whether some finished entries cannot be recorded as done yet, because the messages that they delivered are not
+    /// fsynced in the commit log.
     pub fn is_unsettled(&self) -> bool {
         self.done_prefix > 0
     }

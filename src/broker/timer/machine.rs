@@ -24,14 +24,14 @@ use crate::store::timer::{Pending, PendingKind, TimerCheckpoint, Unit, UnitLog, 
 
 /// The most timer log entries in memory, over all seconds.
 const LOADED_MAX: usize = 4 * LOAD_MAX;
-/// The most seconds whose messages are being delivered at the same time.
+/// The most distinct due times (whole seconds) whose messages are being delivered at the same time.
 const DRAINS_MAX: usize = 4096;
 /// The shortest sleep of the timer, used while due messages wait for earlier work.
 const BLOCKED_MS: i64 = 10;
 /// The longest the timer sleeps: the wall clock may be corrected forwards meanwhile.
 const SLEEP_MS_MAX: i64 = 1000;
-/// How far the commit log may grow before the timer writes a checkpoint. This bounds recovery's search for delivered
-/// copies.
+/// How far the commit log may grow before the timer writes a checkpoint. This bounds how much of the commit log
+/// recovery must search for timed messages that were already delivered.
 const SCAN_BYTES_MAX: u64 = 64 << 20;
 
 /// A record to deliver or to put into the timer topic again.
@@ -186,7 +186,7 @@ impl<L: UnitLog> Timer<L> {
         self.draining.values().map(Drain::under_way).sum()
     }
 
-    /// The number of recalls in each waiting second that has any.
+    /// Each second in which recalls (cancellations of timed messages) are due, with their number.
     pub fn recalls(&self) -> impl Iterator<Item = (i64, u32)> + '_ {
         self.wheel.slots.iter().filter(|(_, slot)| slot.recalls > 0).map(|(second, slot)| (*second, slot.recalls))
     }
@@ -248,21 +248,24 @@ impl<L: UnitLog> Timer<L> {
             }
             if found {
                 crate::sometimes!("the timer found a copy that it had delivered before a crash");
-                // Until the timer log records these messages as done, recovery has to find their copies again.
+                // Recovery found that these messages were delivered before a crash. Until the timer log records them as
+                // done, the next recovery must search that part of the commit log again.
                 drain.scan_from = drain.scan_from.min(self.copied_in.start);
             }
             let copies_end = found.then_some(self.copied_in.end);
             done.into_iter().for_each(|at| drain.on_done(at, copies_end));
             if slot.rolls > 0 && drain.has_rolls(slot) {
-                // Stop here: a rewritten message, or its recall, may be due in the next second.
+                // This second still has records that are rewritten to the timer topic instead of delivered. Do not go
+                // on to later seconds, because such a rewritten message or recall may be due in the next one.
                 break;
             }
         }
         Ok(())
     }
 
-    /// A second whose delivery is blocked until it is known which messages are recalled, with its recall records. Read
-    /// those, and pass the result to [`Timer::on_recalls`].
+    /// A due second whose messages cannot be delivered until it is known which of them are recalled (cancelled), with
+    /// the timer log entries of its recalls. Read their records, and pass the names of the recalled messages to
+    /// [`Timer::on_recalls`].
     pub fn unread_recalls(&self) -> Option<(i64, Vec<Pending>)> {
         let (second, drain) = self.draining.iter().find(|(_, drain)| !drain.unread_recalls().is_empty())?;
         Some((*second, drain.unread_recalls().iter().map(|(_, pending)| *pending).collect()))
@@ -350,7 +353,8 @@ impl<L: UnitLog> Timer<L> {
 
     /// The monotonic time at which to call [`Timer::due`] again; `None` while nothing waits.
     pub fn wake_at(&self, now: Now) -> Option<Millis> {
-        // Sleep at least `BLOCKED_MS`: a second that has begun but is not being delivered is waiting for earlier ones.
+        // Sleep at least `BLOCKED_MS` to avoid a busy loop: messages may be due already, but wait for those of earlier
+        // seconds.
         let sleep = |wait: i64| now.monotonic.plus(wait.clamp(BLOCKED_MS, SLEEP_MS_MAX));
         let next = self.wheel.slots.keys().find(|second| !self.draining.contains_key(second));
         let next = next.map(|second| sleep(DueSecond(*second).begins().0.saturating_sub(now.wall.0)));
@@ -416,8 +420,8 @@ impl<L: UnitLog> Timer<L> {
         gone.iter().for_each(|(at, pending)| self.unit_is_gone(*at, pending));
     }
 
-    /// Writes a checkpoint that lets recovery's search for delivered copies start later, if the gain is worth a log
-    /// entry.
+    /// Writes a checkpoint to the timer log, so that recovery's search for already delivered messages can start later
+    /// in the commit log. Does nothing if that would save too little.
     fn mark(&mut self, log_end: PhysicalOffset, something_done: bool) {
         let drains = self.draining.values().map(|drain| drain.scan_from);
         let trim = self.trim.as_ref().map(|trim| trim.scan_from);

@@ -14,8 +14,8 @@ pub const TIMER_QUEUE: u32 = 0;
 
 /// Seconds after which a record that has longer to wait is put into the log again: RocketMQ's `timerRollWindowSlot`.
 pub const ROLL_WINDOW_SEC: i64 = 172_800;
-/// If less than this would remain after the roll window, the record is rewritten after half the window instead, so that
-/// the last wait is not short.
+/// A record that is due more than `ROLL_WINDOW_SEC` ahead is rewritten after that time. If less than this many seconds
+/// would then remain, it is rewritten after half that time instead, so that its last wait is not short.
 const ROLL_REST_SEC: i64 = ROLL_WINDOW_SEC / 3;
 
 /// Builds the timer log entry for `view`, the timer topic's record at offset `number`, which is read at `now`.
@@ -116,7 +116,8 @@ pub(crate) fn recalled_names(text: &str) -> Vec<String> {
     match named.split_once('+') {
         None => vec![in_topic],
         Some((prefix, _)) if prefix == topic => vec![named.to_owned()],
-        // The prefix is another topic's name, or part of a key with a plus sign, so match both.
+        // The text before the `+` is either another topic's name, or part of a bare key that contains a plus sign. So
+        // return the name for both readings.
         Some(_) => vec![named.to_owned(), in_topic],
     }
 }

@@ -161,7 +161,7 @@ impl World {
         }
     }
 
-    /// Runs one delivery pass with batches of two. If `fails`, its first record cannot be copied.
+    /// Delivers the due records, in batches of two. With `fails`, the delivery of the first record fails.
     fn round(&mut self, mut fails: bool) {
         for _ in 0..4 {
             self.take_in();
@@ -348,9 +348,9 @@ impl World {
     }
 }
 
-/// All interleavings of up to seven events, or eight in the long form:
-/// sends, far sends that roll, recalls, rounds with and without failures,
-/// flushes, trims, crashes, and power cuts that leave any part of the timer log. Nothing is early, twice or missing.
+/// Explores all interleavings of up to seven events, or eight in a long test run: sends, sends due so late that they
+/// must be rewritten, recalls, delivery passes with and without failures, fsyncs, rewrites for retention, crashes, and
+/// power cuts that keep any prefix of the timer log. No message may be delivered early, twice or never.
 #[test]
 fn every_interleaving_of_events_is_legal() {
     let mut layer = vec![World::new()];

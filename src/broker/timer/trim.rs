@@ -1,8 +1,8 @@
 //! Rewrites waiting timed messages at the end of the commit log, so that retention can delete its oldest segments.
 //!
 //! Messages with a distant delivery time are rewritten every day or two anyway. If retention is shorter, or the disk
-//! fills up, the oldest are rewritten before their segment is deleted. They are the first units of the timer log, which
-//! is in commit log order.
+//! fills up, the oldest are rewritten before their segment is deleted. They are the first entries of the timer log,
+//! which is in commit log order.
 
 use std::io;
 
@@ -21,7 +21,7 @@ pub(super) struct Trim {
     units: Vec<Item>,
     /// Once the batch is finished, so are all timer log entries below this position.
     below: UnitPosition,
-    /// The commit log position from which recovery must search for this batch's copies.
+    /// The commit log position from which recovery must search for the records that this batch has already rewritten.
     pub scan_from: PhysicalOffset,
     copies_end: PhysicalOffset,
 }
@@ -71,7 +71,10 @@ impl<L: UnitLog> Timer<L> {
 
     /// Begins to rewrite up to a few thousand waiting records below the commit log position `below`, unless that is
     /// already in progress. [`Timer::due_for_trim`] hands them out, and no further second's delivery starts until they
-    /// are done. Finished records need no copy, so those are released up to `unwanted`, which is at least `below`.
+    /// are done.
+    ///
+    /// Records that are already finished need no rewrite. The batch passes over those up to the position `unwanted`,
+    /// which is at least `below`, so that retention can delete them too.
     ///
     /// # Errors
     /// If the timer log cannot be read.

@@ -14,8 +14,8 @@ use crate::proto::message::names;
 #[derive(Debug, Default)]
 pub(super) struct Creators(Option<(u64, BTreeMap<String, usize>)>);
 
-/// Whether the broker creates this topic for a consumer group. Such topics have a separate reserve, and count towards
-/// no user's limit.
+/// Whether the broker creates this topic for a consumer group, such as its retry or dead-letter topic. Such topics may
+/// exceed the broker's `topicsMax`, and count towards no user's limit.
 pub(super) fn is_of_group(topic: &str) -> bool {
     names::is_retry_topic(topic) || names::is_dlq_topic(topic) || names::group_of_marks_topic(topic).is_some()
 }

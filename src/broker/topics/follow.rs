@@ -87,7 +87,7 @@ mod tests {
         master.update(vec![TopicConfig::new(name, 4, 6)], WALL, &mut Vec::new()).unwrap();
     }
 
-    /// REP-6: a slave stopped at the first topic with attributes.
+    /// Regression test for REP-6: a slave stopped copying its master's topics at the first one with attributes.
     #[test]
     fn rep_6_every_topic_is_copied_with_its_attributes() {
         let mut master = table();

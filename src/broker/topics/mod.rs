@@ -146,12 +146,14 @@ impl TopicTable {
         TopicTable { role, ..self }
     }
 
-    /// Marks the data version when this slave becomes the master; see [`DataVersion::promote`].
+    /// Raises the state version in the table's data version when this slave becomes the master, so that its table
+    /// counts as newer than any of the old master's; see [`DataVersion::promote`].
     pub fn promote(&mut self) {
         self.version.promote();
     }
 
-    /// With failover, a promotion sets the state version to the epoch.
+    /// Sets `stateVersion` in the table's data version. Under automatic failover, a promotion sets it to the new
+    /// master's epoch.
     pub(crate) fn set_state_version(&mut self, state_version: i64) {
         self.version.state_version = state_version;
     }
@@ -286,8 +288,8 @@ impl TopicTable {
 
     /// Returns a topic that the broker itself needs, such as a group's retry or dead-letter topic, creating it readable
     /// and writable if it is missing. An existing one keeps its configuration, except that `order` can be turned on.
-    /// (RocketMQ turns it off again with the next heartbeat of a member that subscribes to less, and registers each
-    /// time.)
+    /// (RocketMQ turns `order` off again with the next heartbeat of a consumer that has fewer subscriptions, and
+    /// registers with the NameServers after each such change.)
     pub fn ensure(
         &mut self,
         topic: &str,
@@ -313,8 +315,8 @@ impl TopicTable {
 
     /// Requests a save unless the table is already durable. Call it before storing a message in an
     /// [ensured](TopicTable::ensure) topic: an earlier call may have created the topic, and its save may have failed or
-    /// be unfinished. Messages in a topic that a crash loses cannot be found. With failover, the in-sync set must have
-    /// saved it too.
+    /// be unfinished. Messages in a topic that a crash loses cannot be found. Under automatic failover, the table is
+    /// durable only once the whole in-sync set has saved it.
     pub fn ensure_saved(&self, out: &mut Vec<Effect>) {
         if self.saved < self.changes.count() || self.unconfirmed.any() {
             out.push(Effect::PersistTopics);

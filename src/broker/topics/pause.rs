@@ -1,4 +1,5 @@
-//! Keeps an ordered topic unwritable while it is paused to move its keys to other queues, and reports unfinished moves.
+//! An operator pauses an ordered topic to change which queues its ordering keys map to. This module keeps a paused
+//! topic unwritable, and reports such changes that were left unfinished.
 
 use super::TopicTable;
 use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
@@ -28,8 +29,8 @@ impl TopicTable {
         Err(BrokerError::TopicConfig { what })
     }
 
-    /// The entries of GET_BROKER_RUNTIME_INFO that list paused topics, and topics with unused or unread queues at the
-    /// broker of this name.
+    /// The entries of GET_BROKER_RUNTIME_INFO that list three kinds of topics: paused ones, those with write queues at
+    /// `broker` to which no ordering key maps, and those with more write queues than read queues.
     pub(crate) fn key_findings(&self, broker: &str) -> Vec<(String, String)> {
         let entry = |key: &str, applies: &dyn Fn(&TopicConfig) -> bool| {
             let topics = self.iter().map(|topic| topic.config()).filter(|topic| applies(topic));
@@ -51,8 +52,9 @@ fn has_unread_queues(topic: &TopicConfig) -> bool {
     is_writable(topic.perm) && topic.write_queue_nums > topic.read_queue_nums
 }
 
-/// Whether an ordered topic has write queues at `broker` to which no key maps. A broker outside the topic's list of key
-/// queues is not reported: keys move to a further broker only at the operator's request.
+/// Whether an ordered topic has write queues at `broker` to which no ordering key maps. The topic's attribute
+/// `key.queues` says how many queues of each broker the keys use. A broker that it does not list is not reported,
+/// because keys are spread to an additional broker only at an operator's request.
 fn has_unused_queues(topic: &TopicConfig, broker: &str) -> bool {
     let listed = key_queues::of(topic).and_then(|list| list.get(broker).copied());
     is_writable(topic.perm) && listed.is_some_and(|listed| listed < topic.write_queue_nums)

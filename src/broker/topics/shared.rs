@@ -1,4 +1,5 @@
-//! The state of topics that span replica groups: deletions to catch up on, missing first offsets, and key queues.
+//! Handles topics that exist in several replica groups: deletions that this group has missed, consumer groups that have
+//! no offsets here yet, and the queues to which an ordered topic's keys map.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +14,8 @@ pub(super) struct Shared {
     /// The topics that were deleted while this replica group was down. They are hidden from clients, because new
     /// messages would be lost when the deletion is applied.
     pub doomed: BTreeSet<String>,
-    /// Topics that this master has created, whose consumer groups at other brokers may have no offsets here yet.
+    /// The topics that this master has created, and in which it has yet to set initial offsets for the consumer groups
+    /// that already consume the topic at other replica groups.
     pub unseeded: BTreeSet<Arc<str>>,
 }
 
@@ -41,18 +43,20 @@ impl TopicTable {
         &self.shared.unseeded
     }
 
-    /// Adds the new topics in which an earlier master had not yet given the consumer groups their first offsets.
+    /// Adds topics that an earlier master created, but in which it had not yet set initial offsets for the consumer
+    /// groups that consume them at other replica groups.
     pub(crate) fn add_unseeded<'a>(&mut self, topics: impl Iterator<Item = &'a Arc<str>>) {
         self.shared.unseeded.extend(topics.filter(|topic| self.topics.contains_key(*topic)).cloned());
     }
 
-    /// Records that the groups which consume these topics at other replica groups have their first offsets here.
+    /// Records that these new topics now have initial offsets here for the consumer groups that consume them at other
+    /// replica groups.
     pub(crate) fn on_seeded(&mut self, topics: &BTreeSet<Arc<str>>) {
         self.shared.unseeded.retain(|topic| !topics.contains(topic));
     }
 
-    /// Refuses a request that removes queues to which ordering keys map, without updating the list of those queues.
-    /// Sends with those keys would fail.
+    /// Refuses a request that removes queues to which an ordered topic's keys map, unless it also updates the topic's
+    /// attribute `key.queues`, which lists those queues. Sends with those keys would fail.
     pub(crate) fn check_key_queues(&self, broker: &str, requested: &TopicConfig) -> Result<(), BrokerError> {
         let Some(present) = self.topics.get(requested.topic_name.as_str()).map(|topic| topic.config()) else {
             return Ok(());

@@ -74,7 +74,8 @@ fn a_first_send_makes_a_topic_after_its_template() {
     assert_eq!(create(&mut table, first_send("z", 4)), Err(2));
 }
 
-/// NSR-2: a registration carried the new version with the old table, or the reverse.
+/// Regression test for NSR-2: a registration with the NameServers carried the new data version with the old topic
+/// table, or the reverse.
 #[test]
 fn nsr_2_a_snapshot_is_of_one_moment() {
     let mut table = table();

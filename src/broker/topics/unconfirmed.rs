@@ -11,19 +11,21 @@ use super::TopicTable;
 pub(super) struct Unconfirmed {
     /// Whether any topic or queue is not durable yet. Sessions read this without the table's lock.
     any: Arc<AtomicBool>,
-    /// Whether all topics are treated as not durable, as they are until the first confirmation. An earlier master's
-    /// unacknowledged topic may have reached only this broker.
+    /// Whether all topics are treated as not durable. Under automatic failover they are, until the in-sync set first
+    /// confirms that it has saved the table: a topic that an earlier master created may have reached only this broker.
     all: bool,
     /// The topics that this broker has created or given more queues as the master, and that are not durable yet.
     made: BTreeMap<Arc<str>, Made>,
-    /// Whether the whole in-sync set has to save a change, as with failover. Otherwise the local disk is enough.
+    /// Whether the whole in-sync set has to save a change, as under automatic failover. Otherwise the local disk is
+    /// enough.
     pub needs_set: bool,
 }
 
 #[derive(Debug)]
 struct Made {
     change: u64,
-    /// The number of queues before the change. Sends to those do not wait, which also keeps them in order.
+    /// The topic's number of queues before it was created or enlarged. Sends to those older queues do not wait for the
+    /// save, which also keeps them in order.
     old_queues: i32,
 }
 
@@ -44,7 +46,8 @@ impl Unconfirmed {
 }
 
 impl TopicTable {
-    /// Switches to failover's rule: a topic is durable only once [`TopicTable::on_confirmed`] covers it.
+    /// Switches to the rule for automatic failover: no topic is durable until [`TopicTable::on_confirmed`] reports that
+    /// the whole in-sync set has saved it.
     pub(crate) fn await_confirmations(&mut self) {
         self.unconfirmed.all = true;
         self.unconfirmed.needs_set = true;
@@ -67,7 +70,8 @@ impl TopicTable {
         self.saved
     }
 
-    /// Records that the first `changes` changes are durable: saved here and, with failover, by the whole in-sync set.
+    /// Records that the first `changes` changes of the table are durable: saved here and, under automatic failover, by
+    /// the whole in-sync set.
     pub(crate) fn on_confirmed(&mut self, changes: u64) {
         let Unconfirmed { any, all, made, .. } = &mut self.unconfirmed;
         made.retain(|_, made| made.change > changes);

@@ -79,7 +79,8 @@ impl Ended {
         self.decisions.get(id).map(|end| end.position)
     }
 
-    /// The offset of the ended transaction's last half message, if `position` precedes the record that ended it.
+    /// If the transaction `id` was ended by a record after the log position `position`, returns the queue offset of its
+    /// last half message. Returns `None` otherwise, or if the transaction is not remembered.
     pub(super) fn reaches(&self, id: &TransactionId, position: PhysicalOffset) -> Option<QueueOffset> {
         self.decisions.get(id).filter(|end| position < end.position).map(|end| *end.halves.end())
     }

@@ -305,7 +305,8 @@ impl World {
     }
 }
 
-/// TXN-4 and races T1 to T4, T11, T14, T15 of the transaction state diagram.
+/// Regression test for TXN-4: a transaction's first commit or rollback is final, in every order of repeated sends,
+/// decisions, back-checks, refused writes and crashes.
 #[test]
 fn whatever_happens_in_whatever_order_the_first_decision_stands() {
     let mut states = vec![(World::new(), Vec::new())];

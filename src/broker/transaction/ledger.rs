@@ -141,8 +141,8 @@ pub struct HalfLedger {
     ahead: BTreeSet<QueueOffset>,
     /// The op records that recovery may still need, each with the last half message that it lists.
     ops: VecDeque<(QueueOffset, QueueOffset)>,
-    /// How many of the last `ops` were stored since the half queue was last read. Unread half messages of their
-    /// transactions may precede them in the log.
+    /// How many of the last op records in `ops` were stored since the half queue was last read. Recovery still needs
+    /// them, because the log before them may have half messages of their transactions that the ledger has not read yet.
     unread: usize,
     op_next: QueueOffset,
     /// Half messages of ended transactions that no op record lists yet. Each maps to the half message from which

@@ -94,7 +94,8 @@ mod tests {
 
     const RECORDS: &[u8] = include_bytes!("../../../tests/vectors/store/captured/records.bin");
 
-    /// A record that an Apache broker stored, by its place in the captured file.
+    /// Parses the record at byte offset `at` of `RECORDS`, a test file of commit log records that an Apache RocketMQ
+    /// broker wrote.
     fn captured(at: usize) -> RecordView<'static> {
         match parse(&RECORDS[at..], BodyCrc::Verify) {
             Ok(Parsed::Record(view)) => view,

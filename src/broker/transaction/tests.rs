@@ -69,7 +69,7 @@ fn txn_2_nobody_is_asked_about_what_has_ended_and_progress_reaches_the_end() {
     assert_eq!(ledger.progress(), Progress { half: QueueOffset(100), op: QueueOffset(100) });
 }
 
-/// TXN-3: reading the op queue one past its end moved its offset.
+/// Regression test for TXN-3: reading one entry past the end of the op queue moved the saved read offset of that queue.
 #[test]
 fn txn_3_progress_of_the_op_queue_counts_ops() {
     let mut ledger = ledger();
@@ -127,7 +127,8 @@ fn a_producer_that_wants_time_is_not_asked_before_and_decides_alone_only_in_it()
     assert_eq!(ledger.on_end(&answer, Millis(20_001)), Verdict::Decide(QueueOffset(0)));
 }
 
-/// Race T13: a long immunity time used up the back-checks. TXN-6: a back-check counted with no producer connected.
+/// Only back-checks that were sent count towards `transactionCheckMax`. Regression test for TXN-6: a back-check was
+/// counted although no producer was connected.
 #[test]
 fn only_back_checks_that_were_sent_count() {
     let mut ledger = ledger();
@@ -151,7 +152,7 @@ fn what_is_about_to_expire_is_given_up_although_nobody_was_there_to_ask() {
     assert_eq!(due, [(0, DueKind::GiveUp), (1, DueKind::GiveUp)]);
 }
 
-/// Race T11 on one broker: the response to a half message was lost, and its client sent the message again.
+/// The response to the send of a half message was lost, and its client sent the message to the same broker again.
 #[test]
 fn a_retried_half_message_is_the_same_transaction_while_that_is_open() {
     let mut ledger = ledger();
@@ -199,7 +200,8 @@ fn a_half_that_comes_in_between_is_not_passed_over() {
     assert_eq!(ledger.checks_of(QueueOffset(2)), 1);
 }
 
-/// A repeated send that lies before the end of its transaction, and is read only after it, is no new transaction.
+/// A half message that was sent again is stored before the record that ends its transaction, but the ledger reads it
+/// only after that end. It must not open a new transaction.
 #[test]
 fn a_half_before_the_end_of_its_transaction_has_ended_with_it() {
     let mut ledger = ledger();

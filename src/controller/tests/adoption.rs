@@ -1,10 +1,11 @@
-//! When a group that the controllers do not know is adopted, and with which members.
+//! Tests when the controllers start to manage (adopt) a replica group that they do not know, and with which members.
 
 use super::*;
 use crate::controller::groups::MEMBERS_MAX;
 
 impl Bench {
-    /// Starts a store that ran without failover, and whose log is of this epoch.
+    /// Starts the broker with the store id `store`, as one that ran without automatic failover before and whose log
+    /// ends in `epoch`.
     fn move_in(&mut self, store: u64, epoch: i32, is_master: bool) -> &mut Application {
         let application = self.start(store);
         application.past.epoch = epoch;
@@ -14,13 +15,13 @@ impl Bench {
     }
 }
 
-/// A test case's changes to the applications of two brokers.
+/// A test case's changes to the applications with which two brokers ask to form a replica group.
 type Pair = fn(&mut Application, &mut Application);
 
-/// Returns a bench on which stores 1 and 2 have applied to form a group, in this order.
+/// Returns a test controller to which brokers 1 and 2 have applied, in this order, to form a replica group.
 fn applied(pair: Pair) -> Bench {
     let mut bench = Bench::empty();
-    // Start numbers are random, so the later start can have the lower number.
+    // The number that identifies a broker's start is random, so the broker that starts later can have the lower one.
     let mut first = heartbeat(1, 200);
     let mut second = heartbeat(2, 100);
     pair(first.application.as_mut().unwrap(), second.application.as_mut().unwrap());
@@ -60,7 +61,8 @@ fn the_adoption_waits_for_two_members_and_all_that_they_remember() {
         (|one, _| one.past.expected = [0].into(), Some("the master")),
         (|one, two| (one.past.expected, two.past.was_master) = ([0].into(), true), None),
         (|one, two| (one.past.expected, two.past.was_master) = ([0, 8].into(), true), Some("member 8")),
-        // An earlier adoption has made the master a member.
+        // Broker 1 waits for the old master (id 0). Broker 2 was a member of a group under automatic failover, so that
+        // master has become an ordinary member, and is not waited for.
         (|one, two| (one.past.expected, two.group) = ([0].into(), Some(5)), None),
     ];
     for (row, (pair, awaited)) in rows.into_iter().enumerate() {
@@ -136,7 +138,7 @@ fn a_learner_is_adopted_outside_the_set_and_cannot_form_a_group() {
 
 #[test]
 fn a_running_master_is_kept_unless_another_store_has_newer_tables() {
-    // Store 1 has the shorter log.
+    // Broker 1 has the shorter log.
     for (what, was_master, is_master, state_version, is_followed, elected) in [
         ("it serves", true, true, 2, true, 1),
         ("it takes no sends", true, false, 2, false, 2),

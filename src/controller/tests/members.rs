@@ -143,7 +143,8 @@ fn a_group_remembers_only_the_last_stores_that_it_has_forgotten() {
 
 #[test]
 fn an_absent_member_outside_the_set_is_forgotten_once_a_newer_one_at_its_address_is_trusted() {
-    // Stores 3 and 4 have the same address.
+    // Members 3 and 4 have the same address. The columns are the in-sync set, the killed members, and the members that
+    // remain in the group.
     for (set, killed, remaining) in [
         (&[1, 2, 4][..], &[3][..], &[1, 2, 4][..]),
         (&[1, 2], &[3], &[1, 2, 3, 4]),

@@ -21,17 +21,19 @@ const NAME: &str = "broker-a";
 const OTHER: &str = "broker-b";
 const TIMEOUT_MS: u64 = 2_000;
 
-/// A test case's preparation of the bench.
+/// A test case's preparation of the [`Bench`]: the controller under test and its brokers.
 type Setup = fn(&mut Bench);
 
-/// A leading controller whose proposals are committed at once. Store N runs on the host `mN`.
+/// A leading controller whose proposals are committed at once, with modelled brokers. A broker is identified by the id
+/// of its store, and the one with id N runs on the host `mN`.
 struct Bench {
     groups: Groups,
     judge: Judge,
     now: Millis,
-    /// The running brokers, as their next heartbeats. Each broker's start number is also its connection number.
+    /// The running brokers, each as the heartbeat that it sends next. A heartbeat's `start`, which identifies the
+    /// broker's incarnation, also serves as its connection id.
     brokers: Vec<Heartbeat>,
-    /// The stores that get no heartbeat responses, and so keep reporting an old version and epoch.
+    /// The brokers, by store id, that get no heartbeat responses, and so keep reporting an old group version and epoch.
     without_responses: BTreeSet<u64>,
     /// Whether brokers start with `SYNC_FLUSH`.
     sync_flush: bool,
@@ -51,7 +53,8 @@ impl Bench {
         }
     }
 
-    /// Returns a bench with three new brokers, with ids 1 to 3. Member 1 is the master, and all are in sync.
+    /// Returns a controller with a replica group of three new brokers, with ids 1 to 3. Member 1 is the master, and all
+    /// are in sync.
     fn settled() -> Bench {
         Bench::empty().settle()
     }

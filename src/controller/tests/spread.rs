@@ -1,9 +1,9 @@
-//! Tests moving masters off a host that has too many of them, or that an operator has vacated.
+//! Tests moving masters off a host that has too many of them, or that an operator wants free of masters.
 
 use super::*;
 
 impl Bench {
-    /// Two groups whose masters are on `m1`, and all of whose members run.
+    /// Returns a controller with two replica groups whose members all run, and whose masters are both on the host `m1`.
     fn crowded() -> Bench {
         let mut bench = Bench::settled();
         bench.add_other_group(1);

@@ -137,8 +137,8 @@ fn a_group_that_went_back_to_promotion_by_hand_takes_no_step() {
     }
 }
 
-/// The last three digits of an epoch distinguish a promotion from the start of a master without failover, for which
-/// they are 000.
+/// An election's epoch must not end in the digits 000, whatever the member's id. Those digits mark an epoch that began
+/// with the start of a master without automatic failover, instead of with a promotion.
 #[test]
 fn the_epoch_of_an_election_marks_a_promotion_whatever_the_id() {
     let mut bench = Bench::settled();

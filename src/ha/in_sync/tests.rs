@@ -33,7 +33,7 @@ fn level(members: &[u64]) -> InSyncSet {
     set
 }
 
-/// Commits a new start of member `id`, in version `version`.
+/// Tells the master, by version `version` of the replica group, that member `id` has restarted.
 fn restart(set: &mut InSyncSet, version: u64, id: u64) {
     let mut group = Group { version, ..set.group().clone() };
     group.members.get_mut(&id).unwrap().start += 1;

@@ -19,7 +19,8 @@ use crate::proto::remoting::Reason;
 /// How long a slave refuses to follow the old master after leaving it for another slave's promotion. If that promotion
 /// fails, it follows the old master again afterwards.
 const EXCLUDE_MS: i64 = 60_000;
-/// The minimum interval between two probes of the excluded master.
+/// The minimum interval at which a slave asks the old master, which it has left for another slave's promotion, whether
+/// it has become the master again.
 const PROBE_EXCLUDED_EVERY_MS: i64 = 500;
 
 /// The result of the latest registrations with one NameServer.
@@ -36,13 +37,14 @@ pub(crate) struct NameServerView {
 pub(crate) enum Event {
     /// A registration with a NameServer has succeeded or failed. Carries the current view of every NameServer.
     Registered(Vec<NameServerView>),
-    /// A NameServer accepted this broker's role, in a registration that began at `since`.
+    /// A NameServer accepted this broker's registration as master or slave. The request began at `since`.
     RoleAccepted { since: Millis },
     /// The pause of [`Command::LookForMasterLater`] is over.
     MasterLookupDue,
     /// LEAVE_MASTER: another slave is being promoted to replace the master with this state version.
     LeaveRequested { state_version: i64 },
-    /// The response to [`Command::ProbeExcluded`]: the excluded broker is a master, with this state version.
+    /// The response to [`Command::ProbeExcluded`]: the old master that this slave has left is a master now, with this
+    /// state version.
     ExcludedIsMaster { master: Master, state_version: i64 },
     /// A NameServer or another broker knows of a newer master. `by` is that master's address, or the reporting
     /// broker's.
@@ -54,9 +56,10 @@ pub(crate) enum Event {
     /// An operator or an election makes this broker the master. `despite_master` overrides a master that is still
     /// registered, and `despite_others` every [`promotion::Doubt`].
     PromotionRequested { despite_master: bool, despite_others: bool },
-    /// With failover: the controllers have admitted this broker to its replica group, as member `id`.
+    /// Under automatic failover: the controllers have admitted this broker to its replica group, as member `id`.
     Admitted { id: u64 },
-    /// With failover: this broker gives up its role, for example because the controllers have elected another member.
+    /// Under automatic failover: this broker gives up its role, for example because the controllers have elected
+    /// another member.
     Deposed,
     /// The step of the last [`Command::RunStep`] has ended.
     StepDone(Result<(), String>),
@@ -75,11 +78,13 @@ pub(crate) enum Command {
     LookForMasterLater,
     /// Register with the NameServers now. Their responses name the master.
     LookForMaster,
-    /// Ask this broker for its role, and report [`Event::ExcludedIsMaster`] if it is the master.
+    /// Ask the old master, which this slave has left for another slave's promotion, for its role. Report
+    /// [`Event::ExcludedIsMaster`] if it is a master.
     ProbeExcluded(Master),
     /// Record that a NameServer knew of no newer master at `since`. Granting queue locks may depend on that.
     RenewLease { since: Millis },
-    /// This master was fenced because of the broker at `by`. Remove the record of its own promotion.
+    /// This master was fenced because of the broker at `by`. Delete the saved master role from its own earlier
+    /// promotion, so that a restart does not restore it.
     StepDown { by: String },
     /// Run a slow step of the promotion, and report [`Event::StepDone`].
     RunStep { step: Step, despite_others: bool, old_master: Option<String> },
@@ -121,7 +126,7 @@ pub(crate) struct Leadership {
     /// Whether an [`Event::MasterLookupDue`] is scheduled.
     lookup_armed: bool,
     probe_excluded_at: Millis,
-    /// Whether the broker runs with failover. The controllers then name its master, not the NameServers.
+    /// Whether the broker runs with automatic failover. The controllers then name its master, not the NameServers.
     is_member: bool,
 }
 
@@ -232,8 +237,9 @@ impl Leadership {
         self.follow(now, out);
     }
 
-    /// Probes the excluded master while a NameServer names it: it may have come back as a slave and been promoted
-    /// again. NameServers give only addresses, so the broker itself is asked for its state version.
+    /// Asks the old master, which this slave has left for another slave's promotion, for its role while a NameServer
+    /// names it as the master. It may have come back as a slave and been promoted again. NameServers give only
+    /// addresses, so the broker itself is asked for its state version.
     fn probe_excluded(&mut self, now: Millis, out: &mut Vec<Command>) {
         let is_named = |master: &&Master| self.nameservers.iter().any(|it| it.master.as_ref() == Some(*master));
         if let Some(master) = self.excluded(now).filter(is_named).filter(|_| now >= self.probe_excluded_at).cloned() {

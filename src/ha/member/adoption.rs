@@ -14,12 +14,13 @@ use crate::ha::pace::Pace;
 use crate::nameserver::Master;
 use crate::proto::controller::Group;
 
-/// How often a new store asks the NameServers whether a master runs without failover, in ms.
+/// How often a broker with a new, empty store asks the NameServers whether its broker name has a master that runs
+/// without automatic failover, in ms.
 const LOOK_UP_EVERY_MS: u64 = 1_000;
 
 #[derive(Default)]
 pub(super) struct CatchUp {
-    /// The master without failover from which a new store replicates.
+    /// The master, still running without automatic failover, from which this broker fills its new store.
     copied: Option<Master>,
     pace: Pace,
     /// The bytes that this broker lacks of the running master's log; `None` once it has caught up. See
@@ -40,9 +41,11 @@ impl Member {
         if self.record.stage == Stage::MovingIn {
             return;
         }
-        // A new store must not form a replica group without a master that has yet to be restarted with failover.
+        // A broker with a new store must not form a replica group without the existing master, which may not have been
+        // restarted with automatic failover yet.
         if facts.epochs.last().is_some() {
-            // This store has copied part of the old master's log. It must not form a group while that master is down.
+            // This broker has copied part of the existing master's log. It must not form a group while that master is
+            // down.
             self.application.past.expected.insert(MASTER_ID);
         } else if self.looked_up.is_none_or(|at| now.since(at) >= LOOK_UP_EVERY_MS) {
             out.push(Command::LookUpManualMaster);

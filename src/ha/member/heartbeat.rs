@@ -25,7 +25,7 @@ pub(crate) struct Start<'a> {
     pub configured_id: Option<u64>,
     /// Whether the broker has opened its store as a master because of its settings, not by an election.
     pub is_manual_master: bool,
-    /// The ids of the slaves that the broker knows from when it ran without failover.
+    /// The ids of the slaves that the broker knows from when it ran without automatic failover.
     pub manual_slaves: BTreeSet<u64>,
     pub log_min: u64,
     pub log_end: u64,
@@ -90,7 +90,8 @@ impl MasterLink {
     }
 }
 
-/// Whether `new` has to go out at once, because an election may wait for it.
+/// Whether the heartbeat `new` must be sent to the controllers at once, because it differs from the previous one,
+/// `old`, in something that an election may wait for.
 pub(crate) fn is_urgent(old: &Heartbeat, new: &Heartbeat) -> bool {
     let awaited = |Heartbeat { start, application, report, .. }: &Heartbeat| {
         (*start, application.is_some(), report.ready, report.misses_master, report.epochs.is_some())

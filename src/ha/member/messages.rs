@@ -26,7 +26,7 @@ pub(crate) enum Event {
         start: u64,
         answer: Box<HeartbeatAnswer>,
     },
-    /// A save of the member record has ended. Carries what the file holds, which after a failure is the old record.
+    /// A save of `config/member.json` has ended. Carries what the file holds, which after a failure is the old record.
     RecordSaved(MemberRecord),
     FitnessMeasured(Fitness),
     /// A periodic tick, also sent when the controllers' response or the replication state has changed.
@@ -83,10 +83,10 @@ pub(crate) struct Facts {
 pub(crate) enum Command {
     /// Publish this phase, replica group and member id to the client sessions.
     Publish(Standing),
-    /// Save this member record to disk, and report [`Event::RecordSaved`].
+    /// Save this record of the broker's membership to `config/member.json`, and report [`Event::RecordSaved`].
     SaveRecord(MemberRecord),
-    /// Save this broker's role in `group` as settings, for manual promotion. Then save `record`, and report
-    /// [`Event::RecordSaved`].
+    /// The replica group leaves automatic failover: save this broker's current role in `group` to its settings. Then
+    /// save `record`, and report [`Event::RecordSaved`].
     SaveManualRole {
         id: u64,
         group: ReplicaGroup,
@@ -106,7 +106,7 @@ pub(crate) enum Command {
     },
     /// Stop replicating the log, because the group has no master.
     AwaitElection,
-    /// Replicate from this master, which runs without failover.
+    /// Replicate from this master, which still runs without automatic failover.
     CopyManualMaster(Master),
     /// Stop replicating both the log and the metadata tables.
     StopFollowing,
@@ -121,8 +121,9 @@ pub(crate) enum Command {
     ReviewInSyncSet,
     /// Begin to request this change of the in-sync set from the controllers, and report [`Event::AlterEnded`].
     RequestAlter(Alter),
-    /// Keep retention from deleting unexpired segments or stopping writes while a member with the fitness `successor`
-    /// may take over. `None` ends the hold.
+    /// Tell retention the fitness (ability to store messages) of the slave that could take over from this master. While
+    /// that slave is fit enough, a full disk neither deletes unexpired segments nor stops writes, because the master
+    /// can hand over instead. `None` means that there is no such slave.
     HoldRetention {
         successor: Option<Fitness>,
     },

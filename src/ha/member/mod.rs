@@ -1,4 +1,5 @@
-//! Decides what a broker with failover does in its group: when it joins, follows, is promoted, hands over or resigns.
+//! Decides what a broker under automatic failover does in its replica group: when it joins, follows, is promoted, hands
+//! over or resigns.
 //!
 //! [`Member`] turns [`Event`]s into [`Command`]s for one *run* of the broker, from opening its store to closing it. No
 //! other code changes a [`Phase`].
@@ -69,7 +70,7 @@ enum Ending {
     AfterPause,
 }
 
-/// The state machine that decides the role of a broker with failover, from opening its store to closing it.
+/// The state machine that decides the role of a broker under automatic failover, from opening its store to closing it.
 pub(crate) struct Member {
     state: State,
     /// The broker's failover state, as last published with [`Command::Publish`].
@@ -89,11 +90,12 @@ pub(crate) struct Member {
     lost_before: u64,
     /// A master that is silent for longer is reported as missing.
     silence_ms_max: u64,
-    /// When this broker last asked the NameServers for a master that runs without failover.
+    /// When this broker last asked the NameServers for a master that runs without automatic failover.
     looked_up: Option<Millis>,
     /// The process was asked to stop.
     is_stopping: bool,
-    /// The state of fitness-based hand-overs, which survives reopening the store. See [`Member::succession`].
+    /// Decides when this broker hands over the master role because it cannot store messages, for example with a full
+    /// disk. It survives reopening the store; see [`Member::succession`].
     succession: Succession,
 }
 
@@ -149,8 +151,8 @@ impl Member {
                 self.hand_over(None, out);
             }
             Event::HandOverEnded => {
-                // If no other member was elected, this broker stays the master. That is safe even if the election
-                // happens later.
+                // If the hand-over ended without the election of another member, this broker stays the master. That is
+                // safe even if the election happens later.
                 if let State::HandingOver(mastership) = self.state {
                     self.enter(State::Master(mastership), out);
                 }
@@ -160,7 +162,8 @@ impl Member {
         self.check();
     }
 
-    /// Returns the hand-over state to pass to the next `Member`, after the store is reopened.
+    /// Returns the state that decides when a master that cannot store messages hands over. Pass it to the next
+    /// `Member`, after the store is reopened.
     pub(crate) fn succession(&self) -> Succession {
         self.succession
     }
@@ -224,8 +227,9 @@ impl Member {
         group.members[&id].start == self.standing.start
     }
 
-    /// Acts on the group version that waited for the save. After a failed save, a broker whose id is already on disk
-    /// continues. One without a saved id waits until the group is delivered again.
+    /// Handles the end of a save of `config/member.json`, and acts on the version of the replica group that waited for
+    /// it. If the save failed, a broker whose member id is already on disk continues. One without a saved id waits
+    /// until it receives the group again.
     fn on_record_saved(&mut self, record: MemberRecord, out: &mut Vec<Command>) {
         let is_released_now = record.is_released() && !self.record.is_released();
         self.record = record;
@@ -291,8 +295,8 @@ impl Member {
         match self.state {
             State::Promoting(mastership) if has_succeeded => self.enter(State::Master(mastership), out),
             State::Reopening(Ending::AfterPromotion) if has_succeeded => self.state = State::Reopening(Ending::Now),
-            // The promotion has failed. The broker's next start ends its term as the master, and finds the files as a
-            // crash would have left them.
+            // The promotion has failed, so reopen the store. The controllers then see a new incarnation, which is no
+            // longer the elected master. It finds the files as a crash during the promotion would have left them.
             State::Promoting(_) | State::Reopening(Ending::AfterPromotion) => {
                 self.enter(State::Reopening(Ending::AfterPause), out);
             }
@@ -367,8 +371,8 @@ impl Member {
                     self.hand_over(None, out);
                 }
             }
-            // Keep the hold on retention: it runs until the store is closed, and is not yet limited by the new master's
-            // log.
+            // This former master is closing its store. Keep retention from deleting unexpired segments: it runs until
+            // the store is closed, and is not yet limited by what the new master's log has.
             _ if matches!(self.state, State::Reopening(_)) => {}
             _ => out.push(Command::HoldRetention { successor: None }),
         }

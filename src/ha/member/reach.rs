@@ -14,8 +14,9 @@ pub(crate) struct Reach {
 }
 
 impl Reach {
-    /// Whether the broker is partitioned from its group. Both thresholds are longer than the elections that could end
-    /// the outage. A group that still replicates is not cut off, even without controllers.
+    /// Whether the broker is partitioned from its group: it is blocked and has lost the leading controller too, or it
+    /// has long been unable to reach the master. In both cases it waits longer than an election that could end the
+    /// outage would take. A group that still replicates is not cut off, even without controllers.
     pub(crate) fn is_cut_off(self) -> bool {
         let Reach { timeout, blocked, leaderless, has_other_master } = self;
         blocked >= timeout && leaderless >= 2 * timeout || has_other_master && blocked >= 4 * timeout

@@ -21,7 +21,8 @@ pub(crate) struct MemberRecord {
     /// The replica group's id, set together with the member's `id` once the controllers have admitted this store.
     pub group: Option<u64>,
     pub id: Option<u64>,
-    /// The group's version at the last change of `members`. Both are needed if the controllers lose their files.
+    /// The replica group's version at the last change of `members`. Controllers that have lost their files rebuild the
+    /// group from this version and `members`.
     pub version: u64,
     pub members: BTreeSet<u64>,
     /// The last known start of the log. If the log begins later when the broker starts, the disk has lost a segment.
@@ -30,11 +31,11 @@ pub(crate) struct MemberRecord {
     pub clean: Option<CleanStop>,
 }
 
-/// How far the store is on its way into failover, or out of it.
+/// How far the broker has got in switching to automatic failover, or back to manual promotion.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum Stage {
-    /// The store ran without failover, and keeps its role until the controllers take over its replica group.
+    /// The broker ran without automatic failover, and keeps its role until the controllers take over its replica group.
     MovingIn,
     /// The controllers decide the broker's role.
     #[default]
@@ -93,8 +94,8 @@ impl Opening<'_> {
         is_member && !self.settings.extra.enable_failover
     }
 
-    /// Returns the store's failover stage, or `None` if it has never used failover and does not enable it. `has_run`
-    /// says whether a broker has already served from the store.
+    /// Returns the store's stage in switching to or from automatic failover, or `None` if it has never used that and
+    /// the settings do not enable it. `has_run` says whether a broker has already served from the store.
     pub(crate) fn stage(&self, has_run: impl FnOnce() -> bool) -> Option<Stage> {
         match self.record {
             Some(record) => Some(record.stage),
@@ -111,10 +112,11 @@ impl Opening<'_> {
         let id = self.record.and_then(|record| record.id);
         match stage {
             Stage::Member if self.settings.extra.enable_failover => Some(id.unwrap_or(config.broker_id.max(1))),
-            // A former slave may still have the settings that all failover members share, which would make it a master.
+            // The group has left automatic failover. This former slave may still have the settings that all members
+            // shared, whose `brokerRole` would make it a master.
             Stage::ReleasedSlave if config.broker_role != BrokerRole::Slave && !was_promoted => id,
-            // A former master starts as a slave. Its promotion record then makes it the master, unless another broker
-            // has taken over since.
+            // The group has left automatic failover, and this broker was its master. It starts as a slave. The saved
+            // record of its promotion then makes it the master, unless another broker has taken over since.
             Stage::ReleasedMaster if was_promoted && config.broker_role != BrokerRole::SyncMaster => id,
             _ => None,
         }

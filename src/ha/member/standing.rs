@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::proto::controller::{Group, Member};
 use crate::store::epoch::Epochs;
 
-/// What a broker with failover does at present.
+/// What a broker under automatic failover does at present.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Phase {

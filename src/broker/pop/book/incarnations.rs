@@ -9,7 +9,7 @@ use crate::broker::pop::ledger::{Moment, Scope};
 use crate::broker::pop::{Incarnation, Ledger, Number, Op};
 use crate::env::Millis;
 
-/// The most idle lite topics whose offsets share one table in the journal.
+/// The most idle lite topics whose next offsets are stored together, as one table in the POP journal.
 const COMPACT_TABLE_LEN_MAX: usize = 256;
 
 /// A lite topic in which a message may have become available to a group.
@@ -110,12 +110,12 @@ impl Book {
     /// Reduces each lite topic's ledger without unacknowledged messages to a single offset. Call it every second,
     /// between two writes of the journal.
     ///
-    /// Nobody acknowledges the messages of a lite topic without a subscriber. If its group is at the limit of
-    /// unacknowledged messages and none of them is leased, they are treated as never delivered, so that other lite
-    /// topics can proceed (INV-LITE-5).
+    /// A lite topic without a subscriber never gets its messages acknowledged. If the consumer group is at its limit of
+    /// unacknowledged messages, and none of that lite topic's messages is leased, they are treated as never delivered,
+    /// so that other lite topics can proceed (INV-LITE-5).
     ///
-    /// One call stores the offset, and a later one drops the ledger, so that a crash between the two records leaves one
-    /// of them.
+    /// One call journals the offset, and a later call journals the removal of the ledger. So a crash between the two
+    /// records leaves the ledger or the offset.
     pub(crate) fn compact_idle(
         &mut self,
         open_max: usize,
@@ -166,7 +166,8 @@ impl Book {
         self.record(Op::SetCompactOffset { number: table, incarnation, next }, Moment::Live { now, holder: None });
     }
 
-    /// Records which table holds an idle lite topic's offset. Call it with each [`Op::SetCompactOffset`].
+    /// Records which table of offsets holds the next offset of an idle lite topic (one without unacknowledged
+    /// messages). Call it with each [`Op::SetCompactOffset`].
     pub(in crate::broker::pop) fn note_compacted(&mut self, table: Number, incarnation: u64) {
         let group = self.ledgers.get(&table).and_then(|table| self.groups.get_mut(&table.group));
         if group.is_some_and(|group| group.compacted.insert(incarnation, table).is_none()) {
@@ -214,7 +215,8 @@ impl Book {
                 ended.push(incarnation);
                 continue;
             };
-            // The lite topic's last records are corrupt, so their offsets will be reused.
+            // The group's offset is beyond the lite topic's end because its last records were corrupt. New messages
+            // will reuse their offsets, so move the group back to the end.
             if let Some((number, _)) = self.compact_offset(&group, incarnation).filter(|(_, next)| *next > end) {
                 self.record(
                     Op::SetCompactOffset { number, incarnation, next: end },

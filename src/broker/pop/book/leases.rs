@@ -12,10 +12,10 @@ use crate::env::{debug_invariant, Canary, Millis};
 const DEAD_LETTERINGS_MAX: usize = 256;
 /// How long a message waits after its dead letter could not be stored.
 const DEAD_LETTER_RETRY_MS: i64 = 1_000;
-/// How long a message waits after a push consumer could not read it.
+/// How long a message stays invisible after a push consumer failed to read a response that held only this message.
 const UNREAD_PAUSE_MS: u64 = 5_000;
-/// The highest attempt count of a FIFO message that is not the first of its batch. It shows the consumer that the
-/// message may have been processed.
+/// The highest delivery count of a FIFO message that is not the first of its batch. A count above 1 tells the consumer
+/// that the message may already have been processed.
 const REPEATED: u32 = 2;
 
 /// The messages that a POP request has read from one queue without holding the lock. They are leased only if still
@@ -25,7 +25,8 @@ pub(crate) struct Pick {
     pub number: Number,
     /// The offsets to redeliver.
     pub due: Vec<u64>,
-    /// The offsets from `from` up to `to` were examined, and `new` passed the filter.
+    /// The request examined the never delivered offsets from `from` up to `to`. `new` lists those that passed the
+    /// subscription's filter.
     pub from: u64,
     pub to: u64,
     pub new: Vec<u64>,
@@ -196,8 +197,8 @@ impl Book {
         Some(attempts)
     }
 
-    /// Resets the delivery counts of the FIFO messages after `offset`, which have only waited for that message to be
-    /// dead-lettered.
+    /// Resets the delivery counts of the FIFO messages after `offset`, when the message at `offset` is dead-lettered.
+    /// They were only blocked by that message, and have not failed themselves.
     fn clear_attempts_behind(&mut self, number: Number, offset: u64, now: Millis) {
         let ledger = self.numbered(number).filter(|ledger| ledger.is_ordered());
         for (token, offset) in ledger.map(|ledger| ledger.counted_behind(offset, now)).unwrap_or_default() {
@@ -223,8 +224,8 @@ impl Book {
         Some(self.lease_again(pick.number, (token, &pick.due), 0, terms.hide, now))
     }
 
-    /// Takes back a response that its consumer has requested too often, and so evidently cannot read. `numbers` are the
-    /// ledgers that it came from.
+    /// Gives up on a POP response that its consumer has requested again too often, with the same attempt id, and so
+    /// evidently cannot read. `numbers` are the ledgers that its messages came from.
     ///
     /// Auto-renewed leases end. The delivery is counted only for a message that was alone in the response; the others
     /// are delivered one at a time from now on (INV-POP-12).
@@ -263,7 +264,8 @@ impl Book {
         self.wake(number);
     }
 
-    /// [`Book::release`] for one message that another broker could not pass on.
+    /// Like [`Book::release`], for one message that another broker received on a client's behalf but could not pass on
+    /// to that client.
     pub(crate) fn take_back(&mut self, group: &str, handle: &Handle, attempt: Option<u64>, now: Millis) -> Validity {
         self.check(group, handle, now).map_or_else(std::convert::identity, |(number, _)| {
             self.release(number, (handle.token, &[handle.offset]), attempt, now);
@@ -319,8 +321,8 @@ impl Book {
             || self.canaries.has(Canary::PopTokenWithoutEpoch) && open.token.pop_time == handle.token.pop_time;
         crate::sometimes!(!is_latest, "a handle of an earlier delivery was used");
         match open.phase {
-            // A later delivery's handle is stale here: a deposed master does not know that its successor has
-            // redelivered the message.
+            // A handle that is newer than the acknowledged delivery is stale, not done: this broker may be a deposed
+            // master that does not know that its successor has redelivered the message.
             Phase::Acked if handle.token.pop_time <= open.token.pop_time => Err(Validity::Done),
             _ if open.is_leased() && is_latest && now < open.deadline => Ok((ledger.number, *open)),
             _ => Err(Validity::Stale),
