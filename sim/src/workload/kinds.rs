@@ -68,8 +68,8 @@ pub struct Flow {
     /// Whether an operator adds queues to the topic, and later removes queues that hold messages.
     #[serde(default, skip_serializing_if = "is_default")]
     pub resized: bool,
-    /// The most send requests in each of two phases: during the faults that heal, and after the lasting faults have
-    /// begun.
+    /// The most send requests that the producer makes in each of two phases: while temporary faults are injected, and
+    /// after the permanent faults have begun.
     pub messages: u64,
 }
 
@@ -229,8 +229,8 @@ pub(crate) async fn prepare(stage: &Stage) -> Verdict {
     if !workloads.is_empty() && plan.failover.is_none() {
         routes_are_true(&stage.clients, Bounds::of(plan).registered).await?;
     }
-    // Prepare `Flow` and `Tier` first, then `Retention`, which makes the log so far expire. The other workloads'
-    // messages must not expire.
+    // Preparing `Retention` makes everything already in the log expire. The messages that `Flow` and `Tier` prepare
+    // should expire, so they come before it. Those of the other workloads must not, so they come after it.
     workloads.sort_by_key(|work| (!matches!(work, Work::Flow(_) | Work::Tier(_)), *work != Work::Retention));
     for work in workloads {
         match work {

@@ -26,7 +26,8 @@ use crate::history::Queue;
 use crate::plan::{Client, Plan, Send, SendMode};
 use crate::world::{NodeId, World};
 
-/// The name of the step that the generated workload reports when one of its changes was acknowledged.
+/// The name of the event that the generated workload reports, through [`World::step`], when a change of the cluster's
+/// state was acknowledged. A plan can make a fault strike at that moment.
 pub(crate) const CHANGED: &str = "an operator's change is acknowledged";
 
 /// A producer's sends, grouped into bursts. The sends of one burst go out in one socket write.

@@ -80,8 +80,8 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
     }
 }
 
-/// Whether a recently written segment keeps the topic's first message from expiring at `node`. Recovery rewrites the
-/// end of a log, and a member may have replicated it again.
+/// Whether a recently written segment keeps the topic's first message from expiring at `node`. An old segment gets a
+/// new modification time if crash recovery rewrites its end, or if a slave replicates it again.
 fn is_young_at(world: &World, node: NodeId) -> bool {
     let env = world.env(node);
     let disk = world.disk(node);

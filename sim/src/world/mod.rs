@@ -212,7 +212,8 @@ impl World {
         }
     }
 
-    /// True once the run has branched off the original run. No further fault of the plan strikes then.
+    /// True once the run has switched to other random numbers at the time in [`Options::branch`]. No further fault of
+    /// the plan is injected after that.
     pub(crate) fn has_branched(&self) -> bool {
         self.0.branched.load(Ordering::Relaxed)
     }

@@ -145,8 +145,8 @@ impl Deliveries {
         self.added.clear();
         let message = due.resolve(&record, &mut self.added).map_err(Outcome::Never)?;
         let properties = record.properties();
-        // Check the real topic, not the one in `message`: a record that is only re-queued would otherwise end up after
-        // the topic's deletion, and survive it.
+        // Check whether the real topic was deleted, even if `message` only goes back into the timer topic. That copy
+        // would lie after the deletion in the log, and so be delivered to a new topic of the same name.
         let topic = properties::find(&properties, properties::REAL_TOPIC).unwrap_or_default();
         let mut is_deleted = due.position() < self.log.store.deleted_at(topic).await;
         if self.node.env.canary(Canary::DueIntoDeletedTopic) {

@@ -12,8 +12,8 @@ use crate::proto::PhysicalOffset;
 /// How long a stop waits for the last records to be fsynced.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
 
-/// The log position up to which saved progress may rely on records: fsynced and, with failover, also confirmed. A
-/// deposed master loses its unconfirmed records.
+/// The log position up to which saved progress may rely on records: fsynced and, with automatic failover, also
+/// confirmed. A deposed master loses its unconfirmed records.
 pub(super) fn safe_end(node: &Node, log: &Log) -> PhysicalOffset {
     match node.member() {
         Some(_) => log.store.flushed().min(log.store.confirmed()),

@@ -24,7 +24,7 @@ pub(crate) struct PromotionRequest {
     pub despite_master: bool,
     /// Promote even if other slaves do not respond, or have a newer log.
     pub despite_others: bool,
-    /// Whether the controllers have elected this broker. With failover, any other request is refused.
+    /// Whether the controllers have elected this broker. With automatic failover, any other request is refused.
     pub is_elected: bool,
     /// Gets the result once the broker accepts sends, or the promotion has failed.
     pub done: oneshot::Sender<Result<Promoted, NotPromoted>>,

@@ -22,8 +22,9 @@ use crate::store::{Opened, Store};
 const LIMIT: Duration = Duration::from_secs(3);
 /// The attempts to fetch a copy of a corrupt record before it is given up as lost.
 const TRIES: u32 = 3;
-/// How long a repair waits for unresponsive members. With failover they have every confirmed record, but may be away
-/// for an election or a restart. Readers wait too, so this happens at most once per [`MEMBER_WAIT_INTERVAL_MS`].
+/// How long the repair of a corrupt record waits for unresponsive members of the replica group. With automatic failover
+/// they have every confirmed record, but may be away for an election or a restart. Readers of the record wait too, so
+/// this happens at most once per [`MEMBER_WAIT_INTERVAL_MS`].
 const MEMBER_WAIT_MS: u64 = 60_000;
 const MEMBER_WAIT_INTERVAL_MS: u64 = 600_000;
 /// The consecutive failed requests after which a repair pass skips a broker.

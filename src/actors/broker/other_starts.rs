@@ -1,4 +1,5 @@
-//! Asks a topic's other masters when a consumer group began there (INV-OFF-3).
+//! Asks the other masters of a topic when a consumer group first subscribed there. A group that is new at this broker
+//! must not skip messages stored since that time (INV-OFF-3).
 
 use std::time::Duration;
 

@@ -169,7 +169,8 @@ async fn successor(env: &Env, config: &BrokerConfig, own: &str, role: &SavedRole
         let answer = connection.call(&*env.clock, Command::request(own_request::GET_STANDING), ASK_LIMIT).await.ok()?;
         let outdated = match answer.code {
             response::SUCCESS => role.is_outdated_by(&Standing::decode(&answer.ext_fields().ok()?).ok()?),
-            // An Apache master cannot be told to step down.
+            // This is an Apache broker. If it is registered as the master, yield to it, since it cannot be told to step
+            // down.
             response::REQUEST_CODE_NOT_SUPPORTED => id == MASTER_ID as i64,
             _ => false,
         };

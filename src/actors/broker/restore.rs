@@ -59,8 +59,8 @@ pub(super) fn queue_for(node: &Node, tables: &Tables, topic: &str, queue_id: i32
     tables.topic_directory.get(topic).map_or(queue_id, |topic| topic.readable_queue(queue_id))
 }
 
-/// Encodes `record` into `batch` as part of the unit `group`, with this broker as its store host. Returns its topic's
-/// counters.
+/// Encodes `record` into `batch`, with this broker as its store host. Records with the same `group` are appended all or
+/// not at all. Returns the statistics counters of the record's topic.
 pub(super) fn push(
     (node, log): (&Node, &Log),
     queues: &mut QueueCache,

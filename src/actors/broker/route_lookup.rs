@@ -38,9 +38,9 @@ impl RouteResponse {
     }
 }
 
-/// Queries all NameServers and returns the first route, since one that has just started may not know the topic yet.
-/// Such a NameServer is ignored if it omits brokers of the `last` route. A route that may be stale is discarded if most
-/// NameServers lack the topic.
+/// Queries all NameServers and returns the first route that arrives, since a NameServer that has just started may not
+/// know the topic yet. Such a NameServer's response is ignored if it omits brokers of `last`, the previously known
+/// route. A route marked as possibly stale is discarded if most NameServers lack the topic.
 pub(crate) async fn ask_all(node: &Node, topic: &str, last: Option<&TopicRouteData>) -> RouteResponse {
     let remotes = node.nameservers.all(&node.settings().config);
     let mut queries: FuturesUnordered<_> = remotes.iter().map(|remote| ask(remote, topic, last)).collect();
@@ -78,7 +78,7 @@ async fn ask(remote: &Remote, topic: &str, last: Option<&TopicRouteData>) -> Rou
     match found {
         _ if !may_have_started => found,
         _ if last.is_some_and(|last| !found.covers(last)) => RouteResponse::Nothing,
-        // A slave may have registered before its master.
+        // The NameServer may have just started, and a slave may have registered there before its master.
         RouteResponse::Route(route) if route.broker_datas.iter().any(|it| !it.broker_addrs.contains_key(&0)) => {
             RouteResponse::MayBeStale(route)
         }

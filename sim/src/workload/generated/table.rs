@@ -20,8 +20,8 @@ use crate::workload::Work;
 /// One kind of operation that a step can run.
 pub(super) struct Row {
     pub name: &'static str,
-    /// The name of a group of operations that act on the same state. A run enables many of a family's operations, or
-    /// few.
+    /// The name of this operation's family: the operations that act on the same state. Each run enables either many or
+    /// few of a family's operations.
     pub family: &'static str,
     /// The operation's relative frequency among those that are enabled.
     pub weight: u64,
@@ -40,7 +40,8 @@ pub(crate) enum Setting {
     /// Needs object storage. This and the following variants are for an operator's steps, which run only after the
     /// faults.
     Bucket,
-    /// Needs a plan with no other workload and no lasting fault, as do the next three variants.
+    /// Needs a plan with no other workload, and no fault that never heals. So do `Failover`, `SyncMaster` and
+    /// `SpareBroker`.
     Alone,
     Failover,
     SyncMaster,
@@ -225,7 +226,8 @@ impl Setting {
     }
 }
 
-/// The names of all remoting requests, gRPC methods and commands. A run's report has those that succeeded among its marks.
+/// The names of all remoting requests, gRPC methods and CLI commands. A run's report lists each one that succeeded as a
+/// coverage mark.
 pub fn served() -> Vec<String> {
     let remoting = (0..=request::BATCH_ACK_MESSAGE).filter_map(|code| request::name(code).or(own_request::name(code)));
     let grpc = Method::ALL.iter().map(|method| method.name());

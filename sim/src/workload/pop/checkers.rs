@@ -1,4 +1,5 @@
-//! Checks the POP invariants INV-POP-1 to 6, 8 and 9 against the requests and responses that clients recorded.
+//! Checks the guarantees of POP against the requests and responses that clients recorded: no message is skipped, leases
+//! and acks hold, attempts are counted, and FIFO order is kept (INV-POP-1 to 6, 8 and 9).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,30 +9,37 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// The name of the checker of INV-POP-1. Exempt are expired messages, and offsets that the successor of an ASYNC_MASTER
-/// has copied.
+/// The name of the checker that a POP group skips no message: each is still to be consumed ("open"), acknowledged or
+/// dead-lettered (INV-POP-1). Exempt are expired messages, and the group's offsets at a slave that has replaced an
+/// ASYNC_MASTER.
 pub(crate) const ACCOUNTED: &str = "every POP message is open, acknowledged or dead";
-/// The name of the checker of INV-POP-2. In a FIFO queue, an ack is not final while an earlier message of its batch is
-/// unacknowledged.
+/// The name of the checker that an acknowledged message is not delivered again (INV-POP-2). In a FIFO queue, an ack is
+/// not final while an earlier message of its batch is unacknowledged.
 pub(crate) const ACKED: &str = "an acknowledged message does not come again";
-/// The name of the checker of INV-POP-3. A lease may end 2 ms early, or 1 s early across a promotion.
+/// The name of the checker that a message is not delivered again during its lease, the invisible time (INV-POP-3). A
+/// lease may end 2 ms early, or 1 s early across a promotion.
 pub(crate) const INVISIBLE: &str = "a leased message is invisible";
-/// The name of the checker of INV-POP-4.
+/// The name of the checker that a receipt handle cannot acknowledge or change another delivery of its message
+/// (INV-POP-4).
 pub(crate) const HANDLE: &str = "a handle acts only on its own delivery";
-/// The name of the checker of INV-POP-5. A receive without a response may use up one attempt, as may one that a
-/// forwarding broker abandoned. In a FIFO batch, all messages but the first have attempt 2 at most, and can start again
-/// at 1.
+/// The name of the checker that each delivery raises a message's attempt number by one, and that a message which fails
+/// its last attempt is dead-lettered once (INV-POP-5). A receive without a response may use up one attempt, as may one
+/// that a forwarding broker abandoned. In a FIFO batch, all messages but the first show an attempt number of at most 2,
+/// and their count can start again at 1.
 pub(crate) const ATTEMPTS: &str = "attempts are counted, and end in one dead letter";
-/// The name of the checker of INV-POP-6.
+/// The name of the checker that a FIFO queue has at most one batch leased at a time, which begins at its oldest
+/// unfinished message (INV-POP-6).
 pub(crate) const FIFO: &str = "a FIFO queue has one batch out, from its oldest open message";
-/// The name of the checker of INV-POP-8. Exempt are a power cut under ASYNC_FLUSH, and the loss of an ASYNC_MASTER.
+/// The name of the checker that POP delivers only messages that can no longer be lost (INV-POP-8). Exempt are a power
+/// cut under ASYNC_FLUSH, and the loss of an ASYNC_MASTER.
 pub(crate) const CONFIRMED: &str = "only confirmed messages are leased";
-/// The name of the checker of INV-POP-9's limit for long polling. Only the scenario `pop_calm` runs it.
+/// The name of the checker that a long-polling receive gets an available message within 100 ms (INV-POP-9). Only the
+/// scenario `pop_calm` runs it.
 pub(crate) const PROMPT: &str = "a waiting receive gets a message at once";
-/// The name of the checker of INV-POP-9's liveness. After the faults, the group has 120 s to finish its messages.
+/// The name of the checker that a POP group finishes all its messages within 120 s after the faults (INV-POP-9).
 pub(crate) const DRAINED: &str = "a healed POP group ends with nothing open";
-/// The name under which scripted scenarios report an unexpected response to a POP request. `pop_reset` exempts a slave
-/// that restarted before it had copied the offsets.
+/// The name under which scripted scenarios report an unexpected response to a POP request. The scenario `pop_reset`
+/// exempts a slave that restarted before it had copied the group's offsets from its master.
 pub(crate) const DOCUMENTED: &str = "a POP request gets its documented response";
 
 const WAKES_WITHIN: Duration = Duration::from_millis(100);
@@ -116,8 +124,9 @@ fn leased_are_invisible(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
     Ok(())
 }
 
-/// Checks that a change of the invisible time is accepted with a current handle, and refused with a superseded one. An
-/// ack's response does not show that, so [`all_accounted_for`] finds a stale ack that took effect.
+/// Checks that a change of the invisible time is accepted with a current receipt handle, and refused with one that a
+/// later delivery has superseded. The response to an ack does not show whether its handle was accepted, so
+/// [`all_accounted_for`] detects a stale ack that took effect.
 fn handles_are_their_own(seen: &Seen) -> Verdict {
     for delivery in &seen.deliveries {
         for change in delivery.uses.iter().filter(|it| it.hide.is_some() && it.call.answered.is_some()) {
@@ -250,7 +259,7 @@ fn all_accounted_for(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
         let all = messages.get(message).map_or(&[][..], Vec::as_slice);
         let may_count = |delivery: &Delivery, ack: &Call| {
             let overtakes = |later: &&Delivery| {
-                // The successor of a master may have the ack, and lack the delivery that followed it.
+                // A promoted slave may have replicated the ack, but not the old master's later delivery.
                 let is_lost = seen.replaced == Some(later.call.broker) && ack.asked < later.call.end();
                 later.token > delivery.token && (seen.binds(&later.call, ack) && !is_lost || seen.lasts(&later.call))
             };

@@ -57,8 +57,8 @@ pub(crate) struct Delivery {
     pub offset: u64,
     /// The number of this delivery attempt, starting at 1.
     pub attempts: u32,
-    /// The sort key for a message's deliveries: whether a promoted broker made this one, then its `reviveQid` and
-    /// `popTime`.
+    /// The key that sorts a message's deliveries from first to last: whether a promoted broker made this one, then the
+    /// `reviveQid` and the `popTime` of its receipt handle.
     pub token: (bool, i64, i64),
     pub invisible: Duration,
     /// The acks and changes of the invisible time that were sent with this delivery's handle.

@@ -76,8 +76,8 @@ pub(super) fn edit(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Co
 }
 
 fn put_entries(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Value {
-    // The last range contains the first broker's machines, which forward calls. The client's address must decide, not
-    // theirs.
+    // The last IP range contains the first broker's machines, which forward gRPC calls. A source IP rule must be
+    // matched against the client's address, not against that of a forwarding broker.
     let sources = [
         (client.to_string(), true),
         ("10.0.0.0/8".to_owned(), true),

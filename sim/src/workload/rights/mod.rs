@@ -30,8 +30,8 @@ use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
-/// The name of the checker that forbidden requests are refused. It and [`GRANTED`] exempt a slave that, according to
-/// the acknowledgement of a change, has not copied that change.
+/// The name of the checker that forbidden requests are refused. This checker and [`GRANTED`] exempt slaves if the
+/// master's response to the user's last change says that a slave has not copied it.
 pub(crate) const RIGHTS: &str = "nothing is stored or read without the right";
 pub(crate) const GRANTED: &str = "a granted right holds";
 
@@ -122,8 +122,8 @@ impl Trial<'_> {
         let new = || User { name: format!("user-{}", world.next_message() % 10_000), ..User::default() };
         let mut user = self.user.take().map_or_else(new, |(user, _)| user);
         let request = edits::edit(&mut user, world.ip(stage.clients.admin), &mut self.random);
-        // Trust that slaves have the change only after the faults: a master reports only the slaves that it knows, and
-        // forgets them when it restarts.
+        // Assume that all slaves have the change only once the faults are over. A master's response warns only about
+        // lagging slaves that the master knows of, and it forgets its slaves when it restarts.
         let mut is_copied = stage.phase() == Phase::Settled;
         for broker in 0..stage.members.len() {
             let call = recorder.begin(broker);

@@ -56,8 +56,8 @@ pub(super) async fn prepare(stage: &Stage) -> Verdict {
 pub(super) async fn run(stage: &Stage) -> Verdict {
     stage.reach(Phase::Settled).await;
     if stage.plan.faults.iter().any(|it| matches!(it.fault, Fault::Site(SiteFault::StaleNames { .. }))) {
-        // A broker that stale DNS names led to the wrong server notices within 2 s. It has no routes until it has
-        // registered again.
+        // A broker that stale DNS names led to the wrong server notices that within 2 s. It is missing from the routes
+        // until it has registered again.
         stage.world.sleep(Duration::from_secs(4)).await;
     }
     let check_topic = async |topic: &'static str| {

@@ -54,7 +54,8 @@ impl Client<'_> {
     }
 
     async fn has_dead_letters(&self, count: &str) -> Verdict {
-        // A receive does not wait for the dead letters that it makes.
+        // A receive moves messages that have no attempts left to the dead-letter queue, but responds before they are
+        // stored.
         self.sleep(500).await;
         self.has_offset("the dead letters", requests::max_offset(&format!("%DLQ%{}", self.topic), 0), count).await
     }

@@ -29,7 +29,7 @@ use crate::sometimes;
 use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 
-/// The name of the checker of INV-TIER-3.
+/// The name of the checker that a failure of the bucket never makes a consumer skip an offset (INV-TIER-3).
 pub(crate) const STAYS: &str = "a failing bucket moves no offset";
 
 /// Two queues of a topic with a retention of a year, so that the bucket keeps their messages for the whole run. In the
@@ -119,7 +119,7 @@ pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
     let skipped = sent.and(read)?;
     let mut caller = Caller::of_master(stage);
     read_queues(&mut caller, recorder).await?;
-    // Report a skipped offset only after `read_queues`, which has shown that its message was not lost.
+    // Report a skipped offset only now. `read_queues` has found its message, so it was skipped and not lost.
     if let Some(place) = skipped {
         return Err(Violation::new(STAYS, format!("a reader was moved past {place}")));
     }
@@ -152,8 +152,9 @@ async fn read_queues(caller: &mut Caller, recorder: &Recorder) -> Verdict {
     Ok(())
 }
 
-/// Sends a half message, a delayed message and a timed message whose segments expire while they are still pending. The
-/// disk's ledger checks that the broker copies them forward before it deletes the segments.
+/// Sends a half message, a delayed message and a timed message whose segments expire while they are still pending. A
+/// checker on the simulated disk verifies that the broker rewrites them at the end of the log before it deletes those
+/// segments.
 async fn send_pending_messages(stage: &Stage) {
     let message = || SendMessage::new("owed", 0);
     let half = message().with("TRAN_MSG", "true").with("PGROUP", "absent");
@@ -162,9 +163,9 @@ async fn send_pending_messages(stage: &Stage) {
     }
 }
 
-/// In half of the `Aging` runs, shortens a topic's retention to an hour. By INV-TIER-7 that takes effect only after a
-/// day, which is longer than the run, so no message may expire. Flushes first, so that the bucket has the old
-/// retention.
+/// In half of the `Aging` runs, shortens a topic's retention to an hour. In the bucket, a shorter retention takes
+/// effect only after a day (INV-TIER-7), which is longer than the run, so no message may expire. Flushes to the bucket
+/// first, so that the old retention is recorded there.
 async fn shorten(recorder: &Recorder, tiering: Tiering) {
     let stage = recorder.stage();
     if tiering != Tiering::Aging || stage.world.random("shortening").chance(500) {

@@ -1,4 +1,5 @@
-//! Checks INV-TIER-4 and 5 by restoring backups from copies of the bucket, and starting a broker on each.
+//! Restores backups from copies of the bucket, and starts a broker on each. Checks that a backup has all its objects
+//! (INV-TIER-4), and restores the log up to its end with no consumer offset beyond it (INV-TIER-5).
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -27,11 +28,12 @@ use crate::workload::generated::read_back::{read_back, Modelled, Recorder};
 use crate::world::{Life, NodeId};
 use crate::{security, sometimes};
 
-/// The name of the checker of INV-TIER-4. It applies to the newest backup, and to the oldest that a broker deletes
-/// later. Other backups may be orphans.
+/// The name of the checker that no object is deleted while a backup needs it (INV-TIER-4). It checks the newest backup,
+/// and the oldest one that a broker deletes later. Other backups may be leftovers that no broker tracks.
 pub(crate) const COMPLETE: &str = "a kept backup has all its objects";
 
-/// Restores and checks backups from several states of the bucket: right after some deletions, and after a final flush.
+/// Restores and checks backups from several snapshots of the bucket: some taken right after an object was deleted, and
+/// one after a final flush.
 pub(super) async fn judge(master: &mut Caller, recorder: &Recorder) -> Verdict {
     let stage = recorder.stage();
     let (read, before) = recorder.read_master_back(0).await?;
@@ -45,7 +47,7 @@ pub(super) async fn judge(master: &mut Caller, recorder: &Recorder) -> Verdict {
         let env = env_with(stage, stage.clients.admin, content);
         let settings = settings(stage);
         let backups = Backups::find(&env, &settings).await.map_err(failed(COMPLETE))?;
-        // The second broker may have deleted something before the first had a backup.
+        // A snapshot may have been taken at a deletion by the second broker, before the first broker had any backup.
         if backups.all.is_empty() && !is_last {
             continue;
         }

@@ -34,7 +34,8 @@ use crate::proto::message::{system, DelayLevels, RecordView};
 use crate::proto::PhysicalOffset;
 use crate::store::{ConsumeQueue, Store, StoreError};
 
-/// The pause before retrying a save of the progress, when its deliveries were not durable yet or the save failed.
+/// The pause before retrying a save of the delay levels' progress. A save is retried if it failed, or if the messages
+/// that were delivered to their real topics were not durable yet.
 const SAVE_RETRY: Duration = Duration::from_millis(500);
 
 /// Messages of the `DelayActor`.
@@ -192,7 +193,7 @@ impl Actor for DelayActor {
         let DelayArguments { node, log, tables, file } = arguments;
         promises::register(&node, &log, &tables);
         myself.cast(DelayMessage::Wake { at: node.now() })?;
-        // Save the progress that was corrected at the start, even if nothing is delivered.
+        // `restored` may have corrected the progress to fit the queues. Save it even if nothing is delivered.
         myself.cast(DelayMessage::Save)?;
         let state = State {
             deliveries: Deliveries::of(&node, &log, &tables),
@@ -396,10 +397,11 @@ impl State {
         }
     }
 
-    /// Saves the progress, if the delivered copies that it covers are fsynced.
+    /// Saves the delay levels' progress, if the messages that it counts as delivered are fsynced in their real topics.
     async fn try_save(&mut self) -> Result<(), String> {
         if self.node.member().is_some() {
-            // An elected slave takes its master's last progress before it has fsynced the copies.
+            // A slave that was just elected has applied the old master's last progress, possibly before it fsynced the
+            // delivered messages. So wait for the fsync of the whole confirmed log.
             self.progress.on_written(self.log.store.confirmed());
         }
         self.progress.stage(|| {

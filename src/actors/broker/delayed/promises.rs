@@ -1,5 +1,6 @@
 //! Tells retention which delayed messages and half messages are still pending, so that it keeps their segments.
-//! It also supplies the topics' retention times, and runs the broker's own work at each retention pass.
+//! It also supplies the topics' retention times, and runs the tasks that accompany each retention pass, such as
+//! expiring idle lite topics.
 
 use std::sync::{Arc, Weak};
 
@@ -18,8 +19,8 @@ struct BrokerPromises {
     log: Weak<Log>,
 }
 
-/// Lets retention query the pending delayed messages and half messages. Call this before the timer releases the pin
-/// that blocks retention from the broker's start.
+/// Lets retention query the pending delayed messages and half messages. A broker starts with retention blocked, until
+/// the `TimerActor` unblocks it. Call this before that happens.
 pub(super) fn register(node: &Node, log: &Arc<Log>, tables: &Arc<Tables>) {
     log.store.holds.set_promises(Box::new(BrokerPromises {
         role: node.role.clone(),

@@ -38,7 +38,7 @@ impl MemberFile {
         Ok(file)
     }
 
-    /// Deletes the member file, so that the store runs without failover.
+    /// Deletes the member file, so that the store runs without automatic failover.
     pub(crate) async fn remove(env: &Env, root: &Path) -> Result<()> {
         for path in files(root).iter().rev().filter(|path| env.disk.exists(path)) {
             env.disk.remove_file(path).with_context(|| format!("cannot remove {}", path.display()))?;

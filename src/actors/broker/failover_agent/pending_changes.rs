@@ -1,12 +1,14 @@
-//! Blocks the users and deleted topics whose changes this replica group has missed, until it has caught up on them.
+//! If this replica group has missed a cluster-wide change of a user or the deletion of a topic, blocks that user or
+//! topic until the group has caught up.
 
 use super::Parts;
 use crate::access::Withheld;
 use crate::env::Canary;
 use crate::proto::marks::{PendingChange, Row};
 
-/// Blocks the users and deleted topics whose changes this replica group has missed. Call this before the broker acts on
-/// the same version of the group: a master must not accept a revoked secret even once.
+/// Blocks the users and deleted topics whose cluster-wide changes this replica group has missed. The controllers list
+/// these changes in the group's state. Call this before the broker acts on the rest of that state, such as its
+/// election: a master must not accept a revoked secret even once.
 pub(super) fn put_in_force(Parts { node, tables, .. }: &Parts, pending_changes: &[PendingChange]) {
     let mut users = Withheld { ordinary: node.is_cut_off(), ..Withheld::default() };
     let mut doomed = std::collections::BTreeSet::new();

@@ -6,7 +6,8 @@ use crate::ha::member::Member;
 
 /// A broker that waits to join its replica group logs why after this time, and again only if the reason changes.
 const LOG_AFTER_MS: u64 = 2_000;
-/// Replaces [`LOG_AFTER_MS`] while the broker copies the master's log, when the logged reason shows the progress.
+/// Replaces [`LOG_AFTER_MS`] while the broker copies the master's log. The reason then includes the progress of the
+/// copy, so it changes constantly.
 const LOG_PROGRESS_AFTER_MS: u64 = 30_000;
 
 pub(super) struct WaitLog {

@@ -1,4 +1,5 @@
-//! With failover, a master's change of a table is acknowledged once the whole in-sync set has saved it (INV-FO-8).
+//! With automatic failover, a master's change of a table is acknowledged once the whole in-sync set has saved it
+//! (INV-FO-8).
 
 use std::sync::Arc;
 
@@ -28,12 +29,13 @@ fn is_change(effect: &Effect) -> bool {
 }
 
 impl Confirmation {
-    /// Numbers the table changes just applied with a new stamp, and waits in the background for the in-sync set to save
-    /// them.
+    /// Raises the master's counter of table changes (the stamp) for the changes just applied. Then waits in the
+    /// background until the in-sync set has saved the tables up to that stamp.
     pub(super) fn begin(parts: &FlusherArguments, applied: &[Submission]) -> Confirmation {
         let FlusherArguments { node, tables, replication, .. } = parts;
         let effects = || applied.iter().flat_map(|submission| &submission.effects);
-        // Test the id, not the role: a deposed master keeps its id, and its last changes must fail.
+        // Test the broker id, not the role. A deposed master still has id 0, and its last changes must wait for the
+        // in-sync set too, so that they fail.
         let has_led = node.member().is_some() && node.role.broker_id() == MASTER_ID;
         if !has_led || !effects().any(is_change) {
             return Confirmation(None);

@@ -37,7 +37,7 @@ async fn forget_topics(
     topics: &[&str],
 ) -> Result<(), String> {
     let deleted = BTreeSet::from_iter(topics.iter().copied());
-    // End the POP ledgers first, or one would write its offset back into the offset table.
+    // Drop the topics' POP state first, or a POP group's progress would be written back into the offset table.
     let ended = tables.end_ledgers(|ledger| deleted.contains(&*ledger.queue.topic)).await;
     tables.offsets().remove_topics(&deleted);
     node.statistics.forget_topics(&deleted);

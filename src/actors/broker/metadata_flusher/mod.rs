@@ -1,5 +1,5 @@
-//! The `MetadataFlusher` applies the rules' effects: it saves config files, notifies group members of changes, closes
-//! connections, and runs the periodic scans.
+//! The `MetadataFlusher` carries out the side effects ([`Effect`]s) that the broker's logic requests: it saves config
+//! files, notifies group members of changes, closes connections, and runs the periodic scans.
 //!
 //! Large tables of topics and groups are saved through a journal, and all others whole. Effects that arrive during a
 //! save share the next one: the actor sends itself a `Commit`, which the FIFO mailbox puts after all that are queued.
@@ -54,7 +54,8 @@ pub(crate) struct FlusherArguments {
     pub offsets: Saved,
     /// `queueLocks.json`
     pub locks: Saved,
-    /// `messageRequestMode.json`. A program that wires a broker up through the released API has none.
+    /// `messageRequestMode.json`. `None` if a program has assembled the broker from its parts through the crate's
+    /// public API.
     pub modes: Option<Saved>,
     /// The file in which settings changed at run time are saved.
     pub settings: SettingsFile,

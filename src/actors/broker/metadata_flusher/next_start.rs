@@ -27,8 +27,8 @@ pub(super) async fn settings(
     }
     check_hosts(node, update).await?;
     if node.failover.is_none() {
-        // This setting applies at once, but its default under failover must wait for the restart that turns failover
-        // on.
+        // `minInSyncReplicas` applies at once, and has another default with automatic failover. If this change turns
+        // failover on, that default must not apply before the restart.
         next.config.min_in_sync_replicas = changed.config.min_in_sync_replicas;
     }
     used::replace_changes(&mut update.changes);

@@ -43,7 +43,8 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
         if update.now.iter().any(|key| key == "brokerRole" || key == "inSyncReplicas") {
             let nodes_needed = after.stored.config.replicas_needed();
             replication.ha.quorum().set_needed(nodes_needed);
-            // Store the number with the replica group, so that a promoted slave keeps using it.
+            // Save the number of replicas in `replicaGroup.json`, which slaves copy, so that a promoted slave keeps
+            // using it.
             replication.change_group(|group| group.nodes_needed = nodes_needed).await;
         }
     }
@@ -65,8 +66,9 @@ async fn save(node: &Node, file: &SettingsFile, text: &str, update: &Update, rol
     let record = PromotionRecord::of(&node.env, config);
     let promoted = record.read();
     if node.role.is_changing() && promoted.is_some_and(|promoted| promoted.settings() == text) {
-        // The promotion record already holds this role. Stored as an override, it would defeat a later demotion in the
-        // settings file.
+        // This change comes from a promotion, and `promotion.json` already holds the new role. So only try to write the
+        // settings file, and do not fall back to a stored override: that would take precedence if an operator later
+        // makes this broker a slave in the settings file.
         let _ = overrides.save(file, changes).await;
         return Ok(());
     }

@@ -1,4 +1,5 @@
-//! Rebuilds the POP ledgers from their journal in the log, at a master's start and at a promotion.
+//! Rebuilds the POP ledgers (each group's leases and acks in one queue) from their journal in the commit log, at a
+//! master's start and at a promotion.
 
 use std::ops::Range;
 
@@ -71,8 +72,8 @@ pub(super) async fn book(parts: &JournalArguments, is_promoted: bool) -> Result<
     Ok(book)
 }
 
-/// Drops the POP ledgers that are stale because an Apache broker has run on this store since. Their groups resume at
-/// the offsets that it committed.
+/// Drops the POP ledgers that are stale because an Apache broker has run on this store since they were written. Their
+/// groups resume at the offsets that the Apache broker committed.
 fn drop_outdated(
     parts: &JournalArguments,
     book: &mut Book,
@@ -81,8 +82,8 @@ fn drop_outdated(
 ) -> Result<(), LoadError> {
     let JournalArguments { log, tables, .. } = parts;
     let was_at_apache = Apache::read(&log.store)?.has_run_after(last_written);
-    // With its timer off, Apache leaves no trace but the committed offsets. After a crash or a promotion, those may
-    // predate an offset reset.
+    // If an Apache broker ran here with its timer disabled, the only sign is a committed offset ahead of the ledger.
+    // Trust that sign only after a clean stop: after a crash or a promotion, the offset may be one from before a reset.
     let are_offsets_final = log.store.was_closed && !is_promoted;
     let is_overtaken = |ledger: &Ledger| {
         let offset = tables.offsets().committed_offset(&ledger.group, &ledger.queue.topic, ledger.queue.queue_id);
@@ -100,8 +101,8 @@ fn drop_outdated(
     }
 }
 
-/// The journal offset at which replay begins, as the last record names it. The journal's start if that record is
-/// corrupt.
+/// The offset in the POP journal at which replay must begin. Each journal record stores that offset, and the last one
+/// counts. Returns the journal's start if that record is corrupt.
 fn replay_from(log: &Log, journal: &ConsumeQueue) -> Result<u64, LoadError> {
     let mut from = 0;
     let end = journal.stored_end().0;

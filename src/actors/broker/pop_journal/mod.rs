@@ -1,4 +1,5 @@
-//! The `PopJournal` actor writes the changes of POP ledgers to the commit log.
+//! The `PopJournal` actor writes the changes of POP ledgers to the commit log. A ledger holds one consumer group's
+//! leases and acks in one queue.
 //!
 //! Sessions change the ledgers themselves. The actor has one append in flight, and all changes made meanwhile share the next.
 
@@ -79,7 +80,8 @@ impl Actor for PopJournal {
         };
         if state.parts.node.role.takes_writes() {
             state.on_loaded(load::book(&state.parts, false).await?);
-            // Store the state imported from Apache before the timer consumes Apache's records.
+            // Write the POP state imported from an Apache broker to the journal now. It came partly from checkpoints in
+            // the timer topic, which the timer is about to consume.
             state.write().await;
         }
         state.arm_tick(&myself);
@@ -166,7 +168,7 @@ impl State {
         let result = self.store(!waiting.is_empty(), &mut dead_letters).await;
         let ledgers = &self.parts.tables.ledgers;
         let now = self.parts.node.now();
-        // Fail the dead letters that `store` did not take.
+        // `store` removes the dead letters that it handles. Report failure for those that are left.
         for DeadLetter { dead_lettering, saved, .. } in dead_letters {
             ledgers.settle(|book| book.end_dead_lettering(&dead_lettering, false, now));
             let _ = saved.send(result.clone().and(Err(failed("the dead letter was not stored"))));
@@ -228,7 +230,8 @@ impl State {
     }
 
     /// Decides whether a journal append counts as successful. A lost ack only repeats a message, so missing slaves are
-    /// tolerated, except with failover: an unconfirmed master may have a successor that delivers the same messages.
+    /// tolerated, except with automatic failover: an unconfirmed master may have a successor that delivers the same
+    /// messages.
     fn judge(&self, appended: &Appended) -> Result<(), BrokerError> {
         match appended.durability {
             Durability::AsPromised => Ok(()),
@@ -244,8 +247,9 @@ impl State {
         }
     }
 
-    /// Builds the batch to append, and returns it with the number of records for `turn`. After those records, each dead
-    /// letter follows its `Op::DeadLetter` as one unit.
+    /// Builds the batch to append: first the journal records for the ledger changes in `turn`, whose number is also
+    /// returned. Then, for each dead letter, an `Op::DeadLetter` record and the dead letter itself, which are appended
+    /// both or not at all.
     fn batch(&self, turn: &Turn, letters: &[DeadLetter]) -> Result<(AppendBatch, usize), StoreError> {
         let node = &self.parts.node;
         let store = &self.parts.log.store;

@@ -9,8 +9,8 @@
 //! after any failure. A NameServer that does not confirm having the table (Apache's, or an older release) also gets it
 //! in each period, and when a topic was deleted.
 //!
-//! With failover, clients have to find a new master within seconds. So a master also registers incrementally every 3 s,
-//! which detects a dead connection, and all members use a short timeout.
+//! With automatic failover, clients have to find a new master within seconds. So a master also registers incrementally
+//! every 3 s, which detects a dead connection, and all members use a short timeout.
 //!
 //! The actor decides nothing about the role: it reports each response to the `Broker` actor. Its list of NameServers
 //! follows changes of `namesrvAddr` at run time, and those of a DNS name that stands for all of them.
@@ -47,9 +47,10 @@ const RETRY_REFUSED_AFTER: Duration = Duration::from_secs(1);
 /// The pause before reconnecting after a NameServer has closed the connection.
 const RECONNECT_AFTER: Duration = Duration::from_millis(500);
 
-/// With failover: the interval of a master's registrations, and the base of every member's registration timeout.
+/// With automatic failover: the interval of a master's registrations, and the base of every member's registration
+/// timeout.
 const REFRESH_EVERY: Duration = Duration::from_secs(3);
-/// With failover, each topic adds this much to the registration timeout.
+/// With automatic failover, each topic adds this much to the registration timeout.
 const TIME_FOR_A_TOPIC: Duration = Duration::from_millis(1);
 
 /// How often a DNS name that may resolve to all NameServers is looked up.
@@ -364,8 +365,9 @@ impl State {
             let connection = nameserver.accepted.map(|accepted| accepted.connection);
             if Pinned::parse(&targets[0]).is_some_and(|pinned| pinned.shared_address() == nameserver.address) {
                 crate::sometimes!("a NameServer's name came to stand for several");
-                // The old NameServer is probably among the name's new addresses. Closing this connection would remove
-                // the route, so keep it for one period.
+                // The NameServer's DNS name now resolves to several addresses, probably including the one of this
+                // connection. Closing it would remove this broker's route there, so keep it open for one registration
+                // period.
                 let connection = connection.map(OwnedConnection);
                 spawn(self.node.env.clock.sleep(self.period).map(|()| drop(connection)));
             } else {
@@ -382,8 +384,9 @@ impl State {
         }
     }
 
-    /// The NameServers to register with: those in `namesrvAddr`, and those of controllers added since. Controllers are
-    /// ignored if the two lists share no address, since the new ones cannot be told apart then.
+    /// The NameServers to register with: those in `namesrvAddr`, and the controllers that it does not list, since each
+    /// controller is also a NameServer. If `namesrvAddr` has no controller's address, none is added: it may list the
+    /// same servers under other names.
     fn target_nameservers(&self) -> Vec<String> {
         let mut targets = listed_nameservers(&self.node);
         let controllers = self.node.member().map(|member| member.controllers()).unwrap_or_default();
@@ -421,8 +424,8 @@ impl State {
     fn register(&mut self, myself: &ActorRef<RegistrarMessage>, index: usize) {
         let limit = self.limit();
         let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
-        // Do not register while stopping, joining (no id yet) or reopening, or as a master that would refuse every
-        // user.
+        // Do not register while the broker is stopping, joining its replica group (it has no id yet) or reopening its
+        // store. Nor as a master that has yet to learn the cluster's users, since it would refuse every client.
         let lacks_users = self.node.role.takes_writes() && self.node.access.table().is_provisional;
         let phase = self.node.failover.as_ref().map(|failover| failover.standing().phase);
         if self.has_left || lacks_users || matches!(phase, Some(Phase::Joining | Phase::Reopening)) {

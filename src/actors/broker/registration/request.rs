@@ -277,8 +277,8 @@ pub(super) enum Notice {
     NewMaster,
     /// The connection was closed: the NameServer has dropped this broker, or has stopped.
     Closed,
-    /// A shared DNS name first led to the wrong NameServer, which may have dropped this broker when that connection
-    /// closed.
+    /// A DNS name that stands for several NameServers first led to another one than intended. That NameServer may have
+    /// dropped this broker's route when the mistaken connection closed.
     Misled,
 }
 

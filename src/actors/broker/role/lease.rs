@@ -1,13 +1,13 @@
 //! Checks that a master has not been replaced during a network partition, before it grants queue locks. Two masters
 //! must never grant the same lock.
 //!
-//! Without failover, a SYNC_MASTER that has recently heard from enough slaves is still the master, because a promotion
-//! disconnects the slaves first. Otherwise it asks the NameServers, which know of promotions. An ASYNC_MASTER needs no
-//! slave, so it passes the check until it is fenced.
+//! Without automatic failover, a SYNC_MASTER that has recently heard from enough slaves is still the master, because a
+//! promotion disconnects the slaves first. Otherwise it asks the NameServers, which know of promotions. An ASYNC_MASTER
+//! needs no slave, so it passes the check until it is fenced.
 //!
-//! With failover the master holds a lease. It renews the lease with a probe, which either the whole in-sync set or a
-//! majority of the controllers must confirm. That proves that there was no new master when the probe was sent, so the
-//! lease counts from then.
+//! With automatic failover the master holds a lease. It renews the lease with a probe, which either the whole in-sync
+//! set or a majority of the controllers must confirm. That proves that there was no new master when the probe was sent,
+//! so the lease counts from then.
 
 use std::pin::pin;
 use std::sync::atomic::Ordering;
@@ -65,8 +65,8 @@ async fn has_lease(node: &Node, tables: &Tables, replication: &Replication, fail
 
 /// Asks the in-sync set, and after [`SET_FIRST`] the controllers too, to confirm this master.
 ///
-/// For the set, the master raises the stamp of its tables without changing them. A slave that has been elected
-/// acknowledges no further stamp.
+/// To ask the in-sync set, the master raises its counter of table changes (the stamp) without changing a table, and
+/// waits for the slaves to acknowledge the new value. A slave that has been elected no longer does so.
 async fn probe(node: &Node, replication: &Replication, failover: &Failover) -> bool {
     let controllers = async {
         node.env.clock.sleep(SET_FIRST).await;

@@ -7,7 +7,8 @@
 //! A promotion starts with [`RoleMessage::Promote`]. An operator sends it, or the `FailoverAgent` once the controllers
 //! have elected this broker. [`promotion`] lists the steps.
 //!
-//! With failover, a deposed master becomes a slave by reopening its store, with new actors (`server/runs.rs`).
+//! With automatic failover, a deposed master becomes a slave by reopening its store, with new actors
+//! (`server/runs.rs`).
 
 pub(crate) mod lease;
 mod owner;

@@ -37,7 +37,8 @@ pub(crate) struct RoleOwner {
     pub promotion: PromotionHandle,
     pub delay: DelayHandle,
     pub timer: TimerHandle,
-    /// The rules for role changes. Behind a mutex only because released methods of `Shared` use them synchronously.
+    /// The rules for role changes. They are behind a mutex only because public methods of `Shared` use them
+    /// synchronously, outside the actor.
     leadership: Mutex<Leadership>,
 }
 

@@ -150,8 +150,8 @@ impl PromotionArguments {
         slaves: &mut BTreeSet<u64>,
     ) -> Result<(), String> {
         match step {
-            // With failover the old master is already fenced: it can confirm nothing without its in-sync set. The role
-            // is not saved either, because the controllers assign it.
+            // With automatic failover the old master is already fenced: it can confirm nothing without its in-sync set.
+            // The role is not saved either, because the controllers assign it.
             Step::AskOthers | Step::Supersede if self.node.member().is_some() => {}
             Step::SaveRole if self.node.member().is_some() => self.lead_set().await?,
             Step::StopFollowing => {
@@ -285,7 +285,7 @@ impl PromotionArguments {
         standing.and_then(|it| it.id.zip(it.group)).ok_or_else(|| "another member was elected meanwhile".to_owned())
     }
 
-    /// With failover: saves the inherited queue locks, and starts tracking the in-sync set as its master.
+    /// With automatic failover: saves the inherited queue locks, and starts tracking the in-sync set as its master.
     async fn lead_set(&self) -> Result<(), String> {
         self.tables.locks().on_promoted(self.node.now());
         self.tables.apply(vec![Effect::PersistLocks]).await?;
@@ -307,7 +307,7 @@ impl PromotionArguments {
         Ok(())
     }
 
-    /// Without failover: commits the promotion, so that the broker is still the master after a restart.
+    /// Without automatic failover: commits the promotion, so that the broker is still the master after a restart.
     async fn save_role(&self, slaves: BTreeSet<u64>) -> Result<(), String> {
         // Consumers may still hold queue locks from the old master. Save that, in case this broker restarts soon.
         self.tables.locks().on_promoted(self.node.now());
@@ -317,7 +317,8 @@ impl PromotionArguments {
         let promoted_id = node.role.broker_id();
         let state_version = tables.topics().version().state_version;
         let record = PromotionRecord::of(&node.env, &node.settings().config);
-        // A fenced master has id 0 already; its settings may still name the id that it had before.
+        // A fenced master that is promoted again already has id 0. Keep the slave id from the record of its earlier
+        // promotion, because its settings may still name that id.
         let former_id = record.read().filter(|_| promoted_id == MASTER_ID).map_or(promoted_id, |was| was.former_id);
         let role = SavedRole::new(former_id, state_version, nodes_needed);
         record.write(&role).await?;

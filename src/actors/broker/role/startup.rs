@@ -109,7 +109,8 @@ async fn take_offsets(node: &Node, log: &Log, tables: &Tables, kept: &[Kept]) {
     }
 }
 
-/// Removes the still empty epoch that this start began, so that the next start reaches the same verdict.
+/// Removes the still empty epoch that a master began at its start, after it was found to be replaced or to have lost
+/// data. Without that epoch, its next start detects the same problem again.
 async fn withdraw_epoch(replication: &Replication) {
     if let Err(error) = replication.ha.withdraw_epoch().await {
         tracing::warn!(%error, "cannot remove the empty epoch that was created at startup");

@@ -1,8 +1,8 @@
 //! `MetadataSync`: copies the master's tables, such as topics, groups and offsets, to a slave. It has two protocols.
 //!
 //! [`manual`] copies from a master that the NameServers name, which may be an Apache broker. [`elected`] copies from a
-//! master that the controllers have elected, and acknowledges each change. A broker with failover uses the first only
-//! until the controllers have adopted its replica group.
+//! master that the controllers have elected, and acknowledges each change. A broker with automatic failover uses the
+//! first only until the controllers have begun to manage its replica group.
 
 mod elected;
 mod history;
@@ -89,7 +89,7 @@ pub(crate) struct MetadataSyncArguments {
 pub struct State {
     node: Arc<Node>,
     poller: Poller,
-    /// Copies the tables from the elected master. `None` without failover.
+    /// Copies the tables from the elected master. `None` without automatic failover.
     mirror: Option<Arc<Mirror>>,
     is_mirroring: bool,
 }

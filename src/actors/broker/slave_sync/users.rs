@@ -24,8 +24,8 @@ use crate::proto::remoting::{own_request, request, response, Command};
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
 
-/// Starts a task that copies users from `master` until the broker follows another master, or none. Does nothing without
-/// inner credentials.
+/// Starts a task that copies users from `master` until the broker follows another master, or none. Does nothing if the
+/// users come from a file, or the broker lacks the credentials with which servers authenticate to each other.
 pub(super) fn copy_from(node: &Arc<Node>, ha: HaState, master: String) {
     if !are_copied(node) {
         return;
@@ -73,7 +73,8 @@ pub(super) async fn replace(node: &Node, new: Table) -> Result<()> {
     Ok(node.access.change(replace).await?)
 }
 
-/// Marks this broker's provisional users, those from its settings, as final. Called when there are no users to copy.
+/// Marks the users from this broker's settings as final. A new store treats them as provisional, because the cluster
+/// may have revoked them. Called when there are no users to copy.
 pub(crate) async fn keep_own(node: &Node) -> Result<()> {
     let settle = |table: &mut Table| {
         table.is_provisional = false;
@@ -83,7 +84,7 @@ pub(crate) async fn keep_own(node: &Node) -> Result<()> {
 }
 
 /// Replaces the slave's users with the master's, unless the master has never had any and so cannot have deleted them.
-/// The slave's users then predate the inner credentials, and may be the only copy.
+/// The slave's users then date from before users were replicated, and may be the only copy.
 fn overwrite(own: &mut Table, masters: Table) {
     if masters != Table::default() {
         *own = masters;

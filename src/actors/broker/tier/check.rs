@@ -111,8 +111,8 @@ impl Check {
         self.sweep(&objects, listed).await
     }
 
-    /// Uploads corrupt objects again, and returns those that stay corrupt. Indexes come first, because a pack is
-    /// compared with its index.
+    /// Uploads corrupt objects again, and returns those that stay corrupt. Index objects come first, because a rebuilt
+    /// pack (an object with messages) is verified against its index.
     async fn repair(&self, objects: &Objects, corrupt: CorruptObjects) -> Result<CorruptObjects, TierError> {
         let job = Job { parts: self.parts.clone(), tier: Arc::clone(&self.tier), objects: objects.clone() };
         let may_write = !self.tier.report().is_read_only
@@ -164,7 +164,8 @@ impl Check {
         if self.tier.fails(Concern::Owner) || self.tier.governance().known.is_none() {
             return Err(TierError::Other("no orphan is deleted unless this store owns the bucket".to_owned()));
         }
-        // To a master that was replaced, all that its successor has written looks like an orphan.
+        // Check that this broker is still the master. A replaced master's catalog lacks the objects that its successor
+        // has uploaded, so it would delete them as orphans.
         check_master(node, tables, replication).await.map_err(|error| TierError::Other(error.to_string()))?;
         for (name, listed) in orphans {
             // Keep objects beyond the uploaded part of the log: an outage can delay an upload for longer than a day.

@@ -67,8 +67,8 @@ impl Job {
         added.map(Change::Add)
     }
 
-    /// Uploads the packs and the index of one log range. Adds each object to `names` before writing it, for cleanup
-    /// after a failure.
+    /// Uploads one range of the log: the objects with its messages (packs), and their index. Adds each object to
+    /// `names` before writing it, for cleanup after a failure.
     async fn upload(&self, packer: Packer, now: Millis, names: &mut Vec<Name>) -> Result<Added, TierError> {
         // Build the next pack while the previous ones are uploading.
         let (sender, packs) = futures::channel::mpsc::channel::<(Name, Bytes)>(0);
@@ -178,8 +178,9 @@ impl Job {
         Ok(())
     }
 
-    /// Reads the indexes of the expired ranges, and returns the change that drops them. A range with a corrupt index is
-    /// dropped only if `is_overdue`, because its queues' minimum offsets then stay too low.
+    /// Reads the indexes of the uploaded log ranges that have expired, and returns the catalog change that drops those
+    /// ranges. A range with a corrupt index is dropped only if `is_overdue`: without the index, the minimum offsets of
+    /// its queues cannot be raised.
     pub(super) async fn expire(&self, mut expiry: Expiry, is_overdue: bool) -> Result<Change, TierError> {
         for range in std::mem::take(&mut expiry.ranges) {
             let LogRange { from, run, .. } = &range;

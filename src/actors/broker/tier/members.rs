@@ -1,5 +1,5 @@
-//! With failover, delays the start of object storage until every slave in the in-sync set has a bucket configured. A
-//! slave without one stops replicating a log that contains a catalog.
+//! With automatic failover, delays the start of object storage until every slave in the in-sync set has a bucket
+//! configured. A slave without one stops replicating a log that contains a catalog.
 
 use std::time::Duration;
 

@@ -52,7 +52,8 @@ pub(crate) struct State {
     maintenance: MaintenanceHandle,
     follower: Follower,
     read_at: Millis,
-    /// Runs the jobs that access the bucket. `None` with `tieredStoreUrl=forget`.
+    /// Runs the jobs that access the bucket. `None` with `tieredStoreUrl=forget`, with which an operator gives the
+    /// bucket up.
     worker: Option<Worker>,
     /// Catalog changes that have yet to be appended to the log.
     unwritten: VecDeque<Change>,
@@ -265,7 +266,8 @@ impl State {
             return Ok(());
         }
         (catalog.is_read_only, catalog.paused_until) = self.follower.restored();
-        // Keep the discarded objects until there is a newer backup: the existing backups may still refer to them.
+        // The rebuilt catalog lists objects to delete. Keep them until there is a newer backup, since the existing
+        // backups may still refer to them.
         let end = self.parts.log.store.end().0;
         catalog.trash.iter_mut().for_each(|trash| trash.dropped_at = end + 1);
         crate::sometimes!("a corrupt catalog was rebuilt from the bucket");

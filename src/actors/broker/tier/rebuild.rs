@@ -25,8 +25,9 @@ pub(super) async fn rebuild(
     let safe = store.confirmed().min(store.flushed()).0;
     let total = 2 * indexes.len() as u64;
 
-    // Maps the end of each log range to the range and the start of the longest chain of ranges leading to it. Orphans
-    // form chains that end early.
+    // A chain is a sequence of uploaded log ranges, each beginning where the previous one ends. For each end position,
+    // this map holds the start of the longest chain that ends there, and that chain's last range. Ranges left by
+    // abandoned uploads form chains that end early.
     let mut chains = BTreeMap::<u64, (u64, LogRange)>::new();
     for (done, index) in (0..).zip(&indexes) {
         let (range, _) = read_index(objects, **index).await?;

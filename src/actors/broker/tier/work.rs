@@ -39,12 +39,13 @@ pub(super) struct Worker {
     /// The broker state captured by the backup in progress (`making`), and by the last finished one (`made`).
     making: Option<Moment>,
     made: Option<Moment>,
-    /// The last wall-clock time at which a backup held everything. `None` until this master first updates its status.
+    /// The last wall-clock time at which nothing had changed since the newest backup. The backup's reported age counts
+    /// from then. `None` until this master first updates its status.
     complete_at: Option<Millis>,
     /// The default retention and the topic table's change counter when the retention policy was last checked against
     /// them.
     consulted: Option<(u32, u64)>,
-    /// The end of the log at this start, not counting the catalog's own records.
+    /// The end of the log at the first status update since the broker started, not counting the catalog's own records.
     first_end: Option<u64>,
     /// When this broker, as a slave, last tested its access key for the bucket.
     key_tried_at: Option<Millis>,
@@ -93,7 +94,8 @@ impl Worker {
         self.knows_bucket = false;
         let mut governance = self.tier.governance();
         governance.known = None;
-        // Settings changed at a slave must not count as a request to shorten retention once it becomes the master.
+        // Take the current retention setting as the baseline. A change made while this broker is a slave must not count
+        // as a request to shorten the bucket's retention once it becomes the master.
         governance.started_with_hours = self.parts.node.settings().extra.tiered_store_file_reserved_time;
         governance.is_default_requested = false;
         governance.at_once.clear();
@@ -171,8 +173,8 @@ impl Worker {
         let cut = tier.catalog(|catalog| rules::range_to_cut(catalog, log, node.wall()))?;
         let job = Job { parts: self.parts.clone(), tier: Arc::clone(&self.tier), objects: self.tier.objects.of(id) };
         for work in self.turns.ready(node.now()) {
-            // Drop the queues of deleted topics before each upload, since `deletedTopics` forgets a topic once the
-            // segment of its deletion is gone.
+            // Drop the queues of deleted topics from the catalog before each upload. The store forgets a topic's
+            // deletion once retention has removed the segment in which it happened.
             if work == Work::Expire || work == Work::Pack && cut.is_some() {
                 let deletions = local.store.deletions().await;
                 let deletions = deletions.iter().map(|(topic, at)| (topic, at.0));
@@ -274,8 +276,8 @@ impl Worker {
         self.made.is_some_and(|made| log.payload_end <= made.end && made.marks == self.parts.tables.marks())
     }
 
-    /// Prepares a backup, if one is due. INV-TIER-5: offsets and delay progress are read before the log's end, and
-    /// topics and groups after it.
+    /// Prepares a backup, if one is due. Consumer offsets and delay progress are read before the log's end is, so that
+    /// none of them is ahead of the backup's log (INV-TIER-5). Topics and groups are read after it.
     async fn stage(&mut self, log: &LogFacts) {
         let TierParts { node, log: local, tables, replication } = &self.parts;
         let flushes = self.tier.report().flushes_asked;
@@ -349,8 +351,9 @@ impl Worker {
         is_copy.then_some("this restored copy takes sends, and makes no backup; if the old brokers are gone for good, run `metaq tier take-over`")
     }
 
-    /// Updates the status. Only a master that `writes` has a backup's age. A restored copy whose catalog is corrupt
-    /// still only reads its bucket.
+    /// Updates the status of object storage. The age of the last backup is reported only if `writes`, at a master that
+    /// may write to the bucket. `is_corrupt_copy` marks a restored store whose catalog is corrupt, which is still
+    /// reported as read-only.
     pub(super) fn report(&mut self, log: &LogFacts, writes: bool, is_corrupt_copy: bool) {
         let wall = self.parts.node.wall();
         let tier = &self.parts.log.store.tier;
@@ -358,7 +361,8 @@ impl Worker {
         self.complete_at = match self.complete_at {
             _ if !writes => None,
             _ if self.is_backed_up(log) => Some(wall),
-            // An idle master's backup was complete until that master stopped.
+            // This is the master's first status update. If the newest backup reaches the log's end, it counts as
+            // current however old it is, since the previous master was idle.
             None => Some(newest.filter(|backup| backup.end < log.payload_end).map_or(wall, |backup| backup.time)),
             known => known,
         };

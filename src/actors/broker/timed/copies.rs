@@ -1,6 +1,6 @@
-//! With failover, a slave tracks which timed messages its master has delivered, by finding their copies in the
-//! replicated log. Once elected, it reads only the log's last second and the pending messages. A slave that is promoted
-//! by hand has to read the whole log.
+//! With automatic failover, a slave tracks which timed messages its master has delivered, by finding their copies in
+//! the replicated log. Once elected, it reads only the log's last second and the pending messages. A slave that is
+//! promoted by hand has to read the whole log.
 
 use std::collections::BTreeMap;
 

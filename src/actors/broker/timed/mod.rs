@@ -34,18 +34,19 @@ pub use apache::Progress as ApacheProgress;
 use open::Recovered;
 pub use status::{TimerStatus, RECALLS_PER_SECOND_MAX};
 
-/// How often the timer checks whether delivered copies are fsynced, to record their delivery in the timer log.
+/// How often the timer checks whether the timed messages that it copied to their real topics are fsynced. Only then
+/// does it record them as delivered in the timer log.
 const SETTLE_EVERY_MS: i64 = 200;
 /// The pause after an error of the timer log.
 const RETRY_MS: i64 = 1_000;
-/// A pending message is moved for retention again only after this time, or once the log has grown by `TRIM_GROWTH`
-/// times the bytes last moved.
+/// A pending timed message is rewritten at the log's end when retention wants its segment. The same message is
+/// rewritten again only after this time, or once the log has grown by `TRIM_GROWTH` times the bytes last rewritten.
 const TRIM_EVERY_MS: i64 = 600_000;
 const TRIM_GROWTH: u64 = 16;
-/// How long a stop waits for the last delivered copies to be fsynced.
+/// How long a stop waits for the fsync of the last timed messages that were copied to their real topics.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
 
-/// A position beyond every record of the commit log. As a pin, it keeps nothing from retention.
+/// A position beyond every record of the commit log. Telling retention to keep the log from here on keeps nothing.
 const NOTHING: PhysicalOffset = PhysicalOffset(u64::MAX);
 
 /// Messages of the `TimerActor`.
@@ -103,7 +104,8 @@ pub struct State {
     recovered: Recovered,
     /// The extent of the log, unconfirmed records included, when this broker became the master.
     inherited: Option<Recovered>,
-    /// With failover: the deliveries that this broker has seen in the log while it was a slave.
+    /// With automatic failover: the timed messages that the master has delivered, as this broker saw in the log while
+    /// it was a slave.
     copies: copies::Copies,
     /// The timer, once its log has been opened. `None` at a slave.
     open: Option<OpenTimer>,
@@ -251,16 +253,16 @@ impl State {
         match settled {
             Ok(Settled::Waits) => self.settle_at(myself, now.plus(SETTLE_EVERY_MS)),
             Ok(Settled::Unsynced) => self.settle_at(myself, self.synced.plus(self.sync_every_ms()).max(now.plus(1))),
-            // Keep settling while idle, so that the position from which crash recovery searches for copies advances
-            // with the log.
+            // Keep sending `Settle` while idle. It advances the position from which crash recovery must search the
+            // commit log for delivered timed messages.
             Ok(Settled::All) => self.settle_at(myself, now.plus(self.sync_every_ms())),
             Ok(Settled::Unused) => {}
             Err(_) => self.settle_at(myself, now.plus(RETRY_MS)),
         }
     }
 
-    /// Whether the timer's pin on the log needs review: the pending messages are still unknown, or retention wants a
-    /// pinned segment.
+    /// Whether `pinned`, the position from which retention must keep the log, should be recomputed: the pending
+    /// messages are still unknown, or retention wants to delete a segment beyond it.
     fn is_pin_in_question(&self) -> bool {
         self.pinned == PhysicalOffset(0) || self.log.store.unwanted() > self.pinned
     }
@@ -284,8 +286,8 @@ impl State {
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(Settled::Unused) };
         let waits = timer.settle(flushed, end)?;
         let oldest = timer.oldest_record()?;
-        // A pending message pins its segment at once. The pin is raised only when retention wants the space, and after
-        // an fsync of the timer log.
+        // `pinned`, from which retention keeps the log, is lowered at once for a pending message. It is raised only
+        // when retention wants the space, and after an fsync of the timer log.
         let frees = oldest.unwrap_or(NOTHING) > self.pinned && in_question;
         if sync_is_due || frees || timer.first_file_is_dead() {
             timer.log().sync().await?;
@@ -310,8 +312,8 @@ impl State {
         self.node.settings().config.flush_delay_offset_interval as i64
     }
 
-    /// At shutdown: records the last deliveries, waiting at most [`STOP_LIMIT`] for their copies, and fsyncs the timer
-    /// log.
+    /// At shutdown: waits at most [`STOP_LIMIT`] for the last delivered timed messages to be durable in their real
+    /// topics, records them in the timer log, and fsyncs that log.
     async fn settle_last(&mut self) -> Result<(), String> {
         let mut retry = Retry::every(&self.node.env.clock, Duration::from_millis(10)).within(STOP_LIMIT);
         while matches!(self.try_settle().await, Ok(Settled::Waits)) && !retry.is_over() {

@@ -30,8 +30,8 @@ impl Recovered {
     }
 }
 
-/// Recovers the timer. `queue` is the timer topic's queue. The caller already knows the delivered copies below
-/// `known_to`.
+/// Recovers the timer. `queue` is the timer topic's queue. The commit log is searched for delivered timed messages only
+/// from `known_to` on, since the caller already knows those below.
 ///
 /// # Errors
 /// On a disk error. Nothing is lost, and the call can be retried.
@@ -66,8 +66,8 @@ pub async fn open(
     Ok(timer)
 }
 
-/// The first unit of the timer log that refers to a record which the commit log lost in a power cut. Units are in
-/// commit log order, so checking the last one nearly always shows that there is none.
+/// The first entry (unit) of the timer log that refers to a record which the commit log lost in a power cut. Entries
+/// are in commit log order, so checking the last one nearly always shows that there is none.
 fn first_foreign(
     log: &mut TimerLog,
     recovered: Recovered,

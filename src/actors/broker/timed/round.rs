@@ -73,7 +73,8 @@ impl State {
         }
         let store = &self.log.store;
         let inherited = *self.inherited.get_or_insert_with(|| Recovered::with_unconfirmed(store));
-        // Recalls and delivered copies may be in the part of the log that the new in-sync set has yet to confirm.
+        // A new master waits until its in-sync set has confirmed the log that it inherited. The unconfirmed part may
+        // hold recalls, and timed messages that the old master has already delivered.
         if self.node.member().is_some() && store.confirmed() < inherited.end {
             let at = self.node.now().plus(CONFIRMED_POLL_MS);
             return self.wake_at(myself, at);
@@ -89,7 +90,8 @@ impl State {
         }
     }
 
-    /// Whether an acknowledged recall may be among the inherited records that slaves have yet to confirm again.
+    /// Whether the timer topic has records from before this broker became the master that its slaves have not confirmed
+    /// yet. The timer cannot read them, and one may be an acknowledged recall.
     fn may_miss_a_recall(&self) -> bool {
         let open = self.open.as_ref().zip(self.inherited);
         open.is_some_and(|(open, inherited)| open.queue.max() < inherited.next.min(open.queue.stored_end()))
@@ -137,8 +139,8 @@ impl State {
             crate::sometimes!("timed messages were moved ahead of retention");
             self.deliver(again, now, true).await;
         }
-        // Pin the log at once: a message moved here from a delay level has no other record after retention deletes the
-        // original.
+        // Keep retention from deleting the first pending message at once. If it was moved here from a delay level, this
+        // is its only record after retention deletes the original.
         let is_unpinned = self.pinned == NOTHING && self.status.pending() > 0;
         if is_busy || is_unpinned || self.is_pin_in_question() {
             self.settle(myself).await;
@@ -166,7 +168,8 @@ impl State {
     /// Indexes a batch of new records of the timer topic in the timer log. Returns `false` if more remain.
     fn take_in(&mut self, now: Millis) -> io::Result<bool> {
         let Some(OpenTimer { timer, queue, apache }) = &mut self.open else { return Ok(true) };
-        // Write the units left from a failed attempt first, so that memory does not grow while the disk fails.
+        // First write the timer log entries left from a failed attempt, so that memory does not grow while the disk
+        // fails.
         timer.write()?;
         let max = queue.max();
         let mut entries = Vec::new();
@@ -275,8 +278,8 @@ impl State {
             again: again || due.pending.kind == PendingKind::Roll,
             due,
         };
-        // A due message is not moved, so retention waits for its delivery. That must succeed even on a nearly full
-        // disk.
+        // If retention wants the segment of a message that is already due, it has to wait for that message's delivery.
+        // So the delivery must succeed even on a nearly full disk.
         let is_unwanted = |due: &TimerDue| due.pending.record < self.log.store.unwanted();
         let mut is_in_the_way = again || due.iter().any(is_unwanted);
         if self.node.env.canary(Canary::DueKeepsDiskFull) {

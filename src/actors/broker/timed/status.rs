@@ -13,13 +13,14 @@ use crate::proto::QueueOffset;
 /// The most recalls of messages that are due in the same second. Their keys are held in memory during its delivery.
 pub const RECALLS_PER_SECOND_MAX: u32 = 65_536;
 
-/// A slave scans its log for delivered copies once a second. It lags if it has not reached the log's end for this long.
+/// A slave scans its log once a second for the timed messages that its master has delivered. The scan counts as lagging
+/// if it has not reached the log's end for this long.
 const SCAN_LAG_MS_MAX: i64 = 3_000;
 
 /// The timer's progress. The `TimerActor` writes it, and client sessions read it.
 #[derive(Debug)]
 pub struct TimerStatus {
-    /// Deliveries have begun up to this second.
+    /// The delivery of timed messages has begun for every second up to this one.
     frontier: AtomicI64,
     pending: AtomicU64,
     next: AtomicU64,
@@ -31,7 +32,7 @@ pub struct TimerStatus {
     under_way: AtomicU64,
     /// The number of recalls for each due second.
     recalls: Mutex<BTreeMap<i64, u32>>,
-    /// At a slave: the monotonic time from which its scan for delivered copies counts as lagging.
+    /// At a slave: the monotonic time from which its scan of the log for delivered timed messages counts as lagging.
     scan_lags_from: AtomicI64,
 }
 
@@ -110,7 +111,7 @@ impl TimerStatus {
         }
     }
 
-    /// Notes that this slave has scanned the whole confirmed log for delivered copies.
+    /// Notes that this slave has scanned the whole confirmed log for the timed messages that its master has delivered.
     pub(super) fn on_scanned(&self, now: Millis) {
         self.scan_lags_from.store(now.plus(SCAN_LAG_MS_MAX).0, Ordering::Relaxed);
     }

@@ -278,7 +278,7 @@ impl State {
         })
     }
 
-    /// Updates the ledger with the records that were stored, and sends their back-checks.
+    /// Updates the table of open transactions with the records that were stored, and sends their back-checks.
     fn take_steps(&mut self, steps: &[Step], outcomes: &Outcomes) {
         let mut outcome = Ok(());
         for step in steps {

@@ -89,7 +89,8 @@ impl State {
     async fn prepare(&mut self, request: &TransactionRequest, writes: &mut Writes) -> Result<Prepared, BrokerError> {
         match request {
             TransactionRequest::End { half, group, id, decision, from_check } => {
-                // Retention may have deleted the half message that the producer knows.
+                // Retention may have deleted the half message that the request names. Use its rewritten copy in that
+                // case.
                 let ledger = self.ledger.as_ref().filter(|_| half.position < self.log.store.min());
                 let stored = ledger.and_then(|ledger| ledger.current_half(half.offset)).unwrap_or(*half);
                 let named = self.named(stored, group, id.as_deref())?;
@@ -277,7 +278,7 @@ impl State {
         Ok(Prepared::Written)
     }
 
-    /// Appends the batch, closes its transactions in the ledger, and responds to the requests.
+    /// Appends the batch, removes its ended transactions from the table of open ones, and responds to the requests.
     async fn write(&mut self, writes: Writes, responders: Vec<Done>) {
         let Writes { batch, ends } = writes;
         if ends.is_empty() {
@@ -294,7 +295,8 @@ impl State {
                     "INV-TXN-1: a decision is stored about an ended transaction"
                 );
                 ledger.on_ended(half, decision, Place { offset: stored.queue_offset, position: stored.physical });
-                // Publish before responding, or `halfMessagesMax` might refuse the producer's next half message.
+                // Update the shared count of open transactions before responding, or the limit `halfMessagesMax` might
+                // refuse the producer's next half message.
                 self.half_messages.publish(ledger);
                 match decision {
                     Decision::Commit => self.node.statistics.commits.add(1),

@@ -11,8 +11,9 @@ use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 use crate::world::NodeId;
 
-/// The name of the checker that compares a master's state before and after. An entry is exempt if a change to it has an
-/// unknown outcome; the model's facts cover that entry.
+/// The name of the checker that compares snapshots of a master's state from before and after a clean restart or a
+/// switch-over. An entry is exempt if a request to change it has an unknown outcome. Such an entry is only checked
+/// against the values that the model allows for it.
 pub(crate) const UNCHANGED: &str = "a clean restart or a switch-over changes nothing that the API shows";
 
 /// The tables of a [`Reading`]. The parts of an entry's key are separated by spaces.
@@ -107,17 +108,18 @@ impl Model {
             let new = after.get(*table, key);
             let is_progress = *table == Table::DelayProgress || key.contains(TRANS_CONSUMER_GROUP);
             let is_kept = match table {
-                // A new master may be behind in delays and transactions: a slave adopts that progress only once its own
-                // log covers it.
+                // A new master may be behind in its progress through delayed messages and half messages. A slave
+                // applies the progress that it copies from its master only after it has replicated the log records
+                // behind that progress.
                 Table::Offsets | Table::DelayProgress if is_progress && before.server != after.server => true,
                 Table::Bans | Table::Modes | Table::Users | Table::Entries => old == new,
-                // A consumer creates its group and its retry topic.
+                // A consumer may have created its group and its retry topic between the two snapshots.
                 Table::Topics | Table::Groups => old == new || old.is_null(),
                 Table::Ends | Table::Offsets | Table::DelayProgress => old.as_u64() <= new.as_u64(),
                 // Settings belong to a machine, so another master's may differ.
                 Table::Settings => old == new || before.server != after.server,
-                // These may vanish: a lock with its lease, a member with its connection, and a deletion with the
-                // deleted records.
+                // These entries may vanish: a queue lock when it expires, a group member when its connection closes,
+                // and the entry for a topic's deletion when retention has removed that topic's records.
                 Table::Locks | Table::Members | Table::Deletions => true,
             };
             if !is_kept {

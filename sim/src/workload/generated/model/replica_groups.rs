@@ -1,5 +1,5 @@
-//! The model's rules for cluster-wide commands, and their effect on each replica group (INV-CL-1). The commands run one
-//! at a time.
+//! The model's rules for commands that change a topic or a consumer group in the whole cluster. A change that was
+//! reported as done must take effect at every replica group (INV-CL-1). The commands run one at a time.
 
 use std::time::Duration;
 
@@ -22,8 +22,8 @@ impl Model {
         call
     }
 
-    /// Records a cluster-wide command's effect on one replica group's fact. After a failed command any value is
-    /// allowed: the old one, the new one, or another group's.
+    /// Records a cluster-wide command's effect on `fact`, a value that the model tracks for one replica group. After a
+    /// failed command the model allows any value: the old one, the new one, or that of another replica group.
     pub fn on_edit(&mut self, now: Duration, fact: Fact, edit: Edit, has_succeeded: bool) {
         let call = self.instant(now);
         let values = match edit {
@@ -35,8 +35,8 @@ impl Model {
         self.write(&call, fact, values, Hold::Saved);
     }
 
-    /// Records the effect of `broker init` on a fact: it copies the value of `source` if that exists, and deletes
-    /// nothing.
+    /// Records the effect of `metaq broker init` on `fact`, a value that the model tracks for the initialized broker.
+    /// The command copies the value from `source` if it exists there, and deletes nothing.
     pub fn on_init(&mut self, now: Duration, fact: Fact, source: &Fact, has_succeeded: bool) {
         let call = self.instant(now);
         let values = match &self.values(source, &call)[..] {

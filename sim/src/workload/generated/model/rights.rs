@@ -64,8 +64,9 @@ impl Entry {
             && self.from.as_ref().is_none_or(|(_, has_client)| *has_client)
     }
 
-    /// The entry's precedence: custom before default, then exact before the longest prefix. A dead-letter topic ranks
-    /// like its group.
+    /// The precedence of this entry among those that match a resource. An entry of the custom policy beats one of the
+    /// default policy. Next, an exact name beats any prefix, and a longer prefix beats a shorter one. A group's prefix
+    /// counts as if it began with `%DLQ%`, so that it can be compared with prefixes of the group's dead-letter topic.
     fn rank(&self) -> (bool, usize) {
         let own = self.resource.len() + if self.resource.starts_with("Group:") { "%DLQ%".len() } else { 0 };
         (self.is_custom, if self.resource.ends_with('*') { own } else { usize::MAX })
@@ -122,8 +123,8 @@ impl Model {
         self.users.push(user.clone());
     }
 
-    /// Checks a user's listed status and policies against the model. Two requests list them, so each may show a
-    /// different one of the possible states.
+    /// Checks the status and the policies that a broker lists for a user against the model. They come from two
+    /// requests, so each may match a different one of the states that the model allows for the user.
     pub(super) fn saw_user(&self, read: &Call, fact: &Fact, row: &Value) -> Verdict {
         let state = |index: i64| self.users.get(usize::try_from(index).ok()?).filter(|user| !user.secrets.is_empty());
         let states = Vec::from_iter(self.values(fact, read).iter().map(|index| state(*index.start())));

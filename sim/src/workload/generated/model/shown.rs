@@ -18,8 +18,8 @@ use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
 impl Server {
-    /// The table and key under which this server's snapshot shows a fact. `None` if the fact belongs to another server,
-    /// or is in no table.
+    /// The table and key under which a snapshot of this server shows `fact`, a value that the model tracks. `None` if
+    /// the fact belongs to another server, or is in no table.
     pub(super) fn row_of(self, fact: &Fact) -> Option<Row> {
         let in_store = |broker: usize, table, key: String| (self.broker() == Some(broker)).then_some((table, key));
         let in_no_backup =
@@ -52,15 +52,15 @@ impl Server {
             Fact::Entry(node) => (self == Server::NameServer(*node)).then(|| (Table::Entries, ENTRY.to_owned())),
             // These facts are in no table. They are checked through the content of the queues.
             Fact::Deletion(_) | Fact::Decision(_) | Fact::Recall(_) | Fact::Record(..) => None,
-            // Only a receive would show these facts, and it would change the state that it reads.
+            // Only a POP receive would reveal these parts of the state, and it would also change them.
             Fact::Reset(..) | Fact::Leases(..) | Fact::Handle(_) | Fact::Subscribed(..) => None,
         }
     }
 }
 
 impl Model {
-    /// Checks a snapshot of a server's whole state against the model. With `has_lost_files`, skips the facts that only
-    /// that machine stores.
+    /// Checks a snapshot of a server's whole state against the model. `has_lost_files` says that the server's disk may
+    /// have lost files. Its settings and NameServer key-value entries, which are not replicated, are then not checked.
     pub fn saw_all(&self, read: &Call, reading: &Reading, has_lost_files: bool) -> Verdict {
         let is_lost = |fact: &Fact| has_lost_files && matches!(fact, Fact::Setting(_) | Fact::Entry(_));
         self.facts().filter(|fact| !is_lost(fact)).try_for_each(|fact| self.saw_fact(read, reading, fact))?;
@@ -97,7 +97,8 @@ impl Model {
                 return (0..QUEUES).try_for_each(|queue| self.saw_start(read, *topic, queue, offset(queue)));
             }
             Fact::Claim(_, queue, _) => match items(row).any(|held| *held == *queue) {
-                // A broker keeps a lock that it has refused because it could not save or replicate it.
+                // A refused lock may still be listed: a broker that fails to save or replicate a lock refuses the
+                // request, but keeps the lock.
                 true if self.was_refused(fact) => return Ok(()),
                 true => 1,
                 false if reading.lacks_holders => return Ok(()),
@@ -115,8 +116,8 @@ impl Model {
         self.saw(read, fact, value)
     }
 
-    /// Checks that a queue lock may be missing from the master's list. It must be listed for as long as its holder
-    /// relies on it.
+    /// Called when the master's list of queue locks lacks the lock `claim`. That is a violation if the lock was granted
+    /// less than `LOCK_TRUST` ago and not unlocked, since its holder still relies on it.
     fn saw_no_lock(&self, read: &Call, claim: &Fact) -> Verdict {
         let calls = |locks: bool| self.writers(claim).filter(move |(_, it)| **it == exactly(locks)).map(|it| it.0);
         let is_trusted = |lock: &Call| {

@@ -5,7 +5,8 @@ use super::{Call, Fact, Model, Name, Outcome, ABSENT};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// The name of the checker of INV-OFF-3. It applies only at the master that received the heartbeat.
+/// The name of the checker that a new consumer group skips no message sent after it subscribed (INV-OFF-3). It applies
+/// only at the master that received the group's subscribing heartbeat.
 pub(crate) const BEGUN: &str = "a new group is owed all that is sent after it has subscribed";
 
 impl Model {

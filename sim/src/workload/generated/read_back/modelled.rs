@@ -70,8 +70,8 @@ pub(crate) fn master_process(stage: &Stage, broker: usize) -> Option<u64> {
     (is_master && stage.world.is_alive(node)).then_some(process)
 }
 
-/// The servers to check: the masters, and the NameServers without a lasting fault to which the workload wrote a
-/// key-value entry.
+/// The servers whose state is checked: all masters, and each NameServer at which the workload wrote a key-value entry,
+/// unless a fault that never heals affects it.
 fn servers(workload: &impl Modelled) -> Vec<Server> {
     let stage = workload.stage();
     let masters = workload.modelled_brokers().map(|broker| Server::Master(broker, stage.present_master(broker)));
@@ -125,8 +125,8 @@ async fn insist(workload: &impl Modelled, server: impl Fn() -> Server) -> Result
     }
 }
 
-/// Takes a snapshot of a server's state, and returns all its requests as one call. Fails if the process or its role
-/// changed meanwhile.
+/// Takes a snapshot of a server's state. Also returns one [`Call`] for the model, which spans all requests of the
+/// snapshot. Fails if the server restarted or changed its role meanwhile.
 async fn read(workload: &impl Modelled, server: Server) -> Result<(Call, Reading), String> {
     let stage = workload.stage();
     let address = match server {

@@ -50,8 +50,8 @@ pub async fn change_topic(c: &mut Client) -> Taken {
             // `cluster apply` never removes queues, so request the maximum number.
             let text = format!(r#"{{"topics":[{{"name":"{name}","queues":{QUEUES},"perm":"rw"}}]}}"#);
             let (call, changes) = c.command(topics::puts(topic, QUEUES, READ | WRITE), "cluster apply", &text).await?;
-            // If the command changed nothing it also saved nothing, so the same value from an earlier failed change can
-            // still be lost.
+            // If the command found nothing to change, it saved nothing either. The topic may have these values only
+            // from an earlier failed request, and still lose them, so the outcome counts as unknown.
             if rows(&changes).next().is_none() {
                 c.model(|model| model.calls[call.id].outcome = Outcome::Unknown);
             }
@@ -127,7 +127,8 @@ pub async fn forget(c: &mut Client) -> Taken {
         .run
         .brokers()
         .flat_map(|broker| (0..QUEUES).map(move |queue| Fact::Offset(Name { broker, ..group }, topic, queue)));
-    // Without failover, a restarted master may restore the forgotten offsets from a slave that still has them.
+    // Without automatic failover, a restarted master may restore the forgotten offsets from a slave that still has
+    // them.
     let plan = &c.run.stage.plan;
     let hold = if plan.failover.is_none() && plan.slaves > 0 { Hold::Lazy } else { Hold::Saved };
     let intent =
@@ -259,7 +260,7 @@ pub async fn configure(c: &mut Client) -> Taken {
     let master = c.run.stage.present_master(c.topic.broker);
     if c.dice.chance(500) {
         let value = c.dice.below(100) as i64;
-        // With failover, the command also changes the setting at the other members of the replica group.
+        // With automatic failover, the command also changes the setting at the other members of the replica group.
         let members = c.run.stage.members[c.topic.broker].iter();
         let intent = members.fold(Intent::new(), |intent, node| intent.may_set(Fact::Setting(*node), exactly(value)));
         let intent = intent.sets(Fact::Setting(master), value).may_fail(!c.run.stage.plan.lasting.is_empty());
@@ -306,8 +307,8 @@ pub async fn health(c: &mut Client) -> Taken {
     Err(Stop::Failed { what, retry_for: Some(c.run.route_timeout()) })
 }
 
-/// Checks INV-OP-4: unless a fault has occurred since the command `health`, a valid send and a valid pull succeed at
-/// the first attempt.
+/// Called after `metaq cluster health` (the call `health`) has reported a healthy cluster. Checks that a valid send and
+/// a valid pull then succeed at the first attempt, unless a fault has occurred since (INV-OP-4).
 async fn works_at_once(c: &mut Client, health: &Call) -> Taken {
     for outcome in [sending::send(c).await, reading::pull(c).await] {
         match outcome {

@@ -19,9 +19,10 @@ use crate::plan::broker_name;
 use crate::scenarios::Verdict;
 use crate::world::NodeId;
 
-/// The name of the checker of push consumers. It covers messages sent after the consumer has all queues, in topics that
-/// no client has changed since the consumer started. With a spare broker, the topic must never have refused reads. A
-/// message that reuses the offset of a lost one is exempt.
+/// The name of the checker that push consumers get every message. It covers messages sent after the consumer was
+/// assigned all queues, in topics that no client has changed since the consumer started. If the run has a spare broker
+/// for `broker replace`, topics that ever lacked the read permission are exempt. So is a message that reuses the offset
+/// of a lost one.
 const DELIVERED: &str = "a push consumer gets every message that is sent while it runs";
 
 /// The library's shortest timeout for a send attempt. A send that completes sooner was not retried after a timeout.
@@ -46,8 +47,8 @@ pub(in super::super) struct Subscriber {
 
 pub async fn produce(c: &mut Client) -> Taken {
     let topic = c.topic;
-    // Skip the step during faults: without a route the producer would create the topic at the spare broker, which
-    // consumers notice too late.
+    // Skip the step during faults if the run has a spare broker for `broker replace`. A producer that gets no route
+    // would auto-create the topic at that broker, which consumers notice too late.
     if c.run.script.has_spare && c.run.calm_since().is_none() {
         return Ok(());
     }
@@ -83,7 +84,7 @@ pub async fn produce(c: &mut Client) -> Taken {
     if has_ended {
         all.iter().for_each(|topic| topics::settle_creation(c, &call, *topic, false));
     }
-    // The library may have chosen another broker than the step's, so the serving master is unknown.
+    // The library may have sent to any broker, so the model must not assume which master served the call.
     let call = Call { master: None, ..call };
     c.model(|model| {
         model.saw_message(&call, topic.name, number, place)?;
@@ -212,7 +213,8 @@ impl Run {
             for (&name, since) in &subscriber.since {
                 let at = |broker| Name { broker, name };
                 let may_change = |broker| model.may_change(&Fact::Queues(at(broker)), subscriber.started, NEVER);
-                // `broker replace` copies a topic's permission to the spare broker, which the model does not follow.
+                // `broker replace` copies a topic's permission to the replacing broker, and the model does not track
+                // that copy. So skip a topic that may ever have been unreadable.
                 let may_be_unreadable = self.script.has_spare
                     && model.writers(&Fact::RefusesReads(at(0))).any(|(_, values)| values.contains(&1));
                 if self.brokers().any(may_change) || may_be_unreadable {

@@ -110,8 +110,8 @@ pub async fn unlock(c: &mut Client) -> Taken {
     let id = c.id();
     let request = requests::unlock(LOCKERS, &id, [requests::queue(&broker_name(topic.broker), topic.name, queue)]);
     let fact = Fact::Claim(topic, queue, id);
-    // With failover the unlock may be ignored, because it takes effect only if its connection is no older than that of
-    // the lock.
+    // With automatic failover the broker may ignore the unlock. It does so if the unlock arrives over an older
+    // connection than the one over which the queue was locked.
     let is_simple = c.run.stage.plan.failover.is_none();
     let hold = if is_simple { Hold::Connected } else { Hold::Perhaps };
     c.ask(Intent::new().writes(fact, exactly(false), hold), request).await.map(drop)

@@ -83,7 +83,8 @@ pub async fn consume(c: &mut Client) -> Taken {
     let intent = Intent::new().needs_readable(topic, group).assumes_queue(topic, queue).may_set(fact.clone(), PRESENT);
     let pull = Pull { commit: Some(from), ..Pull::new(group.name, topic.name, queue, from) };
     let (call, _, next) = pull_with(c, intent, pull).await?;
-    // Narrow the write to `from` only if the pull was in range. Otherwise the broker may have corrected the offset.
+    // The model so far allows any committed offset after this pull. If the pull was in range, the only offset that it
+    // can have committed is `from`. Otherwise the broker may have corrected the offset.
     if next.is_some() {
         c.model(|model| model.write(&call, fact, exactly(from), Hold::Perhaps));
     }
@@ -129,8 +130,8 @@ pub async fn reset(c: &mut Client) -> Taken {
     Ok(())
 }
 
-/// Picks the source and the destination group for cloning offsets. Also returns the request's intent, which allows any
-/// new offsets until [`settle_clone`] narrows them.
+/// Picks the source and the destination group for cloning offsets. Also returns the request's description for the
+/// model, which allows any offsets for the destination until [`settle_clone`] records the copied ones.
 pub fn clones(c: &mut Client) -> (Name, Name, Intent) {
     let topic = c.topic;
     let source = c.group(&PULLERS);

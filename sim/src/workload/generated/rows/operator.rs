@@ -46,8 +46,8 @@ async fn operate(c: &mut Client, work: impl AsyncFnOnce(&mut Client) -> Taken) -
     result
 }
 
-/// Runs an operator's `work` that interrupts the step's broker. No request has to succeed until that broker accepts
-/// sends again.
+/// Runs `work`, an operator's action such as a restart that interrupts the broker chosen for this step. Any client's
+/// request is allowed to fail until that broker accepts sends again.
 async fn disturb(c: &mut Client, work: impl AsyncFnOnce(&mut Client) -> Verdict) -> Taken {
     operate(c, async |c| {
         let stage = c.run.stage.clone();
@@ -64,7 +64,7 @@ async fn disturb(c: &mut Client, work: impl AsyncFnOnce(&mut Client) -> Verdict)
     .await
 }
 
-/// How long the broker may take to save a commit, and its slaves to copy it.
+/// How long the broker may take to save a committed consumer offset, and its slaves to copy it.
 pub fn save_time(c: &Client) -> Duration {
     Duration::from_millis(c.run.stage.clients.config.flush_consumer_offset_interval) + COPIED
 }
@@ -226,7 +226,8 @@ pub async fn replace(c: &mut Client) -> Taken {
 
         let pending = c.begin(Intent::new().may_set(Fact::IsDrained(0), ANY), None);
         match select(pin!(command), pin!(c.run.stage.wait(3 * REPLACEMENT, IN_TIME, has_moved))).await {
-            // A failure is allowed: clients may have given the two brokers tables that contradict each other.
+            // The command is allowed to fail: clients may have configured the old and the new broker in conflicting
+            // ways.
             Either::Left((Err(error), _)) => c.trace(&format!("`broker replace` fails with {error:#}")),
             Either::Left((Ok(_), _)) => {}
             Either::Right((moved, _)) => moved?,

@@ -84,11 +84,12 @@ pub async fn receive_grpc(c: &mut Client) -> Taken {
     let group = c.group(&POPPERS[..1]);
     let invisible_ms = *c.dice.pick(&INVISIBLE_MS);
     let poll_ms = *c.dice.pick(&[0, 0, 1_000]);
-    // With several brokers, do not wait: a long poll covers all brokers, but a call in the model concerns one. The flow
-    // workload tests such receives.
+    // With several brokers, do not long-poll: a gRPC long poll waits at all brokers, but the model attributes each call
+    // to one broker. The `Flow` workload tests such receives.
     let poll_ms = if c.run.stage.members.len() == 1 { poll_ms } else { 0 };
     let request = calls::receive(group.name, topic.name, &broker_name(topic.broker), Some(invisible_ms), poll_ms);
-    // Be lenient: a forwarded receive whose master is lost returns no messages and no error.
+    // Never count a success as a violation: if a broker forwards the receive and loses the master, it responds with no
+    // messages and no error, even where the master would have refused.
     let intent = Intent::new().needs_readable(topic, group).lenient().assumes_group(group);
     let intent = intent.receives(Source { group: group.name, topic: topic.name, is_grpc: true });
     let receive = async |sdk: &mut Sdk| Some((code::OK, sdk.receive(&request).await?));
@@ -122,8 +123,8 @@ pub enum Use {
     GiveUp,
 }
 
-/// Sends `action` with the handle of delivery `index`. If the broker refuses the handle as stale, checks that its lease
-/// may be over.
+/// Sends `action` with the receipt handle of delivery `index`. If the broker refuses the handle as stale, checks that
+/// the model allows the delivery's lease to have ended.
 pub async fn use_handle(c: &mut Client, index: usize, action: Use) -> Taken {
     let Delivery { group, topic, number, place, handle, is_grpc, .. } =
         c.model(|model| model.deliveries[index].clone());
@@ -191,7 +192,7 @@ pub async fn hide(c: &mut Client) -> Taken {
 /// Extends a message's invisible time, and receives again when the original time is over, which must not return the
 /// message. Then fails the message and receives once more.
 pub async fn extend(c: &mut Client) -> Taken {
-    // This step takes seconds and is drawn many times, so each client runs it in full only once.
+    // This step takes seconds and occurs many times in a run, so each client runs it in full only once.
     if std::mem::replace(&mut c.has_extended, true) {
         return hide(c).await;
     }

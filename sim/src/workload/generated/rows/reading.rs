@@ -52,8 +52,8 @@ pub async fn pull_with(
     request.code = *c.dice.pick(&[request::PULL_MESSAGE, request::PULL_MESSAGE, request::LITE_PULL_MESSAGE]);
     let (call, answer) = c.ask(intent.answered_by(&ANSWERS), request).await?;
 
-    // A relaying member makes up this response when it loses the master, so that the client pulls again. It says
-    // nothing about the queue.
+    // A slave that relays the pull to its master sends this response itself when it loses the master, so that the
+    // client pulls again. The response says nothing about the queue.
     if answer.remark.as_deref().is_some_and(|remark| remark.starts_with("the master was lost")) {
         let retry_for = call.calm_since.map(|_| RECOVERY);
         return Err(Stop::Failed { what: "a relayed pull has lost its master".to_owned(), retry_for });

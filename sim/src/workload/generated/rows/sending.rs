@@ -227,8 +227,8 @@ pub async fn recall(c: &mut Client) -> Taken {
     }
 }
 
-/// The intent of a commit or rollback. It must succeed if it is the transaction's first, and the topic has existed
-/// since the half message.
+/// Describes a transaction's commit or rollback to the model. The request must succeed if it is the first commit or
+/// rollback of that transaction, and the topic was not deleted after the half message was sent.
 pub fn decides(c: &Client, (number, half): (Message, &Sent), commits: bool) -> Intent {
     let is_first = c.model(|model| model.writers(&Fact::Decision(number)).next().is_none());
     let now = c.now();

@@ -39,8 +39,8 @@ pub fn may_create(intent: Intent, topic: Name) -> Intent {
     created(topic).into_iter().fold(intent, |intent, (fact, value)| intent.writes(fact, exactly(value), Hold::Creation))
 }
 
-/// Refines the effects from [`may_create`] once the send is acknowledged. `has_stored` says that the message went to
-/// this topic's broker.
+/// Once a send is acknowledged, records in the model whether it has auto-created `topic`, replacing the possible
+/// effects from [`may_create`]. `has_stored` says that the message went to the broker of `topic`.
 pub fn settle_creation(c: &Client, call: &Call, topic: Name, has_stored: bool) {
     c.model(|model| {
         created(topic).iter().for_each(|(fact, _)| model.retract(call, fact));

@@ -67,8 +67,8 @@ pub(super) struct Fetch<'a> {
     /// Until this time, offsets and delay progress are fetched only after an offset reset or a deletion. This limits
     /// the master's load.
     pub rests_until: Millis,
-    /// Whether the start of this slave's log has moved since it last fetched the offsets of the master's expired
-    /// queues.
+    /// Whether the start of this slave's log has moved since it last fetched the next offsets of the master's queues
+    /// whose messages have all expired.
     pub has_new_start: bool,
 }
 
@@ -103,8 +103,9 @@ impl Fetch<'_> {
                 fetched.progress_ms = (wants_offsets || delays.is_some()).then(|| self.node.now().since(begun));
             }
         }
-        // Fetch the offsets of expired queues after a deletion too, since it can erase those of a newer topic of the
-        // same name.
+        // A slave cannot learn from the log the next offset of a queue whose messages have all expired, so it fetches
+        // those offsets. It does so after a topic's deletion too, which can erase them for a newer topic of the same
+        // name.
         let has_missed = news.log_min > 0 && (was_reset || self.has_new_start);
         fetched.expired = self.pages(has_missed, own_request::GET_EXPIRED_QUEUES).await?;
         fetched.deleted = self.pages(was_reset, own_request::GET_DELETED_TOPICS).await?;

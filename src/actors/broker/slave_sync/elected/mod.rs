@@ -1,5 +1,5 @@
-//! With failover, a slave's side of [`table_copy`](crate::broker::table_copy). One task copies the elected master's
-//! tables, saves them, and acknowledges that in its next long poll.
+//! With automatic failover, a slave's side of [`table_copy`](crate::broker::table_copy). One task copies the elected
+//! master's tables, saves them, and acknowledges that in its next long poll.
 //!
 //! An elected master has every acknowledged change, so its tables replace the slave's.
 
@@ -49,11 +49,13 @@ pub(super) struct Mirror {
     began_empty: bool,
     /// A generation counter. The copying task stops when it changes.
     round: Changes,
-    /// Copied progress that waits for the log to be replicated that far. Locked while fetched tables are applied.
+    /// The delay and transaction progress copied from the master, held back until the log records behind it are
+    /// replicated. Locked while fetched tables are applied.
     held: futures::lock::Mutex<HeldProgress>,
 }
 
-/// The elected master to copy from, with this slave's member id and start number.
+/// The elected master to copy from. `id` is this slave's member id, and `start` a random number that changes each time
+/// the slave opens its store.
 #[derive(Clone, PartialEq, Eq)]
 struct Source {
     address: String,
@@ -76,7 +78,8 @@ struct Session {
     question: TableChangeRequest,
     master: MasterConnection,
     rests_until: Millis,
-    /// The start of this slave's log when it last fetched the offsets of the master's expired queues.
+    /// The start of this slave's log when it last fetched the next offsets of the master's queues whose messages have
+    /// all expired.
     numbered_at: Option<PhysicalOffset>,
 }
 
@@ -117,8 +120,8 @@ impl Mirror {
         self.release_last(&mut *self.held.lock().await);
     }
 
-    /// Applies the held progress that the confirmed log covers, and drops the rest: the next master's log may diverge
-    /// there.
+    /// When copying from a master ends: applies the delay and transaction progress that was copied from it, as far as
+    /// its log records are confirmed here. Drops the rest, since the next master's log may lack those records.
     fn release_last(&self, held: &mut HeldProgress) {
         self.release(held);
         // Delay progress may be applied before the fsync, since the `DelayActor` saves it only once the log is fsynced
@@ -269,7 +272,8 @@ impl Mirror {
             effects.push(Effect::PersistOffsets);
         }
         if offsets.is_some() {
-            // The fetched offsets already belong to any recreated topics, so a promotion must not drop them.
+            // The store lists the topics that were deleted and recreated, so that a promotion drops their old consumer
+            // offsets. Clear that list: the fetched offsets already belong to the new topics.
             log.store.take_topics_begun_anew().await;
         }
         if let Some(expired) = expired {
@@ -304,14 +308,15 @@ impl Mirror {
         log.drop_queues_below(&deletions).await.map_err(anyhow::Error::msg)
     }
 
-    /// Applies held progress as the log catches up, and completes when none is left.
+    /// Applies the copied delay and transaction progress as its log records arrive, and completes when none is left.
     async fn release_when_safe(&self) {
         while !self.release(&mut *self.held.lock().await) {
             self.parts.node.env.clock.sleep(RELEASE_POLL_INTERVAL).await;
         }
     }
 
-    /// Applies the held progress whose log records are confirmed and fsynced. Returns whether none is left.
+    /// Applies the copied delay and transaction progress whose log records are confirmed and fsynced. Returns whether
+    /// none is left.
     fn release(&self, held: &mut HeldProgress) -> bool {
         let store = &self.parts.log.store;
         while let Some(progress) = held.release(store.confirmed().min(store.flushed())) {

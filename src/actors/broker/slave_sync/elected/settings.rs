@@ -90,8 +90,8 @@ async fn take(tables: &Tables, key: &str, value: &str) -> Result<()> {
             let needs_restart = !update.at_next_start.is_empty();
             tracing::info!(key, value, needs_restart, "copied a setting from the master");
         }
-        // `configBlackList` pins this member's value, or its other settings rule this one out. `metaq cluster health`
-        // shows the difference.
+        // The slave keeps its own value if `configBlackList` forbids the change, or the master's value conflicts with
+        // its other settings. `metaq cluster health` shows the difference.
         Err(SettingsError::Refused(_)) => {}
         Err(error) => return Err(error.into()),
     }

@@ -44,7 +44,8 @@ pub(super) struct Poller {
     held: HeldProgress,
     /// Whether a `Release` message is scheduled.
     release_armed: bool,
-    /// The start of this slave's log when it last fetched the offsets of the master's expired queues.
+    /// The start of this slave's log when it last fetched the next offsets of the master's queues whose messages have
+    /// all expired.
     numbered_at: Option<PhysicalOffset>,
     /// The remainder of the pause between two copies of the tables, after the part that is being waited now.
     rest_left_ms: u64,
@@ -178,7 +179,9 @@ impl Poller {
         }
     }
 
-    /// Applies the held progress that the log covers, and drops the rest: the next master's log may diverge there.
+    /// When copying from a master ends: applies the delay and transaction progress that was copied from it, as far as
+    /// its log records are confirmed and fsynced here. Drops the rest, since the next master's log may lack those
+    /// records.
     fn release_last(&mut self, myself: &ActorRef<MetadataSyncMessage>) {
         self.release(myself);
         self.held = HeldProgress::default();
@@ -233,7 +236,8 @@ impl Poller {
         }
         let MetadataSyncArguments { node, log, tables, replication, .. } = &self.arguments;
         if offsets.is_some() {
-            // The fetched offsets already belong to any recreated topics, so a promotion must not drop them.
+            // The store lists the topics that were deleted and recreated, so that a promotion drops their old consumer
+            // offsets. Clear that list: the fetched offsets already belong to the new topics.
             log.store.take_topics_begun_anew().await;
         }
         if node.env.canary(Canary::ExpiredQueuesForgotten) {
@@ -260,8 +264,8 @@ impl Poller {
                 let is_lost = |group: &str| !listed.contains(group) && tables.group_directory.get(group).is_some();
                 tables.modes().follow(modes, is_lost, &mut effects);
             }
-            // Remove all offsets of deleted groups, even those kept in case the master lost them. Those that the master
-            // still has are applied next.
+            // Remove all offsets of deleted groups, even those that a slave otherwise keeps in case the master has lost
+            // them. Any offsets that the master still has for these groups are applied below.
             for group in deleted.iter().filter(|_| offsets.is_some()) {
                 tables.offsets().remove_group(group);
             }
@@ -295,8 +299,8 @@ impl Poller {
         Duration::from_millis(if marks.is_some() { self.next_pause_ms(took) } else { ASK_EVERY_MS })
     }
 
-    /// The pause until the next poll. A long pause is split up, with a poll for the replica group's state between the
-    /// parts.
+    /// The pause until the next poll of the master. A long pause between two copies of the tables is split up, so that
+    /// the slave can fetch the master's `replicaGroup.json` in between.
     fn next_pause_ms(&mut self, took: Duration) -> u64 {
         let rest = self.rest_left_ms.max(rest_ms(took.as_millis() as u64));
         let pause =
@@ -322,8 +326,8 @@ impl Poller {
     async fn delete(&self, deleted: DeletedTopics, anew: bool) {
         let MetadataSyncArguments { node, log, tables, .. } = &self.arguments;
         if anew {
-            // The store may already know the deletion from the replicated log, so it cannot tell whether the offsets
-            // were cleared.
+            // Drop the offsets copied earlier for every topic that the master has ever deleted. The store may know of a
+            // deletion from the replicated log alone, so knowing of it does not prove that the offsets were cleared.
             tables.offsets().forget_told(|topic| deleted.deleted.contains_key(topic), node.now());
         }
         log.knows_deletions.store(true, Ordering::Release);

@@ -1,4 +1,4 @@
-//! One poll of a slave without failover: asks the master which tables have changed, and fetches them.
+//! One poll of a slave without automatic failover: asks the master which tables have changed, and fetches them.
 
 use std::time::Duration;
 
@@ -39,7 +39,8 @@ pub struct Copied {
     pub(super) group: Option<ReplicaGroup>,
     pub(super) topics: Option<TopicConfigSerializeWrapper>,
     pub(super) deleted: Option<DeletedTopics>,
-    /// The offsets of the master's expired queues, with the start of this slave's log when they were requested.
+    /// The next offsets of the master's queues whose messages have all expired, with the start of this slave's log when
+    /// they were requested.
     pub(super) expired: Option<(ExpiredQueues, PhysicalOffset)>,
     pub(super) groups: Option<StoredGroups>,
     pub(super) modes: Option<RequestModes>,
@@ -49,8 +50,8 @@ pub struct Copied {
     pub(super) timed: Option<ApacheProgress>,
 }
 
-/// Long-polls the master for changes, and fetches the tables that have changed. With `rests`, during the pause between
-/// two copies, it fetches only the replica group's state, unless the master has restarted.
+/// Long-polls the master for changes, and fetches the tables that have changed. `rests` is set during the pause between
+/// two copies of the tables. Only the master's `replicaGroup.json` is fetched then, unless the master has restarted.
 pub(super) async fn poll(
     node: &Node,
     log: &Log,
@@ -63,11 +64,13 @@ pub(super) async fn poll(
     let (connection, connected) = master.open().await?;
     let address = master.address();
     let clock = &*node.env.clock;
-    // A failover member that polls before the controllers adopt its group has no id for the master to remember.
+    // A broker with automatic failover polls this way only until the controllers manage its replica group. It has no
+    // slave id yet, so it sends 0.
     let broker_id = if node.member().is_some() { 0 } else { node.role.broker_id() as i64 };
     let question = MetadataMarks { broker_id, ..header(seen) };
     let waiting = Command::request(own_request::WAIT_METADATA_CHANGE).with_ext(&question);
-    // Between two copies, send an empty replica group: the master responds at once if the group differs from its own.
+    // The master responds at once if the replica group state in the request differs from its own. During the pause
+    // between two copies of the tables, send an empty state to get such a response.
     let known_group = if rests { ReplicaGroup::default() } else { replication.group.get() };
     let answer = connection.call(clock, waiting.with_body(to_vec(&known_group)), WAIT_LIMIT).await?;
     let marks = match answer.code {
@@ -105,8 +108,9 @@ pub(super) async fn poll(
         Some(_) => None,
         None => ApacheProgress::ask(&connection, clock, TABLE_LIMIT).await?,
     };
-    // Fetch the offsets of expired queues if this log's start has moved, since it may lack every record of a queue. A
-    // topic deletion can also erase those of a newer topic.
+    // Fetch the next offsets of the queues whose messages have all expired, which a slave cannot learn from the log. Do
+    // so when this log's start has moved, and when topics have changed: a deletion can erase these offsets for a newer
+    // topic of the same name.
     let own_min = log.store.min();
     let has_missed =
         marks.is_some() && log_min > Some(PhysicalOffset(0)) && (needed.topics || numbered_at != Some(own_min));

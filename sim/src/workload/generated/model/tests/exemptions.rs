@@ -1,4 +1,5 @@
-//! Tests that the loss of records or of a master exempts only what it must, and that the model still rejects the rest.
+//! Tests the model after a permitted loss of log records or of a master. It must allow the effects of that loss, such
+//! as a lost message being missing, and still reject every other violation.
 
 use super::bounds::{gets, leased_at};
 use super::*;

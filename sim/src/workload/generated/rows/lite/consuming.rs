@@ -20,8 +20,8 @@ use crate::plan::broker_name;
 use crate::sometimes;
 
 const MEMBERS: [&str; 2] = ["left", "right"];
-/// The member id under which the model merges all gRPC clients. Brokers resend their subscriptions to the masters, so
-/// the model tracks only what was ever subscribed.
+/// The one member id that the model uses for all gRPC clients. The brokers that these clients connect to resend the
+/// clients' subscriptions to the masters, so the model tracks only which lite topics were ever subscribed.
 const SDKS: &str = "sdks";
 const ADD: &str = "PARTIAL_ADD";
 const REMOVE: &str = "PARTIAL_REMOVE";
@@ -39,8 +39,9 @@ fn texts(names: &[u32]) -> Vec<&'static str> {
     names.iter().map(|name| NAMES[*name as usize]).collect()
 }
 
-/// The effects of a change to a member's set of lite topics, which the master keeps only in memory. In an exclusive
-/// group, only a partial add takes a lite topic from another member, so a replaced set may lack one.
+/// Describes to the model how `action` changes the set of lite topics that a group member subscribes to. The master
+/// keeps that set only in memory. In an exclusive group, a lite topic has one subscriber, and only `PARTIAL_ADD` takes
+/// it away from another member. So a set given with `COMPLETE_ADD` may end up without it.
 fn changes_set(c: &Client, (group, id): (Name, &'static str), action: &str, names: &[u32]) -> Intent {
     let mut intent = Intent::new().to(To::AnyMember).needs_topic(parent(c));
     for name in 0..NAMES.len() as u32 {
@@ -143,7 +144,7 @@ pub async fn consume_grpc(c: &mut Client) -> Taken {
             return Err(Violation::new(SHOWN, finding).into());
         }
         batch.push(Delivery {
-            // The call knows only the master of the step's broker.
+            // `call.master` identifies the master of the group's broker, so clear it for a message from another broker.
             call: Call { master: call.master.filter(|_| broker == group.broker), ..call },
             group: Name { broker, ..group },
             topic: PARENT,
@@ -184,7 +185,8 @@ async fn subscribe_grpc(c: &mut Client, group: Name) -> Taken {
         let facts = names.iter().map(|name| Fact::Subscribed(Name { broker, ..group }, SDKS, *name));
         intent = facts.fold(intent, |intent, fact| intent.may_set(fact, exactly(true)));
     }
-    // Treat a refusal as a normal result, so that the writes stay possible: one master may accept what another refuses.
+    // Treat a refusal as a normal response, so that the model still allows the subscription to have changed: one master
+    // may accept the request while another refuses it.
     c.call(intent.answered_by(&[code::TOPIC_NOT_FOUND, code::FORBIDDEN]), request).await.map(drop)
 }
 
