@@ -3,27 +3,28 @@
 
 use std::time::Duration;
 
-/// INV-FO-10: sends succeed, and elections stop, this long after the last fault.
+/// Within this time after the last fault, a cluster with automatic failover must accept sends again, and hold no
+/// further elections (INV-FO-10).
 pub(crate) const RECOVERY: Duration = Duration::from_secs(15);
 /// The time after the last fault within which a remoting client that behaves like Java's sends again: [`RECOVERY`], two
 /// route polls, and 10 s for calls that time out.
 pub(crate) const REMOTING_GOES_ON: Duration = Duration::from_secs(85);
-/// Like [`REMOTING_GOES_ON`], after host names resolved to wrong machines. A connection from that time can lead to the
-/// unresponsive NameServer a second time, which costs a third route poll.
+/// Like [`REMOTING_GOES_ON`], after a DNS fault has resolved host names to wrong machines. Over a connection opened
+/// during that fault, the client may ask an unresponsive NameServer a second time, which costs a third route poll.
 pub(crate) const REMOTING_GOES_ON_AFTER_WRONG_NAMES: Duration = Duration::from_secs(115);
 /// The time after the last fault within which a gRPC client sends again. Its keep-alive of 30 s takes the place of a
 /// remoting client's route polls.
 pub(crate) const GRPC_GOES_ON: Duration = Duration::from_secs(55);
-/// The longest pause of sends while a master with a full disk hands over. The controllers may need several rounds to
-/// elect their leader first, and the master backs off after each failed hand-over.
+/// The longest pause of sends while a master with a full disk passes its role to another member. The controllers may
+/// need several rounds to elect their Raft leader first, and the master backs off after each failed attempt.
 pub(crate) const HAND_OVER: Duration = Duration::from_secs(9);
-/// The time within which a cluster of several replica groups stores the missing key queues (`orderTopicConf`) of an
-/// ordered topic.
+/// For an ordered topic that lacks one, the time within which a cluster of several replica groups stores the fixed list
+/// of queues to which message keys are mapped (the route's `orderTopicConf`).
 pub(crate) const KEY_QUEUES_STORED: Duration = Duration::from_secs(20);
 /// The time within which a broker retries the repair of a corrupt record: after a minute, when scrubbing next reaches
 /// it.
 pub(crate) const REPAIR_AGAIN: Duration = Duration::from_secs(70);
-/// Without failover, the time within which slaves learn how many replicas their master waits for.
+/// Without automatic failover, the time within which slaves learn how many replicas their master waits for.
 pub(crate) const QUORUM_COPIED: Duration = Duration::from_secs(3);
 
 /// The commands of the CLI, parsed from docs/reference/commands.md. A test of the product keeps that page up to date.

@@ -9,7 +9,8 @@ use crate::workload::Work;
 
 /// How many plans of the scenario `production` are sampled to list all features.
 const SAMPLES: u64 = 400;
-/// Replaces the list of missed features for a feature or fault that occurred in no run at all.
+/// In the result of [`Pairs::never_met`], the only entry in the list of a feature or fault that occurred in no run at
+/// all, and so was never combined with anything.
 pub(crate) const ANYTHING: &str = "anything";
 
 /// For each feature and kind of fault, the features that it has occurred with. Only runs with workloads are recorded.
@@ -78,7 +79,7 @@ fn can_meet(one: &str, other: &str) -> bool {
     let is_exclusive =
         ["layout", "groups", "security", "lasting"].iter().any(|it| one.starts_with(it) && other.starts_with(it));
     let is_of_groups = one.strip_prefix("fault ").and_then(faults::kind).is_some_and(|kind| kind.harm == Harm::Group);
-    // Without failover, a master that loses its disk or its peers cannot be replaced, so these faults need failover.
+    // These faults need automatic failover: without it, nothing replaces a master that loses its disk or its peers.
     let needs_failover =
         is_of_groups || matches!(one, "lasting cut_from_servers" | "lasting disk_fills" | "lasting stall");
     let lacks_failover = matches!(other, "layout single" | "layout slaves");

@@ -28,7 +28,8 @@ use crate::triggers::Trigger;
 use crate::workload::generated::{Script, Step};
 use crate::workload::Work;
 
-/// The one key of [`Plan::settings`] that [`BrokerConfig`] lacks.
+/// The setting for how many hours a broker keeps its record of administrative changes. It is the one key of
+/// [`Plan::settings`] that [`BrokerConfig`] lacks.
 pub(crate) const RECORD_HOURS: &str = "changesReservedTime";
 /// The setting for the minimum size of the in-sync set, as a key of [`Layout::members`].
 pub(crate) const MIN_IN_SYNC: &str = "minInSyncReplicas";
@@ -67,7 +68,8 @@ pub struct Plan {
     pub network: Quality,
     /// Whether rare but legal behaviour inside the product is forced (`Env::buggify`).
     pub quirks: bool,
-    /// Page sizes, round sizes and other thresholds of the product that are smaller than in the shipped build.
+    /// The product's internal limits, such as how many items it handles at a time, that this run lowers so that a small
+    /// workload exceeds them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub thresholds: Thresholds,
     /// Whether NameServers are addressed by host name instead of IP address.
@@ -103,13 +105,14 @@ pub struct Plan {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Layout {
-    /// Whether NameServers run on separate machines. Otherwise they run in the processes of the first members.
+    /// Whether NameServers run on separate machines. Otherwise each shares a process with one of the first brokers.
     #[serde(skip_serializing_if = "is_default")]
     pub apart: bool,
     /// The last member of the first broker is an `asyncLearner`.
     #[serde(skip_serializing_if = "is_default")]
     pub learner: bool,
-    /// Whether all servers start without the flags for failover, with the first member as a SYNC_MASTER.
+    /// Whether all servers start with automatic failover still switched off, and with each replica group's first member
+    /// as a SYNC_MASTER.
     #[serde(skip_serializing_if = "is_default")]
     pub by_hand: bool,
     /// Further settings of all members.
@@ -342,14 +345,14 @@ impl Plan {
         roster
     }
 
-    /// The machine names of one replica group's members, in a plan with failover.
+    /// The machine names of one replica group's members, in a plan with automatic failover.
     pub fn members_of(&self, broker: usize) -> Vec<String> {
         let learners = usize::from(broker == 0 && self.failover.as_ref().is_some_and(|layout| layout.learner));
         ('a'..='z').take(1 + self.slaves + learners).map(|letter| format!("{}-{letter}", broker_name(broker))).collect()
     }
 
-    /// The possible targets of faults. These are machine names, or with failover roles such as `@master`, which are
-    /// resolved when the fault strikes.
+    /// The possible targets of faults. These are machine names. With automatic failover, servers are named by roles
+    /// such as `@master` instead, which are resolved to machines when the fault strikes.
     pub fn targets(&self) -> Roster {
         let roster = self.roster_by_hand();
         if self.failover.is_none() {

@@ -30,7 +30,8 @@ pub(crate) const LOG: &str = "/data/store/commitlog";
 const OPERATOR_ROUND: Duration = Duration::from_secs(10);
 
 /// Waits up to `limit` until every slave's log equals its master's, byte for byte. Nothing may be sent meanwhile.
-/// Slaves get 60 s after the faults, 3 minutes after corruption, and 30 s with failover. Expired files are exempt.
+/// Callers allow 60 s after the faults, 3 minutes after corruption, and 30 s with automatic failover. Segments that
+/// retention has deleted are not compared.
 ///
 /// # Errors
 /// Names the first slave whose log still differs.
@@ -49,9 +50,9 @@ pub async fn logs_become_equal(cluster: &Cluster, limit: Duration) -> Result<(),
     Ok(())
 }
 
-/// Acts as an operator after the faults, and wipes the store of a slave whose disk has ignored fsyncs in two cases. The
-/// slave refuses to follow its master, as it does when it has lost its epochs. Or it lacks the master's oldest segment,
-/// which it mistakes for expired.
+/// Acts as an operator after the faults: wipes the store of a slave whose disk has ignored fsyncs, if the slave cannot
+/// recover by itself. That is so if it refuses to follow its master, as it does when it has lost its list of master
+/// epochs. It is also so if it lacks the master's oldest segment, which it mistakes for expired.
 pub async fn wipe_corrupt_slaves(cluster: Cluster) {
     let world = &cluster.world;
     loop {

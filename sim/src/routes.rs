@@ -97,8 +97,9 @@ fn state(cluster: &Cluster, nameserver: usize, broker: usize) -> State {
     State { is_reachable, incarnations, breaks: world.breaks(nameserver, broker) }
 }
 
-/// Waits until the topic's route lists the first broker's current master, unless the topic is deleted. This is needed
-/// because a slave acknowledges its promotion before it has registered.
+/// Waits until the test topic's route lists the first broker's current master, unless the topic is deleted. This is
+/// needed because a slave responds to the request that promotes it before it has registered as master at the
+/// NameServers.
 pub(crate) async fn master_is_routed(cluster: &Cluster) -> Result<(), Violation> {
     let world = &cluster.world;
     let address = format!("{}:{BROKER_PORT}", world.ip(cluster.brokers[0]));

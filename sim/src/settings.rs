@@ -106,8 +106,7 @@ const FIXED: &[&str] = &[
     "serverLoadBalancerEnable",
     // The scenario `pop_rules` sets this key with an admin request.
     "popOpenMax",
-    // The scenario `lite` sets the first of these keys with an admin request. Tests over TCP cover the two limits after
-    // it.
+    // The scenario `lite` sets `minLiteTTl` with an admin request. Tests over TCP cover the two limits after it.
     "minLiteTTl",
     "maxLmqConsumeQueueNum",
     "maxLiteSubscriptionCount",

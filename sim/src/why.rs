@@ -49,7 +49,8 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// The lines of the trace between `open` and `inevitable`, when the violation was decided.
+    /// The lines of the trace from the interval in which the violation became inevitable: from the last moment at which
+    /// the run could still pass (`open`) to the first at which it could not (`inevitable`).
     pub fn deciding<'a>(&'a self, lines: &'a [Line]) -> impl Iterator<Item = &'a Line> {
         lines.iter().filter(|line| self.open.is_some_and(|open| line.at >= open) && Some(line.at) < self.inevitable)
     }
@@ -86,7 +87,8 @@ pub fn why(plan: &Plan, outcome: &Outcome, effort: &Effort, progress: &dyn Fn(&M
         curve.push(moment);
         failed == effort.branches
     };
-    // Bisect: some continuation from `low` passes, and all from `high` fail.
+    // Bisect over the moments. Invariant: if the run is continued with other random choices from `low`, it sometimes
+    // passes, and from `high` it always fails.
     let mut low = 0;
     let mut high = times.len().checked_sub(1)?;
     let lost_from_the_start = look(times[low]);

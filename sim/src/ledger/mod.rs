@@ -47,7 +47,7 @@ pub(crate) struct Record {
     pub topic: String,
     pub queue_id: u32,
     pub offset: u64,
-    /// The message's number, from the first eight bytes of the body.
+    /// The number by which the simulator identifies the message, from the first eight bytes of the body.
     pub message: Message,
     pub properties: String,
     pub store_time: Millis,
@@ -58,9 +58,11 @@ pub(crate) struct Record {
     pub wall: Millis,
     /// When the record and all records before it were first seen on the device.
     pub durable_at: Option<Duration>,
-    /// If this record delivers or moves a delayed or timed message: the index of that message's earlier record.
+    /// If this record is the copy that a broker wrote to deliver a delayed or timed message, or to move it forward in
+    /// the log: the index in [`Ledger::records`] of the record that it was copied from.
     pub origin: Option<usize>,
-    /// Whether a later record that delivers or moves this delayed or timed message is durable.
+    /// For the record of a delayed or timed message: whether the later copy, which delivers the message or moves it
+    /// forward in the log, is durable.
     is_delivered: bool,
     is_entry_checked: bool,
     /// Whether a fault has removed the record's segment file.
@@ -166,8 +168,9 @@ impl Ledger {
         self.unsynced().any(|record| record.position < position && !record.is_on_device(drive))
     }
 
-    /// True if the next recovery drops the record at `position`. The ledger forgets such records when a process starts, which
-    /// may die before its recovery has dropped them.
+    /// True if the next recovery drops the record at `position`, because an earlier record never reached the device.
+    /// Also true if the ledger no longer lists the record: the ledger forgets such records as soon as a broker starts,
+    /// but that broker may die before its recovery has removed them from the disk.
     pub fn is_behind_hole(&self, position: u64, drive: &Drive) -> bool {
         !self.present.contains_key(&position) || self.has_hole_before(position, drive)
     }
@@ -227,8 +230,9 @@ impl Ledger {
         self.records.push(record);
     }
 
-    /// The index of the delayed or timed record that `copy` delivers or moves; `None` if there is none, or if several
-    /// could be that record.
+    /// Given the record `copy`, which may deliver a delayed or timed message or move it forward in the log, returns the
+    /// index of the record that it was copied from. `None` if there is none, or if several records could be the
+    /// original.
     fn origin_of(&self, copy: &Record, identity: &Identity) -> Option<usize> {
         let is_moved = copy.topic == TIMER_TOPIC && copy.property(properties::TIMER_ROLL_TIMES).is_some();
         let fits = |index: &usize| {

@@ -11,9 +11,10 @@ use super::{Ledger, Record};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// The checker of INV-RET-2. Before its segment is deleted, a delayed or timed message, a retry and a half message each
-/// need a later record that moves, delivers or ends them. Exempt: slaves, a process whose disk has refused a write or
-/// has no room for a segment, and a broker that has deleted a topic.
+/// The name of the checker that retention deletes no pending message (INV-RET-2). A delayed or timed message, a retry
+/// or a half message may lose its segment only once a later record has copied, delivered, recalled, committed or rolled
+/// it back. Exempt: slaves, a process whose disk has refused a write or has no room for a segment, and a broker that
+/// has deleted a topic.
 pub(crate) const OWED: &str = "nothing that is owed is deleted";
 
 impl Ledger {

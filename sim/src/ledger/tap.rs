@@ -122,7 +122,7 @@ impl Tap {
         }
     }
 
-    /// The process needs no further fsync for what it has written to this file.
+    /// Removes `path` from the files that this broker process has written and must fsync before it stops cleanly.
     fn forget_unsynced(&self, path: &Path) {
         self.ledger().processes[self.process].unsynced_files.remove(path);
     }
@@ -234,8 +234,9 @@ struct TappedFile {
 }
 
 impl Drop for TappedFile {
-    /// A fenced master closes its timer log without an fsync. That is allowed, because any prefix of that log is enough
-    /// (INV-TMR-1).
+    /// Stops requiring an fsync of a timer log file once it is closed. A master that has lost its role closes that log
+    /// without an fsync. This is safe, because recovery delivers each timed message once even if the end of the timer
+    /// log is lost (INV-TMR-1).
     fn drop(&mut self) {
         if matches!(self.role, Role::TimerLog(_)) {
             self.tap.forget_unsynced(&self.path);

@@ -19,11 +19,13 @@ use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 
-/// The checker that files claim only durable data. Checkpoint, queue table, delay progress, timer log and the removal
-/// of `abort` or of a segment all state that something is on the disk, and recovery relies on them. Exempt: the queue
-/// entries of a segment that a fault has removed, and a delivered copy that could stem from several delayed records.
-/// The removal of a segment is not checked at slaves. Under forced cleaning, the copies of its delayed messages need
-/// not be durable.
+/// The name of the checker that a broker's files describe data as durable only if it is. Recovery relies on such
+/// statements. A broker makes them by writing the checkpoint, the file `queueTable`, the progress of the delay levels
+/// or the timer log, and by removing the file `abort` or a segment.
+///
+/// Exempt are the consume queue entries of a segment that a fault has removed, and the delivery of a delayed message
+/// whose original record is ambiguous. The removal of a segment is not checked at slaves. When a segment is deleted
+/// because the disk is too full, the later copies of its delayed messages need not be durable.
 pub(crate) const VOUCHED: &str = "what a file vouches for is durable";
 /// The checker that the log is fsynced at once under SYNC_FLUSH, and within `flushIntervalCommitLog` under ASYNC_FLUSH.
 /// Exempt: time spent waiting for the disk, pauses, and a process that met a disk error or had its settings changed.
@@ -55,7 +57,8 @@ pub(super) struct Claims {
     /// Whether the broker's last check of its free space found no room for another segment. The broker then does not
     /// try to allocate one.
     lacks_room: bool,
-    /// The process that last wrote to the log, and the last segment that retention deleted, with its process.
+    /// The index of the broker process that last wrote to the log. `deleted` has the segment that retention deleted
+    /// last, and the index of the process that deleted it.
     writer: Option<usize>,
     deleted: Option<(usize, PathBuf)>,
     pub has_removed_queues: bool,
@@ -77,7 +80,8 @@ impl Ledger {
             FlushDiskType::SyncFlush => Duration::ZERO,
             FlushDiskType::AsyncFlush => Duration::from_millis(config.flush_interval_commit_log.clamp(10, 10_000)),
         };
-        // A drifting clock is wrong by 1 % at most.
+        // Measure how long the record has been unsynced, without the time that the broker waited for its disk. The
+        // limit allows for a drifting clock, which is wrong by 1 % at most.
         let idle = process.activity.idle(record.written_at, now);
         let limit = interval + interval / 50 + SYNC_SLACK;
         if idle <= limit || process.was_hindered(&tap.world, tap.node, record.written_at..=now) {
@@ -110,7 +114,7 @@ impl Ledger {
     fn on_queue_table(&mut self, tap: &Tap, ([log_end, ..], queues): &QueueTable) -> Verdict {
         let claim = format!("queueTable covers the log up to {log_end}");
         not_durable(&claim, self.unsynced().next().filter(|record| record.end() <= *log_end))?;
-        // The table may be older than the deletion of a topic.
+        // `queueTable` may have been built before a topic was deleted, and so list queues whose entries are gone.
         let has_deleted_topics = self.claims.has_removed_queues || tap.disk.exists(&tap.root.join("deletedTopics"));
         for index in self.present.range(..*log_end).rev().map(|(_, index)| *index) {
             let record = &mut self.records[index];
@@ -168,8 +172,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Checks that a checkpoint just written covers only durable data. Only values that have risen are claims of this
-    /// process.
+    /// Checks that a checkpoint just written covers only durable data. Only the values that are higher than in the
+    /// previous checkpoint are checked, since the others state nothing new.
     pub(super) fn on_checkpoint(&mut self, tap: &Tap, bytes: &[u8]) -> Verdict {
         let saved = Checkpoint::decode(bytes);
         let before = std::mem::replace(&mut self.claims.checkpoint, saved);
@@ -214,8 +218,8 @@ impl Ledger {
             .try_for_each(|record| entry_is_durable(tap, record, false, claim))
     }
 
-    /// Records the free space that the broker has just queried. While a disk call is in progress, the broker may still
-    /// act on an earlier result.
+    /// Records the free disk space that the broker has just queried, to judge its later deletions of segments. While a
+    /// disk call is in progress, the broker may still act on an earlier query, so the fullest result is kept.
     pub(super) fn on_space(&mut self, tap: &Tap, space: Space) {
         let config = &tap.config;
         let percent = config

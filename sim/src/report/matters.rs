@@ -75,8 +75,8 @@ fn elections(recording: &Recording, from: Option<usize>) -> Vec<usize> {
     all.into_iter().skip(first).take(ELECTIONS_MAX).collect()
 }
 
-/// The indexes of the events of the first messages that the finding names. A number without events, such as an offset,
-/// is ignored.
+/// Finds the first few message numbers in a checker's `finding`, and returns the indexes of each message's events. A
+/// number without events, such as an offset, is ignored.
 fn lives(recording: &Recording, finding: &str) -> BTreeMap<Message, Vec<usize>> {
     let mut named = numbers(finding);
     let tagged = finding.split('#').skip(1).filter_map(|rest| rest.split(|c: char| !c.is_ascii_digit()).next());
@@ -111,8 +111,8 @@ fn mentions(recording: &Recording, finding: &str) -> Vec<usize> {
     shortened(recording, &Vec::from_iter(mentions.map(|(index, _)| index))).into_iter().collect()
 }
 
-/// Limits a list of event indexes to [`LIFE_MAX`]. It keeps the last event, then the first of each sort, then the
-/// latest ones.
+/// Limits a list of event indexes to [`LIFE_MAX`]. It prefers the last event, then the first occurrence of each kind of
+/// event, then the latest events.
 fn shortened(recording: &Recording, life: &[usize]) -> BTreeSet<usize> {
     let mut sorts = BTreeSet::new();
     let is_first = |index: &&usize| {

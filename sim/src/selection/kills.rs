@@ -1,4 +1,5 @@
-//! The mutants that each run kills, as `tests/reach/run choose runs` has written them to `kills.txt`.
+//! Mutation testing results: how many mutants (small deliberate changes to the product's code) each simulated run
+//! kills, by failing. `tests/reach/run choose runs` writes them to `kills.txt`.
 
 use std::collections::BTreeMap;
 

@@ -14,12 +14,13 @@ use crate::files;
 use crate::scenarios::{self, Scenario, SUBJECTS};
 use crate::sweep::{child, child_of_plan, in_parallel, ChildRun};
 
-/// A scenario is measured with at least its listed number of seeds divided by this.
+/// Each scenario is measured with at least 1/`LISTED_SHARE` of the number of seeds that [`SUBJECTS`] gives it.
 const LISTED_SHARE: u64 = 16;
 /// A scenario is measured with further seeds until its runs have taken this much CPU time, and enough of them have
 /// reached its coverage mark.
 const SCENARIO_CPU_MS: u64 = 600;
-/// The number of seeds at which a scenario stops getting further ones for CPU time or coverage.
+/// Once a scenario has been measured with this many seeds, no more are added to use up [`SCENARIO_CPU_MS`] or to reach
+/// its coverage mark.
 const SEEDS_MAX: u64 = 16;
 
 /// The cost and coverage of a run that is a candidate for the tests.

@@ -95,8 +95,9 @@ fn parse_line(line: &str) -> anyhow::Result<(&str, By)> {
 fn runs_reaching(mark: &str, list: &List, measured: &[Measured]) -> Option<By> {
     let hits = BTreeSet::from_iter(measured.iter().filter(|it| it.marks.contains(mark)).map(|it| &it.run));
     let tier = list.0.iter().filter(|entry| hits.contains(&entry.run)).map(|entry| entry.tier).min()?;
-    // Prefer scenarios, since a checked-in plan has no further seeds to try. One hit in one run may be luck, so more
-    // runs weigh more.
+    // Rank by the share of measured runs that reach the mark. Adding 2 to the divisor favours a scenario with many
+    // runs, since one hit in one run may be luck. Scenarios rank above checked-in plans, which have no further seeds to
+    // try.
     let likelihood = |run: &&Run| {
         let runs = measured.iter().filter(|it| it.run.name() == run.name()).count();
         let reaching = hits.iter().filter(|hit| hit.name() == run.name()).count();
@@ -147,8 +148,8 @@ mod tests {
         assert_eq!([0, 1, 2].map(|index| reach.scenario(ALL[index])), [Some("calm"), Some("calm"), None]);
     }
 
-    /// Without its line in `marks.txt`, a mark that the quick tier misses could pass in the long tier, and would have
-    /// no scenario to try.
+    /// Every coverage mark needs a line in `marks.txt`. Otherwise the long test tier could pass although the quick tier
+    /// misses the mark, and no scenario would be listed in which to look for it with further seeds.
     #[test]
     fn each_mark_has_a_line_and_each_line_a_mark() {
         let reach = Reach::read().unwrap();

@@ -15,7 +15,7 @@ const QUICK_BUDGET: u64 = 120;
 /// The CPU budget up to which the long tier adds further seeds, in multiples of a median run's cost. It includes the
 /// quick runs.
 const LONG_BUDGET: u64 = 1_250;
-/// The number of quick runs of each scenario that the README names.
+/// How many runs the quick test tier gives each of the main scenarios, which are those that the README names.
 const SEVERAL: usize = 3;
 
 /// The minimum number of quick runs of a scenario, whatever they cost.
@@ -23,7 +23,8 @@ pub(super) fn seeds_min(scenario: &str) -> usize {
     let is_first = SUBJECTS[0].scenarios.iter().any(|(first, _)| first.name == scenario);
     match scenario {
         "generated" | "production" => SEVERAL,
-        // The CLI commands have no mutants, so this scenario would never be selected for its kills.
+        // Mutation testing does not change the CLI commands, which this scenario tests. So it kills no mutants, and
+        // would never be selected otherwise.
         "interrupted" => 1,
         _ if is_first => SEVERAL,
         _ => 0,

@@ -55,7 +55,7 @@ impl Bounds {
 }
 
 impl Stage {
-    /// Creates the stage for a running cluster without failover.
+    /// Creates the stage for a running cluster without automatic failover.
     pub fn with_fixed_roles(cluster: Cluster, plan: &Arc<Plan>) -> Stage {
         let mut members: Vec<Vec<NodeId>> = cluster.brokers.iter().map(|master| vec![*master]).collect();
         cluster.slaves.iter().for_each(|slave| members[slave.broker].push(slave.node));

@@ -15,11 +15,12 @@ pub(crate) const SAFE: &str = "a response comes once its record is safe";
 pub(crate) const POP_JOURNAL: &str = "rmq_sys_pop";
 
 impl Stage {
-    /// Checks that the record of a successful request about `message` has enough copies. The request was sent at
-    /// `sent_at`, and wrote a record to `topic`, or with `None` the message itself.
+    /// Checks that the commit log record of a successful request about `message` is on enough replicas. The request was
+    /// sent at `sent_at`. `topic` is the system topic to which it wrote a record, or `None` if it stored the message
+    /// itself.
     ///
-    /// Other requests write to such a topic too, so this checks its first record since `sent_at`, which is no later
-    /// than this request's.
+    /// Other requests write to a system topic too, and their records cannot be told apart. So this checks the topic's
+    /// first record since `sent_at`, which is this request's record or an earlier one.
     pub fn must_keep(&self, sent_at: Duration, message: Message, topic: Option<&str>) {
         if self.watch().last_election >= sent_at {
             return;

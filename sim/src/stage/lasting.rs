@@ -1,5 +1,5 @@
-//! Checks liveness during lasting faults: a plan's workloads have to finish and pass their checkers before these faults
-//! heal.
+//! Checks liveness during a plan's lasting faults, which strike after the temporary faults have healed and then stay in
+//! force. The workloads have to finish and pass their checkers before the lasting faults end.
 
 use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
@@ -83,7 +83,7 @@ impl Stage {
         }
     }
 
-    /// The machine of a broker's current master, with or without failover.
+    /// The machine of a broker's current master, with or without automatic failover.
     pub fn present_master(&self, broker: usize) -> NodeId {
         self.master(broker).unwrap_or_else(|| self.roles().brokers[broker])
     }
@@ -93,8 +93,8 @@ impl Stage {
         !self.progress().victims.contains(&node)
     }
 
-    /// Whether a member is serving and has no lasting fault. With failover, its current process must also be a trusted
-    /// member of the in-sync set.
+    /// Whether a broker machine is serving and has no lasting fault. With automatic failover, its current process must
+    /// also be in the in-sync set and eligible for election.
     pub fn is_well(&self, node: NodeId) -> bool {
         let is_trusted = || {
             let group = self.group(self.broker_of(node)?)?;
@@ -113,7 +113,8 @@ impl Stage {
         self.call_master(broker, request).await.filter(|answer| answer.code == response::SUCCESS)
     }
 
-    /// Retries an admin request to a broker's current master until it succeeds, or reports that there are no messages.
+    /// Retries an admin request to a broker's current master until it succeeds, or until the master responds that it
+    /// has no messages to return.
     pub async fn insist(&self, broker: usize, request: Command) -> Result<Command, Violation> {
         self.insist_on(broker, request, &[response::SUCCESS, response::PULL_NOT_FOUND, response::POLLING_TIMEOUT]).await
     }
@@ -125,7 +126,7 @@ impl Stage {
         loop {
             match self.call_master(broker, request.clone()).await {
                 Some(answer) if codes.contains(&answer.code) => return Ok(answer),
-                // An earlier attempt, whose response was lost, has created this user.
+                // The request creates a user, and an earlier attempt, whose response was lost, has already succeeded.
                 Some(answer) if answer.remark.as_ref().is_some_and(|it| it.ends_with("exists already")) => {
                     return Ok(answer)
                 }

@@ -45,7 +45,7 @@ pub(crate) struct Parts {
     /// The cluster as clients use it. Its `brokers` are the first member of each replica group, whatever their current
     /// role.
     pub clients: Cluster,
-    /// The current masters and slaves of a cluster without failover, after any manual promotion.
+    /// The current masters and slaves of a cluster without automatic failover, after any manual promotion.
     roles: Mutex<Cluster>,
     failover: failover::State,
     progress: Mutex<lasting::Progress>,

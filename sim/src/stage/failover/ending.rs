@@ -1,5 +1,5 @@
-//! The end of a run with failover: the faults heal, the replica groups must recover in time, and the history is
-//! checked.
+//! The end of a run with automatic failover: the faults heal, the replica groups must recover in time, and the clients'
+//! history is checked.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -155,8 +155,9 @@ impl Stage {
         }
     }
 
-    /// If all other members have lost the log from its first record on, a learner keeps the only copy and refuses to
-    /// follow any master (INV-HA-6). In that case, this restarts the learner on an empty disk, as an operator would.
+    /// Restarts a learner (a replica that is never elected) on an empty disk, as an operator would, if all other
+    /// members have lost the log from its first record on. The learner's log then shares no history with any master's,
+    /// so it would refuse to follow them (INV-HA-6).
     fn empty_learner_of_a_lost_log(&self) {
         let has_learner = self.plan.failover.as_ref().is_some_and(|layout| layout.learner);
         let Some(&learner) = self.members[0].last().filter(|_| has_learner) else { return };
@@ -211,7 +212,8 @@ impl Stage {
         Ok(())
     }
 
-    /// Whether the record before a member's oldest segment has expired. A later master may still have it.
+    /// Whether the last record before the oldest segment on `node` has expired. If so, retention explains why this
+    /// member lacks older segments that its master still has.
     fn has_expired_before(&self, broker: usize, node: NodeId) -> bool {
         let world = &self.world;
         let begin = segments(&self.world.disk(node)).first().copied().unwrap_or(0);

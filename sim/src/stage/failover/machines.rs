@@ -56,8 +56,8 @@ impl Stage {
         let world = &self.world;
         let config = self.config_of(node);
         let member = config.map(|config| {
-            // With failover any member may truncate its log. The disk's ledger allows that only for slaves, so declare
-            // each as one.
+            // With automatic failover, any member may truncate its log. The ledger, which checks a broker's disk calls,
+            // allows truncation only for slaves, so tell it that each member is a slave.
             let mut tapped = config.clone();
             tapped.broker_role = BrokerRole::Slave;
             (crate::ledger::watch(world, node, &tapped), config)

@@ -39,7 +39,7 @@ pub mod steps {
     pub const ELECTED: &str = "a master is elected";
     /// A controller applies a change that removes a member from the in-sync set.
     pub const SHRUNK: &str = "the set shrinks";
-    /// A controller applies a change that adds a trusted (electable) member to the in-sync set.
+    /// A controller applies a change after which one more member is in the in-sync set and eligible for election.
     pub const EXPANDED: &str = "the set expands";
     /// A controller applies a change that records a new start of a member.
     pub const STARTED: &str = "a start is committed";
@@ -116,13 +116,14 @@ impl Stage {
         self.watch().elections
     }
 
-    /// The records whose loss in an election is allowed, so far.
+    /// The records that the elections so far have lost without violating a guarantee, for example because an election
+    /// was forced.
     pub fn losses(&self) -> Arc<Losses> {
         self.watch().losses.clone()
     }
 
-    /// The messages that were stored at the queue offset of a lost record. A pull consumer may already have been past
-    /// that offset.
+    /// The messages that were stored at a queue offset whose earlier record was lost in an election. A pull consumer
+    /// that had read the lost record is already past that offset, and may never get them.
     pub fn at_lost_offsets(&self) -> BTreeSet<Message> {
         let losses = self.losses();
         let mut messages = BTreeSet::new();
@@ -137,7 +138,7 @@ impl Stage {
     }
 
     /// The replica groups and periods in which a master used a clock that was days ahead. The current master is
-    /// included even if no poll has seen it yet.
+    /// included even if the periodic check of the members' states has not seen it yet.
     pub(crate) fn wrong_clocks(&self) -> Vec<(usize, Range<Duration>)> {
         let now = self.world.now();
         let seen = self.watch().terms.of_wrong_clocks(|node, at| faults::went_days_ahead(&self.world, node, at));
@@ -155,8 +156,9 @@ impl Stage {
         self.failover.machines.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until each replica group has a master, and every running member is a trusted member of the in-sync set or
-    /// a learner. Meanwhile, members that report a failed write-back are restarted, as an operator would do.
+    /// Waits until each replica group has a master, and every running member is either an electable member of the
+    /// in-sync set or a learner. Meanwhile, members whose disk failed to write back cached data are restarted, as an
+    /// operator would do.
     pub async fn become_whole(&self) -> Verdict {
         let are_whole = || {
             faults::restart_after_failed_write_backs(&self.world);

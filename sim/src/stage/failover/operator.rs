@@ -78,7 +78,7 @@ impl Operator for Stage {
     }
 
     /// Whether a fault may destroy synced data on `node`. This is allowed on only one machine per run, and without
-    /// failover never on a master.
+    /// automatic failover never on a master.
     fn may_lose_data(&self, node: NodeId, fate: DiskFate) -> bool {
         let Some(broker) = self.broker_of(node) else { return false };
         let is_possible = match fate {
@@ -149,7 +149,7 @@ impl Stage {
         Ok(has_stopped)
     }
 
-    /// Forces the election of the running member with the best log.
+    /// Forces the election of the running member whose log is the most up to date. A learner is never chosen.
     pub(crate) async fn force_best(&self, broker: usize) {
         let log = |node: &NodeId| {
             let status = self.status(*node).filter(|_| !self.is_learner(*node))?;
@@ -169,8 +169,8 @@ impl Stage {
     pub(crate) async fn promote(&self, node: NodeId, force: bool) {
         let id = self.status(node).and_then(|status| status.standing.id);
         let Some((broker, id)) = self.broker_of(node).zip(id) else { return };
-        // The order may be executed after the request has timed out, so the checker allows this forced election until
-        // it happens.
+        // Tell the checkers about the forced election before requesting it. They allow it until it happens, since the
+        // controllers may execute it after the request has timed out.
         if force {
             self.watch().groups[broker].forced.insert(id);
         }
@@ -179,8 +179,8 @@ impl Stage {
         sometimes!(is_done && !force, "an operator switched the master");
     }
 
-    /// The members other than the master and a learner. Trusted ones come first, then the rest of the in-sync set, then
-    /// those outside it.
+    /// A replica group's members other than the master and a learner. The electable members of the in-sync set come
+    /// first, then the rest of that set, then those outside it.
     fn slaves(&self, broker: usize) -> Option<Vec<NodeId>> {
         let master = self.holder(role::MASTER, broker);
         let others = self.members.get(broker)?.iter().filter(|node| Some(**node) != master && !self.is_learner(**node));

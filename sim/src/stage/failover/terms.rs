@@ -23,7 +23,8 @@ impl Terms {
     }
 
     /// Returns the replica groups and periods in which the master had a wrong clock. `is_wrong` says whether the
-    /// process on a node had one at a given time. Such a master hands over once the controllers overrule its clock.
+    /// process on a node had one at a given time. Such a period lasts until the master is replaced: it gives up its
+    /// role once it finds that its clock differs from the controllers'.
     pub fn of_wrong_clocks(&self, is_wrong: impl Fn(NodeId, Duration) -> bool) -> Vec<(usize, Range<Duration>)> {
         let widened = |seen: &Range<Duration>| seen.start.saturating_sub(LOOK_EVERY)..seen.end + LOOK_EVERY;
         let wrong = self.0.iter().filter(|(_, term)| is_wrong(term.master, term.seen.end));
@@ -40,7 +41,8 @@ mod tests {
         let at = Duration::from_millis;
         let [wrong, right] = [NodeId(1), NodeId(2)];
         let mut terms = Terms::default();
-        // Group 0 has the wrong clock in epochs 1 and 3, and a right one between them. Group 1 has a right one.
+        // The master of group 0 has a wrong clock in epochs 1 and 3, and a correct one in epoch 2. The master of group
+        // 1 has a correct one.
         for (broker, epoch, ms, master) in [
             (0, 1, 1_000, wrong),
             (0, 1, 2_000, wrong),

@@ -8,8 +8,8 @@ use super::{events, fill, remoting, span, Kind};
 use crate::faults::Fault;
 use crate::trace::{Noted, Recording};
 
-/// The text template of each kind of fault. Placeholders name the fault's fields. `{amount}` can also be a second,
-/// unnamed field.
+/// The text template of each kind of fault. Placeholders name the fault's fields. In a fault that has an unnamed value
+/// besides its named fields, `{amount}` stands for that value.
 const SENTENCES: &[(&str, &str)] = &[
     ("kill", "{machine} is killed and stays down for {down_us}"),
     ("power_cut", "{machine} loses power for {down_us}"),

@@ -36,8 +36,8 @@ struct Connection {
     /// The protocol, detected from the first four bytes that arrive.
     protocol: Option<Protocol>,
     http2: Http2,
-    /// Whether the master has challenged the slave to prove the cluster's secret, and has yet to accept or refuse the
-    /// proof.
+    /// Whether the master has challenged the slave to prove that it knows the cluster's shared secret, and has yet to
+    /// accept or refuse the proof.
     is_challenged: bool,
     exchange: Exchange,
     /// The end of its log that the slave last reported.

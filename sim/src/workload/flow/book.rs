@@ -1,4 +1,5 @@
-//! The [`Book`]: a record of what a flow's clients sent and received, and the checks that run on it.
+//! The [`Book`]: a record of what the clients of a flow (a simulated application) sent and received, and the checks
+//! that run on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -13,8 +14,8 @@ pub(crate) const STORED: &str = "a topic holds what was sent, committed and not 
 /// The name of the checker of message keys. A key may move to another queue once its topic is resized, or, with several
 /// replica groups, from the first fault on.
 pub(crate) const KEYED: &str = "a key keeps its queue and its order";
-/// The name of the checker of delivery times and filters. A timed message may come early if it waited at a master that
-/// had started with its clock days ahead.
+/// The name of the checker that a group gets no message before it is due, and none that its filter excludes. A timed
+/// message may come early if it was pending at a master that had started with its clock days ahead.
 pub(crate) const DELIVERED: &str = "a group gets only what is due and matches";
 /// The name of the checker of the reported consumer lag. A lag that is too high is allowed until the end of the run.
 pub(crate) const TRUE_LAG: &str = "the lag counts every message that is owed";
@@ -56,8 +57,9 @@ pub(super) struct MessageState {
     pub recalled: Option<Range<Duration>>,
     /// Whether the log record of the send was lost in a way that the configuration permits.
     pub may_be_gone: bool,
-    /// Whether a pull consumer may have skipped the message, because a permitted data loss removed its retry or reused
-    /// its offset.
+    /// Whether a pull consumer may have skipped the message after a data loss that the configuration permits. Either
+    /// the message's retry copy was lost, or the message got the offset of a lost record, which the consumer had
+    /// already passed.
     pub may_be_passed: bool,
 }
 

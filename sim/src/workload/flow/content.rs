@@ -53,8 +53,9 @@ pub(super) fn always_fails(message: Message) -> bool {
 
 impl Content {
     pub fn new(flow: &Flow, number: Message) -> Content {
-        // The tags "Aa" and "BB" have the same hash. A pull client compares tags itself, but for gRPC the broker has
-        // to.
+        // Every seventh message gets a tag that the group's filter excludes. For gRPC consumers it is "BB", which has
+        // the same hash as the subscribed "Aa", to test that the broker compares the tags themselves. A remoting client
+        // would have to do that itself.
         let is_alike = flow.consumes.is_pop() && flow.consumes_via != crate::workload::Via::Remoting;
         let tag = match number.is_multiple_of(7) {
             true if is_alike => "BB",

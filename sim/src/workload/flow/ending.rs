@@ -25,16 +25,17 @@ use crate::world::NodeId;
 
 /// The name of the checker that sends resume after the last fault. The time limits are in [`crate::manual`].
 pub(crate) const SENDS: &str = "sends go on in the documented time";
-/// The name of the checker that deliveries resume. Its limit is 10 s above that for sends, plus one lease for ordered
-/// consumers.
+/// The name of the checker that deliveries resume after the last fault. They get 10 s more than sends do. Ordered
+/// consumers also get [`LEASE`], the time that a lost lock or POP lease can block a queue.
 pub(crate) const DELIVERIES: &str = "deliveries go on in the documented time";
-/// The name of the checker that the group finishes all messages. Its limit is two leases above that for deliveries.
+/// The name of the checker that the group consumes or dead-letters all messages. Its time limit is that of
+/// [`DELIVERIES`] plus twice [`LEASE`].
 pub(crate) const FINISHED: &str = "every owed message ends as consumed or as a dead letter";
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The extra time that a delivery may need for a timed message's delay or a transaction's back-check.
 const MARGIN: Duration = Duration::from_secs(10);
-/// The longest that a lost lease or lock hides a message.
+/// The longest that a message stays undeliverable after its consumer has lost the queue lock or the POP receipt handle.
 const LEASE: Duration = Duration::from_secs(60);
 
 /// How long after a fault a client may need to get a request through to the master.
@@ -97,8 +98,8 @@ async fn lag(app: &App) -> Result<i64, Violation> {
     Ok(messages)
 }
 
-/// Whether the flow has no message left to wait for. If true, the book has a fresh copy of the topic and the dead
-/// letters.
+/// Whether the flow has no message left to wait for. If true, the topic and the dead-letter queue have just been read
+/// into the flow's record of messages (`Shared::book`).
 async fn is_finished(app: &App) -> Result<bool, Violation> {
     // Wait a little past each message's due time, so that a recalled message that is wrongly delivered would show up.
     let is_past = |life: &MessageState| life.fate == Fate::Required || life.not_before + 3 * POLL_INTERVAL < app.now();
@@ -106,7 +107,8 @@ async fn is_finished(app: &App) -> Result<bool, Violation> {
         return Ok(false);
     }
     read_dead_letters(app).await?;
-    // `read_topic` adds the topic's removed queues again, so the group has to finish their messages first.
+    // `read_topic` restores the queues that a resize removed from the topic, which would hide a group's failure to
+    // consume from removed queues. So call it only once the group has finished its messages.
     let is_waiting = {
         let book = &app.shared().book;
         let is_open = |life: &MessageState| life.fate == Fate::Required && !life.may_be_gone && life.is_awaited();

@@ -26,10 +26,11 @@ use crate::workload::{Consumes, Filter};
 
 /// The invisible time of a push consumer's message if its lease is not renewed.
 const UNRENEWED: Duration = Duration::from_secs(60);
-/// An empty receive that ends within this margin of its poll time is taken to have timed out at the master.
+/// If an empty receive returns within this margin of its long-poll timeout, the master is taken to have had no
+/// messages. At any other time, the master may have failed instead.
 const POLL_SLACK: Duration = Duration::from_millis(50);
-/// The index, in send order, of the message that a [`Consumes::Push`] consumer cannot decode. It drops every response
-/// that contains this message.
+/// The index, in send order, of the message that a [`Consumes::Push`] consumer pretends it cannot decode. The consumer
+/// drops every response that contains this message.
 const UNREADABLE: usize = 2;
 
 /// A message that a POP consumer has received, with its receipt handle.
@@ -120,8 +121,9 @@ impl Leases<'_> {
             let is_ordered = app.shared().seen[broker].terms.is_ordered;
             let pop_time = lease.handle.split(' ').nth(1).and_then(|time| time.parse().ok()).filter(|_| is_ordered);
             let token = (false, if is_ordered { 0 } else { attempts.into() }, pop_time.unwrap_or(0));
-            // The end of a push consumer's lease is unknown, because the broker renews it. Omitting the process
-            // disables the check for late acks.
+            // The end of a push consumer's lease is unknown, because the broker renews it. So clear `life`, the id of
+            // the master process that served the receive. Without it, the checkers do not judge whether an ack came too
+            // late.
             let call = Call { life: call.life.filter(|_| self.invisible_ms.is_some()), ..call };
             let deliveries = &mut app.shared().seen[broker].deliveries;
             lease.delivery = deliveries.len();

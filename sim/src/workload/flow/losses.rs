@@ -12,7 +12,8 @@ use crate::workload::pop::seen::{Call, Delivery, Seen};
 use crate::workload::Sends;
 
 impl App {
-    /// Marks the messages in the book that the permitted data losses so far may have affected.
+    /// Flags each of the flow's messages that a permitted data loss, such as that of a forced election, may have
+    /// affected, so that the checks exempt it.
     pub(super) fn excuse_losses(&self) {
         let losses = self.stage.losses();
         let first_topic = match self.flow.sends {
@@ -23,7 +24,8 @@ impl App {
         let book = &mut self.shared().book;
         excuse_sends(book, first_topic, &losses);
         if !self.flow.consumes.is_pop() {
-            // A pull consumer may have skipped a message at a reused offset, and also one whose retry copy was lost.
+            // A pull consumer may have skipped a message that got the offset of a lost record, and also one whose retry
+            // copy was lost.
             let passed = self.stage.at_lost_offsets();
             for (message, life) in &mut book.messages_sent {
                 life.may_be_passed |= passed.contains(message) || losses.took_copy_of(*message);
@@ -32,8 +34,9 @@ impl App {
     }
 }
 
-/// Marks the messages whose send or recall may be lost. `first_topic` is where a send is first stored, such as the
-/// timer topic. A message that lost only a later copy must still be delivered.
+/// Flags the messages whose send or recall a permitted data loss may have undone. `first_topic` is the topic in which a
+/// send is first stored, such as the timer topic. If only a later copy of a message was lost, the message must still be
+/// delivered.
 fn excuse_sends(book: &mut Book, first_topic: &str, losses: &Losses) {
     for (message, life) in &mut book.messages_sent {
         life.may_be_gone = losses.took(first_topic, *message);
@@ -52,8 +55,9 @@ pub(super) fn may_undo(losses: &Losses, broker: usize, call: &Call) -> bool {
     losses.may_undo(broker, POP_JOURNAL, call.asked..call.end())
 }
 
-/// Returns `seen` without the messages for which a data loss may have undone a POP request, for the POP checkers. The
-/// flow's book still checks that those messages are finished.
+/// Returns the recorded POP calls and deliveries (`seen`) for the POP checkers, without the messages for which a data
+/// loss may have undone a call. The flow's final check still requires that those messages are consumed or
+/// dead-lettered.
 pub(super) fn without_undone(seen: &Seen, broker: usize, losses: &Losses) -> Seen {
     let is_undone = |delivery: &&Delivery| {
         let mut calls = delivery.uses.iter().map(|it| &it.call).chain([&delivery.call]);

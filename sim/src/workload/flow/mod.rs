@@ -48,12 +48,14 @@ struct Shared {
     book: Book,
     /// The POP requests and deliveries that consumers recorded, by broker index.
     seen: Vec<Seen>,
-    /// The number of messages for the group that were acknowledged since the servers recovered from the last fault.
+    /// How many messages that the group must consume were sent successfully since the servers recovered from the last
+    /// fault.
     late_messages: usize,
     is_sent: bool,
     /// For each of the two consumers, whether it has stopped pulling in order to switch to POP.
     switched: [bool; 2],
-    /// How many of the two slow steps of [`Consumes::SlowPush`] have begun: a long piece of work, then a long backoff.
+    /// A [`Consumes::SlowPush`] consumer works very long on one message, and then sets a very long backoff for one.
+    /// This counts how many of the two have begun.
     slow_tasks: u32,
     is_over: bool,
 }

@@ -20,8 +20,8 @@ use crate::sometimes;
 use crate::stage::lasting::Phase;
 use crate::workload::Sends;
 
-/// After the servers have recovered from the last fault, the producer sends until this many messages for the group are
-/// acknowledged.
+/// After the servers have recovered from the last fault, the producer goes on until it has successfully sent this many
+/// messages that the consumer group must receive.
 const LATE_MESSAGES: usize = 4;
 /// The clocks of two machines differ by this much at most.
 const CLOCKS_DIFFER: Duration = Duration::from_secs(1);

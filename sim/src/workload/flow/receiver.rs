@@ -42,8 +42,8 @@ struct Receiver<'a> {
     /// The planned acks and other actions on received messages, sorted by the time at which each is due.
     agenda: Vec<(Duration, Lease, Action)>,
     next_heartbeat: Duration,
-    /// Whether this push consumer has made its one optional restart decision since the servers recovered from the last
-    /// fault.
+    /// Whether this push consumer is past the point at which it may restart itself. That point comes once, after the
+    /// servers have recovered from the last fault.
     is_settled: bool,
 }
 
@@ -64,8 +64,8 @@ impl Receiver<'_> {
                 }
                 continue;
             }
-            // Mix in short polls: the checkers date a lease from the start of its receive, so a long wait weakens their
-            // bound.
+            // Mix in short polls. The checkers know only that a message's invisible time began after its receive was
+            // sent, so the longer a receive waits, the less exactly they can detect an early redelivery.
             let poll_ms = (*self.random.pick(&[POLL_MS / 3, POLL_MS])).min(idle.as_millis().min(POLL_MS.into()) as u64);
             let asked = app.now();
             match self.leases.receive(poll_ms).await {
@@ -83,8 +83,9 @@ impl Receiver<'_> {
         let group = &self.leases.app.flow.topic;
         let (Link::Grpc(sdk), true) = (&mut self.leases.link, app.flow.consumes.is_push()) else { return };
         if !self.is_settled && app.stage.phase() == Phase::Settled && self.agenda.is_empty() {
-            // A broker does not notice a response that is lost behind a proxy. Its messages stay invisible for 3 h
-            // (docs/reference/pop.md) or until their consumer shuts down, so restart the consumer once.
+            // A broker does not notice if a receive's response is lost behind a proxy, and keeps renewing the leases of
+            // the messages in it. They stay invisible for 3 h (docs/reference/pop.md) or until their consumer shuts
+            // down, so restart the consumer once.
             if app.flow.consumes_via == Via::Proxy || app.random("restarts").chance(500) {
                 if !sdk.is_ok(&NotifyClientTerminationRequest { group: Resource::named(group) }).await {
                     return;

@@ -70,8 +70,8 @@ async fn end(app: &App, link: &mut Link, half: &Receipt, commits: bool, is_check
 }
 
 pub(super) async fn answer_back_checks(app: &App) {
-    // Use a direct connection in place of the proxy's one per call: a Telemetry stream keeps its connection behind a
-    // proxy too.
+    // `Via::Proxy` simulates a proxy by opening a new connection for each call. Back-checks arrive on a long-lived
+    // Telemetry stream, which keeps one connection even behind a proxy, so use plain gRPC for it.
     let mut link = app.link(if app.flow.sends_via == Via::Proxy { Via::Grpc } else { app.flow.sends_via });
     let mut stream = None;
     while app.flow.sends == Sends::Transactional && !app.is_over() {
@@ -108,8 +108,8 @@ async fn checked_by_remoting(app: &App, client: &mut Stubborn) -> Vec<Receipt> {
     halves.collect()
 }
 
-/// Waits briefly for a back-check over gRPC, and returns its half message. `stream` is the Telemetry stream with the
-/// number of its connection, and is reopened when needed.
+/// Waits briefly for a back-check over gRPC, and returns its half message. `stream` holds the Telemetry stream, and the
+/// value of `sdk.attempts` when it was opened. It is reopened if the client has reconnected since.
 async fn checked_by_grpc(app: &App, sdk: &mut Sdk, stream: &mut Option<(Telemetry, usize)>) -> Option<Receipt> {
     let Some((open, _)) = stream.as_mut().filter(|(_, connection)| *connection == sdk.attempts) else {
         *stream = None;

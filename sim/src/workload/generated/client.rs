@@ -67,7 +67,7 @@ type Connection = (NodeId, u64, To);
 pub(super) struct Pending {
     pub call: Call,
     intent: Intent,
-    /// The server that gets the request. `None` for a command or the client library, which find their servers
+    /// The server that gets the request. `None` for a CLI command or the client library, which find their servers
     /// themselves.
     node: Option<NodeId>,
     master: Option<u64>,
@@ -83,7 +83,8 @@ pub(super) struct Client {
     pub dice: Stream,
     /// Whether the current step is being retried. A retry goes only to healthy members.
     is_repeating: bool,
-    /// Whether this client has already run the slow step `extend`, which waits out a lease.
+    /// Whether this client has already run the operation `extend`, which is slow because it waits until a POP message's
+    /// invisible time is over.
     pub has_extended: bool,
     connections: BTreeMap<Connection, Remote>,
     channels: BTreeMap<(NodeId, u64), Sdk>,
@@ -183,8 +184,8 @@ impl Client {
             Err(_) if is_new && remote.connections() == 0 => Outcome::Refused,
             _ => Outcome::Unknown,
         };
-        // A request with an unknown outcome can no longer take effect only if the master itself responded, or crashed
-        // without an election.
+        // A request with an unknown outcome may still be in flight, and take effect later. That is ruled out in two
+        // cases: the master itself responded, or the master crashed and no election has happened since the request.
         let has_died =
             (!world.is_alive(node) || world.incarnation(node) != key.1) && elections == self.run.stage.elections();
         let is_through =
@@ -329,7 +330,8 @@ impl Client {
         let Intent { needs, assumes, constants, may_fail, writes, .. } = &pending.intent;
         self.run.note_masters();
         let model = &mut self.run.shared().model;
-        // Mark the call as refused for the moment, so that its own writes do not affect whether it was valid.
+        // Check the request's preconditions against the state without its own effects. To hide those from the model,
+        // record the call as refused until the check is done.
         model.calls[call.id] = Call { outcome: Outcome::Refused, ..call };
         let lacking = needs.iter().find(|(fact, values)| !model.can_be(fact, values, &call));
         let lacking = lacking.map(|(fact, _)| format!("{what}, although {fact:?} is {}", model.words(fact, &call)));
@@ -353,7 +355,8 @@ impl Client {
         }
     }
 
-    /// An imaginary read at the master of the step's broker, for querying the model. See [`Run::look`].
+    /// A stand-in for a read request to the master of the step's broker at this moment, to ask the model what such a
+    /// read could return. Nothing is sent.
     pub fn look(&self) -> Call {
         self.run.look(self.topic.broker)
     }
@@ -438,8 +441,8 @@ impl Client {
     }
 }
 
-/// The topic, group or user under which the broker's record of changes lists a request. `None` if the header does not
-/// name one.
+/// The name of the topic, group or user that an admin request changes, as the broker's audit log (`metaq cluster
+/// changes`) lists it. `None` if the request's header does not name one.
 fn changed_by(request: &Command) -> Option<String> {
     let field = match request.code {
         request::UPDATE_AND_CREATE_TOPIC | request::DELETE_TOPIC_IN_BROKER => "topic",
@@ -462,8 +465,8 @@ impl Run {
         Call::look(self.stage.world.now(), self.master(broker), self.calm_since())
     }
 
-    /// The time since which the cluster has had a healthy majority, and no new fault or operator's restart. `None`
-    /// during those.
+    /// The time since which the cluster has had a healthy majority and has not been disturbed. `None` until the servers
+    /// have recovered from the last fault, and during an operator's restart or promotion.
     pub fn calm_since(&self) -> Option<Duration> {
         let settled_at = (self.stage.phase() == Phase::Settled).then(|| self.stage.progress().settled_at)?;
         Some(settled_at.max(self.shared().disturbed_until)).filter(|since| *since != NEVER)

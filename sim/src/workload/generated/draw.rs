@@ -10,8 +10,8 @@ use crate::plan::Plan;
 use crate::random::Stream;
 use crate::stage::lasting::Phase;
 
-/// The time over which the steps of the fault phase are spread: as long as the faults last. The next two constants do
-/// the same for the later phases.
+/// The time over which the steps of the fault phase are spread, which is as long as the faults last. `STRUCK` and
+/// `SETTLED` are the same for the phases of those names.
 const FAULTS: Duration = Duration::from_secs(8);
 const STRUCK: Duration = Duration::from_secs(6);
 const SETTLED: Duration = Duration::from_secs(4);
@@ -27,8 +27,8 @@ pub(crate) enum Choice {
     All,
 }
 
-/// What a plan needs in order to run the operation that this seed focuses on. Consecutive seeds take the operations in
-/// turn, so a sweep leaves none out.
+/// Each seed selects one operation that its run should include. Returns what a plan needs in order to run that
+/// operation. Consecutive seeds select the operations in turn, so a range of seeds leaves none out.
 pub(crate) fn focus_of(seed: u64) -> Setting {
     focus(seed).setting
 }
@@ -37,8 +37,8 @@ fn focus(seed: u64) -> &'static Row {
     &ROWS[(seed % ROWS.len() as u64) as usize]
 }
 
-/// Picks a random set of operations, with at least one kind of send. Most of the operator's are picked, because few
-/// plans support them.
+/// Picks a random set of operations, with at least one kind of send. Operator actions that need a special cluster, such
+/// as one with object storage, are picked with a high probability, because few plans can run them.
 fn some_rows(random: &mut Stream) -> Vec<&'static Row> {
     let sends = Vec::from_iter(ROWS.iter().filter(|row| row.name.starts_with("send")));
     let mut on = vec![*random.pick(&sends)];

@@ -55,8 +55,8 @@ pub(super) async fn set_up(c: &mut Client) -> Verdict {
     Ok(())
 }
 
-/// Declares the pull groups' bans, modes and offsets in a topic to the model, so that they are checked even if no step
-/// sets them.
+/// Makes the model track, for each pull consumer group, its offsets in `topic`, its request mode (pull or POP), and
+/// whether it is forbidden to read the topic. These are then checked even if no step sets them.
 fn declare(model: &mut Model, topic: Name) {
     for group in PULLERS.map(|name| Name { name, ..topic }) {
         model.declare(Fact::IsBanned(group, topic.name));
@@ -109,7 +109,8 @@ async fn end_first_master(c: &mut Client) -> Verdict {
     if c.dice.chance(if has_failover { 850 } else { 500 }) {
         return hand_over::changes_nothing(c).await;
     }
-    // Wait until offsets are saved, but only without failover: idle controllers are slow to simulate.
+    // Wait until the broker has saved its consumer offsets. Skip the wait with automatic failover, because idle
+    // controllers are slow to simulate.
     if !has_failover {
         c.sleep(operator::save_time(c) + super::POLL_INTERVAL).await;
     }
@@ -123,8 +124,8 @@ async fn await_due(c: &Client) {
     c.sleep(due.saturating_sub(c.now()) + Duration::from_millis(1)).await;
 }
 
-/// Checks the state that derives from the brokers' tables: routes, the effect of a right, group members, and the record
-/// of changes.
+/// Compares with the model what follows from the brokers' topics, groups and users: the routes, whether the ordinary
+/// user may pull, the members of groups, and the audit log of administrative changes.
 async fn try_out(c: &mut Client) -> Verdict {
     for broker in c.run.brokers() {
         for topic in c.run.topics(broker) {
@@ -181,8 +182,8 @@ fn lacks_none(c: &Client, name: &'static str, found: &BTreeSet<Message>, first: 
     }
 }
 
-/// Pulls all messages of a queue. Returns `None` if a pull failed and a change without a response may have made the
-/// queue unreadable.
+/// Pulls all messages of a queue. Returns `None` if a pull failed and the model allows that, because an admin request
+/// whose outcome is unknown may have made the queue unreadable.
 async fn read_queue(c: &mut Client, queue: u32, is_own: bool) -> Result<Option<Vec<Message>>, Violation> {
     let topic = c.topic;
     let mut all = Vec::new();

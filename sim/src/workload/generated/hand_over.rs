@@ -13,7 +13,7 @@ use crate::kit::requests;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 
-/// A topic that the model does not track. The same goes for `GROUP`.
+/// A topic that only this check uses, and that the reference model does not track. The same goes for `GROUP`.
 const TOPIC: &str = "heirlooms";
 const GROUP: &str = "heirs";
 
@@ -34,8 +34,8 @@ pub(super) async fn changes_nothing(c: &mut Client) -> Verdict {
     c.model(|model| model.saw_hand_over(&before, &after))
 }
 
-/// Requests that create a topic, a group, a mode and a ban with unusual values. The loss of a field shows only if it
-/// differs from its default.
+/// Requests that create a topic and a group with non-default values, set the group's request mode to POP, and forbid it
+/// to read the topic. If a restart loses a field, that shows only if the field differs from its default.
 fn unusual_rows() -> [Command; 4] {
     let attributes = Some("+message.type=DELAY,+reserve.time=100".into());
     let topic = UpdateAndCreateTopic { attributes, read_queue_nums: 3, ..requests::topic_header(TOPIC, 1) };

@@ -13,9 +13,9 @@ const NO: Values = ABSENT..=0;
 pub(super) enum To {
     #[default]
     Master,
-    /// The master, or with failover sometimes another member, which relays the request to the master.
+    /// The master or, with automatic failover, sometimes another member, which relays the request to the master.
     AnyMember,
-    /// The master or sometimes a slave, with or without failover.
+    /// The master or sometimes a slave, with or without automatic failover.
     AnyReader,
     /// The master, over the connection that makes the client a member of a group.
     Session,
@@ -29,7 +29,8 @@ pub(super) struct Intent {
     pub is_tenant: bool,
     /// The response codes besides SUCCESS that are normal results and not failures.
     pub answers: Vec<i32>,
-    /// The necessary preconditions: if one of these facts has none of its values, the request must fail.
+    /// The necessary preconditions, each a piece of the model's state with the values that it needs. If one certainly
+    /// has none of those values, the request must fail.
     pub needs: Vec<(Fact, Values)>,
     /// Further preconditions: if these and `needs` all hold, the request must succeed.
     pub assumes: Vec<(Fact, Values)>,
@@ -76,8 +77,8 @@ impl Intent {
         Intent { may_fail: self.may_fail || may_fail, ..self }
     }
 
-    /// Turns `needs` into `assumes`, so that success is never a violation. For requests whose refusals the model cannot
-    /// predict.
+    /// Makes the preconditions sufficient instead of necessary: the request must succeed if they hold, and may succeed
+    /// if they do not. For requests whose refusals the model cannot predict.
     pub fn lenient(mut self) -> Intent {
         self.assumes.append(&mut self.needs);
         self

@@ -35,7 +35,8 @@ use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
-/// The name of the checker of INV-OP-4.
+/// The name of the checker that clients can send and consume while the cluster's health check reports `healthy` without
+/// a warning (INV-OP-4).
 pub(crate) const HEALTH_IS_TRUE: &str = "while health says `healthy`, a client can work";
 const TOPICS: [&str; 3] = ["apples", "pears", "plums"];
 /// The most queues that a topic of this workload has at one broker.
@@ -85,14 +86,14 @@ struct Shared {
     subscribers: Vec<Subscriber>,
     /// For each client: how many of its steps it has begun, and whether it has finished them all.
     progress: Vec<(usize, bool)>,
-    /// Whether an operator's step is running. Others are skipped meanwhile.
+    /// Whether a step that acts as an operator, such as a restart, is running. Other such steps are skipped meanwhile.
     is_operating: bool,
-    /// Whether `broker replace` has run. Like a restore, it runs at most once in a run.
+    /// Whether the command `broker replace` has run. Like the restore of a backup, it runs at most once in a run.
     has_replaced: bool,
     has_restored: bool,
     /// When a broker last recovered from an operator's restart or promotion. [`model::NEVER`] while one is in progress.
     disturbed_until: Duration,
-    /// The process number of each broker's master, as last seen.
+    /// For each broker, a number that identifies its master's process, as last seen. `None` if no master was running.
     masters: Vec<Option<u64>>,
     is_over: bool,
 }
@@ -151,7 +152,8 @@ pub(super) async fn run(Prepared(run): Prepared) -> Verdict {
     let world = &run.stage.world;
     for (index, name) in run.script.machines().iter().enumerate() {
         let node = world.find(name).expect("it was added when the run was prepared");
-        // The retention workload has moved all clocks ahead by hours, perhaps before this machine was added.
+        // The retention workload moves all clocks ahead by hours, and may have done so before this machine was added.
+        // So set this machine's clock to the admin machine's.
         if run.stage.plan.workloads.contains(&super::Work::Retention) {
             world.shift_clock(node, world.oscillator(run.stage.clients.admin).now().0 - world.oscillator(node).now().0);
         }

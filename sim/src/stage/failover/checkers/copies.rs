@@ -1,4 +1,5 @@
-//! Checks INV-FO-2, 3, 4 and 7 on the simulated disks: which members hold the confirmed records.
+//! Checks on the simulated disks that the members of a replica group hold the confirmed records that they must hold
+//! (INV-FO-2, 3, 4 and 7).
 //!
 //! A record is confirmed once a client has seen it acknowledged or consumed it, or once a master's confirmed position
 //! has passed it. Under SYNC_FLUSH, a member holds a record only after an fsync.
@@ -105,8 +106,8 @@ impl Stage {
         Ok(())
     }
 
-    /// Notes that a member runs under the start id `start`. If the controllers trust this start (it is in sync and
-    /// electable), checks once that it holds all confirmed records.
+    /// Notes that the member on `node` runs as the process with the start id `start`. If the controllers consider this
+    /// process in sync and eligible for election, checks once that its disk holds all confirmed records.
     pub(super) fn on_start_seen(&self, broker: usize, group: &Group, node: NodeId, start: u64) -> Verdict {
         let id = group.members.iter().find(|(_, member)| member.start == start).map(|(id, _)| *id);
         let is_due = {
@@ -124,8 +125,9 @@ impl Stage {
         verdict
     }
 
-    /// Checks that each member that joins the in-sync set has the log up to the start of the epoch. This is required
-    /// because a new master does not know how far its predecessor has confirmed.
+    /// Checks that each member that joins the in-sync set has the log up to the position at which the current master's
+    /// epoch began. A new master does not know how much of that log its predecessor confirmed, so all of it is
+    /// required.
     pub(super) fn joiners_have_the_epoch(&self, broker: usize, before: &Group, group: &Group) -> Verdict {
         let master = self.machine_of(group, group.elected).filter(|_| before.epoch == group.epoch);
         let Some(master) = master else { return Ok(()) };
@@ -175,7 +177,8 @@ impl Stage {
     }
 
     fn has_expired(&self, node: NodeId, record: &Record) -> bool {
-        // A member whose clock is ahead uses the controllers' time instead (INV-CLK-1).
+        // A member whose clock is ahead expires records by the controllers' time (INV-CLK-1), so cap its clock at the
+        // true time plus the tolerated skew.
         let now =
             self.world.env(node).clock.now().min(self.world.env(self.clients.admin).clock.now().plus(CLOCKS_DIFFER_MS));
         record.has_expired(now, &self.clients.config)
@@ -235,8 +238,8 @@ impl Stage {
         self.enter_loss(Loss { broker, elected_at: self.world.now(), records: lost, left_set_at });
     }
 
-    /// Records the losses that an election was allowed. Each record is attributed only to the first election that lost
-    /// it.
+    /// Adds the records that an election was permitted to lose to the run's list of losses. A record that an earlier
+    /// election already lost is not added again.
     fn enter_loss(&self, mut loss: Loss) {
         let earlier = self.losses();
         loss.records.retain(|record| !earlier.records().any(|known| known == record));

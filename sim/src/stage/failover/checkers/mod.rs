@@ -31,33 +31,40 @@ use crate::sometimes;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
-/// The name of the checker of INV-FO-1.
+/// The name of the checker that only one process of one member acts as the master of each epoch (INV-FO-1).
 pub const ONE_MASTER: &str = "an epoch has one master";
-/// The name of the checker of INV-FO-2. A member is exempt if its machine has lost data since it started, or if its
-/// disk has corruption.
+/// The name of the checker that each electable member of the in-sync set holds every confirmed record (INV-FO-2). A
+/// member is exempt if its machine has lost data since it started, or if its disk has corruption.
 pub const TRUSTED: &str = "a trusted member has all that was confirmed";
-/// The name of the checker of INV-FO-3, which the checkers of the history cover too. Forced elections are exempt, and
-/// so are records that faults destroyed on every member of the in-sync set.
+/// The name of the checker that a newly elected master holds every confirmed record (INV-FO-3). The checkers of the
+/// clients' history cover this too. Forced elections are exempt, and so are records that faults destroyed on every
+/// member of the in-sync set.
 pub const INHERITED: &str = "a new master has all that was confirmed";
-/// The name of the checker of INV-FO-4. As for INV-FO-2, a member whose disk has lost or corrupted data is exempt.
+/// The name of the checker that, once a new master has begun its epoch, no earlier master confirms a record that the
+/// new one lacks (INV-FO-4). A member whose disk has lost or corrupted data is exempt.
 pub const FENCED: &str = "an old master confirms nothing that its successor lacks";
-/// The name of the checker of INV-FO-5.
+/// The name of the checker that the members whose acknowledgements a master waits for include the whole in-sync set, as
+/// the controllers have it (INV-FO-5).
 pub const COUNTED: &str = "a master counts the whole in-sync set";
-/// The name of the checker of INV-FO-6. A forced election is exempt.
+/// The name of the checker that no removal from the in-sync set leaves fewer than `minInSyncReplicas` electable members
+/// (INV-FO-6). A forced election is exempt.
 pub const MINIMUM: &str = "no shrink goes below minInSyncReplicas";
-/// The name of a checker of INV-FO-7. A forced election is exempt, and so is an adoption, in which the controllers take
-/// over an existing replica group.
+/// The name of the checker that the controllers elect only a member that the election rules allow (INV-FO-7). A forced
+/// election is exempt, and so is an adoption, in which the controllers take over an existing replica group.
 pub const ELECTED: &str = "only force elects outside the rules";
-/// The name of a checker of INV-FO-7. Messages are exempt if the member had not fsynced them, or if they follow a hole
+/// The name of the checker that confirmed messages which a forced election truncates from a member's log are kept in
+/// its folder `parked/` (INV-FO-7). Messages are exempt if the member had not fsynced them, or if they follow a hole
 /// that a crash left in its log.
 pub const PARKED: &str = "what a forced election cuts is quarantined";
-/// The name of the checker of INV-FO-8. Only scenarios that change tables (topics, groups, users and so on) use it. The
-/// generated workload checks this with its model.
+/// The name of the checker that an acknowledged change of a broker's tables (topics, groups, users and so on) survives
+/// an election (INV-FO-8). Only scenarios that change tables use it. The generated workload checks this with its model.
 pub const TABLES: &str = "an acknowledged change of a table survives";
-/// The name of the checker of INV-FO-9. Raft entries that a later leader may have truncated are exempt.
+/// The name of the checker that a restarted controller still has every Raft vote and entry that it acknowledged
+/// (INV-FO-9). Entries that a later leader may have truncated are exempt.
 pub const VOTERS: &str = "a voter remembers what it has answered";
-/// The name of the checker of INV-FO-10. If no electable member is left and one of the in-sync set is gone for good,
-/// the run forces an election and restarts the deadline.
+/// The name of the checker that each replica group accepts sends within 15 s of the last fault, and that elections stop
+/// (INV-FO-10). If no electable member is left and one of the in-sync set is gone for good, the run forces an election
+/// and restarts the deadline.
 pub const LIVELY: &str = "a group recovers by itself";
 /// The name of the checker that the loss of a slave causes no election. Only `failover_slave` uses it.
 pub const STAYS: &str = "a healthy master stays";
@@ -72,20 +79,21 @@ const AT_ONCE: &str = "members hear of a change at once";
 #[derive(Default)]
 pub struct Watched {
     pub newest: Option<Arc<Group>>,
-    /// When the first controller applied the newest version.
+    /// When the newest version of the replica group's state was first applied by any controller.
     applied_at: Duration,
     /// The machine of the previous master.
     pub former: Option<NodeId>,
     /// Members whose election an operator has forced.
     pub forced: BTreeSet<u64>,
-    /// Whether the controllers have lost their files, so that the next version comes from adopting the running replica
-    /// group anew.
+    /// Whether the controllers have lost their files. They then rebuild the replica group's state from what its running
+    /// members report, so the next version does not follow from the previous one.
     pub is_forgotten: bool,
-    /// The versions of the replica group's state since the controllers last adopted it, by version number.
+    /// The versions of the replica group's state, by version number. They go back to when the controllers began to
+    /// manage the group, or began again after losing their files.
     versions: BTreeMap<u64, Arc<Group>>,
     /// The machine and start id (broker incarnation) that acted as the master of each epoch.
     masters: BTreeMap<i32, (NodeId, u64)>,
-    /// When a master of the then current epoch was last seen serving.
+    /// When a member was last seen acting as master in the epoch that was the group's newest at that time.
     served_at: Duration,
     /// The members that were running when the controllers deposed the last master. They may have reported their logs to
     /// the controllers before a later crash.
@@ -291,8 +299,9 @@ impl Stage {
         Ok(())
     }
 
-    /// Checks that a member has received the newest version of its replica group in time. A start id that the group
-    /// does not list yet is skipped, since that process may not have reached the controllers.
+    /// Checks that a member has received the newest version of its replica group's state in time. `start` is the id of
+    /// the member's process. If the state does not list that id yet, the check is skipped, since the process may not
+    /// have reached the controllers.
     fn check_version_received(&self, broker: usize, group: &Group, node: NodeId, start: u64) -> Verdict {
         if !self.watch().is_calm || group.members.values().all(|member| member.start != start) {
             return Ok(());

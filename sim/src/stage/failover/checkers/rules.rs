@@ -6,12 +6,13 @@ use super::{ELECTED, MINIMUM, ONE_MASTER};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// The facts that the simulator knows at a change of a replica group, besides its two versions.
+/// What the checker needs to know about a change of a replica group's state, besides the state before and after it.
 pub(super) struct Facts<'a> {
     /// An operator has forced the election of the new master.
     pub is_forced: bool,
     pub is_sync_flush: bool,
-    /// Whether a member has run since the group last had a working master.
+    /// Given a member's id, returns whether that member has been running at any time since the group last had a working
+    /// master.
     pub is_back: &'a dyn Fn(u64) -> bool,
 }
 

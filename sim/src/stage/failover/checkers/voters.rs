@@ -37,7 +37,8 @@ impl Voters {
         self.machines.get(&self.last_candidate?.1).copied()
     }
 
-    /// Checks a controller's observation. If faults can be triggered by it, returns the name of its step.
+    /// Checks an event that a controller reports, such as a vote. If a fault can be triggered by this kind of event,
+    /// returns the name under which triggers know it.
     pub(super) fn see(&mut self, node: NodeId, observation: &Observation) -> Result<Option<&'static str>, String> {
         match *observation {
             Observation::Started { voter, term, voted_for, last_index } => {

@@ -11,12 +11,15 @@ use crate::client::message_of;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// The name of the checker of INV-TIER-1. It also checks that no message of a deleted topic comes back.
+/// The name of the checker that every confirmed message is in the local log or in object storage until its retention
+/// ends (INV-TIER-1). It also checks that no message of a deleted topic comes back.
 pub(crate) const KEPT: &str = "a message is in the log or in the bucket for its whole retention";
-/// The name of the checker of INV-TIER-2. It also checks that a broker has fsynced the log that it uploads, and that no
-/// object is overwritten with other bytes.
+/// The name of the checker that a queue offset gives the same bytes from object storage as from the local log, and that
+/// nothing unconfirmed is uploaded (INV-TIER-2). It also checks that a broker has fsynced the log that it uploads, and
+/// that no object is overwritten with other bytes.
 pub(crate) const SAME: &str = "the bucket holds the confirmed log's bytes";
-/// The name of the checker of INV-TIER-5.
+/// The name of the checker that restoring a backup gives the whole log up to the backup's end, and no consumer offset
+/// beyond that end (INV-TIER-5).
 pub(crate) const RESTORED: &str = "a backup restores all up to its end, and no offset beyond";
 
 /// A topic and a queue's id.
@@ -79,8 +82,9 @@ impl Model {
         Ok(())
     }
 
-    /// Checks a backup made by a flush: it has all tables, and each queue is at least as long as in `before`, the
-    /// master's state before the flush.
+    /// Checks the state `restored` from a backup that was made on request, by the call `flush`. It must have all
+    /// changes of topics, groups and other tables that preceded the call. Each queue must be at least as long as in
+    /// `before`, the master's state before the call.
     pub fn saw_flushed_backup(&self, flush: &Call, before: &Reading, restored: &Reading) -> Verdict {
         self.saw_all(flush, restored, false).map_err(as_restored)?;
         for (queue, end) in before.table(Table::Ends) {
@@ -95,8 +99,8 @@ impl Model {
         Ok(())
     }
 
-    /// Checks any backup: its tables are those of some earlier time, and no queue ends at or below an offset that was
-    /// acknowledged below the log position `log_end`.
+    /// Checks the state `restored` from any backup. Its topics, groups and other tables must have values that they had
+    /// at some time. Its queues must reach past every acknowledged message that lies below the log position `log_end`.
     pub fn saw_backup(&self, read: &Call, restored: &Reading, topics: &[Name], log_end: u64) -> Verdict {
         self.saw_all(&Call { master: None, ..*read }, restored, false).map_err(as_restored)?;
         for topic in topics {

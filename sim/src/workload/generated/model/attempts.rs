@@ -7,8 +7,9 @@ use super::{Call, Delivery, Model, Outcome};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// The name of the checker of INV-POP-5. A receive without a clear response may use up an attempt. A FIFO message that
-/// is not the first of its batch need not.
+/// The name of the checker that each POP delivery raises a message's attempt number by one (INV-POP-5). A receive whose
+/// outcome is unknown may have raised it too. The delivery of a FIFO message that is not the first of its batch need
+/// not raise it.
 pub(super) const COUNTED: &str = "each delivery counts as one attempt, and nothing else does";
 
 /// The group and the topic of a receive request.
@@ -31,8 +32,8 @@ impl Model {
                 && !self.is_behind_another(old)
             {
                 least = least.max(old.attempts + 1);
-                // The count includes `old` but not `new`, so it equals the most attempts by which `new` can be ahead of
-                // `old`.
+                // `deliveries_since` counts the delivery `old` but not `new`, so it equals the most by which the
+                // attempt number can have risen from `old` to `new`.
                 most = most.min(old.attempts + self.deliveries_since(old.call.requested_at, new));
             }
         }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{Call, Model};
 
-/// The name of the checker of INV-TEAM-3. Exempt are a change whose response says that it was not recorded, and a
-/// listing that says that it is incomplete.
+/// The name of the checker that `metaq cluster changes` lists every acknowledged administrative change (INV-TEAM-3).
+/// Exempt are a change whose response says that it was not recorded, and a listing that says that it is incomplete.
 pub(crate) const RECORDED: &str = "the record has every acknowledged change";
 
 /// The system topic that holds the record of changes.

@@ -10,8 +10,9 @@ use crate::history::Message;
 use crate::scenarios::Verdict;
 use crate::world::NodeId;
 
-/// The name of the checker of INV-FO-8, among others. A request without a clear response may take effect at any later
-/// time.
+/// The name of the checker that a read of topics, groups, offsets or other state shows the last acknowledged change, or
+/// one still in flight. This must also hold across elections (INV-FO-8). A request whose outcome is unknown may take
+/// effect at any later time.
 pub(crate) const FACTS: &str = "a response shows the last acknowledged change, or one that is under way";
 /// The name of the checker of preconditions. A refusal is checked only if the master itself sent it.
 pub(crate) const VALID: &str = "exactly the invalid requests are refused";
@@ -64,15 +65,16 @@ pub(crate) enum Fact {
     /// The outcome of a half message's transaction: 1 for a commit, 0 for a rollback.
     Decision(Message),
     Recall(Message),
-    /// The use of the receipt handle of this entry of [`Model::deliveries`]: a new invisible time in milliseconds, or
-    /// `ABSENT` for an ack.
+    /// What a client did with the receipt handle of the delivery at this index of [`Model::deliveries`]. The value is
+    /// the new invisible time in milliseconds, or `ABSENT` for an ack.
     Handle(usize),
     /// Whether a client last requested (1) or released (0) the lock of a queue. The fields are the topic, the queue id
     /// and the client id.
     Claim(Name, u32, String),
-    /// Whether the client with this id is a member of the group `members`, at the broker with this index.
+    /// Whether the client with this id belongs to the consumer group named `members`, at the broker with this index.
     Member(usize, String),
-    /// Each write of this fact is a heartbeat with which a member of the group `members` subscribes to the topic.
+    /// Each write of this fact is a heartbeat with which a client of the consumer group named `members` subscribes to
+    /// the topic.
     Subscription(Name),
     IsDrained(usize),
     /// The value of `popOpenMax`, the one broker setting that the workload changes, on this machine.
@@ -92,8 +94,8 @@ pub(crate) enum Fact {
 pub(crate) enum Hold {
     /// No read has to see the write, because it may not have taken effect.
     Perhaps,
-    /// The write is a send's automatic creation of a topic. It may have taken effect only if the topic was ever
-    /// deleted.
+    /// The write stands for a send that may have created its topic automatically. The model ignores it unless a client
+    /// has tried to delete that topic, and no read has to see it.
     Creation,
     /// The write lasts as long as the client's connection, which is certain only while there are no faults.
     Connected,
@@ -198,7 +200,7 @@ impl Model {
             .for_each(|write| write.hold = Hold::Perhaps);
     }
 
-    /// Whether a write that began after `after` has surely taken effect for `read`.
+    /// Whether `read` must see some write of `fact` that was requested later than the time `after`.
     pub(super) fn has_changed(&self, fact: &Fact, after: Duration, read: &Call) -> bool {
         self.writes(fact).any(|(call, write)| after < call.requested_at && binds(call, write.hold, read))
     }
@@ -235,9 +237,10 @@ fn binds(write: &Call, hold: Hold, read: &Call) -> bool {
 /// The value that a broker may show for a fact that no client has written, if it has such a default.
 fn default_of(fact: &Fact) -> Option<i64> {
     match fact {
-        // The first request of a group creates it.
+        // A broker creates a consumer group, with default settings, at the group's first request.
         Fact::Retries(_) => Some(DEFAULT_RETRIES),
-        // A queue that is added gives its topic's groups the offset 0.
+        // An offset can be 0 without any commit: when a queue is added to a topic, the topic's groups get the offset 0
+        // in it.
         Fact::Offset(..) | Fact::IsDisabled(_) | Fact::IsBanned(..) | Fact::Pops(..) | Fact::Right(_) => Some(0),
         Fact::IsDrained(_) => Some(0),
         _ => None,

@@ -8,10 +8,11 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// The name of the checker of INV-POP-2 to 5. A reset, a deletion or a manual promotion ends leases, and may undo acks.
+/// The name of the checker that a POP message is redelivered only after its invisible time, and never after its ack
+/// (INV-POP-2 to 5). An offset reset, a deletion or a manual promotion ends the invisible time, and may undo acks.
 pub(crate) const LEASES: &str = "a POP message comes again only when its lease is over and it was not acknowledged";
-/// The name of the checker of INV-ORD-1. After a broker has recovered from the loss of a master, refusals are not
-/// checked for a lock's lifetime.
+/// The name of the checker that a broker grants a queue lock exactly if no other client may still hold it (INV-ORD-1).
+/// A new or restarted master may refuse any lock for as long as a lock lasts, so refusals in that time are not checked.
 pub(crate) const LOCKS: &str = "a lock is granted exactly if no other client may hold it";
 
 pub(crate) const DEFAULT_RETRIES: i64 = 16;
@@ -100,8 +101,9 @@ impl Model {
         self.writers(&Fact::Handle(index)).filter(|(_, value)| **value == exactly(ABSENT)).map(|(call, _)| call)
     }
 
-    /// The earliest time at which the lease of delivery `index` can expire. An acknowledged change of the invisible
-    /// time replaces the receive's, and that of every change that had completed before it.
+    /// The earliest time at which the lease of delivery `index` can expire. Once a change of the invisible time is
+    /// acknowledged, the invisible time that the receive set no longer applies. Nor does one set by a change that had
+    /// completed before the acknowledged change began.
     pub fn leased_until(&self, index: usize) -> Duration {
         let delivery = &self.deliveries[index];
         let handle = Fact::Handle(index);
@@ -112,7 +114,8 @@ impl Model {
         let first = replaced_at.is_none().then(|| delivery.call.requested_at + delivery.invisible);
         let current = changes().filter(|(call, _)| replaced_at.is_none_or(|at| at <= call.ended));
         let changed = current.map(|(call, ms)| call.requested_at + Duration::from_millis(*ms.start() as u64));
-        // The ack of a FIFO message may end its batch.
+        // Acknowledging a FIFO message may end the lease of its whole batch, so the lease is certain only until the ack
+        // is sent.
         let acked = self.acks(index).filter(|_| delivery.is_ordered).map(|ack| ack.requested_at);
         changed.chain(first).chain(acked).min().unwrap_or_default().saturating_sub(CLOCKS_DIFFER)
     }

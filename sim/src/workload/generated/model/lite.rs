@@ -8,12 +8,14 @@ use super::{exactly, Call, Delivery, Fact, Model, Name, Outcome, KEPT};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-/// The name of the checker of INV-LITE-2. A subscription with an offset option, a deletion or a manual promotion ends
-/// leases, and may undo acks.
+/// The name of the checker that a group gets each lite topic's messages in order, one batch at a time, and none again
+/// after its ack (INV-LITE-2). A subscription with an offset option, a deletion or a manual promotion ends leases, and
+/// may undo acks.
 pub(crate) const IN_TURN: &str =
     "a lite group has one batch of a name out, skips nothing, and repeats nothing that is done";
-/// The name of the checker of INV-LITE-3. An unsubscription, or a takeover by another member, is checked only at the
-/// master that acknowledged it.
+/// The name of the checker that a group member gets messages only from the lite topics that it subscribes to
+/// (INV-LITE-3). The end of a subscription, by unsubscribing or because another member took the lite topic over, is
+/// checked only at the master that acknowledged it.
 pub(crate) const CHOSEN: &str = "a member of a lite group gets no name that it lacks or has lost";
 
 impl Model {
@@ -72,7 +74,9 @@ impl Model {
             // A batch starts at the oldest unfinished message, so an ack is final only if those before it in its batch
             // are acknowledged too.
             let mut up_to_it = of_name().filter(|(at, it)| it.call.id == old.call.id && *at <= index);
-            // A late ack succeeds for a message that a later batch has finished, and says nothing about its own batch.
+            // If the message was delivered again in a later batch, ignore the acks of the batch of `old`. Such an ack
+            // succeeds once the later batch has finished the message, so it does not prove that its own batch was
+            // finished.
             let is_superseded = of_name()
                 .any(|(at, it)| at > index && it.number == old.number && it.call.responded_at < call.requested_at);
             if old.number == new.number && !is_superseded && up_to_it.all(|(at, _)| is_acked(at)) {

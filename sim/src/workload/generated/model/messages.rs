@@ -113,7 +113,8 @@ impl Model {
     /// Whether `read` has to show a message, at one of the brokers that it may have gone to.
     pub fn must_show(&self, topic: Name, number: Message, sent: &Sent, read: &Call) -> bool {
         let send = &self.calls[sent.call];
-        // A new master shows its log only once that is confirmed again.
+        // A new master serves the messages that it inherited only once enough replicas have acknowledged them to it. So
+        // a message must be visible only at the master that stored it, or after the cluster has recovered.
         let is_visible = |stored: &Call| {
             let is_confirmed = read.calm_since.is_some() || stored.master == read.master;
             stored.outcome == Outcome::Done && stored.responded_at < read.shows_from() && is_confirmed
@@ -210,7 +211,8 @@ impl Model {
                 return object(KEPT, &format!("#{rival} was stored before it, at offset {}", other.offset));
             }
         }
-        // Offsets have no gaps, and begin at 0 after a deletion.
+        // Offsets have no gaps, and restart at 0 when a topic is deleted. So the offset must be below the largest
+        // number of messages that the queue can have held.
         let since_sent = Call { requested_at: send.requested_at, master: send.master.or(read.master), ..*read };
         let most = *self.ends(at, place.queue, &since_sent).end();
         if place.offset >= most {
@@ -223,8 +225,8 @@ impl Model {
         Ok(())
     }
 
-    /// Checks a pull's response: each message may be at its offset and matches the tag, and no required message was
-    /// skipped.
+    /// Checks a pull's response. The model must allow each returned message at its offset, and each must match the
+    /// pull's tag. No matching message that has to be in the pulled range may be missing.
     pub fn saw_pull(&mut self, read: &Call, topic: Name, pulled: &Pulled) -> Verdict {
         let Pulled { queue, passed, tag, messages } = pulled;
         let matches = |number: Message| tag.is_none_or(|tag| tag == tag_of(number));
