@@ -1,5 +1,5 @@
-//! Stages lost segments that were fetched again from the master. They wait in a subfolder of the commit log's, and the
-//! next start prepends them to the log: a running store cannot grow at its beginning.
+//! Stages commit log segments that a slave has lost and fetched again from its master. They wait in a subfolder of the
+//! commit log's folder, and the next start prepends them to the log: a running store cannot grow at its beginning.
 
 use std::io;
 use std::path::PathBuf;

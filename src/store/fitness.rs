@@ -1,4 +1,5 @@
-//! Rates whether this store is fit to be a master's, and defers forced cleaning while a fitter replica can take over.
+//! Rates whether this broker's store is healthy enough for the master role. A master with a full disk postpones
+//! deleting unexpired segments while a healthier replica can take over.
 
 use std::sync::PoisonError;
 
@@ -9,8 +10,8 @@ use crate::env::Space;
 use crate::proto::controller::Fitness;
 
 impl Store {
-    /// Rates how fit this store is to be a master's, from its write failures, disk usage and clock. The rating is
-    /// current, even before the next pass of retention.
+    /// Rates how suitable this broker is for the master role, from the store's write failures, disk usage and clock. It
+    /// measures the disk now, instead of using the result of the last retention pass.
     pub(crate) fn fitness(&self, policy: &RetentionPolicy) -> Fitness {
         let refuses = matches!(
             self.refusal(),

@@ -34,7 +34,8 @@ pub struct Store {
     pub(crate) queues: Queues,
     pub(crate) files: QueueFiles,
     pub(crate) index: Option<IndexService>,
-    /// `indexMsgTimestamp` as the index last gave it, for the checkpoint.
+    /// The value for the checkpoint's `indexMsgTimestamp`: the store time up to which the full files of the key index
+    /// are fsynced.
     pub(crate) index_synced: AtomicI64,
     /// The log position up to which records are in the key index.
     pub(crate) dispatched: AtomicU64,
@@ -50,11 +51,13 @@ pub struct Store {
     pub(crate) deleted_topics: futures::lock::Mutex<DeletedTopics>,
     /// Retention keeps the records from this position on, because some still wait for delivery. See [`Store::pin`].
     pub(crate) pinned: AtomicU64,
-    /// Retention keeps the records from this position on, because the journal of POP consumers needs them.
+    /// Retention keeps the log from this position on, because the journal that stores the state of POP consumers still
+    /// needs those records.
     pub(crate) journal_pinned: AtomicU64,
-    /// The log position up to which retention has tried to delete segments.
+    /// The end of the newest segment that retention has tried to delete, whether or not it could.
     pub(crate) unwanted: AtomicU64,
-    /// The reserve times, delayed messages and open transactions that keep expired segments.
+    /// What keeps segments beyond `fileReservedTime`: topics with a longer `reserve.time`, undelivered delayed
+    /// messages, and open transactions.
     pub(crate) holds: Holds,
     pub(crate) tier: Tiering,
     pub(crate) lite: Lite,
@@ -66,7 +69,8 @@ pub struct Store {
     pub(super) is_segment_size_open: AtomicBool,
     /// The largest record that may be appended. It grows when `maxMessageSize` is raised.
     pub(super) record_size_max: AtomicU64,
-    /// The fitness of the replica that can take over as the master. See [`Store::await_successor`].
+    /// How suitable the replica that could replace this master is for that role, by its disk and clock. See
+    /// [`Store::await_successor`].
     pub(crate) successor: Mutex<Option<Fitness>>,
     /// Whether this process has allocated the [`ballast`](super::ballast) file (reserved disk space), and has not
     /// shrunk it since.
@@ -163,7 +167,8 @@ impl Store {
         PhysicalOffset(self.log.min())
     }
 
-    /// The confirmed position: readers see the records that end at or below it.
+    /// The confirmed position: consumers see the records that end at or below it. It advances once records are as
+    /// durable as the flush mode and replication require.
     pub fn confirmed(&self) -> PhysicalOffset {
         PhysicalOffset(self.log.confirmed())
     }
@@ -214,7 +219,8 @@ impl Store {
         (pinned != u64::MAX).then_some(PhysicalOffset(pinned))
     }
 
-    /// A second [pin](Store::pin), for the journal of POP consumers.
+    /// Like [`Store::pin`], keeps retention from deleting the log from `from` on. This separate limit is for the
+    /// journal that stores the state of POP consumers.
     pub(crate) fn pin_journal(&self, from: Option<PhysicalOffset>) {
         self.journal_pinned.store(from.map_or(u64::MAX, |from| from.0), Ordering::Release);
     }
@@ -225,8 +231,8 @@ impl Store {
         self.pinned.load(Ordering::Acquire).min(self.journal_pinned.load(Ordering::Acquire))
     }
 
-    /// The position up to which retention has tried to delete segments. A component that has pinned records below it
-    /// should append them again, and move its pin.
+    /// The end of the newest segment that retention has tried to delete. A component that keeps records below it with
+    /// [`Store::pin`] should copy them to the log's end and raise its pin, so that the deletion can succeed.
     pub fn unwanted(&self) -> PhysicalOffset {
         PhysicalOffset(self.unwanted.load(Ordering::Acquire))
     }

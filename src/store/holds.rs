@@ -1,9 +1,10 @@
 //! What keeps a segment longer than `fileReservedTime`: a topic's `reserve.time`, messages that wait in a delay level, and
 //! open transactions.
 //!
-//! A reserve time makes segments count as young, so forced cleaning still takes them. A delayed message holds its segment
-//! until the broker has moved it to the timer, which has a [pin](Store::pin) of its own. A half message holds it until the broker
-//! has written it again.
+//! A segment with a message within its topic's `reserve.time` merely counts as unexpired, so it is still deleted when
+//! the disk is too full. A delayed message keeps its segment until the broker has moved the message to the timer, which
+//! protects its own records with [`Store::pin`]. A half message keeps its segment until the broker has copied it to the
+//! log's end.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -27,10 +28,11 @@ pub(crate) trait Promises: Send + Sync {
     /// The delivery progress of each delay level. `None` if this broker delivers no delayed messages.
     fn delay_progress(&self) -> Option<DelayProgress>;
 
-    /// The first half message that may be open, by the saved progress. `None` if this broker decides no transactions.
+    /// The offset of the first half message whose transaction may still be open, according to the transaction checker's
+    /// committed offset. `None` at a slave, which decides no transactions.
     fn half_progress(&self) -> Option<QueueOffset>;
 
-    /// The topics that have a reserve time, with that time in milliseconds.
+    /// The topics that set their own retention time (`reserve.time`), with that time in milliseconds.
     fn reserve_times(&self) -> Vec<(Arc<str>, i64)>;
 
     /// Called at the start of each pass of retention.
@@ -40,21 +42,23 @@ pub(crate) trait Promises: Send + Sync {
     fn on_deleted(&self, store: &Store);
 }
 
-/// The reserve times and delayed messages that keep segments from expiring.
+/// Tracks what keeps segments beyond `fileReservedTime`: topics with a longer `reserve.time`, undelivered delayed
+/// messages, and open transactions.
 #[derive(Default)]
 pub(crate) struct Holds {
     promises: OnceLock<Box<dyn Promises>>,
     delays: Mutex<Option<Delays>>,
     /// Delayed and half messages below this position block retention, and are to be copied to the log's end.
     copy_below: AtomicU64,
-    /// Whether the last attempt to copy the messages that block retention failed.
+    /// Whether the last attempt failed to copy undelivered messages out of the segments that retention wants to delete.
     moving_fails: AtomicBool,
     /// A callback that requests new copies of the open half messages that block retention.
     roll_halves: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
 
-/// The delivery progress of the delay levels, as retention sees it. A delivered message keeps its segment until its
-/// copy is fsynced and confirmed: otherwise a power cut or an election could lose both.
+/// The delivery progress of the delay levels, as retention sees it. Delivering a delayed message appends a copy to its
+/// real topic. The original's segment is kept until that copy is fsynced and confirmed: otherwise a power cut or an
+/// election could lose both.
 struct Delays {
     synced: DelayProgress,
     /// Newer delivery progress, which takes effect once the log is fsynced and confirmed up to the given position.
@@ -94,7 +98,8 @@ impl Holds {
         PhysicalOffset(self.copy_below.load(Ordering::Acquire))
     }
 
-    /// Records whether the last attempt to copy the messages that block retention failed.
+    /// Records whether the last attempt failed to copy undelivered messages out of the segments that retention wants to
+    /// delete.
     pub(crate) fn set_moving_fails(&self, fails: bool) {
         self.moving_fails.store(fails, Ordering::Release);
     }
@@ -140,8 +145,8 @@ impl Store {
             is_forced || reserved_from.is_none_or(|from| segments[..count].iter().all(|it| end(it) <= from)),
             "INV-RET-2: a segment expires with a message within its topic's reserve.time"
         );
-        // If a full disk has no room for copies of the waiting messages, delete them anyway. Otherwise it would stay
-        // full forever.
+        // If a full disk has no room to copy the pending delayed and half messages out of these segments, delete the
+        // segments anyway. Otherwise the disk would stay full forever.
         if (is_forced || seen.no_space) && self.holds.moving_fails.swap(false, Ordering::AcqRel) {
             crate::sometimes!("retention gave up waiting messages that a full disk could not move");
             return count;
@@ -186,10 +191,11 @@ impl Store {
         Ok(oldest)
     }
 
-    /// The position of the oldest message within its topic's reserve time, of the topics that ask for more than `usual_ms`.
+    /// The log position of the oldest message that is still within its topic's `reserve.time`. Only topics whose
+    /// `reserve.time` exceeds `usual_ms`, the broker's `fileReservedTime`, are considered.
     fn reserved_from(&self, now: Millis, usual_ms: i64) -> Option<PhysicalOffset> {
-        // With object storage, the bucket keeps messages for their reserve time. Only lite topics still need the local
-        // log.
+        // With object storage, the bucket keeps messages for their `reserve.time`, so the local log need not. The
+        // exception is the parent topics of lite topics, since those are read only from the local log.
         let has_catalog = self.tier.catalog(|_| ()).is_some();
         let mut topics = self.holds.promises.get().filter(|_| !has_catalog || self.lite.is_used())?.reserve_times();
         topics.retain(|(topic, _)| !has_catalog || self.lite.is_parent(topic));

@@ -29,7 +29,8 @@ impl Store {
         out: &mut Vec<u8>,
     ) -> Result<Presence, StoreError> {
         let (outcome, _) = self.read_as(wait, queue, offset, &ReadLimits::new(1, 0), &mut Only(offset), out)?;
-        // Compare with the maximum that the read saw, since the queue may have grown past the offset meanwhile.
+        // Use the queue's maximum offset as the read saw it. The queue may have grown past `offset` since, and a
+        // message that was only unconfirmed would then count as gone.
         Ok(match outcome.records {
             0 if offset >= outcome.max => Presence::Unconfirmed,
             0 => Presence::Gone,

@@ -85,8 +85,8 @@ impl Store {
         self.record_size_max.load(Ordering::Relaxed)
     }
 
-    /// Raises the limit on record size after a change of `maxMessageSize`. The limit never falls, because delayed
-    /// messages and retries are appended again.
+    /// Raises the limit on record size after a change of `maxMessageSize`. The limit never falls, because a message
+    /// that was accepted earlier must still fit when it is appended again, as a retry or after its delay.
     pub(crate) fn allow_bodies_of(&self, bytes: u32) {
         self.record_size_max.fetch_max(record_size_max(bytes), Ordering::Relaxed);
     }

@@ -36,9 +36,10 @@ const LOADED_TTL: Duration = Duration::from_secs(5);
 const FAILED_LOAD_BACKOFF: Duration = Duration::from_secs(600);
 /// How long after an append the log still counts as growing, so that read-ahead yields to producers.
 const GROWING: Duration = Duration::from_secs(1);
-/// The longest pause between two loads, so that a disk that stalls once does not stall readers twice.
+/// The longest pause between two read-ahead loads. A pause lasts as long as the load before it, so without this cap one
+/// disk stall would delay readers twice.
 const REST_MAX: Duration = Duration::from_millis(50);
-/// Shorter pauses are skipped, because a timer would round them up to this.
+/// Shorter pauses between read-ahead loads are skipped, because a timer would round them up to this.
 const REST_MIN: Duration = Duration::from_millis(1);
 /// When a reader passes a multiple of this many queue entries, twice as many are loaded ahead.
 const ENTRIES_STEP: u64 = 1 << 15;
@@ -50,10 +51,11 @@ pub(crate) struct Preload {
     read: VecDeque<(u64, u64)>,
     /// The recent attempts to load a stretch of the log. The newest is last.
     tried: VecDeque<LoadAttempt>,
-    /// The number of the stretch at which the next read-ahead job starts, if one is due.
+    /// The number of the 4 MiB stretch of the log at which the next read-ahead job starts, if one is due.
     due: Option<u64>,
     under_way: bool,
-    /// The log's end at the last load, and until when it counts as growing.
+    /// The log's end at the last read-ahead load, and the time until which producers count as active because that end
+    /// has moved.
     growth: Option<(u64, Duration)>,
     rests_until: Duration,
 }
@@ -101,8 +103,8 @@ impl Preload {
         missing
     }
 
-    /// Records the `time` that a load took. If the log's `end` has moved recently, schedules a pause of the same length
-    /// for the producers' sake.
+    /// Records the `time` that a read-ahead load took. If the log's `end` has moved recently, schedules a pause of the
+    /// same length, which leaves the disk to producers.
     fn on_loaded(&mut self, time: Range<Duration>, end: u64) {
         let (known, until) = self.growth.get_or_insert((end, Duration::ZERO));
         if std::mem::replace(known, end) != end {
@@ -148,7 +150,8 @@ impl Store {
         }))
     }
 
-    /// Sleeps while read-ahead pauses for the producers' sake. Await it before a consumer's read that needs the disk.
+    /// Sleeps while read-ahead pauses to leave the disk to producers. Await it before a consumer's read that needs the
+    /// disk.
     pub(crate) async fn yield_to_sends(&self) {
         let rest = self.preload().rests_until.saturating_sub(self.env.clock.monotonic());
         if rest >= REST_MIN {

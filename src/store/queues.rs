@@ -7,7 +7,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use super::consume_queue::ConsumeQueue;
 use super::error::StoreError;
 
-/// The registry of consume queues. A session looks a queue up once, not for each message.
+/// The registry of consume queues. A client connection looks a queue up once, not for each message.
 pub(crate) struct Queues {
     max: AtomicUsize,
     inner: RwLock<Inner>,

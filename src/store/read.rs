@@ -138,7 +138,8 @@ impl Store {
         self.read_as(Wait::ForDevice, queue, from, limits, filter, out).map(|(outcome, _)| outcome)
     }
 
-    /// [`Store::read`], which also says whether records may have come from the device: see [`Store::preload_job`].
+    /// Like [`Store::read`], but also returns whether records may have been read from the disk instead of memory. The
+    /// caller may then start read-ahead with [`Store::preload_job`].
     #[inline]
     pub(crate) fn read_as(
         &self,
@@ -154,7 +155,8 @@ impl Store {
         if !self.tier.has_bucket() {
             return read;
         }
-        // Check the minimum after the read: if retention overtook it, it may have skipped records that the bucket has.
+        // Check the queue's minimum only after the local read. If retention deleted the requested offsets meanwhile,
+        // that read may have skipped messages that object storage still has.
         if from < queue.min() {
             out.truncate(start);
             return self.read_below_min(queue, from, limits, filter, out);
@@ -220,7 +222,8 @@ impl Store {
     }
 
     /// Appends up to `max` entries of `queue` from offset `from` on to `out`, each with its offset. Reads no records,
-    /// and skips fillers. A short result does not mean that the queue has ended.
+    /// and skips the placeholder entries of offsets that have no record. A short result does not mean that the queue
+    /// has ended.
     pub fn entries(
         &self,
         queue: &ConsumeQueue,
@@ -297,7 +300,7 @@ impl Store {
         self.was_recent(queue, offset, self.log.end())
     }
 
-    /// [`Store::is_recent`] when the log ended at `end`. A later record counts as recent.
+    /// Like [`Store::is_recent`], but measures from the earlier log end `end`. A record after `end` counts as recent.
     pub(crate) fn was_recent(&self, queue: &ConsumeQueue, offset: QueueOffset, end: u64) -> bool {
         if offset < queue.min() || offset >= queue.max() {
             return false;

@@ -33,8 +33,8 @@ impl Store {
         self.record_below(Wait::ForDevice, self.log.end(), at, out)
     }
 
-    /// As [`Store::stored_record_at`], if the record's consume queue confirms its position. A producer can write what looks
-    /// like a record of any topic into a message's body.
+    /// Like [`Store::stored_record_at`], but succeeds only if the record's consume queue has an entry that points to
+    /// `at`. Without that check, a producer could forge a record of any topic inside a message's body.
     pub(crate) fn listed_record_at(&self, wait: Wait, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {
         self.record_below(wait, self.log.end(), at, out)?;
         let missing = || StoreError::NoRecord { at };

@@ -69,7 +69,7 @@ impl Segment {
         self.file.path()
     }
 
-    /// The open file. Fails only if the segment is not pinned and cannot be reopened.
+    /// The open file. Fails only if the file was not kept open with [`Segment::pin`], and cannot be reopened.
     pub(crate) fn file(&self) -> io::Result<Arc<dyn File>> {
         self.file.get()
     }

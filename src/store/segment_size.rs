@@ -43,7 +43,8 @@ pub(crate) fn find(disk: &Arc<dyn Disk>, options: &StoreOptions, stores: u16, ne
         return Ok(len);
     }
     Ok(match recorded? {
-        // An earlier release sizes a single segment by its settings, so the file may be longer than the recorded size.
+        // Older metaq releases ignore the recorded size, and extend a lone segment to the size in their settings. So
+        // the file may be longer than the recorded size.
         Some(recorded) => recorded.max(len),
         None if bases.len() == 1 && was_closed && len.is_power_of_two() => len,
         None => DEFAULT,

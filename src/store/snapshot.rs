@@ -95,8 +95,9 @@ pub fn length(bytes: &[u8]) -> Option<usize> {
 /// Decodes `content`. Returns `None` unless it is exactly one value.
 fn decode_content<T: DeserializeOwned>(content: &[u8]) -> Option<T> {
     let mut decoder = DecoderImpl::new(SliceReader::new(content), config(), ());
-    // bincode allocates a string by its stated length if that fits into what is left of the limit. The limit is a
-    // constant, so all of it that the content does not need is used up first.
+    // bincode allocates a string by its stated length, as long as that fits into the decoder's remaining byte limit.
+    // That limit is a compile-time constant. So first use up all but `content.len()` bytes of it, so that a bogus
+    // length cannot cause a huge allocation.
     decoder.claim_bytes_read(CONTENT_LEN_MAX.checked_sub(content.len())?).ok()?;
     let BorrowCompat(value) = BorrowCompat::<T>::borrow_decode(&mut decoder).ok()?;
     decoder.reader().peek_read(1).is_none().then_some(value)

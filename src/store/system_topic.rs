@@ -1,5 +1,5 @@
-//! Builds the records of the four journals that a broker keeps in its commit log: POP ledgers, the tier's catalog,
-//! recorded changes, and the ends of lite topics.
+//! Builds the records of the four journals that a broker keeps in its commit log: the state of POP consumers, the
+//! catalog of what is in object storage, the history of administrative changes, and the expiry of lite topics.
 //!
 //! Each journal replays its records and survives retention in its own way. docs/internals/decisions.md says why.
 
@@ -23,8 +23,8 @@ impl SystemTopic {
         Ok(SystemTopic { queue: store.queue_or_create(topic, queue_id)?, host })
     }
 
-    /// Adds a record to `batch` with a new [`GroupId`], and returns that id. The caller hands the batch to the log
-    /// writer.
+    /// Adds a record to `batch`, to be stored independently of the batch's other records, and returns the [`GroupId`]
+    /// that identifies it there. The caller hands the batch to the log writer.
     pub(crate) fn append_to(
         &self,
         batch: &mut AppendBatch,

@@ -14,7 +14,8 @@ const SEGMENT: u64 = 4096;
 /// The bytes of each record.
 const RECORD: u64 = 100;
 
-/// Opens a log that is synced and confirmed. Each store time stands for a record of queue 0 of `T`, and `None` for zeros.
+/// Opens a store whose log is fsynced and confirmed. Each item of `times` becomes a record in queue 0 of topic `T` with
+/// that store time, or a record-sized range of zeros if it is `None`.
 fn open_log(owner: LogOwner, times: &[Option<i64>]) -> (TempDir, Opened) {
     let host = "127.0.0.1:10911".parse().unwrap();
     let message = NewRecord {
@@ -60,7 +61,8 @@ fn open_log(owner: LogOwner, times: &[Option<i64>]) -> (TempDir, Opened) {
     (root, opened)
 }
 
-/// A slave copies the rest again. With a hole in its log, it could be elected without those messages.
+/// A slave truncates its log at the zeros, and replicates the rest again. If it kept the hole, it could be elected
+/// master although it lacks those messages.
 #[test]
 fn only_a_master_keeps_the_confirmed_records_behind_zeros() {
     for (owner, end) in [(LogOwner::Master, 3 * RECORD), (LogOwner::Slave, RECORD)] {
@@ -79,7 +81,8 @@ fn a_message_comes_after_a_moment_by_its_time_or_by_its_place_in_the_log() {
     }
 }
 
-/// The timer learns from this scan which messages it has delivered. It would deliver those that the scan misses again.
+/// At a start, the timer for timed messages scans the log to learn which of them it has already delivered. If the scan
+/// stopped at a corrupt record, the timer would repeat the deliveries after it.
 #[test]
 fn a_scan_of_the_log_resumes_at_the_record_after_a_corrupt_one() {
     let (_root, opened) = open_log(LogOwner::Master, &[Some(10), None, Some(30)]);

@@ -7,17 +7,18 @@ use super::handle::Store;
 use crate::env::{Canary, Millis};
 use crate::proto::QueueOffset;
 
-/// Which message is meant by a time between two messages.
+/// Which message a search by time returns when the time falls between two messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Boundary {
-    /// The first message stored at or after the time; the maximum if there is none.
+    /// The first message stored at or after the time, or the queue's maximum offset if there is none.
     Lower,
-    /// The last message stored at or before the time; the minimum if there is none.
+    /// The last message stored at or before the time, or the queue's minimum offset if there is none.
     Upper,
 }
 
 impl Store {
-    /// The first message that was stored after `time`, or that lies at or behind `log_end`; the maximum if there is none.
+    /// The offset of the first message that was stored after `time`, or whose log position is at least `log_end`.
+    /// Returns the queue's maximum offset if there is none.
     pub(crate) fn first_after(
         &self,
         queue: &ConsumeQueue,
@@ -30,7 +31,8 @@ impl Store {
             let is_behind = || matches!(queue.entry(&self.files, number), Ok(Some(it)) if it.physical.0 >= log_end);
             Ok(if stored > time || is_behind() { Probe::Reached } else { Probe::Before })
         };
-        // Looking at the last message first spares a quiet queue the search through old segments.
+        // Check the last message first. For a queue without new messages, that avoids a binary search through old
+        // segments.
         if min == max || matches!(probe(max - 1)?, Probe::Before) {
             return Ok(QueueOffset(max));
         }

@@ -10,7 +10,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use super::keys::KeyHashes;
 use crate::env::Millis;
 
-/// The most records in the queue, at 56 bytes each: enough for sends at full speed until the dispatcher runs.
+/// The most records that wait to be indexed, at 56 bytes each: enough for sends at full speed until the index builder
+/// (the dispatcher) next runs.
 const WAITING_MAX: usize = 64 * 1024;
 
 /// The position, store time and key hashes of a new record, which the log writer passes to the index.
@@ -43,7 +44,8 @@ impl Feed {
         self.lock().retain(|fed| fed.end <= end);
     }
 
-    /// Moves the records that follow each other from `from` on and end at or below `limit` to `out`, at most `max`.
+    /// Moves up to `max` records to `out`: those that begin at log position `from`, follow each other without a gap,
+    /// and end at or below `limit`. Drops queued records that begin before `from`.
     pub(crate) fn take(&self, from: u64, limit: u64, max: usize, out: &mut Vec<HashedRecord>) {
         let mut queue = self.lock();
         while queue.front().is_some_and(|first| first.at < from) {

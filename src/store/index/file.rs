@@ -53,7 +53,8 @@ pub struct IndexFile {
     /// written.
     waiting: Vec<u8>,
     merge: Option<Merge>,
-    /// After a failed write: slots in the file may already point to entries below this number. Otherwise 0.
+    /// A failed write may have left hash slots in the file that point to unwritten entries. Their entry numbers are
+    /// below this value. It is 0 if no write has failed since the last complete one.
     linked_until: u32,
 }
 
@@ -91,7 +92,7 @@ impl IndexFile {
         self.waiting.len() / ENTRY_SIZE
     }
 
-    /// Adds an entry; it waits in memory for the next merge.
+    /// Adds an index entry. It stays in memory until [`IndexFile::write_step`] writes it to the file.
     pub fn put(&mut self, key_hash: u32, phy_offset: PhysicalOffset, store_timestamp: Millis) -> Result<(), IndexFull> {
         if self.is_full() {
             return Err(IndexFull);

@@ -60,8 +60,9 @@ impl IndexService {
             } else if synced_until.is_some_and(|synced| header.end_timestamp > synced) {
                 Some("it is newer than the checkpoint and may be partly written".to_string())
             } else if synced_until.is_some() && header.index_count < self.options.geometry.entries() {
-                // The time check misses this file if its last record has the same millisecond as the previous file's
-                // last.
+                // After a crash, only full files are known to be fsynced. The comparison with the checkpoint above
+                // misses an unfinished file whose last record has the same store time as the previous file's last
+                // record.
                 Some("it was not finished and may be partly written".to_string())
             } else {
                 let lost = first_unusable.as_deref().filter(|lost| *lost < name)?;
@@ -75,7 +76,7 @@ impl IndexService {
             let why = reason(name, header).unwrap_or_else(|| "an earlier file is lost".to_string());
             report.deleted.push((name.clone(), why));
         }
-        // Newest first: if the power fails here, the next start must not find a file behind a gap.
+        // Delete the newest file first, so that a power cut here cannot leave a newer file whose predecessor is gone.
         report.deleted.sort_by(|(a, _), (b, _)| b.cmp(a));
         for (name, _) in &report.deleted {
             self.disk.remove_file(&directory.join(name))?;

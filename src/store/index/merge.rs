@@ -102,7 +102,7 @@ impl Merge {
         Ok(Progress::Done)
     }
 
-    /// The next entries whose slots are read and written together.
+    /// The next range of `order`: entries whose hash slots lie close enough together for one read and one write.
     fn next_stretch(&self) -> Range<usize> {
         let rest = &self.order[self.linked..];
         let near = |pair: &&[Place]| {

@@ -7,7 +7,8 @@ use crate::env::Millis;
 
 const DIGITS: usize = 17;
 
-/// The name of a file made at `now` in a place `utc_offset_seconds` east of Greenwich, behind files up to `newest`.
+/// The name for an index file that is created at `now`, in the time zone `utc_offset_seconds` ahead of UTC. It sorts
+/// after `newest`, the name of the newest existing file.
 ///
 /// Files are ordered by name, so a clock that was set back (or the hour that summer time repeats) must not produce a
 /// smaller one: then the name is one millisecond past the newest.

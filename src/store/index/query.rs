@@ -42,9 +42,9 @@ pub struct KeyAnswer {
 
 /// Store times that match a query.
 ///
-/// Entries keep whole seconds, cut off, so a record may look up to a second older than it is; and clients take their
-/// times from ids made by another clock in other units (IDX-3). So both ends are a second wider than asked, and the
-/// lower one another second.
+/// The range is wider than the client asked for. Both ends get one extra second, because clients derive the times from
+/// a message id, which is based on the producer's clock (IDX-3). The lower end gets another second, because index
+/// entries round their time down to whole seconds.
 #[derive(Clone, Copy)]
 struct Window {
     begin: Millis,

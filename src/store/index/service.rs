@@ -105,8 +105,8 @@ impl Unsynced {
     }
 }
 
-/// The index of a store. One builder puts records in log order; any number of sessions query. No lock is held across
-/// a wait, nor while a query reads records.
+/// The key index of a store. A single task adds records in log order, while any number of client connections query it.
+/// No lock is held across an await, nor while a query reads records.
 pub struct IndexService {
     pub(super) disk: Arc<dyn Disk>,
     pub(super) options: IndexOptions,
@@ -204,8 +204,8 @@ impl IndexService {
         })
     }
 
-    /// Brings everything into the files and syncs them, for a clean stop. The value is as for
-    /// [`IndexService::sync_finished`]: the current file does not move `indexMsgTimestamp`.
+    /// Writes all buffered entries and fsyncs the files, for a clean shutdown. Yields the checkpoint's new
+    /// `indexMsgTimestamp` like [`IndexService::sync_finished`]: only full files advance it.
     pub fn close(&self) -> BoxFuture<'static, Result<Option<Millis>, IndexError>> {
         let mut state = self.lock();
         let written = match &mut state.current {

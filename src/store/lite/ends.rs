@@ -1,5 +1,5 @@
-//! The body of a record of the topic `rmq_sys_lite`: a [`snapshot`] that lists the incarnations of lite topics that
-//! have expired.
+//! The body of a record of the topic `rmq_sys_lite`: a [`snapshot`] that lists lite topics that have expired. Each is
+//! named by its incarnation id, which tells it from a later lite topic of the same name.
 
 use serde::{Deserialize, Serialize};
 

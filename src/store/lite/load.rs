@@ -32,8 +32,8 @@ impl Store {
         }
     }
 
-    /// Rebuilds the index of lite topics if its folder is missing although one of the `parents` has messages. Call it
-    /// before the first append.
+    /// Rebuilds the index of lite topics from the log if the index's folder is missing, although one of `parents` (the
+    /// topics that contain lite topics) has messages. Call it before the first append.
     pub(crate) async fn expect_lite_records_in(&self, parents: &[&str]) -> io::Result<()> {
         let queues = parents.iter().flat_map(|parent| self.queues_of(parent));
         match !self.lite.is_used() && queues.into_iter().any(|queue| queue.next() > queue.min().0) {
@@ -88,8 +88,8 @@ impl Store {
                 }
             })?;
             at = segment_end;
-            // Writing the index here only bounds memory, so a failure is ignored. A store on a full disk must open, so
-            // that retention can make room.
+            // Writing index files during the load only frees memory, so a failure is ignored. A store on a full disk
+            // must open, so that retention can make room.
             if let Err(error) = self.seal(self.log.flushed(), 2).await {
                 tracing::debug!(%error, "cannot write a run of the lite index");
             }
@@ -152,7 +152,8 @@ impl Store {
         Ok(())
     }
 
-    /// Calls `visit` for each record in the range `log` that is marked for the lite index. Skips corrupt bytes.
+    /// Calls `visit` for each record in the range `log` whose properties end with the `LITE_LIFE` property, which marks
+    /// records for the lite index. Skips corrupt bytes.
     pub(super) fn each_marked_record(&self, log: Range<u64>, mut visit: impl FnMut(&RecordView<'_>)) -> io::Result<()> {
         let segments = self.log.segments();
         let mut scanner = Scanner::new(&segments).for_bytes(log.end - log.start);

@@ -1,8 +1,9 @@
 //! The index of lite topics: each one's incarnation and next offset, and each message's position in the log. A lite
 //! topic that expires and is used again gets a new *incarnation*.
 //!
-//! All of it derives from the log. The log writer enters each lite record into the [`table`], which holds the newest entries
-//! itself. Those that are confirmed go into immutable [runs](run), and the table is [saved](table_file) as of a run's end.
+//! All of it derives from the log. The log writer adds each lite topic's record to the in-memory [`table`], which also
+//! buffers the newest index entries. Once their records are confirmed, those entries move into immutable sorted files,
+//! called [runs](run). The table is then [saved](table_file) as of the log position at which the newest run ends.
 //! docs/internals/lite.md explains the design.
 
 mod ends;
@@ -96,7 +97,8 @@ impl Lite {
         }
     }
 
-    /// The next offset of the lite topic with this incarnation id, or `None` if it has ended.
+    /// The next offset of the lite topic with this incarnation id (the log position of its first message). `None` if it
+    /// has expired or was deleted.
     pub(crate) fn next_offset(&self, incarnation: u64) -> Option<u64> {
         self.table().next_offset(incarnation)
     }
@@ -116,8 +118,8 @@ impl Lite {
         self.table().is_behind()
     }
 
-    /// Ends the lite topics of a deleted parent `topic` that began below `position`, and returns their ids.
-    /// [`Store::release_incarnations`] frees their memory.
+    /// Removes the lite topics within the deleted parent `topic` whose first message lies below the log position
+    /// `position`, and returns their ids. [`Store::release_incarnations`] frees their memory.
     pub(super) fn delete_parent(&self, topic: &str, position: u64) -> NameMap<u64> {
         match self.is_used() {
             true => self.table().take_names(topic, position),
@@ -129,8 +131,8 @@ impl Lite {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Locks the table to add the record at `position`. For the store's first lite record, the index is set to begin
-    /// there.
+    /// Locks the table of lite topics to add the record at `position`. If this is the store's first record of any lite
+    /// topic, the index is initialized to cover the log from that position on.
     fn table_for(&self, position: u64) -> MutexGuard<'_, Table> {
         let mut table = self.table();
         if !self.is_used.swap(true, Ordering::AcqRel) {
@@ -141,8 +143,9 @@ impl Lite {
 }
 
 impl Store {
-    /// At a master: assigns the lite topic's next offset to a [marked](lite::is_marked) record, patches it into
-    /// `bytes`, and indexes the record. Its log position must already be set.
+    /// At a master: gives a lite topic's message its offset within that lite topic, patches the offset into the
+    /// record's `bytes`, and indexes the record. A record that lists expired lite topics is only applied. The record's
+    /// log position must already be set.
     #[cold]
     pub(super) fn assign_lite(&self, bytes: &mut [u8]) -> Option<Change> {
         let Ok(Parsed::Record(record)) = parse(bytes, BodyCrc::Trust) else { return None };
@@ -155,7 +158,8 @@ impl Store {
         Some(change)
     }
 
-    /// Applies a record to the lite index, with the offset that it already has in the log (INV-LITE-1).
+    /// Applies a record to the lite index. A message keeps the lite topic offset that is stored in it, so that offsets
+    /// are the same on every replica and after every rebuild (INV-LITE-1).
     #[cold]
     pub(super) fn enter_lite(&self, record: &RecordView<'_>) -> Option<Change> {
         let position = record.physical_offset().0;

@@ -1,4 +1,5 @@
-//! Reads the messages of one incarnation of a lite topic.
+//! Reads the messages of a lite topic. A read names an *incarnation*: the lite topic from its first message until it
+//! expires. A name that is used again gets a new one.
 
 use std::io;
 
@@ -10,7 +11,8 @@ use crate::proto::PhysicalOffset;
 use crate::store::error::{is_out_of_descriptors, StoreError};
 use crate::store::{Store, Wait};
 
-/// A request to read a range of offsets from one incarnation of a lite topic.
+/// A request to read a range of offsets from a lite topic. It names the topic by its incarnation id, which changes when
+/// the topic expires and is used again.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LiteReadRequest {
     pub incarnation: u64,
@@ -36,8 +38,8 @@ impl Store {
     /// ended.
     ///
     /// # Errors
-    /// Only if nothing was read. With [`Wait::Never`], a read that needs an index file fails as
-    /// [cold](StoreError::is_cold).
+    /// Only if nothing was read. With [`Wait::Never`], a read that would block on an index file fails with an error for
+    /// which [`StoreError::is_cold`] is true.
     pub(crate) fn read_lite(&self, wait: Wait, request: LiteReadRequest) -> Result<LiteRead, StoreError> {
         let mut read = LiteRead { next: request.from, ..LiteRead::default() };
         let (entries, end) = self

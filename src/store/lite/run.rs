@@ -26,8 +26,8 @@ pub(super) struct Entry {
     pub offset: u64,
     pub position: u64,
     pub size: u32,
-    /// Earlier index files (runs) with entries of this lite topic begin below this log position, so a reader skips the
-    /// files in between.
+    /// All earlier index files that have entries of this lite topic begin below this log position. A reader that looks
+    /// for older messages can thus skip the files between that position and this file.
     pub earlier_below: u64,
 }
 
@@ -81,7 +81,7 @@ impl Run {
 }
 
 impl RunFile {
-    /// Up to `count` entries of an incarnation, from the offset `from` on.
+    /// Up to `count` index entries of the lite topic with the id `incarnation`, from the offset `from` on.
     pub(super) fn find(&self, incarnation: u64, from: u64, count: usize) -> io::Result<Vec<Entry>> {
         let is_before = |entry: &Entry| (entry.incarnation, entry.offset) < (incarnation, from);
         let mut pages = 0..self.pages();

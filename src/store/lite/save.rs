@@ -1,5 +1,5 @@
-//! Maintains the lite index on disk: writes new runs and the table, and handles expired or corrupt runs. It blocks its
-//! thread.
+//! Maintains the index of lite topics on disk: writes new index files (runs) and the table of lite topics, removes
+//! expired files, and rebuilds corrupt ones. It blocks its thread.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -44,8 +44,9 @@ impl Store {
         paths::lite_dir(self.root())
     }
 
-    /// Writes the closed batches of in-memory entries that end at or below `safe` to index files (runs), except for the
-    /// newest `spared`. If `spared` is 0, it also saves the table.
+    /// Writes completed batches of in-memory index entries to index files, one file per batch. Only batches that end at
+    /// or below the log position `safe` are written, and the newest `spared` batches stay in memory. If `spared` is 0,
+    /// it also saves the table of lite topics.
     pub(super) async fn seal(&self, safe: u64, spared: usize) -> io::Result<()> {
         loop {
             let Some(tail) = self.lite.table().next_to_seal(safe, spared) else { break };

@@ -1,5 +1,5 @@
-//! The in-memory part of the lite index: each lite topic's incarnation, the newest entries, and the list of runs. It
-//! does no I/O.
+//! The in-memory part of the lite index: the state of each lite topic, the newest index entries, and the list of index
+//! files (runs). It does no I/O.
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -34,7 +34,8 @@ pub(crate) enum Change {
     },
 }
 
-/// A copy of the state of one incarnation of a lite topic, including its unconfirmed messages.
+/// A copy of a lite topic's state, including its unconfirmed messages. It describes one *incarnation*: a lite topic
+/// that expires and is used again gets a new one.
 #[derive(Clone, Debug)]
 pub(crate) struct IncarnationView {
     /// The incarnation's id, which is the log position of its first message.
@@ -62,8 +63,8 @@ pub(super) struct InRuns {
     pub below: u64,
 }
 
-/// A lite topic's saved state, as of the end of the newest index file. `last` may describe a later message, which can
-/// only delay the topic's expiry.
+/// A lite topic's saved state, as of the log position at which the newest index file ends. `last` may describe a
+/// message after that position. That is harmless: it can only delay the topic's expiry.
 #[derive(Serialize, Deserialize)]
 pub(super) struct SavedIncarnation {
     pub id: u64,
@@ -158,7 +159,8 @@ impl Table {
         self.tail.log = position..position;
     }
 
-    /// The log position that the table covers. The table is valid for any log with the same bytes up to there.
+    /// The log position up to which records have been applied to the table. The table is valid for any log with the
+    /// same bytes up to there.
     pub(super) fn known_to(&self) -> u64 {
         self.tail.log.end
     }
@@ -203,8 +205,8 @@ impl Table {
             .map(|(id, incarnation)| incarnation.view(*id))
     }
 
-    /// Adds a message to the index. An unknown incarnation is created, even at an offset above 0, since this log may
-    /// lack its first messages.
+    /// Adds a message to the index. If its lite topic is unknown, that is created, even if the message's offset is
+    /// above 0: this log may lack the topic's first messages.
     pub(super) fn enter(&mut self, record: &RecordView<'_>, place: LitePlace<'_>) -> Change {
         let position = record.physical_offset().0;
         self.make_room(record);
@@ -226,7 +228,7 @@ impl Table {
         Change::Message { parent: incarnation.parent.name(), name: Arc::clone(&incarnation.name) }
     }
 
-    /// Adds an incarnation of a lite topic. An earlier one of the same name ends at `position`.
+    /// Adds a lite topic to the table. An earlier lite topic of the same name ends at the log position `position`.
     pub(super) fn insert(
         &mut self,
         SavedIncarnation { id, parent, name, last, in_runs }: SavedIncarnation,
@@ -312,8 +314,8 @@ impl Table {
         self.tail.log.end = position + u64::from(record.total_size());
     }
 
-    /// Closes the current batch of in-memory entries if it began before the segment of `position`. All records below
-    /// `position` must already be indexed.
+    /// Completes the current batch of in-memory index entries, so that it can be written to a file, if it began in an
+    /// earlier segment than `position`. All records below `position` must already be indexed.
     pub(super) fn close_before_segment_of(&mut self, position: u64) {
         let base = position - position % self.segment_size;
         if self.tail.log.start < base {
@@ -326,8 +328,8 @@ impl Table {
         self.closed.push_back(Arc::new(Tail { log: tail.log.start..end, ..tail }));
     }
 
-    /// The oldest closed batch of in-memory entries, if it ends at or below `safe` and more than `spared` batches are
-    /// closed.
+    /// The next batch of in-memory index entries to write to a file: the oldest completed one, if it ends at or below
+    /// the log position `safe` and more than `spared` completed batches wait.
     pub(super) fn next_to_seal(&self, safe: u64, spared: usize) -> Option<Arc<Tail>> {
         self.closed.front().filter(|tail| tail.log.end <= safe && self.closed.len() > spared).cloned()
     }
@@ -353,7 +355,7 @@ impl Table {
     }
 
     /// Examines `count` lite topics from the id `from` on. Returns those to save, and the id at which to continue.
-    /// Drops those whose end is already covered by the index files.
+    /// Removes an expired lite topic from the table once the index files cover the record that ended it.
     pub(super) fn piece_to_save(&mut self, from: u64, count: usize) -> (Vec<SavedIncarnation>, Option<u64>) {
         let mut saved = Vec::new();
         let mut ended = Vec::new();

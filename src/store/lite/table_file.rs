@@ -1,5 +1,5 @@
-//! The file `lite/table`: the lite topics' incarnations as of one log position, and the runs below it. It is a sequence
-//! of [`snapshot`]s.
+//! The file `lite/table`: the state of all lite topics as of one log position, and the list of the index files (runs)
+//! below that position. It is a sequence of [`snapshot`]s.
 
 use std::io;
 use std::path::{Path, PathBuf};

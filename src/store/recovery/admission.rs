@@ -45,23 +45,26 @@ pub(super) fn check(disk: &Arc<dyn Disk>, options: &StoreOptions, owner: LogOwne
 
     let Some(limit) = log_limit else {
         let table_end = table_end().unwrap_or(0);
-        // Recovery empties a first segment whose records were never fsynced, and may crash before it truncates the
-        // queues.
+        // Queue entries without a log are legitimate in one case: an earlier recovery emptied the first segment,
+        // because none of its records was fsynced, and then crashed before it truncated the queues.
         let was_emptied =
             !is_closed && disk.exists(&directory.join(paths::file_name(0))) && !has_synced_a_record(&**disk, root);
-        // A log without files ends at a segment boundary: at 0, or where a slave's master begins. Any other end proves
-        // that it had records.
+        // If the log really is empty, the end in the saved queue table is a segment boundary: 0, or at a slave the
+        // start of its master's log. Any other end proves that the log had records.
         let had_log = !table_end.is_multiple_of(options.segment_size)
-            // A slave removes its queues and its log when both have expired on the master, and may crash meanwhile.
+            // Queue entries beyond that end prove it too, with an exception for a slave: it discards its queues and its
+            // log when the master no longer has that part of the log, and may crash halfway.
             || queues_end > table_end && !(is_ours && (owner == LogOwner::Slave || was_emptied))
             || !is_ours && (has_synced_a_record(&**disk, root) || owner == LogOwner::Master && has_offsets(disk, root));
         return if had_log { Err(OpenError::LogMissing { directory: directory.clone() }) } else { Ok(()) };
     };
-    // Recovery would extend a short last segment, and Apache RocketMQ could then not open it.
+    // Refuse a short last segment in a store that Apache RocketMQ closed cleanly. Recovery would extend the file, and
+    // Apache RocketMQ could then not open it.
     if is_closed && !is_ours {
         segments::check_len(&**disk, options, limit - options.segment_size)?;
     }
-    // Check only after a clean exit, since a crash can leave queues ahead of the log.
+    // Check that the log is long enough for the queues only after a clean exit, since a crash can leave queues ahead of
+    // the log.
     if is_closed && owner == LogOwner::Master {
         let needed = queues_end.max(table_end().unwrap_or(0));
         if needed > limit {

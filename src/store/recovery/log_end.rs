@@ -116,16 +116,16 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
         return Ok(Some(plan.verify_from.min(scanner.next_record(at)?)));
     }
     let is_written = !matches!(bad, Bad::Unwritten);
-    // Only a master keeps records after a zeroed range. Other replicas copy the rest again, since a log with a hole
-    // would look complete in an election.
+    // Only a master keeps the records that follow a zeroed range. A slave truncates there and replicates the rest
+    // again, since a log with a hole would look complete in an election.
     if !is_written && recovery.owner == LogOwner::Master {
         if let Some(next) = confirmed_behind_zeros(recovery, &mut scanner, at)? {
             return Ok(Some(next));
         }
     }
-    // Everything was fsynced after a clean exit, and so was all up to a record older than the checkpoint's time. A
-    // record with exactly that time, as in a batch, may have come after the fsync. It counts as fsynced only if the
-    // position is confirmed.
+    // The invalid record was once fsynced, and so is corrupt rather than torn, in three cases: the exit was clean, the
+    // record lies below the checkpoint's confirmed position, or the next valid record is older than the checkpoint's
+    // flush time. An equal time proves nothing, since that record may have been appended after the fsync.
     let was_synced = recovery.exit == Exit::Clean || is_written && at < recovery.checkpoint.confirmed().0;
     let is_synced =
         |first: &RecordView<'_>| was_synced || first.store_timestamp() < recovery.checkpoint.physic_msg_timestamp;
@@ -148,9 +148,9 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
 /// Finds the first valid record after the zeros at `at`, if it is below the checkpoint's confirmed position. At a
 /// normal end of the log, nothing is read.
 ///
-/// Records behind zeros may also be left over from a truncation that a power cut interrupted. Those never lie below that
-/// position: a truncation lowers it on disk first, and it rises only over what is synced. Store times alone prove no such
-/// thing, because a clock can go back.
+/// Records after zeros may also be left over from a truncation that a power cut interrupted. Those never lie below the
+/// checkpoint's confirmed position: a truncation first lowers that position on disk, and it rises only over fsynced
+/// records. Store times alone cannot tell the two cases apart, because a clock can go back.
 fn confirmed_behind_zeros(recovery: &Recovery<'_>, scanner: &mut Scanner<'_>, mut at: u64) -> io::Result<Option<u64>> {
     let limit = recovery.checkpoint.confirmed().0.min(recovery.log_range().1);
     while at < limit {

@@ -193,8 +193,9 @@ impl Recovery<'_> {
             .map_err(OpenError::io("remove deleted queues in", &queue_dir))?;
         let mut removed = false;
         for (topic, deleted_at) in self.deleted.iter() {
-            // Keep the files if the table was saved after the deletion, since it then describes the recreated topic.
-            // Keep them too if the deletion point has expired, since the log could not rebuild them.
+            // Keep the topic's queue files if the queue table was saved after the deletion, since it then describes the
+            // recreated topic. Keep them too if retention has already removed the log up to the position of the
+            // deletion, since the log could not rebuild them.
             let newer = table.as_ref().is_some_and(|table| table.log_end > deleted_at);
             if newer || deleted_at <= self.log_range().0 || !paths::is_directory_name(topic) {
                 continue;
@@ -259,8 +260,8 @@ impl Recovery<'_> {
     fn vouches(&self, topic: &str, id: u32, number: u64, entry: &QueueEntry) -> io::Result<bool> {
         let mut scanner = Scanner::new(&self.segments);
         let Some(record) = scanner.record_at(entry.physical.0, BodyCrc::Trust)? else { return Ok(false) };
-        // A torn entry ends in at least four zero bytes. Only then is the tags code compared, since RocketMQ may store
-        // other codes.
+        // A partly written queue entry ends in at least four zero bytes, which are part of its tags code. The code is
+        // compared with the record's only in that case, since RocketMQ may store codes that differ from metaq's.
         let is_torn = entry.tags_code as u32 == 0
             && derive::entry_of(&record, entry.physical, &self.options.delay_levels) != Some(*entry);
         Ok(entry.physical.0 >= self.deleted.of(topic)
@@ -271,15 +272,15 @@ impl Recovery<'_> {
             && record.queue_offset().0 == number)
     }
 
-    /// Adopts the queue lengths of the saved table, and checks them against the files. If any queue's files fall short,
-    /// returns the lowest log position from which one must be rebuilt.
+    /// Takes each queue's length from the saved queue table, and checks it against the queue's files. If some queue's
+    /// files have fewer entries, returns the lowest log position from which a queue must be rebuilt.
     fn trust_table(&self, table: &QueueTable, replays: &mut Replays) -> io::Result<Option<u64>> {
         let mut short = None;
         for replay in replays.iter_mut() {
             let name = (Arc::clone(replay.queue.topic()), replay.queue.id());
             let intact = match table.queues.get(&name) {
                 Some(extent) => replay.trust_table(&self.files, *extent, self.log_range().0..table.log_end)?,
-                // After a clean exit the table lists every queue, so this one was added from outside.
+                // After a clean exit the saved table lists every queue, so something other than metaq added this one.
                 None if self.exit == Exit::Clean => false,
                 None => {
                     replay.trust_nothing();

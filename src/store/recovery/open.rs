@@ -111,8 +111,8 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
         queue_table = forget_queue_table(env, &options.root).await?;
     }
     let (index, dispatch_from) = recovery.load_index(&recovered)?;
-    // Lower the checkpoint's index time. Rebuilt index files have old times, and would otherwise count as fsynced
-    // before they are.
+    // Lower the checkpoint's `indexMsgTimestamp` to the end of the index files that were kept. Files that are rebuilt
+    // get the old store times of their records, and would otherwise count as fsynced before they are.
     let indexed = index.as_ref().map(IndexService::finished_until);
     if let Some(indexed) = indexed.filter(|indexed| *indexed < checkpoint.index_msg_timestamp) {
         checkpoint.index_msg_timestamp = indexed;
@@ -124,15 +124,16 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
     let log_end = recovered.end.at;
     deleted_topics.on_recovered(segments.first().map_or(0, |first| first.base()), log_end);
     match deleted_topics.save(0).await {
-        // The store must open on a full disk, so that retention can make room. The tombstones are saved with the next
-        // queue table.
+        // The store must open on a full disk, so that retention can make room. The list of deleted topics is then saved
+        // later, with the next table of queue lengths.
         Err(error) if is_out_of_space(&error) => {}
         saved => saved.map_err(OpenError::io("write", &paths::deleted_topics(&options.root)))?,
     }
     let in_table = recovered.table.as_ref().map(|table| (table.last_record, table.last_store_time));
     let last_record = recovered.end.last.or(in_table).unwrap_or_default();
-    // Lower the checkpoint to the log's last record. A slave replicates a lost tail again with its old store times,
-    // which must not count as fsynced. The time stays above 0, which shows that the store has had a log.
+    // Lower the checkpoint's flush time to the store time of the log's last record. A slave replicates lost records
+    // again with their old store times, and they must not count as fsynced. The time stays above 0, which shows that
+    // the store has had a log.
     let synced_until = last_record.1.max(Millis(1));
     let confirmed = checkpoint.confirmed().0;
     if confirmed > log_end && owner == LogOwner::Master {

@@ -35,17 +35,18 @@ pub(super) struct QueueReplay {
     pub extent: QueueExtent,
     /// The queue's next offset before the replay, for the report.
     pub(super) was: u64,
-    /// Whether `extent.next` is known: from the table, from entries on disk or from a record.
+    /// Whether the queue's next offset (`extent.next`) is known yet: from the saved queue table, from entries on disk,
+    /// or from a replayed record.
     known: bool,
     /// The next offset according to the saved queue table. Lower offsets are not reused, even if the queue's files and
     /// records are lost.
     floor: u64,
-    /// Records below this position have their entries.
+    /// Records below this log position already have entries in this queue, so the replay skips them.
     skip_below: u64,
     /// Records below this position belong to a deleted topic of the same name.
     born_at: u64,
-    /// The offset and entry of a record whose offset goes back or jumps far ahead. The queue's next record decides
-    /// whether that offset is corrupt.
+    /// The queue offset and entry of a suspicious record, whose offset goes back or jumps far ahead. It is accepted if
+    /// the queue's next record continues from that offset, and otherwise treated as corrupt.
     held: Option<(u64, QueueEntry)>,
     exit: Exit,
     /// Encoded entries, from offset `piece_at` on, that are still to be compared with the files and written.
@@ -54,8 +55,8 @@ pub(super) struct QueueReplay {
     replaced: u64,
     /// Whether a write has failed for lack of space. The remaining entries then stay in memory.
     disk_full: bool,
-    /// Whether the disk had no room for the fillers before the queue's first entry. The log writer then creates the
-    /// first file later.
+    /// Whether the disk had no room for the placeholder entries that pad the queue's first file up to its first
+    /// message. The log writer then creates that file later.
     lacks_first_file: bool,
     /// Whether the queue's files may hold stale entries after its end.
     touched: bool,
@@ -94,8 +95,8 @@ impl QueueReplay {
         })
     }
 
-    /// Adopts `extent` from the saved queue table, which covers the range `log`. Returns `false` if the queue's files
-    /// hold less than that.
+    /// Takes the queue's range of offsets, `extent`, from the saved queue table, which covers the part `log` of the
+    /// commit log. Returns `false` if the queue's files lack some of those entries.
     pub(super) fn trust_table(
         &mut self,
         files: &QueueFiles,
@@ -117,8 +118,8 @@ impl QueueReplay {
         self.skip_below = log.end;
         let Some(newest) = extent.next.checked_sub(1) else { return Ok(true) };
         if extent.min == extent.next && extent.last_end == 0 && self.bases.is_empty() {
-            // This is a slave's queue that never had files. It begins at its first record in the log, or else at the
-            // table's offset.
+            // This is a slave's queue that only got its next offset from the master, and never had files. It begins at
+            // its first record in the log, or else at the offset in the saved queue table.
             self.extent = QueueExtent::default();
             self.known = false;
             return Ok(true);
@@ -175,8 +176,8 @@ impl QueueReplay {
         self.known = true;
         self.skip_below = last.end().0;
         if self.exit == Exit::Unclean {
-            // These entries need an fsync: the table may describe a deleted topic, and a killed process may have left
-            // the new one's entries unsynced.
+            // Schedule an fsync of these files. The saved queue table may describe a deleted topic of the same name,
+            // and a killed process may have left the recreated topic's entries unsynced.
             self.bases.iter().for_each(|base| files.note_unknown(&self.queue, *base));
         }
         Ok(self.skip_below)
@@ -226,8 +227,9 @@ impl QueueReplay {
         Ok(())
     }
 
-    /// Whether the offset `number` is accepted only if the queue's next record continues from it. If it were corrupt, a
-    /// step back would drop entries, and a far jump could fill the disk with fillers.
+    /// Whether the queue offset `number` is suspicious, so that it is accepted only if the queue's next record
+    /// continues from it. Following a corrupt offset backwards would drop entries, and following it far ahead could
+    /// fill the disk with placeholder entries.
     fn needs_successor(&self, files: &QueueFiles, log_min: u64, number: u64) -> bool {
         let is_far = number > self.extent.next + files.file_size() / UNIT;
         let is_leap = is_far && !self.bases.contains(&files.base(number * UNIT));
@@ -282,9 +284,9 @@ impl QueueReplay {
         Ok(())
     }
 
-    /// Drops entries that point into the log although it has no record of this queue. Call it only after the whole log
-    /// was read without corruption. Such entries remain if one crash lost their records, and a second one undid the
-    /// queue's truncation.
+    /// If the log has no record of this queue, drops the queue's entries that still point into the log. Call it only
+    /// after the whole log was read without corruption. Such entries remain if one crash lost their records, and a
+    /// second one undid the queue's truncation.
     pub(super) fn drop_unvouched(&mut self, files: &QueueFiles, log_min: u64) -> io::Result<()> {
         if self.known || !self.repairs.is_empty() {
             return Ok(());
@@ -299,8 +301,8 @@ impl QueueReplay {
     /// offsets.
     pub(super) fn finish(mut self, files: &QueueFiles, log_min: u64, log_end: u64) -> io::Result<Finished> {
         match self.held.take() {
-            // No later record confirms this offset. Accept it if it is 0, as in a recreated topic, or repeats the last
-            // one.
+            // The queue's last record has a suspicious offset, and no later record confirms it. Accept the offset if it
+            // is 0, as in a recreated topic, or if it repeats the previous record's.
             Some((held, entry)) if held == 0 || held + 1 == self.extent.next => {
                 self.start_again(held);
                 self.add(files, held, &entry)?;
@@ -318,8 +320,9 @@ impl QueueReplay {
         if self.extent.last_end > log_end {
             self.cut_to_log(files, log_end)?;
         }
-        // The log is too short for this offset if a power cut lost the queue's records and first files, and left a
-        // later file. The next recovery would treat a record with that offset as corrupt.
+        // Detect a next offset that is higher than the number of records the log could hold. It arises if a power cut
+        // lost the queue's records and first files, and left a later file. It must be reset, or the next recovery would
+        // treat a new record with that offset as corrupt.
         let is_baseless = self.extent.min == self.extent.next && self.extent.next > log_end / OVERHEAD_V1 as u64;
         if !self.known && (self.extent.next < self.floor || is_baseless) {
             // The queue's records and files are lost, so it restarts empty at the saved table's offset.
@@ -333,8 +336,8 @@ impl QueueReplay {
         if !waiting.is_empty() {
             self.extent.next = self.piece_at;
         }
-        // Always truncate a queue that the replay has touched: that is cheaper than checking for stale entries after
-        // its end.
+        // Always truncate the files of a queue that had records replayed or whose files are distrusted: that is cheaper
+        // than checking for stale entries after its end.
         if self.touched || self.exit == Exit::Unclean && self.goes_on_behind(files, self.extent.next) {
             files.cut(&self.queue, self.extent.next * UNIT, &self.bases)?;
             self.bases.retain(|base| *base < self.extent.next * UNIT);
@@ -361,7 +364,8 @@ impl QueueReplay {
         Ok(Finished { repairs: self.repairs, unwritten })
     }
 
-    /// A power cut may bring back an expired file without the one behind it. RocketMQ does not start with such a gap.
+    /// Removes expired queue files that a gap separates from the later ones. A power cut can undo the deletion of one
+    /// file but not that of the next, and RocketMQ does not start with such a gap.
     fn remove_strays(&mut self, files: &QueueFiles) -> io::Result<()> {
         let first = files.base(self.extent.min * UNIT);
         let is_gap = |pair: &[u64]| pair[1] <= first && pair[0] + files.file_size() < pair[1];

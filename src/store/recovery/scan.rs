@@ -189,11 +189,12 @@ impl<'a> Scanner<'a> {
 /// Detects a torn write in a record's topic or properties, which no checksum covers: a sector that a power cut lost, or
 /// an end that was never written. `at` is where the record begins in its file.
 ///
-/// Files are zeros before they are written, and topics and properties hold no zero byte. A tear anywhere else shows: in
-/// the body by its checksum, in a length or the head because the lengths do not add up any more.
+/// Files hold zeros before they are written, and a topic or properties never contain a zero byte, so zeros there reveal
+/// the tear. The parser detects a tear anywhere else: in the body by its checksum, and in the header or a length field
+/// because the lengths no longer add up.
 fn is_torn(record: &RecordView<'_>, at: u64) -> bool {
-    // Check the topic too. A record without properties ends with a length of 0, which looks the same after a torn
-    // write.
+    // A record whose end was never written ends in zeros, so check the last byte of the properties. Check that of the
+    // topic too, since a zeroed properties length looks like a valid record without properties.
     if [record.topic_bytes(), record.properties_bytes()].iter().any(|field| field.last() == Some(&0)) {
         return true;
     }

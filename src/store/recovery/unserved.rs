@@ -215,8 +215,8 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// The latest modification time of the data files `depth` folders below `path`. Only files with 20-digit names that
-    /// do not begin with zeros count.
+    /// The latest modification time of the data files `depth` folders below `path`. A file counts only if it has a
+    /// 20-digit name, and its first 64 bytes are not all zeros.
     fn data_written(&self, path: &Path, depth: u32) -> Result<Option<Millis>, OpenError> {
         let mut written = None;
         for entry in self.list(path)? {

@@ -106,7 +106,8 @@ pub struct DiskGuard {
     queue_directory: PathBuf,
     refusal: Option<DiskRefusal>,
     manual_passes: u32,
-    /// The fitness of the replica that can take over as the master, if there is one.
+    /// How suitable the replica that could replace this master is for that role, by its disk and clock. `None` if there
+    /// is no such replica.
     successor: Option<Fitness>,
 }
 
@@ -184,8 +185,8 @@ impl DiskGuard {
         }
     }
 
-    /// Decides whether to stop or resume writes. Call it again after deleting segments, since a preallocated segment
-    /// can push a small disk over the limit until then.
+    /// Decides whether to stop or resume writes. Call it again after deleting segments: preallocating the next segment
+    /// can push a small disk over the limit, until the deletion frees space.
     pub fn decide_writes(&mut self, seen: &Observation<'_>, out: &mut Vec<RetentionEffect>) {
         let limit_percent = self.policy.warning_percent;
         let resume_percent = self.policy.resume_percent();
@@ -212,7 +213,8 @@ impl DiskGuard {
                 out.push(RetentionEffect::ResumeWrites);
             }
         } else if self.refusal.is_some() {
-            // Between the two limits, writes stay stopped. Only the usage in the error message is updated.
+            // The usage is between the limit that resumes writes and the one that stops them, so writes stay stopped.
+            // Only the usage in the error message is updated.
             self.refusal = Some(too_full(directory));
         }
     }
@@ -366,7 +368,8 @@ mod tests {
         assert_eq!(pass(&mut guard, 87, 3, &segments), [delete(2, DeleteReason::Forced)], "and is cleaned by them");
     }
 
-    /// CU-2: a master deleted unread messages and refused sends, while its slaves had room.
+    /// CU-2: a master with a full disk deleted unread messages and refused sends, although a slave with free space
+    /// could have taken over.
     #[test]
     fn cu_2_only_expired_segments_go_and_writes_go_on_while_a_successor_is_awaited() {
         let mut guard = guard(RetentionSettings::default());

@@ -132,7 +132,9 @@ impl RetentionPolicy {
 
     /// The usage in percent that is compared with the limits; `None` for a partition without a size.
     ///
-    /// Writes go on down to half of `enough_bytes`. Without that gap, each new segment would stop them until the next pass.
+    /// With `diskSpaceEnoughBytes` free, the usage counts as 0. With at least half of that free, it counts as low
+    /// enough for writes to continue. Without this margin, allocating each new segment would stop writes until the next
+    /// retention pass.
     pub(super) fn counted_percent(&self, space: Space) -> Option<u8> {
         used_percent(space).map(|used| match self.enough_bytes {
             Some(enough) if space.available >= enough => 0,
@@ -143,8 +145,9 @@ impl RetentionPolicy {
 
     /// Rates how fit a replica is to be the master, by the fuller of these partitions.
     ///
-    /// Equal disks differ by a segment whenever one replica has created or deleted one before the other. So a replica
-    /// is only fit if it stays below the limit with two more segments, and with 2% more.
+    /// The usage of two equal disks differs by a segment whenever one replica has created or deleted one before the
+    /// other. So a replica is rated `Fit` only if it would stay below the limit for deleting unexpired segments even
+    /// with two more segments, or with 2% more of the disk in use if that is more.
     pub(crate) fn fitness(&self, partitions: [Option<Space>; 2], segment_size: u64) -> Fitness {
         let fitness = |space: Space| {
             let used = self.counted_percent(space)?;
@@ -162,7 +165,7 @@ impl RetentionPolicy {
         partitions.into_iter().flatten().filter_map(fitness).max().unwrap_or_default()
     }
 
-    /// The free bytes at which forced cleaning ends.
+    /// The free bytes at which retention stops deleting unexpired segments to make room.
     pub(super) fn free_bytes_wanted(&self, space: Space) -> u64 {
         let by_ratio = space.total - space.total / 100 * u64::from(self.resume_percent());
         self.enough_bytes.map_or(by_ratio, |enough| enough.min(by_ratio))

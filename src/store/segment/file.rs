@@ -15,14 +15,15 @@ pub(super) struct SegmentFile {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     pinned: Mutex<Option<Arc<dyn File>>>,
-    /// A weak reference to the first pinned handle, which lets the log writer get the file without a lock.
+    /// A weak reference to the first handle that was kept open for writing. It lets the log writer get the file without
+    /// a lock.
     written: OnceLock<Weak<dyn File>>,
     cache: Arc<FileCache>,
     key: FileKey,
 }
 
 impl SegmentFile {
-    /// Opens the file, without pinning it.
+    /// Opens the file, but lets the cache of old segments close it while it is not in use.
     pub(super) fn open(env: &Env, path: PathBuf) -> io::Result<SegmentFile> {
         let file = SegmentFile::new(env, path);
         file.get()?;

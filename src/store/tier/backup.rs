@@ -23,14 +23,15 @@ pub(crate) struct Backup {
     /// The log position at which the backup begins, which is a segment's start. `end` is a record's end.
     pub start: u64,
     pub end: u64,
-    /// The uploaded ranges of the log. Together with `tails` they cover `start..end`, and may reach beyond it.
+    /// The ranges of the log that were uploaded sorted by queue. Together with `tails`, the raw log bytes after the
+    /// last range, they cover `start..end`, and may reach beyond it.
     pub ranges: Vec<LogRange>,
     pub tails: Vec<Object>,
     /// The content of `epochFileCheckpoint`.
     pub epochs: String,
     /// For each deleted topic, the log's end at its deletion, as in the file `deletedTopics`.
     pub deletions: BTreeMap<Arc<str>, u64>,
-    /// The lengths of the queues that have no record in this log.
+    /// The next offsets of the queues whose records all lie before `start`, so that the restored log cannot show them.
     pub expired: ExpiredQueues,
     /// Files of `config/`, by name.
     pub tables: BTreeMap<String, Vec<u8>>,

@@ -10,9 +10,11 @@ const ENTRY_BYTES: usize = 256;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Key {
-    /// A block of messages, by its queue's serial number and the offset after its last message.
+    /// A block of messages, by its queue's serial number (unique within the store) and the offset after its last
+    /// message.
     Block(u32, u64),
-    /// A part of an uploaded range's index, by the range's `run` number and the part's position in the index.
+    /// A part of the index of an uploaded log range, by the random id of the upload (`run`) and the part's position in
+    /// the index.
     Index(u64, u64),
 }
 

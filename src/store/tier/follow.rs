@@ -1,7 +1,8 @@
-//! Builds the catalog from the log, at masters and slaves alike, and tells retention what the bucket has.
+//! Builds the *catalog*, the list of what is in object storage, by replaying its changes from the commit log, at
+//! masters and slaves alike. Tells retention up to where the log is uploaded and may be deleted.
 //!
-//! A slave applies what is confirmed. A master applies all that it has written, so that it need not wait for an fsync between
-//! two ranges. Segments are released only by changes that are confirmed and fsynced.
+//! A slave applies only confirmed changes. A master applies all that it has written, so that it need not wait for an
+//! fsync between two uploads. At both, only a change that is confirmed and fsynced lets retention delete segments.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -20,7 +21,8 @@ use crate::store::{ConsumeQueue, Store, StoreError};
 pub(crate) struct Follower {
     /// The queue offset of the next record to read from the catalog's topic.
     next: u64,
-    /// The number of log truncations that this follower has seen.
+    /// The number of log truncations as of the last read of the catalog. If the store counts more, the catalog is read
+    /// again from its start.
     cuts: u64,
     /// The bytes read so far of a catalog change that spans several records. `parts_at` is the position of its first
     /// record.
@@ -30,19 +32,21 @@ pub(crate) struct Follower {
     state: CatalogState,
     /// The catalog's id, from the last record that could be read.
     id: Option<u64>,
-    /// The catalog's `is_read_only` and `paused_until`, from the last readable change that has them.
+    /// From the last readable catalog change that has them: whether this store is a restored copy that may only read
+    /// the bucket, and the time before which nothing in the bucket expires after a restore.
     restored: (bool, Millis),
-    /// The log range of the newest catalog records that have no other record between them.
+    /// The log range of the newest unbroken sequence of catalog records, with no record of another topic between them.
     own_records: Range<u64>,
-    /// The position up to which retention may delete the log. `holds` has later values, each with the position that
-    /// must first be confirmed and fsynced.
+    /// The position up to which retention may delete the log. `holds` queues its future values, as pairs of a catalog
+    /// change's end position and the new value. Each takes effect once that change is confirmed and fsynced.
     hold: u64,
     holds: VecDeque<(u64, u64)>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 enum CatalogState {
-    /// The log has no catalog record, or the last one has given up the bucket.
+    /// The log has no record of the object storage catalog, or the last one says that the broker has stopped using the
+    /// bucket (`tieredStoreUrl=forget`).
     #[default]
     Empty,
     /// The log has changes to the catalog, but no full snapshot ([`Change::State`]) before them. A snapshot follows,
@@ -83,8 +87,8 @@ impl Follower {
         Ok(())
     }
 
-    /// Publishes the catalog's state to readers, and the deletable position to retention. If there is no catalog yet
-    /// and the master `creates` one, retention must keep the whole log.
+    /// Tells readers whether object storage has a catalog, and tells retention up to where it may delete the log. If
+    /// there is no catalog yet but one is going to be created (`creates`), retention must keep the whole log.
     pub(crate) fn publish(&mut self, store: &Store, is_master: bool, creates: bool) {
         let safe = store.confirmed().min(store.flushed()).0;
         let is_early = store.env.canary(Canary::CatalogReleasesEarly);
@@ -130,7 +134,8 @@ impl Follower {
         self.id
     }
 
-    /// What a rebuilt catalog takes over from a corrupt one: whether it is read-only, and until when nothing expires.
+    /// The settings from a restore that a rebuilt catalog inherits from the corrupt one: whether this store may only
+    /// read the bucket, and the time before which nothing in the bucket expires.
     pub(crate) fn restored(&self) -> (bool, Millis) {
         self.restored
     }
@@ -156,7 +161,7 @@ impl Follower {
         }
     }
 
-    /// The end of a log that ends at `end`, not counting the catalog records at its tail.
+    /// Given the log's `end`, returns where the log would end without the catalog records at its tail.
     pub(crate) fn payload_end(&self, end: u64) -> u64 {
         if self.own_records.end == end {
             self.own_records.start

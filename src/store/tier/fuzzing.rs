@@ -1,6 +1,7 @@
 //! Fuzz checks for the objects in a bucket, and for the catalog's journal.
 //!
-//! A fuzzer cannot guess a checksum. So its bytes are the content, and the checks seal them as a writer would.
+//! A fuzzer cannot guess a checksum. So its bytes serve as the content, and the checks add the framing and checksums as
+//! a writer would.
 
 use super::block::{begin_piece, seal, seal_value, take_piece, unseal, unseal_value, verify};
 use super::index::{self, Place, HEAD, POSITIONS, QUEUES};
@@ -100,7 +101,8 @@ fn pieces(content: &[u8]) -> Option<()> {
     Some(())
 }
 
-/// Fuzzes the index of an uploaded range. The input has three sections: a head, a page by queue and a page by position.
+/// Fuzzes the index of an uploaded log range. The input has three sections: the index's head, a page for lookups by
+/// queue, and a page for lookups by log position.
 fn index(content: &[u8]) -> Option<()> {
     let mut sections = sections(content);
     let head_block = block_of(&snapshot_of(HEAD, sections.next()?));
@@ -111,7 +113,8 @@ fn index(content: &[u8]) -> Option<()> {
     let mut head = Head::decode(&head_block, from, run).ok()?;
     let _ = Head::decode_all(&[&head_block[..], &queue_page, &position_page].concat(), from, run);
 
-    // A page's compressed length changes with its content, so the fuzzer cannot keep it right in the head.
+    // The head stores each page's compressed length, which changes with the page's content. The fuzzer cannot keep the
+    // two consistent, so correct the length here.
     for (_, place) in &mut head.queue_pages {
         place.len = queue_page.len() as u32;
     }
@@ -150,7 +153,8 @@ fn backup(content: &[u8]) -> Option<()> {
     let encoded = backup.encode().expect("a decoded backup can be encoded");
     assert_eq!(Backup::decode(&encoded).as_ref(), Ok(&backup));
 
-    // A restore computes where the last segment ends, and begins an epoch.
+    // Repeat two computations that a restore makes with a decoded backup, which must not fail: the end of the last
+    // segment, and the start of a new replication epoch.
     assert!(backup.end.checked_next_multiple_of(backup.segment_size).is_some(), "the last segment has no end");
     let mut epochs = Epochs::decode(backup.epochs.as_bytes()).ok()?;
     epochs.begin(PhysicalOffset(backup.end), 1, 0);

@@ -1,4 +1,5 @@
-//! The index of an uploaded range of the log: a head, pages by queue, and pages by position. Each is one block.
+//! The index object of a log range that was uploaded to object storage. It has a head that lists its pages, pages for
+//! lookups by queue, and pages for lookups by log position. Each of these is one compressed block.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -32,8 +33,8 @@ pub(crate) struct Head {
     pub position_pages: Vec<(u64, Place)>,
 }
 
-/// One queue's blocks within an uploaded range of the log. Every queue of the catalog has such an entry, even without a
-/// block in this range.
+/// The index of one queue's blocks of messages within an uploaded range of the log. Every queue that object storage
+/// knows has such an entry, even without a block in this range.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct QueueIndex {
     pub queue: QueueName,
@@ -72,7 +73,8 @@ impl Place {
 }
 
 impl Head {
-    /// Decodes the head of an index, and checks it against `from` and `run` from the object's name.
+    /// Decodes the head of an index object. Checks that it matches the object's name, which holds the range's start
+    /// position (`from`) and the random id of the upload (`run`).
     pub(crate) fn decode(bytes: &[u8], from: u64, run: u64) -> Result<Head, Flaw> {
         let head: Head = unseal_value(HEAD, bytes)?;
         if head.range.from >= head.range.to {

@@ -1,4 +1,5 @@
-//! The records of the topic `rmq_sys_tier`. A change is a [`snapshot`], cut into parts. Each is the body of a record:
+//! The records of the topic `rmq_sys_tier`, which hold the changes to the catalog of what is in object storage. A
+//! change is encoded as a [`snapshot`] and split into parts. Each part is the body of one record:
 //!
 //! ```text
 //! | version 1 | catalog's id 8 | part 4 | parts 4 | bytes |    big-endian
@@ -18,7 +19,8 @@ pub(super) const CHANGE: Kind = Kind { magic: *b"metaqTCC", version: 1 };
 /// The most bytes of a catalog change in one record. It is capped at a quarter of the segment size.
 const PART_BYTES_MAX: u64 = 64 << 10;
 const PARTS_IN_BATCH: usize = 16;
-/// RocketMQ's positions are signed. Below this, the end of a position's segment can be computed.
+/// The highest log position that a catalog change may name. RocketMQ's positions are signed, and below this limit,
+/// computing the end of a position's segment cannot overflow.
 const POSITION_MAX: u64 = i64::MAX as u64;
 
 pub(super) struct Part<'a> {

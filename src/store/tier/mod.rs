@@ -1,4 +1,5 @@
-//! Object storage as the store sees it: the formats of the objects, the catalog's records, and reads below a queue's minimum.
+//! Object storage as the store sees it: the formats of the objects, the records of the *catalog* (the list of what is
+//! in the bucket), and reads of messages that are no longer on the local disk.
 //!
 //! Reading order: `block`, `index`, `pack`, `journal` and `follow`, then `read`; `backup` and `restore`.
 //! docs/internals/tiering.md has the design.
@@ -46,14 +47,16 @@ pub(crate) enum Mode {
     Bucket,
 }
 
-/// The part of a [`Store`](super::Store) that knows of the bucket. Only the [`Follower`] changes the catalog.
+/// A [`Store`](super::Store)'s state for object storage: the catalog of what is in the bucket, and a cache of its
+/// blocks. Only the [`Follower`], which replays the catalog's records from the log, changes the catalog.
 pub(crate) struct Tiering {
     mode: OnceLock<Mode>,
     view: RwLock<View>,
-    /// INV-TIER-1: no segment that reaches above this is deleted, however full the disk is.
+    /// Retention deletes no segment that reaches above this log position, however full the disk is, because object
+    /// storage cannot replace it yet (INV-TIER-1).
     hold: AtomicU64,
-    /// How often the log was truncated, which makes the follower read the catalog again. A start reads the catalog
-    /// before it knows which records are unconfirmed.
+    /// How often the log was truncated. After each truncation the catalog is rebuilt from the log, since it may include
+    /// changes that were removed: at a start, it is read before the broker knows which records are unconfirmed.
     cuts: AtomicU64,
     cache: Mutex<Cache>,
 }

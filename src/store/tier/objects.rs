@@ -93,7 +93,8 @@ impl Objects {
         Objects { env: env.clone(), bucket, prefix, traffic: Arc::default(), retry_timeout: Duration::ZERO }
     }
 
-    /// Returns a client for the objects of the catalog `id`. Object names are relative to its folder.
+    /// Returns a client for the bucket's subfolder `id`, which holds the objects of one catalog (a store's list of its
+    /// uploads). Object names are relative to that folder.
     pub(crate) fn of(&self, id: u64) -> Objects {
         Objects { prefix: format!("{}{id:016x}/", self.prefix).into(), ..self.clone() }
     }

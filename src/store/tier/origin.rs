@@ -1,5 +1,5 @@
-//! Describes the broker that made a backup. It is stored among the backup's tables, which earlier releases restore
-//! without reading them.
+//! Describes the broker that made a backup. The description is stored as one of the backup's config files, so older
+//! metaq releases can still restore the backup: they copy those files without parsing them.
 
 use std::path::Path;
 

@@ -40,7 +40,8 @@ pub(crate) struct Packer {
     segment: Arc<Segment>,
     range: LogRange,
     pub block_bytes: u64,
-    /// The queues that are still to be packed, in order of retention class and name.
+    /// The queues that are still to be packed. They are sorted so that topics with similar retention times are
+    /// adjacent, and then by name.
     queues: VecDeque<Planned>,
     blocks: Vec<(QueueName, BlockEntry)>,
     records: Vec<Packed>,
@@ -63,8 +64,8 @@ struct Packed {
 }
 
 impl Packer {
-    /// Plans the upload of the records that begin in `cut`, a range within one segment. Topics of the same retention
-    /// class share objects.
+    /// Plans the upload of the records that begin in `cut`, a range within one segment. `class_of` groups topics by
+    /// similar retention time, and topics of one class share objects. `run` is the upload's random id.
     pub(crate) fn plan(
         store: &Arc<Store>,
         cut: Range<u64>,
@@ -285,8 +286,8 @@ impl Added {
     }
 }
 
-/// Builds a backup's tail object: raw log bytes from the start of the given range, up to [`PACK_BYTES`] and within one
-/// segment.
+/// Builds a *tail* object, which gives a backup the newest part of the log, not yet uploaded by queue. It holds raw log
+/// bytes from the start of the given range, up to [`PACK_BYTES`] and within one segment.
 pub(crate) fn tail(store: &Store, range: Range<u64>, run: u64) -> Result<(Name, Bytes), TierError> {
     let segment = segment_at(store, range.start)?;
     let to = range.end.min(segment.end()).min(range.start + PACK_BYTES);

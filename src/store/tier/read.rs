@@ -1,5 +1,5 @@
-//! Reads below a queue's local minimum. They never wait: what is not in the cache is [`StoreError::InBucket`], and the caller
-//! loads it and reads again.
+//! Reads messages that have left the local log, from the cache of object storage. A read never waits: on a cache miss
+//! it fails with [`StoreError::InBucket`], and the caller downloads the block and reads again.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError};
@@ -98,8 +98,8 @@ impl Block {
 }
 
 impl Store {
-    /// The first offset that a consumer can read, from the log or from the bucket. It is 0 while the catalog is
-    /// unknown, so that nothing counts as expired.
+    /// The first offset that a consumer can read, from the local log or from object storage. It is 0 while this broker
+    /// has no up-to-date catalog of the bucket's content, so that no message wrongly counts as expired.
     #[inline]
     pub(crate) fn oldest(&self, queue: &ConsumeQueue) -> QueueOffset {
         let min = queue.min();
@@ -112,8 +112,8 @@ impl Store {
     /// The catalog's entry for a queue, with the offsets that the bucket holds. The queue's local minimum must be above
     /// 0.
     ///
-    /// The entry cannot belong to a deleted topic of the same name, because the upload that let the minimum rise has
-    /// replaced it.
+    /// The entry cannot belong to a deleted topic of the same name. The local minimum rises above 0 only after messages
+    /// of this queue were uploaded, and that upload has replaced any older entry.
     pub(crate) fn in_bucket(&self, queue: &ConsumeQueue) -> Result<Option<Kept>, StoreError> {
         if queue.is_deleted() || system::is_internal_topic(queue.topic()) {
             return Ok(None);
@@ -147,8 +147,8 @@ impl Store {
         }
     }
 
-    /// [`Store::read_as`] for an offset below the queue's local minimum, from the cache of the bucket. The returned
-    /// flag is set on a block's first read.
+    /// Like [`Store::read_as`], for an offset that has left the local log. It reads from the cache of blocks from
+    /// object storage. The returned flag is set when a block is read for the first time.
     pub(in crate::store) fn read_below_min(
         &self,
         queue: &ConsumeQueue,

@@ -1,4 +1,5 @@
-//! Writes a backup into an empty folder. Recovery builds the queues, and the first start the index and the timer log.
+//! Restores a backup into an empty folder. Recovery then builds the consume queues from the log, and the broker's first
+//! start builds the key index and the timer log.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -30,7 +31,7 @@ pub(crate) const NO_DATA: [&str; 2] = ["lost+found", paths::RESTORING_GROUPS];
 pub(crate) struct Restore<'a> {
     pub env: &'a Env,
     pub options: &'a StoreOptions,
-    /// The client for the objects of the catalog `id`.
+    /// The client for the bucket's subfolder `id`, which holds the backup's objects.
     pub objects: &'a Objects,
     pub id: u64,
     pub name: String,
@@ -164,8 +165,8 @@ impl Restore<'_> {
         (done == *end).then_some(()).ok_or_else(|| TierError::Other(format!("the backup lacks the log from {done} on")))
     }
 
-    /// Rebuilds the log's bytes in `stretch` from objects that together hold each byte once. An object's flag says that
-    /// it has raw pieces of the log instead of records.
+    /// Rebuilds the log's bytes in the range `stretch` from `objects`, which together hold each byte once. The `bool`
+    /// beside an object is true if it holds raw log bytes instead of records sorted by queue.
     async fn assemble(
         &self,
         stretch: Range<u64>,
@@ -182,7 +183,8 @@ impl Restore<'_> {
         let mut reads = stream::iter(objects).map(read).buffered(READS).boxed();
         while let Some((object, has_pieces, read)) = reads.next().await {
             let bytes = match read {
-                // A backup's tail object cannot be skipped, because it may end within a record.
+                // An object with the raw bytes of the log's newest part (a tail) cannot be skipped, because it may end
+                // within a record.
                 Err(error) if error.is_missing_or_corrupt() && matches!(object.name, Name::Tail { .. }) => {
                     return Err(TierError::Other(format!(
                         "{error}; take a backup whose log ends at or before {}",
@@ -273,8 +275,8 @@ impl Restore<'_> {
         }
         self.write(&paths::config_dir(root).join(Origin::FILE), &origin.encode()).await?;
         segment_size::record(&self.env.disk, root, backup.segment_size).await.map_err(failed(root))?;
-        // Begin an epoch as after a promotion, since the log diverges here. Brokers with more of the old log then
-        // quarantine that part.
+        // Begin a new replication epoch as after a promotion, since the restored log diverges from the old one here. A
+        // replica that has more of the old log then truncates that part, and keeps a copy for the operator.
         let mut epochs = Epochs::decode(backup.epochs.as_bytes()).map_err(other)?;
         epochs.begin(PhysicalOffset(backup.end), 1, self.env.rng.next_u64());
         self.write(&EpochFile::path(root), epochs.encode().as_bytes()).await?;

@@ -1,4 +1,5 @@
-//! Reads and writes the retention policy. A new one gets a new name, and a listing finds the newest.
+//! Reads and writes the retention policy of object storage, which is itself an object in the bucket. Each new version
+//! gets a new object name, and a listing finds the newest.
 
 use bytes::Bytes;
 

@@ -73,15 +73,15 @@ pub enum PendingKind {
 /// The timer's progress, as stored in an entry of the timer log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TimerCheckpoint {
-    /// The commit log position from which a start scans for delivered copies. Every delivery below it is already
-    /// recorded in the timer log.
+    /// The commit log position from which a starting broker scans for timed messages that were already delivered to
+    /// their real topics. Every delivery below it is already recorded in the timer log.
     pub scan_from: PhysicalOffset,
     /// The next offset to read from the timer topic's queue. Earlier records have entries in the timer log, or were
     /// skipped.
     pub next: QueueOffset,
 }
 
-/// The released name of [`TimerCheckpoint`].
+/// An alias of [`TimerCheckpoint`], under the name that earlier releases exported.
 pub type Mark = TimerCheckpoint;
 
 impl Unit {

@@ -134,8 +134,9 @@ impl LogWriter {
     }
 
     /// Whether `batch` would use the last sixteenth of the active segment while no next segment exists. That space is
-    /// reserved for copies of waiting messages and for the bucket's catalog. Without them, a full disk could never
-    /// delete its old segments.
+    /// reserved for the records that retention needs before it can delete old segments: copies of undelivered messages
+    /// from those segments, and records of their upload to object storage. Without the reserve, a full disk would stay
+    /// full.
     fn reaches_reserve(&self, batch: &AppendBatch) -> bool {
         let Some(active) = self.active.as_ref().filter(|_| self.upkeep.next().is_none()) else { return false };
         let reserve = active.end() - self.store.segment_size() / 16;

@@ -1,8 +1,8 @@
 //! Lets another thread take a consistent [`QueueTable`] while the log writer keeps appending.
 //!
-//! Reading all queue lengths itself would stall the writer in proportion to their number. Instead, it saves a queue's
-//! length before its first append during the snapshot. All other queues still have their length from the snapshot's
-//! position.
+//! If the writer read all queue lengths itself, it would stall in proportion to the number of queues. Instead, while a
+//! snapshot is being taken, the writer saves a queue's length just before its first append to that queue. Every other
+//! queue still has the length that it had at the snapshot's log position.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,9 +11,10 @@ use crate::store::consume_queue::{ConsumeQueue, QueueExtent};
 use crate::store::queue_table::QueueTable;
 
 pub(super) struct Lengths {
-    /// The log position of the snapshot, as a queue table without any queues.
+    /// The log position at which the queue lengths are captured, as a [`QueueTable`] without any queues.
     pub position: QueueTable,
-    /// The extent at the snapshot's position of each queue that has grown since, by serial number.
+    /// For each queue that has grown since the snapshot began: its range of offsets at that time, by the queue's serial
+    /// number.
     before: Mutex<BTreeMap<u32, QueueExtent>>,
 }
 
@@ -22,14 +23,16 @@ impl Lengths {
         Arc::new(Lengths { position, before: Mutex::default() })
     }
 
-    /// Saves the queue's current extent, unless that is already done. The writer calls this before adding entries.
+    /// Saves the queue's current range of offsets for the snapshot, unless that is already done. The writer calls this
+    /// before adding entries.
     pub(super) fn note(&self, queue: &ConsumeQueue) {
         self.before().entry(queue.serial()).or_insert_with(|| queue.extent());
     }
 
     pub(super) fn table(&self, queues: &[Arc<ConsumeQueue>]) -> QueueTable {
         let extent = |queue: &ConsumeQueue| {
-            // Read the live extent first. If it has a newer entry, the writer has already saved the older extent.
+            // Read the queue's current offsets before looking for saved ones. If they include an entry added after the
+            // snapshot began, the writer has already saved the older offsets, so the lookup finds those.
             let now = queue.extent();
             self.before().get(&queue.serial()).copied().unwrap_or(now)
         };

@@ -51,8 +51,9 @@ pub struct LogWriter {
     last_store_time: Millis,
     /// Queue lengths that become visible once the log is confirmed up to `end`, in log order.
     unconfirmed: VecDeque<Unconfirmed>,
-    /// The index in `unconfirmed` at which the current batch begins. Earlier items must not be extended, since a
-    /// running fsync may cover them but not the new records.
+    /// The index of the first item in `unconfirmed` that belongs to the current batch. New records of a queue may be
+    /// merged into an item from there on. Earlier items must not be extended, since a running fsync may cover them but
+    /// not the new records.
     joinable: usize,
     /// The changes that unconfirmed records have made to lite topics, each with its record's end, in log order.
     lite_changes: VecDeque<(u64, Change)>,
@@ -112,8 +113,9 @@ impl LogWriter {
         self.deduplication = table;
     }
 
-    /// Forgets the deduplication keys of deleted topics, so that a retry is stored again. Delayed, timed and half
-    /// messages need this, because their system queues outlive the topic.
+    /// Forgets the deduplication keys of sends to deleted topics, so that a producer's retry is stored instead of being
+    /// answered as a duplicate. Delayed, timed and half messages need this, because they are stored in system queues
+    /// that outlive their topic.
     pub async fn forget_sends_to_deleted_topics(&mut self) {
         if !self.deduplication.is_empty() {
             self.deduplication.forget_deleted(&self.store.deletions().await);

@@ -30,8 +30,8 @@ use crate::store::LogWriter;
 const SMALL: usize = 32 << 10;
 /// The bytes of page cache that are prepared and mapped at once for small writes. The senders wait meanwhile.
 const PIECE_OF_SMALL: u64 = 128 << 10;
-/// The bytes of page cache that are prepared in advance after a lone send. That takes about as long as a local client
-/// needs for its next send.
+/// The bytes of page cache that are prepared in advance after a write of just one message. That takes about as long as
+/// a local client needs for its next send.
 const PIECE_AHEAD: u64 = 16 << 10;
 /// The bytes of page cache that are prepared at once for large writes. Larger pieces measured no faster.
 const PIECE_OF_LARGE: u64 = 256 << 10;
@@ -39,8 +39,8 @@ const PIECE_OF_LARGE: u64 = 256 << 10;
 const PIECE_OF_SYNCED: u64 = 1 << 20;
 /// The bytes for which writeback is started at once.
 const WRITTEN_BACK: u64 = 512 << 10;
-/// How far writeback trails the writer. Consumers are mostly past that point, and no single write both prepares pages
-/// and starts writeback.
+/// How many bytes writeback stays behind the log's end. Most consumers have already read that far. The distance is not
+/// a multiple of [`PIECE_OF_SMALL`], so that a small write does not both prepare pages and start writeback.
 const LAG: u64 = PIECE_OF_SMALL * 3 / 2;
 
 /// Positions in the log up to which pages are ready for the writer.

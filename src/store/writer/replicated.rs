@@ -104,9 +104,9 @@ impl LogWriter {
         Ok(done)
     }
 
-    /// Returns how much of `bytes` a slave appends although it rejects writes. On a full disk it still takes the
-    /// records that let retention delete segments. The master deletes only once those are replicated, and its slaves'
-    /// disks are often just as full.
+    /// Returns how much of `bytes` a slave appends although its store rejects writes. On a full disk it still accepts
+    /// the records that retention needs before it can delete segments, such as copies of undelivered messages. The
+    /// master deletes segments only once those records are replicated, and its slaves' disks are often just as full.
     fn len_accepted_despite(&self, refusal: StoreError, bytes: &[u8]) -> Result<usize, StoreError> {
         if !super::append::is_disk_full(&refusal) {
             return Err(refusal);
@@ -116,8 +116,8 @@ impl LogWriter {
                 || properties::find(&record.properties(), properties::REAL_TOPIC).is_some()
         };
         match parse(bytes, BodyCrc::Trust) {
-            // Accept everything while retention waits for the bucket, since the catalog's next record may come after
-            // any others.
+            // Accept everything while retention waits to learn that the oldest segment is in object storage. The record
+            // that says so may come after any other records.
             _ if self.store.waits_for_bucket() => Ok(bytes.len()),
             Ok(Parsed::Record(record)) if makes_room(&record) => {
                 crate::sometimes!("a full slave copied a record that makes room");
@@ -306,8 +306,8 @@ impl LogWriter {
         }
         let mut queue = self.store.queues.get_or_create(topic, id)?;
         if number < queue.next() && queue.is_bare() {
-            // The empty queue's offset came from an older topic of this name, or from a master that is further ahead.
-            // Reset it.
+            // The record's offset is below this empty queue's next offset. That next offset came from an older topic of
+            // this name, or from a master whose log is further ahead, so reset it.
             self.upkeep.before_push(&queue);
             queue.begin_at(0);
         } else if number < queue.next() {
@@ -321,13 +321,14 @@ impl LogWriter {
                 );
                 return Ok(None);
             }
-            // Offset 0 again means that the master has recreated the topic, at a position that is not known yet. Delete
-            // only up to this queue's last message, since later messages in other queues may be new.
+            // A second record with offset 0 means that the master has deleted and recreated the topic. The log position
+            // of the deletion is not known yet. So delete the topic only up to this queue's last message, since later
+            // messages in other queues may belong to the new topic.
             let old = PhysicalOffset(queue.extent().last_end);
             self.store.deleted_topics.lock().await.begun_anew.insert(topic.into());
             self.store.delete_topic_below(topic, old).await?;
             self.forget_deleted();
-            // During the await, the master may have reported a later deletion.
+            // During the await, the master may have reported that the topic was deleted again, after this record.
             if at < self.store.deleted_at(topic).await {
                 return Ok(None);
             }

@@ -170,8 +170,9 @@ impl Upkeep {
         Ok((files, self.checkpoint.current))
     }
 
-    /// Lowers and saves the checkpoint for a truncation at `end`, after a record stored at `store_time`. Cancels any
-    /// pending fsync of the queues, and adopts the emptied `queue_table` file. Fails while a save is running.
+    /// Lowers and saves the checkpoint for a truncation of the log at `end`. `store_time` is that of the last record
+    /// that stays. Cancels any pending fsync of the queues, and uses `queue_table`, whose stale content was removed,
+    /// for later saves of the queue lengths. Fails while a save is running.
     pub(super) async fn begin_again(
         &mut self,
         queue_table: ConfigFile,

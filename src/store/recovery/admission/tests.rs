@@ -70,7 +70,8 @@ fn a_folder_that_had_a_log_is_refused_without_it() {
         (Master, &[Offset(1)][..]),
         (Master, &[Table(SEGMENT), Queue("0", 500), Queue("1", 1500)]),
         (Slave, &[Queue("0", 500)]),
-        // Each of these lacks one sign of a first segment that recovery has emptied.
+        // An empty log is accepted if an interrupted recovery explains it: metaq used the folder, it crashed, the empty
+        // segment exists, and no record was fsynced. Each case below lacks one of these four.
         (Master, &[Crashed, EmptySegment, Queue("0", 500)]),
         (Master, &[Ours, EmptySegment, Queue("0", 500)]),
         (Master, &[Ours, Crashed, Queue("0", 500)]),

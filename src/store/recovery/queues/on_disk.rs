@@ -12,7 +12,7 @@ impl QueueReplay {
         first_unexpired(self.extent.min, self.extent.next, log_min, |number| self.on_disk(files, number))
     }
 
-    /// The newest entry below `end` that is no filler.
+    /// The newest entry below offset `end` that points to a record, and is not a placeholder.
     pub(super) fn last_record(&self, files: &QueueFiles, first: u64, end: u64) -> io::Result<Option<QueueEntry>> {
         for at in (first..end).rev() {
             match self.on_disk(files, at)? {
