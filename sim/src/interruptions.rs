@@ -28,8 +28,8 @@ pub enum Mishap {
     LostResponse,
     /// The host that gets the request is killed.
     LostHost,
-    /// The host of a master is killed just before the command begins. Here the number in [`Points`] selects the
-    /// master's replica group, and not one of the command's requests.
+    /// The host of a master is killed just before the CLI command under test begins. For this mishap, [`Points`]
+    /// selects which replica group loses its master. For the others, it selects one of the command's requests.
     LostMaster,
     /// The command is paused while a producer with a stale route sends to the queue in [`Case::removes`].
     StaleSend,

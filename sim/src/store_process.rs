@@ -39,7 +39,7 @@ impl StoreWork {
         StoreWork(Arc::new(Mutex::new(sends.collect())))
     }
 
-    /// True if the process has taken every message from the queue.
+    /// True if the store process has fetched all planned sends from this list.
     pub fn is_done(&self) -> bool {
         self.lock().is_empty()
     }

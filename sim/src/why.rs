@@ -109,8 +109,9 @@ pub fn why(plan: &Plan, outcome: &Outcome, effort: &Effort, progress: &dyn Fn(&M
         (false, false) => (times.last().copied(), None),
         (false, true) => (Some(times[low]), Some(times[high])),
     };
-    // A continuation branches off before any event of its moment. So the deciding event is at or after `open`, and
-    // before `inevitable`.
+    // `open` is the last tried time from which a rerun without further faults could still pass, and `inevitable` the
+    // first from which all reruns fail. A rerun branches off before the events of its time, so the deciding event is at
+    // or after `open`, and before `inevitable`.
     let within = |event: &&Noted| open.is_some_and(|open| event.at >= open) && Some(event.at) < inevitable;
     let between = outcome.recording.events.iter().filter(within).take(20).cloned().collect();
     Some(Answer { curve, open, inevitable, between })

@@ -56,8 +56,8 @@ async fn turns_out_misled(env: &Env, address: &str, peer: IpAddr, connection: &C
         }
         if env.resolve(name).await.is_ok_and(|found| !found.iter().any(is_peer)) {
             match address_in_cluster(&*env.clock, connection).await {
-                // Keep checking afterwards: a controller without Raft state can join its cluster under a name that
-                // stale DNS resolved to it, and get its real name later.
+                // The peer says that `address` is its own, but the loop goes on checking. A new controller can take a
+                // wrong name when stale DNS leads that name to it, and switch to its real name later.
                 Some(own) if own == address => has_claimed_name = true,
                 None if has_claimed_name => {}
                 _ => return true,

@@ -102,8 +102,9 @@ pub enum Harm {
     Data,
     /// The fault is a [`GroupFault`], which only replica groups with automatic failover have to survive.
     Group,
-    /// The fault delays operations, and a full disk may end the process. Swarm scenarios that check routes against
-    /// fixed time bounds leave these faults out.
+    /// The fault is in the servers' surroundings, such as DNS, a firewall, the bucket, or another user of the disk. It
+    /// delays operations, and a full disk may end the process. Scenarios that check routes against fixed time bounds
+    /// draw no such fault.
     Site,
 }
 

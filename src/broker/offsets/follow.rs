@@ -143,9 +143,10 @@ impl OffsetTable {
                     let target = master.reset_table.get(key).and_then(|queues| queues.get(queue_id));
                     let kept = position.committed().filter(|_| position.is_kept(now));
                     let was_reset = position.follow_reset(target.copied());
-                    // If the pending reset has just changed, the master's offset is normally left for the next
-                    // synchronization. An elected master sends its offsets only once after each change, so apply its
-                    // offset at once if the reset has ended.
+                    // An operator's offset reset is pending until a consumer takes it up. If this copy has just changed
+                    // the pending reset, the master's offset normally waits for the next synchronization. But an
+                    // elected master sends an offset only once after it has changed, so apply the offset now if the
+                    // master has no pending reset any more.
                     let follows = !was_reset || is_exact && target.is_none();
                     changed |= was_reset | (follows && position.follow(*offset, now));
                     debug_invariant!(

@@ -80,8 +80,9 @@ impl Checkpoints {
         self.by_age.iter().find(|(_, number)| !rewritten.contains(number)).map(|(place, _)| *place)
     }
 
-    /// The ledgers whose snapshots must be written now: unsaved ones, old ones, and those below the log position
-    /// `unwanted`, which retention wants to delete.
+    /// Returns the ledgers (a group's POP state for one queue) that need a new snapshot: those without one, those whose
+    /// last snapshot is old, and those whose last snapshot lies before `unwanted`, in the part of the log that
+    /// retention wants to delete.
     pub(super) fn take_due(
         &mut self,
         unwanted: PhysicalOffset,

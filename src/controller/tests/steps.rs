@@ -1,4 +1,5 @@
-//! The replicated state under any steps, also those that come late, twice, or from a faulty master.
+//! Applies random Raft commands to the controllers' replicated state, and checks its invariants. Some commands come
+//! late, twice, or from a faulty master.
 
 use super::*;
 use crate::controller::groups::GROUPS_MAX;

@@ -91,8 +91,9 @@ struct Mover {
 }
 
 impl Mover {
-    /// Starts a task that moves the retries in `queues` which the group would not read there. A group has at most one
-    /// such task at a time.
+    /// Starts a task that copies stranded retries to the retry topic that the group reads. A retry in `queues` is
+    /// stranded if the group has changed between pulling and POP, which use different retry topics. A group has at most
+    /// one such task.
     fn begin(
         PopContext { node, log, tables, .. }: PopContext<'_>,
         lane: &Lane,

@@ -35,7 +35,7 @@ use crate::world::NodeId;
 pub(crate) const RIGHTS: &str = "nothing is stored or read without the right";
 pub(crate) const GRANTED: &str = "a granted right holds";
 
-/// The number of changes to the user in each of two phases: during the faults, and after them.
+/// How often the workload changes its ACL user in each of two phases: during the faults, and after them.
 const ROUNDS: u32 = 10;
 const CALL_LIMIT: Duration = Duration::from_secs(3);
 /// The numbers of the plain message and the half message whose log positions are in [`Stored`].

@@ -186,7 +186,8 @@ fn visit_incarnations(PopContext { log, tables, .. }: PopContext<'_>, reader: &R
 }
 
 impl Scan<'_> {
-    /// Reads and leases messages from the taken lite topics. Returns `None` if they had none to deliver.
+    /// Reads and leases messages from the lite topics that this receive has taken from its consumer's list of ready
+    /// ones. Returns `None` if they had no message to deliver.
     async fn run(mut self) -> Result<Option<Delivery>, BrokerError> {
         let mut failure = None;
         while let Some(name) = self.taken.unseen.front().filter(|_| self.messages > 0 && self.bytes > 0).cloned() {

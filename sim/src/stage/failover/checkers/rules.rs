@@ -60,8 +60,8 @@ mod tests {
     use super::*;
     use crate::inspect::judges;
 
-    /// A replica group in short: epoch, master id (0 for none), the master's start id, the in-sync set, and the members
-    /// that have crashed since they joined it.
+    /// A replica group in short: epoch, master id (0 for none), the id of the master's current run, the in-sync set,
+    /// and the members that have crashed since they joined that set.
     type Short = (i32, u64, u64, &'static [u64], &'static [u64]);
 
     fn group(version: u64, (epoch, master, start, set, doubted): Short) -> Group {

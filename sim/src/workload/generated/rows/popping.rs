@@ -22,7 +22,8 @@ pub const INVISIBLE_MS: [u64; 2] = [2_000, 4_000];
 /// The response field with which metaq reports that a remoting ack had no effect.
 pub const STALE: &str = "staleHandle";
 
-/// Receives from the step's topic as `group`, over remoting. Returns the indexes of the new deliveries in the model.
+/// Sends a POP request as `group` for the client's current topic. Returns the indexes under which the workload's model
+/// of the cluster has recorded the delivered messages.
 pub async fn receive_as(c: &mut Client, group: Name, poll_ms: u64) -> Taken<Vec<usize>> {
     let topic = c.topic;
     let is_ordered = Some(&group.name) == POPPERS.last();
