@@ -12,7 +12,6 @@ use super::error::StoreError;
 use super::handle::Store;
 use super::{paths, trash};
 use crate::env::{BoxFuture, Canary};
-use crate::maps::CollectMap;
 use crate::maps::NameMap;
 use crate::proto::message::system;
 use crate::proto::PhysicalOffset;
@@ -112,7 +111,7 @@ impl Store {
     /// The tombstones: for each deleted topic that may still have records in the log, the log's end at its deletion.
     pub async fn deletions(&self) -> BTreeMap<Arc<str>, PhysicalOffset> {
         let deleted = self.deleted_topics.lock().await;
-        deleted.ends().iter().map(|(topic, end)| (Arc::clone(topic), PhysicalOffset(end))).collect_map()
+        deleted.ends().iter().map(|(topic, end)| (Arc::clone(topic), PhysicalOffset(end))).collect()
     }
 
     /// At a slave: returns the topics that the replicated log has shown to be deleted and recreated since the last

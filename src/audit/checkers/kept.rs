@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use super::Violation;
 use crate::audit::history::{Event, Place, Timed};
-use crate::maps::CollectMap;
 
 /// The name under which this checker reports violations.
 ///
@@ -20,7 +19,7 @@ const SYNCED: &str = "what is old enough to be synced is kept";
 ///
 /// A message whose send had an unknown outcome may be stored or not.
 pub fn acknowledged_kept(history: &[Event]) -> Result<(), Violation> {
-    let found: BTreeMap<&Place, u64> = history.iter().filter_map(found).collect_map();
+    let found: BTreeMap<&Place, u64> = history.iter().filter_map(found).collect();
     let stored: BTreeSet<u64> = found.values().copied().collect();
     for event in history {
         match event {
@@ -51,7 +50,7 @@ pub fn acknowledged_kept(history: &[Event]) -> Result<(), Violation> {
 /// missing only if its broker's machine went down between the start of the send and `unsynced_for` after the
 /// acknowledgement.
 pub fn synced_kept(history: &[Timed], unsynced_for: Duration) -> Result<(), Violation> {
-    let found: BTreeMap<&Place, u64> = history.iter().filter_map(|(_, event)| found(event)).collect_map();
+    let found: BTreeMap<&Place, u64> = history.iter().filter_map(|(_, event)| found(event)).collect();
     let mut sent = BTreeMap::new();
     let mut downs = BTreeMap::<&str, Vec<Duration>>::new();
     for (at, event) in history {

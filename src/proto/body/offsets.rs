@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use super::queue::MessageQueue;
 use super::DataVersion;
-use crate::maps::CollectMap;
 
 /// Between topic and group in the keys of an offset table.
 pub const TOPIC_GROUP_SEPARATOR: char = '@';
@@ -47,7 +46,7 @@ impl ConsumerOffsetSerializeWrapper {
             }
         }
         let listed = topics.into_iter().map(|(group, topics)| (group, topics.into_iter().collect()));
-        self.group_topic_map = Some(listed.collect_map());
+        self.group_topic_map = Some(listed.collect());
     }
 }
 

@@ -17,7 +17,6 @@ use std::sync::Arc;
 use super::batch::{AppendItem, Stored};
 use super::consume_queue::ConsumeQueue;
 use crate::env::{debug_invariant, Millis};
-use crate::maps::CollectMap;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 pub use rebuild::{rebuild, Windows};
@@ -171,7 +170,7 @@ impl Deduplication {
     /// Forgets the sends to each of these topics that were stored before its deletion.
     pub(super) fn forget_deleted(&mut self, deletions: &BTreeMap<Arc<str>, PhysicalOffset>) {
         let deleted_at: BTreeMap<u64, PhysicalOffset> =
-            deletions.iter().map(|(topic, at)| (hash(&**topic), *at)).collect_map();
+            deletions.iter().map(|(topic, at)| (hash(&**topic), *at)).collect();
         for (entry, place) in self.entries.iter().zip(self.first..) {
             let is_gone = deleted_at.get(&entry.send.topic).is_some_and(|at| entry.physical < *at);
             if is_gone && self.places.get(&entry.send.key) == Some(&place) {

@@ -3,7 +3,7 @@
 //! The consume queues decide which records are messages, so the bucket serves what a local pull would. All other
 //! records, such as those of deleted topics, are packed as the *rest*.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
@@ -14,7 +14,6 @@ use super::block::{begin_piece, seal};
 use super::index::{self, BlockEntry, Place, QueueIndex};
 use super::TierError;
 use crate::env::{Mapping, Millis};
-use crate::maps::CollectMap;
 use crate::proto::message::{parse, system, BodyCrc, Parsed};
 use crate::proto::tier::{Added, Kept, LogRange, Name, Pack, QueueName};
 use crate::store::cold::Wait;
@@ -144,7 +143,7 @@ impl Packer {
         newest: Millis,
     ) -> Result<(Bytes, LogRange, Vec<QueueIndex>), TierError> {
         let idle = |(queue, next): (QueueName, u64)| (queue.clone(), QueueIndex { queue, next, blocks: Vec::new() });
-        let mut all = lengths.into_iter().map(idle).collect_map();
+        let mut all: BTreeMap<_, _> = lengths.into_iter().map(idle).collect();
         self.range.newest = newest;
         for (queue, entry) in &self.blocks {
             let new = || QueueIndex { queue: queue.clone(), next: 0, blocks: Vec::new() };

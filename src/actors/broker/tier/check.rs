@@ -14,7 +14,6 @@ use crate::actors::broker::role::serving::check_master;
 use crate::actors::state::tier::{Concern, Tier, TierHandle};
 use crate::broker::tier::{needed, HOUR_MS};
 use crate::env::{offload, spawn, Listed};
-use crate::maps::CollectMap;
 use crate::proto::tier::{Catalog, CheckReport, Name, Object};
 use crate::store::tier::{verify, Follower, Objects, TierError};
 
@@ -79,7 +78,7 @@ impl Check {
         self.report(|report| report.objects = expected.len() as u64);
         let listed = objects.list("").await?;
         let by_name =
-            async move { listed.into_iter().filter_map(|it| Some((Name::parse(&it.name)?, it))).collect_map() };
+            async move { BTreeMap::from_iter(listed.into_iter().filter_map(|it| Some((Name::parse(&it.name)?, it)))) };
         let listed = offload(&*self.parts.node.env.disk, by_name).await;
         let examine = |object: Object| {
             let objects = &objects;
@@ -98,7 +97,8 @@ impl Check {
         }
         drop(results);
         // Ignore the objects that expired and were deleted during the check.
-        let findings = move |it: &Catalog| needed(it).filter_map(|it| corrupt.remove_entry(&it.name)).collect_map();
+        let findings =
+            move |it: &Catalog| BTreeMap::from_iter(needed(it).filter_map(|it| corrupt.remove_entry(&it.name)));
         let findings = self.repair(&objects, self.catalog(findings).await?).await?;
         let cure = "a restore would fail or lack messages; put the object back or let it expire, and run `metaq tier check` again";
         self.tier.note(Concern::Check, findings.values().next().map(|first| format!("{first}; {cure}")));

@@ -1,5 +1,6 @@
 //! Handlers for replication: metadata sync, promotion, fencing and HA status.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::select;
@@ -16,7 +17,6 @@ use crate::frontend::Backend;
 use crate::ha::group::ReplicaGroup;
 use crate::ha::leadership::Event;
 use crate::ha::replicas::SlaveId;
-use crate::maps::CollectMap;
 use crate::proto::body::{
     from_slice, to_vec, DeletedTopics, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo,
 };
@@ -101,7 +101,7 @@ pub async fn deleted_topics(call: &Call) -> Result<Response, Refused> {
     }
     let deleted = backend.log.store.deletions().await;
     let epoch = backend.replication.ha.epochs().last().map(|epoch| epoch.number);
-    let mut deleted = deleted.into_iter().map(|(topic, end)| (topic.to_string(), end.0)).collect_map();
+    let mut deleted = BTreeMap::from_iter(deleted.into_iter().map(|(topic, end)| (topic.to_string(), end.0)));
     let next = keep_page(call, &mut deleted)?;
     Ok(page((DeletedTopics { deleted, epoch }, next)))
 }
