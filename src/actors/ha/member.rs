@@ -72,6 +72,7 @@ impl HaState {
     /// Sets the parameters that the `Replica` uses at its next `Follow`.
     pub(crate) fn set_followed(&self, followed: Followed) {
         self.member().inspect(|member| *lock(&member.followed) = Some(followed));
+        self.set_tables_await_comparison(false);
     }
 
     pub(super) fn followed(&self) -> Option<Followed> {

@@ -142,7 +142,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// Like [`Scanner::next_record`], but finds only a record that begins before `limit`.
-    pub(super) fn next_record_before(&mut self, at: u64, limit: u64) -> io::Result<u64> {
+    pub(crate) fn next_record_before(&mut self, at: u64, limit: u64) -> io::Result<u64> {
         let Some(segment) = self.segments.find(at) else { return Ok(at) };
         let says = PHYSICAL_OFFSET_AT..PHYSICAL_OFFSET_AT + size_of::<u64>();
         let last = segment.end().saturating_sub(OVERHEAD_V1 as u64);

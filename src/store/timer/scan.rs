@@ -78,7 +78,7 @@ impl LogScan {
                     break;
                 }
                 Err(_) => {
-                    let next = Scanner::new(&segments).next_record(self.at);
+                    let next = Scanner::new(&segments).next_record_before(self.at, end);
                     self.at = next.map_err(StoreError::io("read the commit log"))?.min(end);
                     break;
                 }

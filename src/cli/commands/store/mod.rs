@@ -99,6 +99,7 @@ fn check(args: CheckArgs) -> Result<ExitCode> {
         Some(directory) => directory,
         None => file.root()?,
     };
+    let unsaved_levels = file.delay_levels().map(str::to_owned);
     if let Err(error) = file.add_saved(&env, directory, args.config.is_some()) {
         tell!("warning: the settings that are saved in the store are left out: {error:#}");
     }
@@ -108,23 +109,34 @@ fn check(args: CheckArgs) -> Result<ExitCode> {
     }
     let _lock = lock(&*disk, directory)?;
 
-    let delay_levels = match args.delay_levels.as_deref().or(file.delay_levels()) {
-        Some(levels) => DelayLevels::parse(levels).with_context(|| format!("the delay levels `{levels}`"))?,
-        None => DelayLevels::default(),
-    };
     let refused = match unserved::check(&disk, directory, &log_directory) {
         Ok(()) => None,
         Err(refused @ OpenError::Unserved { .. }) => Some(refused),
         Err(error) => return Err(error.into()),
     };
-    let options = CheckOptions {
-        commit_log_directory: Some(log_directory),
-        property_crc: args.property_crc || file.property_crc(),
-        findings_max: args.max,
-        ..CheckOptions::new(delay_levels)
+    let check_with = |levels: Option<&str>| -> Result<CheckReport> {
+        let delay_levels = match levels {
+            Some(levels) => DelayLevels::parse(levels).with_context(|| format!("the delay levels `{levels}`"))?,
+            None => DelayLevels::default(),
+        };
+        let options = CheckOptions {
+            commit_log_directory: Some(log_directory.clone()),
+            property_crc: args.property_crc || file.property_crc(),
+            findings_max: args.max,
+            ..CheckOptions::new(delay_levels)
+        };
+        check_store(&disk, directory, &options)
+            .with_context(|| format!("the store in {} cannot be read", directory.display()))
     };
-    let report = check_store(&disk, directory, &options)
-        .with_context(|| format!("the store in {} cannot be read", directory.display()))?;
+    let mut report = check_with(args.delay_levels.as_deref().or(file.delay_levels()))?;
+    // Saved levels take effect only at a start, so the broker may still have run with the others.
+    let has_saved_levels = args.delay_levels.is_none() && file.delay_levels() != unsaved_levels.as_deref();
+    if has_saved_levels && report.other_delays > 0 {
+        let with_unsaved = check_with(unsaved_levels.as_deref())?;
+        if with_unsaved.other_delays < report.other_delays {
+            report = with_unsaved;
+        }
+    }
     if args.json {
         say!("{}", to_json(&report, refused.as_ref()));
     } else {

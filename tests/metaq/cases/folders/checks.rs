@@ -71,6 +71,7 @@ async fn op_10_store_check_asks_for_the_delay_levels_and_reads_broker_conf() {
     assert_eq!(run(&args).code, Some(0), "a request has saved the levels");
     put(root, "config/groupSettings.json", br#"{"settings":{"messageDelayLevel":"1h 3h"}}"#);
     assert_eq!(run(&args).code, Some(1), "the replica group's levels win");
+    assert_eq!(run(&["store", "check", "-c", text(&file)]).code, Some(0), "no start has used the saved levels yet");
 }
 
 #[tokio::test]
