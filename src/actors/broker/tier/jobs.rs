@@ -10,7 +10,7 @@ use futures::{stream, StreamExt, TryStreamExt};
 
 use super::TierParts;
 use crate::actors::state::tier::{Concern, Tier};
-use crate::broker::tier::{Expiry, RangeContent, Work, HOUR_MS, RANGES_MAX};
+use crate::broker::tier::{Expiry, Work, HOUR_MS, RANGES_MAX};
 use crate::env::{invariant, offload, Millis, Retry};
 use crate::maps::CollectMap;
 use crate::proto::tier::{Added, Catalog, Change, KeptBackup, LogRange, Name};
