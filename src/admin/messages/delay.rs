@@ -11,6 +11,7 @@ use crate::admin::{note, Cluster, Failure};
 use crate::client::{Error, Message};
 use crate::config::properties;
 use crate::proto::message::DelayLevels;
+use crate::proto::remoting::request;
 
 /// Delayed by a level if all brokers have the same for it, since RocketMQ 4 knows only levels; else by a time of its own.
 pub async fn delayed(cluster: &Cluster, message: Message, text: &str) -> Result<Message> {
@@ -49,7 +50,8 @@ fn explain(cluster: &Cluster, level: u8, table: &DelayLevels) {
     }
 }
 
-/// The levels of the brokers that may get the message, as far as they tell this user.
+/// The levels of the brokers that may get the message, as far as they tell this user. A broker whose new levels
+/// wait for its restart has two tables, and the one in effect comes last.
 async fn tables(cluster: &Cluster, topic: &str) -> Result<Vec<DelayLevels>> {
     let admin = &cluster.admin;
     let brokers = match admin.brokers_of(topic).await {
@@ -61,10 +63,6 @@ async fn tables(cluster: &Cluster, topic: &str) -> Result<Vec<DelayLevels>> {
         let (_, table) = properties::parse(&settings).into_iter().find(|(key, _)| key == "messageDelayLevel")?;
         DelayLevels::parse(&table).ok()
     };
-    Ok(join_all(masters.map(|master| admin.broker_settings(master)))
-        .await
-        .into_iter()
-        .flatten()
-        .filter_map(table)
-        .collect())
+    let shown = join_all(masters.map(|master| admin.shown_settings(master, request::GET_BROKER_CONFIG))).await;
+    Ok(shown.into_iter().flatten().flat_map(|it| [it.saved, it.in_effect]).filter_map(table).collect())
 }

@@ -8,7 +8,7 @@ mod turns;
 
 use std::ops::Range;
 
-pub(crate) use expiry::{deleted_queues, Expiry, RangeContent};
+pub(crate) use expiry::{deleted_queues, Expiry};
 pub(crate) use readers::Readers;
 pub(crate) use retention_policy::DesiredPolicy;
 #[cfg(feature = "operations")]

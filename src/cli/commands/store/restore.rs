@@ -211,6 +211,7 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
     if chosen.iter().any(|backup| backup.origin.has_access_control) {
         tell!("the broker had access control, and a backup has no users: start the store with --secure, or as before");
     }
+    tell!("note: a backup has no settings; start with the former ones, also those from `metaq cluster config set`");
     warn_of_owner(directory);
     if !rows.is_empty() {
         args.output.print(rows)?;

@@ -16,4 +16,7 @@ fn a_delay_is_sent_as_a_level_only_if_all_brokers_have_it() {
     };
     assert_eq!(["7h", "8h", "8h -b b", "10s"].map(stored), ["1", "by time", "3", "by time"]);
     site.exits("send T x --delay 1", 0, "in this cluster 7h");
+
+    site.done(&["cluster", "config", "set", "all", "messageDelayLevel=9h"]);
+    assert_eq!(["7h", "9h"].map(stored), ["by time"; 2], "the saved levels are not in effect yet");
 }
