@@ -26,6 +26,8 @@ pub(super) fn seeds_min(scenario: &str) -> usize {
         // Mutation testing does not change the CLI commands, which this scenario tests. So it kills no mutants, and
         // would never be selected otherwise.
         "interrupted" => 1,
+        // Without this, the quick tier would have no run of the subject `swarm/`.
+        "swizzle" => 1,
         _ if is_first => SEVERAL,
         _ => 0,
     }
