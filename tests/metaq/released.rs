@@ -72,6 +72,18 @@ async fn a_store_of_version_8_that_was_killed_opens_whole() {
     opens_whole(8, "killed").await;
 }
 
+#[tokio::test]
+#[ignore = "long tier"]
+async fn a_store_of_version_9_that_was_stopped_opens_whole() {
+    opens_whole(9, "stopped").await;
+}
+
+#[tokio::test]
+#[ignore = "long tier"]
+async fn a_store_of_version_9_that_was_killed_opens_whole() {
+    opens_whole(9, "killed").await;
+}
+
 async fn opens_whole(version: u32, ending: &str) {
     let folder = unpack(&format!("{version}/{ending}.tar.gz"));
     let data = folder.path().to_str().unwrap();
