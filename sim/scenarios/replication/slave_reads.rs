@@ -40,10 +40,24 @@ pub const READS: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
-/// Offsets beyond the slave's queue are exempt.
+/// An offset beyond the end of the slave's queue is exempt, and so are the earlier commits that it has replaced.
 const STAYS: &str = "what is committed at a slave stays";
 /// A broker that serves again has asked its slaves, which takes no longer than this.
 const SERVES_WITHIN: Duration = Duration::from_secs(30);
+
+/// An offset that a slave keeps for its master, and the end of that slave's queue while the master is away.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Kept {
+    offset: i64,
+    queue_end: i64,
+}
+
+impl Kept {
+    /// Whether the slave's present offset comes from a later commit beyond the end of its queue, which it does not keep.
+    fn is_replaced_by(self, at_slave: Option<i64>) -> bool {
+        at_slave.is_some_and(|offset| offset > self.queue_end)
+    }
+}
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
@@ -106,9 +120,9 @@ async fn away(cluster: &Cluster, random: &mut Stream, members: &mut [Member], li
     let mut committed = BTreeMap::new();
     loop {
         for slave in &cluster.slaves {
-            for (queue, offset) in kept(cluster, slave.node).await {
-                let most = committed.entry(queue).or_insert(offset);
-                *most = offset.max(*most);
+            for (queue, kept) in kept(cluster, slave.node).await {
+                let most = committed.entry((slave.node, queue)).or_insert(kept);
+                *most = kept.max(*most);
             }
         }
         if world.now() >= ends {
@@ -131,7 +145,7 @@ async fn away(cluster: &Cluster, random: &mut Stream, members: &mut [Member], li
 
 /// Offsets of the group's queues that it committed at a slave, and that the slave says its master does not have. One above
 /// the end of the slave's queue is not promised to stay, and goes at the slave's next look.
-async fn kept(cluster: &Cluster, slave: NodeId) -> BTreeMap<i32, i64> {
+async fn kept(cluster: &Cluster, slave: NodeId) -> BTreeMap<i32, Kept> {
     let answer = ask(cluster, slave, Command::request(own_request::GET_KEPT_OFFSETS)).await;
     let kept = answer.and_then(|answer| from_slice::<ConsumerOffsetSerializeWrapper>(&answer.body).ok());
     let key = ConsumerOffsetSerializeWrapper::key(TOPIC, GROUP);
@@ -139,8 +153,8 @@ async fn kept(cluster: &Cluster, slave: NodeId) -> BTreeMap<i32, i64> {
     for (queue_id, offset) in kept.and_then(|mut kept| kept.offset_table.remove(&key)).unwrap_or_default() {
         let end = GetMaxOffset { topic: TOPIC.into(), queue_id, committed: false };
         let end = ask(cluster, slave, Command::request(request::GET_MAX_OFFSET).with_ext(&end)).await;
-        if end.and_then(|end| end.ext("offset")?.parse().ok()).is_some_and(|end: i64| offset <= end) {
-            within.insert(queue_id, offset);
+        if let Some(queue_end) = end.and_then(|end| end.ext("offset")?.parse().ok()).filter(|end| offset <= *end) {
+            within.insert(queue_id, Kept { offset, queue_end });
         }
     }
     within
@@ -163,7 +177,11 @@ fn set_links(cluster: &Cluster, state: LinkState) {
 }
 
 /// A master that serves again has at least what the group committed at slaves.
-async fn has_what_was_committed(cluster: &Cluster, master: NodeId, committed: &BTreeMap<i32, i64>) -> Verdict {
+async fn has_what_was_committed(
+    cluster: &Cluster,
+    master: NodeId,
+    committed: &BTreeMap<(NodeId, i32), Kept>,
+) -> Verdict {
     let world = &cluster.world;
     let deadline = world.now() + SERVES_WITHIN;
     let now = loop {
@@ -175,11 +193,15 @@ async fn has_what_was_committed(cluster: &Cluster, master: NodeId, committed: &B
         }
         world.sleep(Duration::from_millis(20)).await;
     };
-    for (queue, offset) in committed {
+    for ((slave, queue), kept) in committed {
         let has = now.get(queue).copied().unwrap_or(0);
+        if has >= kept.offset {
+            continue;
+        }
+        let at_slave = offsets(cluster, *slave).await.and_then(|offsets| offsets.get(queue).copied());
         // A member that got the queue before another one's last commit goes back to where it began, at the slave too.
-        if has < *offset && !went_back(cluster, *queue, has).await {
-            let finding = format!("queue {queue}: {offset} at a slave, {has} at the master that came back");
+        if !kept.is_replaced_by(at_slave) && !went_back(cluster, *queue, has).await {
+            let finding = format!("queue {queue}: {} at a slave, {has} at the master that came back", kept.offset);
             return Err(Violation::new(STAYS, finding));
         }
     }
@@ -195,4 +217,18 @@ async fn went_back(cluster: &Cluster, queue: i32, has: i64) -> bool {
         }
     }
     true
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Kept;
+
+    #[test]
+    fn only_a_commit_beyond_the_slaves_queue_excuses_a_lost_offset() {
+        let kept = Kept { offset: 11, queue_end: 12 };
+        assert!(kept.is_replaced_by(Some(13)));
+        for at_slave in [None, Some(6), Some(11), Some(12)] {
+            assert!(!kept.is_replaced_by(at_slave), "{at_slave:?}");
+        }
+    }
 }
