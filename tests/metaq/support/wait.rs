@@ -10,7 +10,7 @@ pub const LIMIT: Duration = Duration::from_secs(20);
 /// The same for what another process has to say or do.
 pub(super) const PROCESS_LIMIT: Duration = Duration::from_secs(30);
 /// Ends a test that hangs. Some waits take seconds of CPU time, and other tests share the cores.
-const HANG_LIMIT: Duration = Duration::from_secs(300);
+pub const HANG_LIMIT: Duration = Duration::from_secs(300);
 
 /// The result of one attempt: `true`, `Some` and `Ok` end the wait. A failing test shows the last `Err`.
 pub trait Attempt {

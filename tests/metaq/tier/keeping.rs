@@ -1,16 +1,19 @@
 //! Nothing is deleted by surprise, and a restore works.
 
 use std::fs;
+use std::time::{Duration, Instant};
 
 use metaq::env::Space;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{own_request, request, Command};
 use metaq::Embedded;
 
 use super::faults::{client_of, with_server};
 use super::{assert_filled, fill, read_all, Site, EXPIRED, FILES};
 use crate::store::support::failing_world;
 use crate::support::trio::Trio;
-use crate::support::{bodies, create_topic, eventually, eventually_blocking, metaq, serve, text, Process, Server};
+use crate::support::{
+    bodies, create_topic, eventually, eventually_blocking, metaq, serve, text, Process, Server, HANG_LIMIT,
+};
 
 fn flush(server: &Server) {
     server.until("tier flush", |ran| ran.code == Some(0));
@@ -44,6 +47,27 @@ async fn bk_1_forced_cleaning_keeps_delayed_messages_and_open_transactions() {
     client.get(commit).await;
     assert_eq!(bodies(&client.wait_messages("g", "Payments", 0).await), ["undecided"]);
     assert_eq!(bodies(&client.wait_messages("g", "Reminders", 0).await), ["delayed"]);
+}
+
+/// The command polls too seldom to meet the moment between a backup's upload and its record in the catalog.
+#[tokio::test]
+async fn a_flush_that_is_done_shows_its_own_backup() {
+    let site = Site::with_folder();
+    let server = site.start(&["flushDiskType=SYNC_FLUSH"]);
+    flush(&server);
+    let client = server.client().await;
+    let ask = async |command| serde_json::from_slice::<serde_json::Value>(&client.get(command).await.body).unwrap();
+    for _ in 0..10 {
+        tokio::time::sleep(Duration::from_millis(2)).await;
+        let before = ask(Command::request(own_request::GET_TIER_STATUS)).await;
+        let mut status = ask(Command::request(own_request::ORDER_TIER).with_body(r#"{"order":"flush"}"#)).await;
+        let started = Instant::now();
+        while status["flushesDone"] != status["flushesAsked"] {
+            assert!(started.elapsed() < HANG_LIMIT, "{status}");
+            status = ask(Command::request(own_request::GET_TIER_STATUS)).await;
+        }
+        assert!(status["newestBackup"].as_i64() > before["newestBackup"].as_i64(), "{before}, then {status}");
+    }
 }
 
 #[tokio::test]

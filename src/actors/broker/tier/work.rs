@@ -149,7 +149,12 @@ impl Worker {
         self.turns.on_ended(work, result.is_err(), self.parts.node.now());
         self.tier.note(Concern::Job(work), result.as_ref().err());
         if let Some(made) = self.making.take_if(|_| work == Work::Backup).filter(|_| result.is_ok()) {
-            self.tier.report().flushes_done = made.flushes;
+            // `tier flush` prints the first status that shows its flush as done. That can be before the catalog has
+            // recorded the backup, so the backup's time is published together with the count.
+            let mut status = self.tier.report();
+            status.flushes_done = made.flushes;
+            status.newest_backup = Some(made.wall);
+            status.backup_age_ms = Some(self.parts.node.wall().since(made.wall));
             self.made = Some(made);
             self.complete_at = Some(made.wall);
         }
