@@ -17,6 +17,7 @@ pub(crate) mod group_history;
 pub mod ha;
 pub mod heartbeat;
 pub mod json;
+pub(crate) mod misses;
 pub(crate) mod modes;
 pub mod offsets;
 pub(crate) mod peers;

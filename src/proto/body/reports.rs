@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::group_history::GroupStart;
+use super::misses::QueueMisses;
 use super::{ConsumerConnection, SubscriptionGroupConfig, TopicConfig, TopicOffset};
 
 /// The rows that the caller has a right to, in pages.
@@ -122,6 +123,11 @@ pub(crate) struct GroupReport {
     pub clock_ms: Option<i64>,
     /// By topic: messages that were stored after the group began, and that it has lately passed over without a reset.
     pub passed_over: BTreeMap<String, i64>,
+    /// The group's misses. Absent if the broker keeps no record of them, as in release 0.6.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub missed: Option<Vec<QueueMisses>>,
+    /// The number of further missed messages, whose ranges do not fit this report.
+    pub missed_unlisted: i64,
 }
 
 pub(crate) const LATELY_MS: i64 = 300_000;
