@@ -11,7 +11,7 @@ use super::Cli;
 use crate::env::{real, OpenMode};
 
 /// The folders in tests/released that have a list. Each list has only what is new in its release.
-const RELEASES: [&str; 5] = ["1", "5", "6", "7", "8"];
+const RELEASES: [&str; 6] = ["1", "5", "6", "7", "8", "9"];
 const LIST_BYTES_MAX: usize = 1 << 20;
 /// An argument without a list of values gets each of these that it takes, or only the first if it takes any text.
 const SAMPLES: [&str; 18] = [

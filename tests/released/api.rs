@@ -37,3 +37,4 @@ release!(commit_761a9389, "5/api.rs");
 release!(commit_21962a4a, "6/api.rs");
 release!(commit_17a5a553, "7/api.rs");
 release!(commit_1754328c, "8/api.rs");
+release!(commit_27b8d268, "9/api.rs");

@@ -14,7 +14,7 @@ use crate::support::trio::Trio;
 use crate::support::{eventually_blocking, set_flags, Ended, HttpPort, Peer, Process, Server, Tools, ANY};
 
 /// The folders in tests/released, oldest first. Each has only the parameters and keys that are new in its release.
-const RELEASES: [&str; 4] = ["5", "6", "7", "8"];
+const RELEASES: [&str; 5] = ["5", "6", "7", "8", "9"];
 
 #[test]
 #[ignore = "long tier"]
