@@ -136,8 +136,8 @@ def roll_back_secrets(api: ControlPlane, directory: Path, helm: str) -> None:
 
 
 def hold_pods(api: ControlPlane, directory: Path) -> None:
-    """With the flags of docs/upgrading.md. The StatefulSet of 0.5.0 has a partition that no apply has set."""
-    api.helm("install", "held", released_chart(directory))
+    """With the flags of older-releases.md. The StatefulSet of 0.5.0 has a partition that no apply has set."""
+    api.helm("install", "held", released_chart(directory, "1754328c"))
     for strategy, flags in (("OnDelete", ["--server-side=false"]), ("RollingUpdate", [])):
         api.helm("upgrade", "held", CHART, f"--set=updateStrategy={strategy}", *flags)
         found = api.kubectl("get", "statefulset/held", "--output=jsonpath={.spec.updateStrategy.type}")

@@ -22,20 +22,20 @@ CLIENT = "kubernetes-client=1.34.3"
 HELM = "kubernetes-helm=4.2.0"
 OLD_HELM = "kubernetes-helm=3.15.1"
 CHART = str(DEPLOY / "helm/metaq")
-LAST_RELEASE = os.environ.get("LAST_RELEASE", "1754328c")
+LAST_RELEASE = os.environ.get("LAST_RELEASE", "27b8d268")
 NAMESPACE = "queues"
 # As in inputs/cluster.yaml.
 KUBELET_PORT = 10250
 CONTROLLERS = "statefulset,job,disruption,garbagecollector,serviceaccount,pvc-protection"
 
 
-def released_chart(directory: Path) -> str:
-    """Unpacks the chart of the last release there."""
-    folder = directory / "released"
+def released_chart(directory: Path, commit: str = LAST_RELEASE) -> str:
+    """Unpacks the chart of a release there."""
+    folder = directory / f"released-{commit}"
     if not folder.exists():
         folder.mkdir()
         archive = str(folder / "chart.tar")
-        run(["git", "-C", str(DEPLOY.parent), "archive", f"--output={archive}", f"{LAST_RELEASE}:deploy/helm"])
+        run(["git", "-C", str(DEPLOY.parent), "archive", f"--output={archive}", f"{commit}:deploy/helm"])
         run(["tar", "-xf", archive, "-C", str(folder)])
     return str(folder / "metaq")
 
