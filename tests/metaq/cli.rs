@@ -33,6 +33,7 @@ mod scripts;
 mod segments;
 mod sending;
 mod serving;
+mod shrinking;
 mod transactions;
 mod whereabouts;
 

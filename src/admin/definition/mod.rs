@@ -35,7 +35,7 @@ use crate::admin::text::count;
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs, Wanted};
 use crate::admin::topics::removal::put_checked;
 use crate::admin::topics::routes::unrouted;
-use crate::admin::topics::shrink::{warn_of_unread_queues, Backlog};
+use crate::admin::topics::shrink::{warn_of_hidden_messages, warn_of_unread_queues, Backlog};
 use crate::admin::topics::unfinished::spreads_keys;
 use crate::admin::topics::Kinds;
 use crate::admin::users::merge_brokers;
@@ -269,8 +269,9 @@ pub(super) async fn keep_backlogs(
     wants: &mut Inventory,
 ) -> Result<()> {
     for (name, topic) in &mut wants.topics {
-        let kept =
-            Backlog::keep(cluster, broker, has.topics.get(name).map_or(0, |old| old.read_queue_nums), topic).await?;
+        let readable = has.topics.get(name).map_or(0, |old| old.read_queue_nums);
+        let kept = Backlog::keep(cluster, broker, readable, topic).await?;
+        warn_of_hidden_messages(cluster, broker, readable, topic).await;
         if !kept.is_empty() {
             note!(cluster, "note: the removed queues of {name} on {broker} stay readable: {kept}; repeat this once they are drained");
         }

@@ -13,7 +13,7 @@ use super::keys::{at_all_brokers, KeyPlan, OrderedArgs, Wanted};
 use super::order::{configs_at, is_ordered_anywhere};
 use super::present;
 use super::removal::Removal;
-use super::shrink::{warn_of_unread_queues, Backlog};
+use super::shrink::{warn_of_hidden_messages, warn_of_unread_queues, Backlog};
 use super::unfinished::refuse_existing;
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::definition::checks::{refusal, stored_value};
@@ -216,18 +216,14 @@ pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<()> {
     check_expiration(&config)?;
     warn_of_unread_queues(&cluster, "each broker", &config);
     let ordered = if args.replace { OrderedArgs::default() } else { refuse_existing(&cluster, &config).await? };
-    let abandoned = abandoned_by(&cluster, &config).await;
     let keys =
         KeyPlan::of(&cluster, [(args.topic.clone(), wanted_by_create(&cluster, &config).await?)].into(), &ordered)
             .await?;
+    warn_of_removed_queues(&cluster, &config).await;
     let edits = vec![(Row::Topic(args.topic.clone()), if args.replace { Edit::Replace } else { Edit::Add })];
     let put =
         async |_: &BrokerData, master: &str| Ok(cluster.admin.put_topic_on(master, &config).await.map(|()| true)?);
     let brokers = keys.carry_out(&cluster, async || cluster.change_every_group(edits, put).await).await?;
-    if !abandoned.is_empty() {
-        note!(cluster, "warning: the removed queues were not drained: {abandoned}");
-        cluster.hint("make them readable again with", &words!("topic update {} --read-queues N", args.topic));
-    }
     wait_for_routes(&cluster, &config, &Vec::from_iter(brokers)).await;
     note!(
         cluster,
@@ -268,16 +264,19 @@ async fn wanted_by_create(cluster: &Cluster, config: &TopicConfig) -> Result<Wan
     Ok(wanted)
 }
 
-/// What waits in the queues that `--replace` removes, as far as this user may know.
-async fn abandoned_by(cluster: &Cluster, config: &TopicConfig) -> Backlog {
+/// Warns of the messages in the queues that `--replace` removes, as far as this user may know them.
+async fn warn_of_removed_queues(cluster: &Cluster, config: &TopicConfig) {
     let topic = &config.topic_name;
-    let queues = config.read_queue_nums;
-    let mut all = Backlog::default();
+    let mut abandoned = Backlog::default();
     let now = cluster.admin.route(topic).await.map(|route| route.queue_datas).unwrap_or_default();
-    for larger in now.iter().filter(|now| now.read_queue_nums > queues) {
-        all.extend(Backlog::of(cluster, topic, &larger.broker_name, queues).await.unwrap_or_default());
+    for larger in now.iter().filter(|now| now.read_queue_nums > config.read_queue_nums) {
+        let removed = config.read_queue_nums..larger.read_queue_nums;
+        abandoned.extend(Backlog::of(cluster, topic, &larger.broker_name, removed).await.unwrap_or_default());
+        warn_of_hidden_messages(cluster, &larger.broker_name, larger.read_queue_nums, config).await;
     }
-    all
+    if !abandoned.is_empty() {
+        note!(cluster, "warning: the removed queues were not drained: {abandoned}");
+    }
 }
 
 pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
@@ -320,6 +319,9 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
     let wanted = concerns_keys.then(|| (args.topic.clone(), wanted)).collect_map();
     let keys = KeyPlan::of(&cluster, wanted, &args.keys).await?;
     keys.keep_closed(configs.iter_mut().map(|(_, config)| config));
+    for ((broker, config), (_, old)) in configs.iter().zip(&before) {
+        warn_of_hidden_messages(&cluster, broker, old.read_queue_nums, config).await;
+    }
     let put = async |broker: &BrokerData, master: &str| {
         let Some((name, config)) = configs.iter().find(|(name, _)| *name == broker.broker_name) else {
             // It has returned since, or has just caught up.
@@ -369,6 +371,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
         let again =
             args.queues.map_or_else(String::new, |queues| words!("topic update {} --queues {}", args.topic, queues));
         cluster.hint("once they are drained, remove them with", &again);
+        cluster.hint("to give up their messages, run", &format!("{again} --force"));
     }
     Ok(())
 }

@@ -15,10 +15,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use clap::Args;
 
+use crate::admin::moving::rules::named;
 use crate::admin::record::{known_time, Pairs};
+use crate::admin::text::{count, words};
 use crate::admin::{record, Cluster};
 use crate::env::Millis;
 use crate::proto::body::reports::{TopicFigures, TopicReport};
+use crate::proto::body::stats::TopicOffset;
 use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
 use crate::proto::body::{permission, TopicConfig};
 use crate::proto::message::names::{group_of_marks_topic, is_dlq_topic, is_retry_topic, REPLY_SUFFIX};
@@ -158,6 +161,8 @@ record! {
     groups: Vec<String>, "groups";
     brokers: Vec<TopicOnBroker>, "queues on each broker";
     queues: Vec<Queue>, "messages in each queue";
+    /// Queues that the topic no longer has, and that still hold messages. `messages` does not count those.
+    removed_queues: Vec<Queue>, "";
 }
 
 record! {
@@ -181,29 +186,37 @@ record! {
     newest: Option<Millis>, "NEWEST";
 }
 
+impl Queue {
+    fn new(broker: &str, queue: i32, offsets: &TopicOffset) -> Queue {
+        Queue {
+            broker: broker.to_owned(),
+            queue,
+            begin: offsets.min_offset,
+            end: offsets.max_offset,
+            messages: offsets.max_offset - offsets.min_offset,
+            newest: known_time(offsets.last_update_timestamp),
+        }
+    }
+}
+
 pub async fn show(cluster: Cluster, OneTopic { topic }: OneTopic) -> Result<TopicDetails> {
     let reports = reports(&cluster, &topic, true).await?;
     let kinds = Kinds::of(&cluster).await?;
     let mut brokers = Vec::new();
     let mut queues = Vec::new();
+    let mut removed_queues = Vec::new();
     let mut groups = BTreeSet::new();
     for (broker, TopicReport { config, figures }) in &reports {
         let read = config.read_queue_nums;
         let write = config.write_queue_nums;
         let attributes = Pairs(config.attributes.clone().into_iter().collect());
         brokers.push(TopicOnBroker { broker: broker.clone(), read, write, perm: perm_text(config.perm), attributes });
-        groups.extend(
-            figures.iter().flat_map(|figures| &figures.groups).filter(|group| !is_system_group(group)).cloned(),
-        );
-        queues.extend((0..).zip(figures.iter().flat_map(|figures| &figures.queues)).map(|(queue, offsets)| Queue {
-            broker: broker.clone(),
-            queue,
-            begin: offsets.min_offset,
-            end: offsets.max_offset,
-            messages: offsets.max_offset - offsets.min_offset,
-            newest: known_time(offsets.last_update_timestamp),
-        }));
+        let Some(figures) = figures else { continue };
+        groups.extend(figures.groups.iter().filter(|group| !is_system_group(group)).cloned());
+        queues.extend((0..).zip(&figures.queues).map(|(id, offsets)| Queue::new(broker, id, offsets)));
+        removed_queues.extend(figures.removed_queues.iter().map(|(id, offsets)| Queue::new(broker, *id, offsets)));
     }
+    name_removed_queues(&cluster, &topic, &brokers, &removed_queues);
     if reports.iter().any(|(_, report)| report.figures.is_none()) {
         cluster.closing_note("note: its messages and groups are not shown, for lack of a right".to_owned());
     }
@@ -217,7 +230,18 @@ pub async fn show(cluster: Cluster, OneTopic { topic }: OneTopic) -> Result<Topi
         groups: groups.into_iter().collect(),
         brokers,
         queues,
+        removed_queues,
     })
+}
+
+fn name_removed_queues(cluster: &Cluster, topic: &str, brokers: &[TopicOnBroker], removed: &[Queue]) {
+    let Some(last) = removed.iter().map(|it| it.queue).max() else { return };
+    let messages = count(removed.iter().map(|it| it.messages).sum(), "message");
+    let names = named(removed.iter().map(|it| format!("{}/{}", it.broker, it.queue)));
+    cluster.closing_note(format!("note: removed queues still hold {messages}: {names}"));
+    // The hint must not lower the read queues of another broker.
+    let read_queues = brokers.iter().map(|it| it.read).fold(last + 1, i32::max);
+    cluster.closing_hint("make them readable with", &words!("topic update {} --read-queues {}", topic, read_queues));
 }
 
 /// The groups of applications that consume a topic.

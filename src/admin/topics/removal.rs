@@ -38,9 +38,6 @@ impl Removal {
         for topic in topics {
             let name = topic.topic_name.clone();
             let Some(readable) = readable(&name).filter(|readable| *readable > topic.read_queue_nums) else { continue };
-            if cluster.admin.groups_of_topic(&name).await?.is_empty() {
-                continue;
-            }
             let mut ends = BTreeMap::new();
             for queue_id in topic.read_queue_nums..readable {
                 let queue = MessageQueue { topic: name.clone(), broker_name: broker.to_owned(), queue_id };

@@ -1,12 +1,16 @@
 //! Finds the unread messages that lowering a topic's number of read queues would strand (REB-8).
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use anyhow::Result;
 
-use crate::admin::text::count;
+use crate::admin::text::{count, words};
 use crate::admin::{note, Cluster, Failure};
+use crate::client::Error;
+use crate::maps::CollectMap;
 use crate::proto::body::TopicConfig;
+use crate::proto::message::system::is_system_group;
 
 /// Warns if producers would write queues that consumers do not read.
 pub fn warn_of_unread_queues(cluster: &Cluster, broker: &str, config: &TopicConfig) {
@@ -16,26 +20,66 @@ pub fn warn_of_unread_queues(cluster: &Cluster, broker: &str, config: &TopicConf
     }
 }
 
-/// Messages that wait for groups in queues that would go, by group.
+/// Warns if `config` removes some of the `readable` queues that the broker has now, and those still hold messages.
+pub async fn warn_of_hidden_messages(cluster: &Cluster, broker: &str, readable: i32, config: &TopicConfig) {
+    if config.read_queue_nums >= readable {
+        return;
+    }
+    let topic = &config.topic_name;
+    let held = match stored_offsets(cluster, topic, broker, config.read_queue_nums..readable).await {
+        Ok(stored) if stored.is_empty() => return,
+        Ok(stored) => format!("hold {}", count(stored.values().map(|it| it.end - it.start).sum(), "message")),
+        Err(_) => "may hold messages".to_owned(),
+    };
+    let restore = cluster.command(&words!("topic update {} --read-queues {}", topic, readable));
+    note!(cluster, "warning: the removed queues of {topic} on {broker} {held}, which no group can read or replay; {restore} brings the queues back");
+}
+
+/// The offsets of the stored messages, by queue id, in those of `queues` that are not empty.
+async fn stored_offsets(
+    cluster: &Cluster,
+    topic: &str,
+    broker: &str,
+    queues: Range<i32>,
+) -> Result<BTreeMap<i32, Range<i64>>> {
+    let brokers = cluster.admin.all_clusters().await?.broker_addr_table;
+    let broker = brokers.get(broker).ok_or_else(|| Error::NoBroker { broker: broker.to_owned() })?;
+    let all = cluster.admin.topic_stats_on(broker, topic).await?.offset_table;
+    let stored = all.into_iter().map(|(queue, ends)| (queue.queue_id, ends.min_offset..ends.max_offset));
+    Ok(stored.filter(|(id, offsets)| queues.contains(id) && !offsets.is_empty()).collect_map())
+}
+
+/// The unconsumed messages in queues that would go.
 #[derive(Debug, Default)]
-pub struct Backlog(BTreeMap<String, i64>);
+pub struct Backlog {
+    /// The lag of each consumer group that has one.
+    lags: BTreeMap<String, i64>,
+    /// The messages of queues in which no group has a position. A group that begins later may need them.
+    unread: i64,
+}
 
 impl Backlog {
-    /// What waits in the queues of a topic on one broker, from number `queues` on.
-    pub async fn of(cluster: &Cluster, topic: &str, broker: &str, queues: i32) -> Result<Backlog> {
-        let mut backlog = Backlog::default();
+    /// The backlog in these queues of a topic on one broker.
+    pub async fn of(cluster: &Cluster, topic: &str, broker: &str, queues: Range<i32>) -> Result<Backlog> {
+        let mut lags = BTreeMap::new();
+        let mut unread = stored_offsets(cluster, topic, broker, queues.clone()).await?;
         for group in cluster.admin.groups_of_topic(topic).await? {
             let lag = cluster.admin.lag(&group, Some(topic)).await?;
-            let gone = lag
-                .queues
-                .iter()
-                .filter(|(queue, _)| queue.topic == topic && queue.broker_name == broker && queue.queue_id >= queues);
-            let waits: i64 = gone.map(|(_, at)| (at.broker_offset - at.consumer_offset).max(0)).sum();
-            if waits > 0 {
-                backlog.0.insert(group, waits);
+            let gone = lag.queues.iter().filter(|(queue, _)| {
+                queue.topic == topic && queue.broker_name == broker && queues.contains(&queue.queue_id)
+            });
+            for (queue, at) in gone {
+                let waits = at.broker_offset - at.consumer_offset;
+                if waits > 0 {
+                    *lags.entry(group.clone()).or_default() += waits;
+                }
+                // A tool that has looked at a message has not consumed it for any application.
+                if waits > 0 || !is_system_group(&group) {
+                    unread.remove(&queue.queue_id);
+                }
             }
         }
-        Ok(backlog)
+        Ok(Backlog { lags, unread: unread.values().map(|offsets| offsets.end - offsets.start).sum() })
     }
 
     /// Lets `config` keep the `readable` queues that the broker has now, if messages wait in those that it would remove.
@@ -43,7 +87,7 @@ impl Backlog {
         if config.read_queue_nums >= readable {
             return Ok(Backlog::default());
         }
-        let backlog = Backlog::of(cluster, &config.topic_name, broker, config.read_queue_nums).await?;
+        let backlog = Backlog::of(cluster, &config.topic_name, broker, config.read_queue_nums..readable).await?;
         if !backlog.is_empty() {
             config.read_queue_nums = readable;
         }
@@ -52,12 +96,13 @@ impl Backlog {
 
     /// Adds what waits on another broker.
     pub fn extend(&mut self, other: Backlog) {
-        other.0.into_iter().for_each(|(group, waits)| *self.0.entry(group).or_default() += waits);
+        other.lags.into_iter().for_each(|(group, waits)| *self.lags.entry(group).or_default() += waits);
+        self.unread += other.unread;
     }
 
     /// Whether nothing waits.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.lags.is_empty() && self.unread == 0
     }
 
     /// Why the queues cannot go.
@@ -71,10 +116,10 @@ impl Backlog {
 
 impl std::fmt::Display for Backlog {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        for (number, (group, messages)) in self.0.iter().enumerate() {
-            let comma = if number > 0 { ", " } else { "" };
-            write!(f, "{comma}group {group} has {}", count(*messages, "unconsumed message"))?;
-        }
-        Ok(())
+        let lags =
+            self.lags.iter().map(|(group, lag)| format!("group {group} has {}", count(*lag, "unconsumed message")));
+        let unread =
+            (self.unread > 0).then(|| format!("they hold {} that no group has read", count(self.unread, "message")));
+        f.write_str(&Vec::from_iter(lags.chain(unread)).join(", "))
     }
 }

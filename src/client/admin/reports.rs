@@ -234,6 +234,7 @@ impl Admin {
             in_day: traffic.in_day,
             out_day: traffic.out_day,
             queues,
+            removed_queues: BTreeMap::new(),
             groups: groups.into_iter().collect(),
         })
     }

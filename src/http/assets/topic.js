@@ -15,7 +15,7 @@ import { go, heading, SLOW_POLL_MS } from "./view.js";
 /** @typedef {{broker: string, queue: number, begin: number, end: number, messages: number, newest: number | null}} Queue */
 /** @typedef {{broker: string, read: number, write: number, perm: string}} Share */
 /** @typedef {{messages: number, groups: string[], brokers: Share[], queues: Queue[], type: string | null, ordered: boolean,
- *   attributes: Record<string, string>}} Details */
+ *   attributes: Record<string, string>, removedQueues: Queue[]}} Details */
 
 /** @type {[string, string][]} */
 const PERMISSIONS = [["rw", "Read and write"], ["r", "Read only"], ["w", "Write only"], ["none", "None"]];
@@ -123,6 +123,16 @@ export function topicPage(view, _, topic) {
     { title: "Messages", key: "messages", kind: "number" },
     { title: "Newest", key: "newest", kind: "time wide" },
   ], { empty: "The topic has no queues." });
+  /** @type {Table<Queue>} */
+  const removed = new Table([
+    { title: "Broker", key: "broker" },
+    { title: "Queue", key: "queue", kind: "number" },
+    { title: "Messages", key: "messages", kind: "number" },
+    { title: "Newest", key: "newest", kind: "time wide" },
+  ], { empty: "The topic has no queues." });
+  const removedNote = h("p", "muted", t("No group can read these messages until the topic has their queues again."));
+  const removedCard = card("Removed queues", removedNote, removed.element);
+  removedCard.hidden = true;
   /** @type {Table<Share>} */
   const brokers = new Table([
     { title: "Broker", key: "broker" },
@@ -139,7 +149,7 @@ export function topicPage(view, _, topic) {
   const columns = h("div", "columns", card("Consumers", consumers.element), card("Settings", settings, brokers.element));
   return [
     heading(topic, ["/topics", t("Topics")], actions),
-    view.panel([tiles, columns, lite.element, card("Queues", queues.element)], async (get) => {
+    view.panel([tiles, columns, lite.element, card("Queues", queues.element), removedCard], async (get) => {
       details = await get(path`/topics/${topic}`);
       const offsets = await offsetsOf(get, topic, details.groups);
       await lite.show(get, topic, details.type);
@@ -154,6 +164,8 @@ export function topicPage(view, _, topic) {
       fill(tiles, tile("Messages", number(details.messages)), tile("Queues", number(details.queues.length)),
         tile("Groups", number(details.groups.length)), tile("Newest message", newest.at(-1), newest.at(-2)));
       queues.show(details.queues);
+      removed.show(details.removedQueues);
+      removedCard.hidden = !details.removedQueues.length;
       brokers.show(details.brokers);
       consumers.show(offsets.map((row) => ({ ...row, lag: row.queues && sum(row.queues, (queue) => queue.lag) })));
     }, SLOW_POLL_MS),

@@ -68,6 +68,13 @@ pub(crate) fn topic_figures(
     };
     if in_detail {
         figures.groups = all_groups_of_topic(tables, name).group_list.into_iter().collect();
+        let stored = log.store.queues_of(name);
+        for id in stored.iter().map(|queue| queue.id() as i32).filter(|id| *id >= topic.queues()) {
+            let offsets = queue_offsets(&log.store, name, id)?;
+            if offsets.min_offset < offsets.max_offset {
+                figures.removed_queues.insert(id, offsets);
+            }
+        }
     }
     Ok(figures)
 }

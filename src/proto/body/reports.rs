@@ -82,6 +82,10 @@ pub(crate) struct TopicFigures {
     pub out_day: i64,
     /// By queue id. Only of a dead-letter topic, or of one that was asked for by name.
     pub queues: Vec<TopicOffset>,
+    /// The queues that the topic no longer has and that still hold messages, by queue id. Only of a topic that was asked
+    /// for by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub removed_queues: BTreeMap<i32, TopicOffset>,
     /// Its consumers. Only of a topic that was asked for by name.
     pub groups: Vec<String>,
 }

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde::Serialize;
 
 use crate::admin::groups::change::{check_ranges, refuse_system_group};
-use crate::admin::topics::shrink::{warn_of_unread_queues, Backlog};
+use crate::admin::topics::shrink::{warn_of_hidden_messages, warn_of_unread_queues, Backlog};
 use crate::admin::{note, Cluster, Failure};
 use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
@@ -74,7 +74,9 @@ impl Entry for TopicConfig {
             validate_topic(self.name()).map_err(|why| Failure::usage(format!("topic `{}`: {why}", self.name())))?;
         }
         self.attributes.retain(|key, _| !OF_ONE_CLUSTER.contains(&key.trim_start_matches('+')));
-        let kept = Backlog::keep(cluster, broker, old.map_or(0, |old| old.read_queue_nums), self).await?;
+        let readable = old.map_or(0, |old| old.read_queue_nums);
+        let kept = Backlog::keep(cluster, broker, readable, self).await?;
+        warn_of_hidden_messages(cluster, broker, readable, self).await;
         warn_of_unread_queues(cluster, broker, self);
         if !kept.is_empty() {
             let topic = self.name();
