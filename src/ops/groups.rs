@@ -63,7 +63,7 @@ pub(crate) async fn heartbeat(
             starts.on_heartbeat(&mut groups, data, &mut effects);
         }
         for ConsumerData { group_name, .. } in &data.consumer_data_set {
-            if groups.get(group_name).is_some_and(|group| group.note_use(node.wall())) {
+            if groups.get(group_name).is_some_and(|group| group.note_use(node.wall(), || node.now())) {
                 groups.end_idleness(group_name, &mut effects);
             }
             if matches!(protocol, Protocol::Grpc) {

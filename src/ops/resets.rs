@@ -66,6 +66,7 @@ pub(crate) async fn reset(
     long_polls.wake_for_reset(log, request.topic, targets.keys().copied());
     let queues = targets.iter().map(|(queue_id, target)| (QueueKey::new(request.topic, *queue_id), *target));
     let ledgers = reset_ledgers(tables, request.group, queues.collect());
+    tables.group_directory.get(request.group).inspect(|group| tables.note_use(group));
     save(tables, effects).await?;
     ledgers.await?;
     Ok(targets)
@@ -208,6 +209,7 @@ pub(crate) async fn clone_group(
     for topic in moved.iter().filter_map(|topic| tables.topic_directory.get(topic)) {
         long_polls.wake_for_reset(log, topic.name(), 0..topic.queues());
     }
+    tables.group_directory.get(destination).inspect(|group| tables.note_use(group));
     save(tables, effects).await?;
     ledgers.await
 }

@@ -26,6 +26,7 @@ mod pausing;
 mod peers;
 mod popping;
 mod promoting;
+mod resetting;
 mod retiring;
 mod rolling;
 mod saving;

@@ -271,11 +271,11 @@ impl Tables {
         self.resets.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// Records that a consumer uses `group`. At a master, also clears the stored mark that says since when the group
-    /// has been unused.
+    /// Records that a consumer uses `group`, or that an operator moves it. At a master, also clears the stored mark
+    /// that says since when the group has been unused.
     #[inline]
     pub(crate) fn note_use(&self, group: &GroupView) {
-        if group.note_use(self.node.wall()) && self.is_master() {
+        if group.note_use(self.node.wall(), || self.node.now()) && self.is_master() {
             let mut effects = Vec::new();
             self.groups().end_idleness(group.name(), &mut effects);
             self.submit(effects);
@@ -288,7 +288,7 @@ impl Tables {
         let wall = self.node.wall();
         let mut effects = Vec::new();
         let mut groups = self.groups();
-        groups.find_idle(wall, |group| self.clients().consumers.has_members(group), &mut effects);
+        groups.find_idle(wall, self.node.now(), |group| self.clients().consumers.has_members(group), &mut effects);
         groups.expire_starts(wall, |group, topic| self.offsets().offsets(group, topic).next().is_some(), &mut effects);
         effects.dedup();
         self.submit(effects);

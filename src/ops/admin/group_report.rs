@@ -49,7 +49,15 @@ impl GroupReporter<'_> {
         }
         let view = tables.group_directory.get(group).filter(|_| tables.is_master());
         summary.idle_ms =
-            view.map(|view| if summary.members.is_empty() { view.idle_ms(node.wall()) as i64 } else { 0 });
+            view.map(
+                |view| {
+                    if summary.members.is_empty() {
+                        view.bounded_idle_ms(node.wall(), node.now()) as i64
+                    } else {
+                        0
+                    }
+                },
+            );
         for progress in progress_of(tables, &log.store, group, Wanted::All) {
             summary.lag += progress.queues(&log.store).map(|(queue, _)| queue.lag()).sum::<i64>();
             summary.per_second += node.statistics.get_rate(progress.topic(), group);
