@@ -16,7 +16,8 @@ use crate::admin::{note, record, Cluster, Failure, Needs, Plan};
 use crate::broker::lite::LiteGroup;
 use crate::client::{Error, MessageQueue, ResetTo};
 use crate::env::Millis;
-use crate::proto::body::BrokerData;
+use crate::proto::body::group_history::Readers;
+use crate::proto::body::{BrokerData, MessageModel};
 
 #[derive(Debug, Args)]
 pub struct ResetArgs {
@@ -62,7 +63,7 @@ record! {
     queue: i32, "QUEUE";
     begin: i64, "BEGIN";
     end: i64, "END";
-    /// The group's offset before the reset, and after it.
+    /// The group's offset before the reset, and after it. A broadcasting group has no offset before it.
     now: Option<i64>, "CURRENT";
     then: i64, "NEW";
     /// Messages that are delivered again; negative for those that are skipped.
@@ -78,7 +79,20 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         queues = named(&cluster, &args.topic, queues, wanted)?;
     }
     let wholes = ends(&cluster, queues).await?;
+    let is_broadcasting = broadcasts(&cluster, &brokers, &args.group, &args.topic).await?;
+    if is_broadcasting && (args.to.is_none() || args.rewind_only) {
+        let failure = Failure::refused(unknown_positions(&args.group));
+        let reset = cluster.command(&words!("group reset {} {} --to PLACE", args.group, args.topic));
+        return Err(failure.hint(format!("{reset} moves all members to one place")).into());
+    }
     let Some(to) = &args.to else { return undo(cluster, args, wholes).await };
+    if is_broadcasting {
+        note!(
+            cluster,
+            "warning: {}; the reset may skip or repeat messages, and cannot be undone",
+            unknown_positions(&args.group)
+        );
+    }
     name_line(&mut cluster, &args);
     let place = to.start(&cluster, &wholes)?;
     if !args.rewind_only {
@@ -101,7 +115,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
     let mut skipped = 0;
     let offsets = place.offsets_in(&cluster, &wholes).await?;
     for (whole, then) in wholes.into_iter().zip(offsets) {
-        let now = cluster.admin.committed(&args.group, &whole.queue).await?;
+        let now = if is_broadcasting { None } else { cluster.admin.committed(&args.group, &whole.queue).await? };
         if args.rewind_only && now.is_none_or(|now| then >= now) {
             continue;
         }
@@ -144,6 +158,23 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         cluster.closing_hint("see its lag with", &words!("group lag {}", group));
         Ok(changes)
     }))
+}
+
+/// Whether the group's members keep their own offsets in the topic, so that an offset at a broker says nothing about
+/// them. Without connected members, the way in which the group began there decides.
+async fn broadcasts(cluster: &Cluster, brokers: &[BrokerData], group: &str, topic: &str) -> Result<bool> {
+    let members = cluster.ask_all(brokers, |broker| cluster.admin.members_on(broker, group)).await?;
+    let models = Vec::from_iter(members.into_iter().filter_map(|(_, members)| Some(members?.message_model)));
+    if !models.is_empty() {
+        return Ok(models.iter().all(|model| *model == MessageModel::Broadcasting));
+    }
+    let starts = cluster.ask_all(brokers, |broker| cluster.admin.group_start(broker, group, topic)).await?;
+    let readers = Vec::from_iter(starts.into_iter().filter_map(|(_, start)| Some(start?.readers)));
+    Ok(!readers.is_empty() && readers.iter().all(|readers| *readers == Readers::Broadcasting))
+}
+
+fn unknown_positions(group: &str) -> String {
+    format!("group {group} broadcasts, so no broker knows where its members are or were")
 }
 
 /// Who resets a group that is not there may want to place it before its first start.
@@ -311,10 +342,14 @@ pub async fn clone(mut cluster: Cluster, args: CloneArgs) -> Result<Plan<Vec<Cop
     };
     let mut changes = Vec::new();
     for topic in &topics {
-        cluster.route(topic).await?;
+        let holders = cluster.route(topic).await?.broker_datas;
+        if broadcasts(&cluster, &holders, &args.from, topic).await? {
+            return Err(Failure::refused(unknown_positions(&args.from)).into());
+        }
+        let is_broadcasting = broadcasts(&cluster, &holders, &args.to, topic).await?;
         for queue in cluster.admin.queues(topic).await? {
             let Some(then) = cluster.admin.committed(&args.from, &queue).await? else { continue };
-            let now = cluster.admin.committed(&args.to, &queue).await?;
+            let now = if is_broadcasting { None } else { cluster.admin.committed(&args.to, &queue).await? };
             changes.push(CopiedOffset {
                 topic: topic.clone(),
                 broker: queue.broker_name,

@@ -9,6 +9,7 @@ use super::{Admin, RunningInfo};
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::maps::CollectMap;
+use crate::proto::body::group_history::GroupStart;
 use crate::proto::body::reports::{
     GroupReport, GroupSummary, MinuteSample, MinuteSamples, QueueProgress, Rows, TopicFigures, TopicProgress,
     TopicReport,
@@ -91,6 +92,21 @@ impl Admin {
         Ok(GroupReport { config, known_topics, ..GroupReport::default() })
     }
 
+    /// How the group has begun in a topic. `None` also if the broker records no starts.
+    pub(crate) async fn group_start(
+        &self,
+        broker: &BrokerData,
+        group: &str,
+        topic: &str,
+    ) -> Result<Option<GroupStart>, Error> {
+        let header = GetGroupReport { group: group.into(), topic: Some(topic.into()), settings_only: Some(true) };
+        let own = self.read(broker, &Command::request(own_request::GET_GROUP_REPORT).with_ext(&header)).await;
+        if is_unknown(&own) {
+            return Ok(None);
+        }
+        Ok(read_body::<GroupReport>(&own?)?.start)
+    }
+
     pub(crate) async fn group_report(
         &self,
         broker: &BrokerData,
@@ -139,7 +155,11 @@ impl Admin {
         }
     }
 
-    async fn members_on(&self, broker: &BrokerData, group: &str) -> Result<Option<ConsumerConnection>, Error> {
+    pub(crate) async fn members_on(
+        &self,
+        broker: &BrokerData,
+        group: &str,
+    ) -> Result<Option<ConsumerConnection>, Error> {
         let header = GetConsumerConnectionList { consumer_group: group.into() };
         match self.read(broker, &Command::request(request::GET_CONSUMER_CONNECTION_LIST).with_ext(&header)).await {
             Err(error) if error.code() == Some(response::CONSUMER_NOT_ONLINE) => Ok(None),

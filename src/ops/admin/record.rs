@@ -15,6 +15,7 @@ use crate::config::properties;
 use crate::env::{Canary, Secret};
 use crate::maps::CollectMap;
 use crate::proto::body::changes::{self, RecordedChange, Values};
+use crate::proto::body::MessageModel;
 
 /// How long a response waits for its change history entry to be stored. The change is already made, and the caller must
 /// learn that before it times out.
@@ -120,6 +121,10 @@ impl<'a> Recording<'a> {
         if old.secrets != new.secrets && !new.secrets.is_empty() {
             new.values.insert("secret".to_owned(), "changed".to_owned());
         }
+        // Broadcasting members keep their own offsets, so the broker's old ones are no place to go back to.
+        if matches!(subject, Subject::Offsets { group, .. } if !new.values.is_empty() && self.broadcasts(group)) {
+            old.values.clear();
+        }
         let broker_name = &self.node.settings().config.broker_name;
         let (kind, name, topic) = match subject {
             Subject::Topic(topic) => (changes::TOPIC, topic, None),
@@ -145,6 +150,10 @@ impl<'a> Recording<'a> {
             new: new.values,
             lacks_values: false,
         }
+    }
+
+    fn broadcasts(&self, group: &str) -> bool {
+        self.tables.clients().consumers.info(group).is_some_and(|info| info.message_model == MessageModel::Broadcasting)
     }
 }
 

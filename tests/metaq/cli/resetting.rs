@@ -1,7 +1,12 @@
-//! `metaq group reset` and `clone` for groups that are idle.
+//! `metaq group reset` and `clone` for groups that are idle or broadcast.
+
+use metaq::proto::body::{from_slice, to_vec, HeartbeatData, MessageModel};
+use metaq::proto::remoting::{request, Command};
 
 use crate::released::{unpack, SETTINGS};
-use crate::support::{set_flags, Server};
+use crate::support::{encoded, heartbeat, set_flags, Peer, Server};
+
+const UNKNOWN: &str = "group all broadcasts, so no broker knows where its members are";
 
 #[test]
 fn a_reset_or_a_clone_ends_an_idle_time() {
@@ -19,4 +24,58 @@ fn a_reset_or_a_clone_ends_an_idle_time() {
         server.end(libc::SIGKILL);
         assert!(!is_idle(&start()), "after {line} and a crash");
     }
+}
+
+/// Connects a broadcasting member of the group `all` in the topic `T`.
+fn join_broadcasting(server: &Server) -> Peer {
+    let mut data: HeartbeatData = from_slice(&heartbeat("anna", "all", "T", ("*", 1)).body).unwrap();
+    data.consumer_data_set[0].message_model = MessageModel::Broadcasting;
+    let mut member = Peer::connect(server.broker());
+    member.write(&encoded(&Command::request(request::HEART_BEAT).with_body(to_vec(&data))));
+    server.until("group list --format {group}:{model}", |ran| ran.out.contains("all:broadcasting"));
+    member
+}
+
+fn leave(server: &Server, member: Peer) {
+    drop(member);
+    server.until("group list --format {group}:{model}", |ran| ran.out.contains("all:") && !ran.says("broadcasting"));
+}
+
+fn with_two_messages() -> Server {
+    let server = Server::start();
+    server.done("topic create T --queues 1");
+    server.done("send T a b");
+    server
+}
+
+#[test]
+fn no_command_shows_or_restores_an_offset_that_broadcasting_members_do_not_use() {
+    let server = with_two_messages();
+    server.done("tail T -g other --from begin");
+    let check = || {
+        for line in ["group reset all T --to end", "group clone other all"] {
+            let plan = server.json(&format!("{line} --dry-run"));
+            assert!(plan[0]["now"].is_null() && plan[0]["then"] == 2, "{line}: {plan}");
+        }
+        server.exits("group reset all T --to end --yes", 0, UNKNOWN);
+        for line in
+            ["group reset all T --undo", "group reset all T --to 1 --rewind-only", "group clone all copy --topic T"]
+        {
+            server.exits(&format!("{line} --yes"), 1, UNKNOWN);
+        }
+    };
+    let member = join_broadcasting(&server);
+    check();
+    leave(&server, member);
+    check();
+}
+
+#[test]
+fn a_group_that_has_turned_to_broadcasting_is_not_put_back_to_its_old_offsets() {
+    let server = with_two_messages();
+    server.done("tail T -g all --from begin --max 1");
+    let member = join_broadcasting(&server);
+    server.done("group reset all T --to end --yes");
+    leave(&server, member);
+    server.exits("group reset all T --undo --yes", 1, "had no offsets in T before its last reset");
 }
