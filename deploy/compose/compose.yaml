@@ -3,7 +3,7 @@ name: metaq
 
 services:
   metaq:
-    image: ${METAQ_IMAGE:-metaq:0.6.0}
+    image: ${METAQ_IMAGE:-metaq:0.7.0}
     command:
       - up
       - --data=/var/lib/metaq/node

@@ -2,7 +2,7 @@
 name: metaq-three
 
 x-node: &node
-  image: ${METAQ_IMAGE:-metaq:0.6.0}
+  image: ${METAQ_IMAGE:-metaq:0.7.0}
   environment:
     # A power cut stops all three at once.
     METAQ_SET_flushDiskType: SYNC_FLUSH
