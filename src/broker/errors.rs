@@ -212,6 +212,11 @@ pub enum BrokerError {
          offset instead"
     )]
     CommitLocked { topic: String, queue_id: i32, holder: String },
+    #[error(
+        "offset {offset} in queueId[{queue_id}] of topic[{topic}] may be one of messages that this broker has just \
+         lost or deleted: reset the offset instead, or commit it again in two minutes"
+    )]
+    CommitReused { topic: String, queue_id: i32, offset: i64 },
     #[error("queueId[{queue_id}] is illegal, topic[{topic}] has {queues} queues")]
     QueueId { topic: String, queue_id: i32, queues: i32 },
     #[error("Topic {topic} does not exist")]
@@ -376,6 +381,7 @@ impl BrokerError {
             | Sql92Disabled
             | NoRecord { .. }
             | CommitLocked { .. }
+            | CommitReused { .. }
             | ResetOffsetOutOfRange { .. }
             | ResetOnSlave
             | ChangeOnSlave { .. }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::clients::CopiedSubscription;
 use crate::config::promises::Values;
-use crate::proto::body::group_history::GroupEntry;
+use crate::proto::body::group_history::{GroupEntry, StartChange};
 use crate::proto::body::{DataVersion, TopicConfig};
 use crate::proto::pages::{json_len, PAGE_BYTES};
 
@@ -49,6 +49,9 @@ pub(crate) struct TableChangeRequest {
     pub rest_ms: u64,
     /// The digest of the slave's copy of the clients' subscriptions. Older releases copy none.
     pub subscriptions: Option<u32>,
+    /// The slave takes a group's changed starts without its whole entry. Older releases do not.
+    #[serde(default)]
+    pub takes_starts: bool,
 }
 
 impl TableChangeRequest {
@@ -96,6 +99,9 @@ pub(crate) struct TableChanges {
     /// The changed topics; `None` if the slave has to fetch the whole table.
     pub topics: Option<Delta<TopicConfig>>,
     pub groups: Option<Delta<GroupEntry>>,
+    /// With `groups`: the starts that have changed.
+    #[serde(default)]
+    pub starts: Vec<StartChange>,
     /// Whether the master's `brokerPermission` allows writes. Older releases do not send it.
     pub writable: Option<bool>,
     /// The master's `unfinishedRetirement` setting, which is set while a `metaq broker retire` has closed the replica

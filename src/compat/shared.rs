@@ -336,7 +336,8 @@ impl Shared {
         queue: &QueueKey,
         connection: ConnectionId,
     ) -> (Option<Arc<str>>, Option<Arc<str>>) {
-        self.backend.tables.committer(group, queue, connection)
+        let member = self.backend.tables.clients().consumers.client_of(group, connection).cloned();
+        self.backend.tables.committer(group, queue, connection, member)
     }
 
     /// Wall-clock time.

@@ -49,6 +49,7 @@ pub(crate) async fn heartbeat(
                 topics.ensure(&retry_topic(&consumer.group_name), 1, false, 0, node.wall(), &mut effects)?;
             }
         }
+        let is_new = Vec::from_iter(data.consumer_data_set.iter().map(|member| !is_member(member)));
         let mut tables = HeartbeatTables {
             topics: &mut topics,
             groups: &mut groups,
@@ -60,7 +61,9 @@ pub(crate) async fn heartbeat(
         // version, and in a gRPC heartbeat the version is that of the client's latest settings. So the gRPC endpoint
         // records the time itself.
         if matches!(protocol, Protocol::Remoting) {
-            starts.on_heartbeat(&mut groups, data, &mut effects);
+            for (member, is_new) in data.consumer_data_set.iter().zip(is_new) {
+                starts.on_heartbeat(&mut groups, member, is_new, &mut effects);
+            }
         }
         for ConsumerData { group_name, .. } in &data.consumer_data_set {
             if groups.get(group_name).is_some_and(|group| group.note_use(node.wall(), || node.now())) {

@@ -10,6 +10,7 @@ pub(crate) mod assignment;
 pub(crate) mod group_start;
 pub(crate) mod groups;
 pub(crate) mod messages;
+pub(crate) mod misses;
 mod mixed_members;
 pub(crate) mod offsets;
 pub(crate) mod pop;

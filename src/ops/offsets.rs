@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::found_room;
 use super::mixed_members::hand_over_to_puller;
 use crate::actors::state::{store_failure, Lane, Log, Node, Tables};
-use crate::broker::offsets::{check_commit, Commit, OffsetTable, Who};
+use crate::broker::offsets::{check_commit, is_accounted, Admission, Commit, OffsetTable, Reader, Visit, Who};
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::{ConnectionId, Millis};
@@ -37,7 +37,9 @@ pub(crate) fn commit(
     };
     check(tables, group, topic, (queue_id, max), offset)?;
     let queue = QueueKey::new(topic, queue_id);
-    let (client, holder) = tables.committer(group, &queue, connection);
+    let (member, reader) =
+        tables.clients().consumers.member_over(group, connection).map(|it| (it.client.clone(), it.reader())).unzip();
+    let (client, holder) = tables.committer(group, &queue, connection, member);
     let view = tables.group_directory.get(group);
     view.iter().for_each(|view| tables.note_use(view));
     // The Java client's last commit can arrive after it has unregistered. Unlike an admin tool's commit, it must not
@@ -54,11 +56,24 @@ pub(crate) fn commit(
         }
     }
     let is_tools_beginning = client.is_none() && holder.is_some() && offset == min(log, topic, queue_id).0 as i64;
+    let visit = (tables.is_master() && is_accounted(group)).then(|| Visit {
+        reader: reader.unwrap_or(Reader::Anonymous),
+        client: client.as_ref(),
+        connection,
+        finished: None,
+        min: min(log, topic, queue_id).0 as i64,
+        end: max.unwrap_or(0),
+        now: node.now(),
+        wall: node.wall(),
+    });
     let mut effects = Vec::new();
     let commit = {
         let mut offsets = tables.offsets();
-        if view.is_some_and(|view| view.outlived(topic).is_some()) && tables.is_master() {
-            offsets.begin_anew(group, &queue, &mut effects);
+        let admission = visit.map(|visit| offsets.admit(group, (topic, queue_id), offset, &visit, &mut effects));
+        match admission.unwrap_or(Admission::Admitted) {
+            Admission::Admitted => {}
+            Admission::Ignored => return Ok(Commit::Resetting),
+            Admission::Refused => return Err(BrokerError::CommitReused { topic: topic.to_owned(), queue_id, offset }),
         }
         // Setting a group's first offset to the start of the queue skips nothing and undoes nothing, so another
         // client's queue lock does not block it. `broker replace` sets such offsets, and an orderly consumer may

@@ -91,6 +91,7 @@ pub(crate) async fn member_targets(
         if !force {
             *target = committed.min(*target);
         }
+        tables.offsets().allow(group, (request.topic, *queue_id), *target);
     }
     Ok(targets)
 }

@@ -4,9 +4,11 @@ use super::messages::record_at;
 use super::send::tags_code;
 use crate::actors::state::{store_failure, Lane, Log, Node, Tables};
 use crate::broker::clients::UNIT_SUBSCRIPTION;
+use crate::broker::offsets::is_accounted;
 use crate::broker::send_back::{plan, precheck, RetryQueues, SendBackRequest};
-use crate::broker::{BrokerError, Effect};
+use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::env::{pause_point, Canary, Point};
+use crate::proto::body::misses::{Miss, MissCause};
 use crate::proto::message::{encode_record, ids, names, parse, properties, BodyCrc, NewRecord, Parsed};
 use crate::store::AppendBatch;
 
@@ -22,6 +24,48 @@ pub(crate) async fn send_back(
 ) -> Result<(), BrokerError> {
     let record =
         record_at(log, &lane.unmetered(), request.offset, BrokerError::NoRecord { offset: request.offset }).await;
+    let origin = record.as_deref().ok().and_then(origin_of);
+    let outcome = store_copy(node, log, tables, request, record, unit_mode).await;
+    if let Some((queue, offset)) = origin.filter(|_| tables.is_master() && is_accounted(request.group)) {
+        account(
+            tables,
+            request.group,
+            &queue,
+            Miss::new(offset..offset + 1, MissCause::RefusedSendBack, node.wall()),
+            outcome.is_ok(),
+        );
+    }
+    outcome
+}
+
+/// The queue and the offset of a stored record.
+fn origin_of(bytes: &[u8]) -> Option<(QueueKey, i64)> {
+    let Ok(Parsed::Record(record)) = parse(bytes, BodyCrc::Trust) else { return None };
+    Some((QueueKey::new(&*record.topic(), record.queue_id() as i32), record.queue_offset().0 as i64))
+}
+
+/// Records a failed message that the broker could not take back as missed, since some clients go on regardless. A later
+/// send-back that `is_stored` ends that miss.
+fn account(tables: &Tables, group: &str, queue: &QueueKey, miss: Miss, is_stored: bool) {
+    let mut effects = Vec::new();
+    let mut offsets = tables.offsets();
+    if is_stored {
+        offsets.end_miss(group, queue, &miss, &mut effects);
+    } else if offsets.has_entry(group, queue) {
+        offsets.add_miss(group, queue, miss, &mut effects);
+    }
+    drop(offsets);
+    tables.submit(effects);
+}
+
+async fn store_copy(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    request: &SendBackRequest<'_>,
+    record: Result<Vec<u8>, BrokerError>,
+    unit_mode: bool,
+) -> Result<(), BrokerError> {
     let mut effects = Vec::new();
     let copied = copy(node, log, tables, request, record, unit_mode, &mut effects);
     // Save the group and its topics even if building the copy failed, and before the copy is stored under their names.

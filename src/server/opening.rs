@@ -17,6 +17,7 @@ use crate::broker::offsets::{lower_to_ends, Lowered};
 use crate::broker::topics::{deduplication_ms, TopicTable};
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Canary, Env};
+use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::group_history::StoredGroups;
 use crate::proto::body::{
     ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, TopicConfig, TopicConfigSerializeWrapper,
@@ -33,7 +34,7 @@ use crate::store::{paths, segment_size, Opened};
 pub(super) struct ConfigFiles {
     pub topics: (Saved, TopicConfigSerializeWrapper),
     pub groups: (Saved, StoredGroups),
-    pub offsets: (Saved, ConsumerOffsetSerializeWrapper),
+    pub offsets: (Saved, StoredOffsets),
     pub delays: (Saved, DelayOffsetSerializeWrapper),
     pub locks: (Saved, QueueLocks),
     pub modes: (Saved, ModeTable),
@@ -168,7 +169,7 @@ impl ConfigFiles {
     /// bring the old ones back.
     pub(super) async fn lower_offsets(&mut self, end_of: impl Fn(&str, i32) -> i64) -> Result<()> {
         let (file, offsets) = &mut self.offsets;
-        let lowered = lower_to_ends(offsets, end_of);
+        let lowered = lower_to_ends(&mut offsets.offsets, end_of);
         for Lowered { key, queue_id, was, is } in &lowered {
             crate::sometimes!("an offset stood above the end of its queue");
             tracing::warn!(key, queue_id, was, is, "lowered a consumer offset that was beyond the end of its queue");
@@ -219,7 +220,7 @@ async fn park_surplus(
     tables.lower_offsets(|topic, id| store.queue(topic, id as u32).map_or(0, |queue| queue.max().0 as i64)).await?;
     let (file, offsets) = &mut tables.offsets;
     let split = ConsumerOffsetSerializeWrapper::split_key;
-    offsets.offset_table.retain(|key, _| split(key).is_none_or(|(_, group)| group != TRANS_CONSUMER_GROUP));
+    offsets.offsets.offset_table.retain(|key, _| split(key).is_none_or(|(_, group)| group != TRANS_CONSUMER_GROUP));
     file.save(offsets).await.map_err(anyhow::Error::msg)?;
     let (file, delays) = &mut tables.delays;
     *delays = DelayOffsetSerializeWrapper::default();

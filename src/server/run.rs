@@ -38,6 +38,7 @@ use crate::env::{offload, spawn_actor, Canary, Env, Published};
 use crate::frontend::neighbours::{self, NeighboursActor};
 use crate::frontend::Backend;
 use crate::ha::member::record::CleanStop;
+use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::PhysicalOffset;
 use crate::store::Opened;
 
@@ -165,12 +166,15 @@ impl Run {
 
         let wall = env.clock.now();
         let mut effects = vec![Effect::PersistLocks];
+        let StoredOffsets { offsets, accounts, is_copy } = files.offsets.1;
+        let may_reuse = is_copy || !store.was_closed;
         let mut loaded = LoadedTables {
             delays: delayed::restored(&store, config, files.delays.1, &mut effects),
             topics: TopicTable::new(topic_rules(config), &boot_options(config), files.topics.1, wall, &mut effects)
                 .with_role(role.clone()),
             groups: GroupTable::load(group_rules(config), files.groups.1, wall, &mut effects).with_role(role.clone()),
-            offsets: OffsetTable::load(files.offsets.1, config.consumer_offset_update_version_step, config.offsets_max)
+            offsets: OffsetTable::load(offsets, config.consumer_offset_update_version_step, config.offsets_max)
+                .with_accounts(accounts)
                 .with_canaries(env.canaries())
                 .with_role(role.clone()),
             locks: files.locks.1,
@@ -216,6 +220,10 @@ impl Run {
         if backend.node.role.takes_writes() {
             let Backend { node, log, tables, replication, role, .. } = &*backend;
             startup::check_master(node, log, tables, replication, role).await?;
+            if tables.take_over_groups(&log.store, may_reuse) {
+                // A broker starts on a full disk too, and the periodic save tries again.
+                let _ = tables.apply(vec![Effect::PersistOffsets]).await;
+            }
         }
         if let Some(master) = &replication.master {
             master.open(!backend.node.role.is_fenced());

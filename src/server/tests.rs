@@ -133,7 +133,7 @@ async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket()
     let broker = start(data.path()).await;
     let backend = &*broker.backend();
     let Backend { node, log, tables, long_polls, .. } = backend;
-    changes::update_topics(node, tables, None, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
+    changes::update_topics(node, log, tables, None, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
 
     let lane = log.cold_reads.lane(None);
     let mut pull = begin_pull(backend);
@@ -161,7 +161,7 @@ async fn a_recall_fails_if_the_second_begins_while_its_marker_is_stored() {
     let broker = start(data.path()).await;
     let backend = &*broker.backend();
     let Backend { node, log, tables, .. } = backend;
-    changes::update_topics(node, tables, None, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
+    changes::update_topics(node, log, tables, None, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
     let deliver_at = node.wall().plus(600_000);
     let name = node.settings().config.broker_name.clone();
     let handle = RecallHandle { topic: "Orders".into(), broker: name, deliver_at, unique_key: "K".into() }.encode();

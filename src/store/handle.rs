@@ -20,7 +20,7 @@ use super::seldom::LogRateLimit;
 use super::state::WriteState;
 use super::tier::Tiering;
 use super::{derive, paths};
-use crate::env::{Env, FileLock};
+use crate::env::{Env, FileLock, Millis};
 use crate::proto::controller::Fitness;
 use crate::proto::PhysicalOffset;
 
@@ -37,6 +37,8 @@ pub struct Store {
     /// The value for the checkpoint's `indexMsgTimestamp`: the store time up to which the full files of the key index
     /// are fsynced.
     pub(crate) index_synced: AtomicI64,
+    /// The store time of the log's last record. No later record gets an earlier one.
+    pub(crate) last_store_time: AtomicI64,
     /// The log position up to which records are in the key index.
     pub(crate) dispatched: AtomicU64,
     /// Records below this have their queue entries in synced files.
@@ -116,6 +118,10 @@ pub struct Statistics {
 }
 
 impl Store {
+    pub(crate) fn last_store_time(&self) -> Millis {
+        Millis(self.last_store_time.load(Ordering::Relaxed))
+    }
+
     /// What the store was opened with.
     pub fn options(&self) -> &StoreOptions {
         &self.options

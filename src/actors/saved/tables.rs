@@ -75,14 +75,24 @@ impl Journaled for GroupTable {
     }
 
     fn encode_changes(&self, seen: u64) -> Option<Vec<Change>> {
-        let entry = |name: &str| Some(to_vec(&self.get(name)?.entry()));
+        let entry = |name: &str| match self.start_change(name) {
+            Some(change) => Some(to_vec(&change)),
+            None => Some(to_vec(&self.entry_of(self.get(name)?))),
+        };
         Some(self.recent_changes().since(seen)?.into_iter().map(|name| (name.to_string(), entry(name))).collect())
     }
 
     fn replay(content: &mut Self::Content, (name, entry): Change) -> Result<()> {
-        content.remove(&name);
-        if let Some(entry) = entry {
-            content.insert(from_slice(&entry)?);
+        match entry {
+            // A start's key is `topic@group`, and no new group has an `@` in its name.
+            Some(change) if name.contains('@') && !content.subscription_group_table.contains_key(&name) => {
+                content.change_start(from_slice(&change)?);
+            }
+            Some(entry) => {
+                content.remove(&name);
+                content.insert(from_slice(&entry)?);
+            }
+            None => content.remove(&name),
         }
         Ok(())
     }

@@ -1,26 +1,25 @@
-//! Counts the unread messages that consumer groups lose when a lite topic expires (its incarnation ends), or when
+//! Records the unread messages that consumer groups lose when a lite topic expires (its incarnation ends), or when
 //! retention deletes its oldest messages.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use super::accounts::{log_loss, LOGGED_MAX};
 use super::lite::groups_of;
-use super::losses::{log_loss, LOGGED_MAX};
 use super::{lock, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::lite::LiteGroup;
-use crate::broker::offsets::losses::Sequence;
+use crate::broker::QueueKey;
+use crate::proto::body::misses::{Miss, MissCause, MissedLiteTopic, LITE_QUEUE};
 use crate::store::lite::IncarnationView;
 use crate::store::Store;
 
-impl Tables {
-    /// Whether `group` is a lite group bound to `parent`, and that topic exists.
-    pub(super) fn is_bound(&self, group: &str, parent: &str) -> bool {
-        let group = self.group_directory.get(group).filter(|_| self.topic_directory.get(parent).is_some());
-        group.is_some_and(|group| LiteGroup::of(group.config()).is_some_and(|lite| lite.parent == parent))
-    }
+/// By a live lite topic's incarnation and by group: the offset after the last message that the group is known to have
+/// lost there.
+pub(super) type LostBelow = BTreeMap<u64, BTreeMap<Arc<str>, u64>>;
 
+impl Tables {
     /// Counts the unread messages of expired lite topics as lost. Call it before the POP ledgers drop those topics.
     pub(super) fn note_ended_incarnations(&self, incarnations: &[IncarnationView]) {
         let mut logged = 0..LOGGED_MAX;
@@ -30,13 +29,13 @@ impl Tables {
                 let messages: i64 = unfinished
                     .map(|(incarnation, from)| self.add_lite_loss(group.name(), incarnation, from..incarnation.next))
                     .sum();
-                let of = (Arc::clone(group.name()), Arc::clone(parent));
-                lock(&self.losses).end_incarnations(&of, incarnations.iter().map(|incarnation| incarnation.id));
                 if messages > 0 && logged.next().is_some() {
                     log_loss(group.name(), parent, messages);
                 }
             }
         }
+        let mut lost_below = lock(&self.lost_below);
+        incarnations.iter().for_each(|incarnation| _ = lost_below.remove(&incarnation.id));
     }
 
     /// Counts the unread messages that retention has deleted from live lite topics. One without any message left is
@@ -45,6 +44,11 @@ impl Tables {
         if !store.lite.is_used() {
             return;
         }
+        let exists = |group: &Arc<str>, _: &mut u64| self.group_directory.get(group).is_some();
+        lock(&self.lost_below).retain(|incarnation, groups| {
+            groups.retain(exists);
+            !groups.is_empty() && store.lite.next_offset(*incarnation).is_some()
+        });
         let log_min = store.min().0;
         let is_cut = |incarnation: &&IncarnationView| incarnation.id < log_min && log_min <= incarnation.last.position;
         let groups = Vec::from_iter(self.groups().iter().filter(|it| LiteGroup::of(it.config()).is_some()).cloned());
@@ -69,20 +73,26 @@ impl Tables {
 
     /// Records that `group` has lost these offsets of a lite topic. Returns how many of them were not counted before.
     pub(crate) fn add_lite_loss(&self, group: &Arc<str>, incarnation: &IncarnationView, offsets: Range<u64>) -> i64 {
-        let of = (Arc::clone(group), Arc::clone(&incarnation.parent));
-        lock(&self.losses).add(
-            of,
-            Sequence::Incarnation(incarnation.id),
-            offsets.start as i64..offsets.end as i64,
-            self.node.now(),
-        )
+        let mut lost_below = lock(&self.lost_below);
+        let counted_to = lost_below.entry(incarnation.id).or_default().entry(Arc::clone(group)).or_default();
+        let new = offsets.start.max(*counted_to) as i64..offsets.end as i64;
+        *counted_to = offsets.end.max(*counted_to);
+        drop(lost_below);
+
+        let lite = Some(MissedLiteTopic { name: incarnation.name.to_string(), incarnation: incarnation.id });
+        let miss = Miss { lite, ..Miss::new(new, MissCause::Retention, self.node.wall()) };
+        let mut effects = Vec::new();
+        let queue = QueueKey::new(Arc::clone(&incarnation.parent), LITE_QUEUE);
+        let added = self.offsets().add_miss(group, &queue, miss, &mut effects);
+        self.submit(effects);
+        added
     }
 
-    /// For each of these lite topics of `parent`, the offset after the last message that `group` is known to have lost.
-    pub(crate) fn lost_below(&self, group: &str, parent: &str, incarnations: &[&IncarnationView]) -> Vec<u64> {
-        let of = (group.into(), parent.into());
-        let losses = lock(&self.losses);
-        incarnations.iter().map(|incarnation| losses.lost_below(&of, incarnation.id)).collect()
+    /// For each of these lite topics, the offset after the last message that `group` is known to have lost.
+    pub(crate) fn lost_below(&self, group: &str, incarnations: &[&IncarnationView]) -> Vec<u64> {
+        let lost_below = lock(&self.lost_below);
+        let of = |incarnation: &&IncarnationView| lost_below.get(&incarnation.id)?.get(group).copied();
+        incarnations.iter().map(|incarnation| of(incarnation).unwrap_or(0)).collect()
     }
 
     /// The lite topics in which `group` has unfinished messages, each with the first such offset. Ignores those that

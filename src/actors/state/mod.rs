@@ -10,6 +10,7 @@
 //!
 //! Each part is shared through an `Arc`. No lock is held across an await.
 
+mod accounts;
 mod change_record;
 mod cold_reads;
 mod flusher;
@@ -18,7 +19,6 @@ mod ledgers;
 pub(crate) mod lite;
 mod lite_losses;
 mod log;
-mod losses;
 mod long_polls;
 mod nameservers;
 mod neighbours;

@@ -4,6 +4,7 @@ use std::future::Future;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 
+use super::lite_losses::LostBelow;
 use super::{lock, FlusherHandle, Ledgers, Neighbours, Node, NotApplied};
 use crate::broker::admin::last_hour::LastHour;
 use crate::broker::clients::Clients;
@@ -13,7 +14,6 @@ use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::locks::{Holder, QueueLocks};
 use crate::broker::metadata_sync::Marks;
 use crate::broker::modes::ModeTable;
-use crate::broker::offsets::losses::Losses;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::pop::Ledger;
 use crate::broker::send::counts::SendCounts;
@@ -22,7 +22,7 @@ use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::BrokerError;
 use crate::broker::{Effect, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
-use crate::proto::body::ConsumerOffsetSerializeWrapper;
+use crate::proto::body::accounts::StoredOffsets;
 
 /// A broker's state outside the log, each table behind a short-lived lock. Code that holds several locks takes them in
 /// the order of the fields.
@@ -50,8 +50,7 @@ pub(crate) struct Tables {
     has_unconfirmed_topics: Arc<AtomicBool>,
     /// Counts offset resets and deletions, which slaves must copy at once. See [`TableMarks::resets`].
     resets: AtomicU64,
-    /// The messages that were deleted before their groups read them. Locked before `offsets`.
-    pub(super) losses: Mutex<Losses>,
+    pub(super) lost_below: Mutex<LostBelow>,
     unconfirmed_sends: Mutex<SendCounts>,
     refused_one_way_sends: Mutex<SendCounts>,
     /// The samples for the console's charts.
@@ -85,7 +84,7 @@ impl Tables {
             lease: futures::lock::Mutex::default(),
             has_unconfirmed_topics,
             resets: AtomicU64::new(0),
-            losses: Mutex::default(),
+            lost_below: Mutex::default(),
             unconfirmed_sends: Mutex::default(),
             refused_one_way_sends: Mutex::default(),
             last_hour: Mutex::default(),
@@ -162,15 +161,15 @@ impl Tables {
     /// For an offset commit on `connection`: returns the id of the committing client, and the id of the client that
     /// holds the queue's lock.
     ///
-    /// The committing client is known from its heartbeat. If it has sent none yet, but the lock was granted on this
+    /// `member` is the client that has sent a heartbeat there. If none has, but the lock was granted on this
     /// same connection, it is taken to be the lock's holder.
     pub(crate) fn committer(
         &self,
         group: &str,
         queue: &QueueKey,
         connection: ConnectionId,
+        member: Option<Arc<str>>,
     ) -> (Option<Arc<str>>, Option<Arc<str>>) {
-        let member = self.clients().consumers.client_of(group, connection).cloned();
         let Some(Holder { client, connection: locked_over }) = self.locks().holder(group, queue, self.node.now())
         else {
             return (member, None);
@@ -216,13 +215,13 @@ impl Tables {
 
     /// Builds the content of `consumerOffset.json`. Each group's offsets are read at one moment, but not all groups at
     /// the same one.
-    pub(crate) fn offsets_file(&self) -> ConsumerOffsetSerializeWrapper {
-        let mut file = ConsumerOffsetSerializeWrapper::default();
+    pub(crate) fn offsets_file(&self) -> StoredOffsets {
+        let mut file = StoredOffsets { is_copy: self.node.role.is_slave(), ..StoredOffsets::default() };
         let mut after = None;
         loop {
             after = self.offsets().add_groups(&mut file, after, self.node.wall());
             if after.is_none() {
-                file.derive_group_topic_map();
+                file.offsets.derive_group_topic_map();
                 return file;
             }
         }
@@ -282,14 +281,15 @@ impl Tables {
         }
     }
 
-    /// Marks the consumer groups that are no longer used as idle. Also drops a group's recorded start position in a
-    /// topic one day after that topic was deleted.
+    /// Marks the consumer groups that are no longer used as idle. Also drops the starts that have waited a day
+    /// for their topic.
     pub(crate) fn scan_groups(&self) {
         let wall = self.node.wall();
         let mut effects = Vec::new();
         let mut groups = self.groups();
         groups.find_idle(wall, self.node.now(), |group| self.clients().consumers.has_members(group), &mut effects);
-        groups.expire_starts(wall, |group, topic| self.offsets().offsets(group, topic).next().is_some(), &mut effects);
+        groups.expire_starts(wall, |topic| self.topic_directory.get(topic).is_some(), &mut effects);
+        self.offsets().on_scan(self.node.now(), wall);
         effects.dedup();
         self.submit(effects);
     }

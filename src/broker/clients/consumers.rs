@@ -10,7 +10,8 @@ mod mixed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::broker::groups::start::RequestedStart;
+use crate::broker::groups::start::{RequestedStart, Wish};
+use crate::broker::offsets::Reader;
 use crate::broker::{ConnectionId, Effect, Report};
 use crate::env::Millis;
 use crate::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
@@ -78,6 +79,7 @@ pub struct Member {
     pub(crate) is_secondary: bool,
     consume_type: ConsumeType,
     broadcasts: bool,
+    is_of_library: bool,
     /// For each topic, whether the member was last seen to pull or to use POP.
     ways: BTreeMap<String, Way>,
     subscriptions: BTreeMap<String, Arc<Subscribed>>,
@@ -214,6 +216,7 @@ impl ConsumerGroups {
             is_secondary,
             consume_type: data.consume_type,
             broadcasts: false,
+            is_of_library: is_library_id(client),
             ways: BTreeMap::new(),
             subscriptions: BTreeMap::new(),
             fingerprint: 0,
@@ -392,7 +395,7 @@ impl ConsumerGroups {
         group.members.values().filter(|member| !member.is_grpc).find_map(|member| {
             let version = member.subscriptions.get(topic)?.data.sub_version;
             let model = if member.broadcasts { MessageModel::Broadcasting } else { MessageModel::Clustering };
-            Some(RequestedStart::of(model, member.consume_type, group.consume_from_where, version))
+            Some(RequestedStart::new(Wish::of(model, member.consume_type, group.consume_from_where), version))
         })
     }
 
@@ -426,6 +429,16 @@ impl ConsumerGroups {
 }
 
 impl Member {
+    #[inline]
+    pub(crate) fn reader(&self) -> Reader {
+        match self.consume_type {
+            _ if self.broadcasts => Reader::Broadcasting,
+            ConsumeType::ConsumeActively => Reader::Pull,
+            _ if self.is_of_library => Reader::SeekingPush,
+            _ => Reader::Push,
+        }
+    }
+
     /// Whether this member is a live consumer process that takes queues in a rebalance. A missed heartbeat reveals a
     /// connection that its client abandoned without closing it.
     fn pulls(&self, now: Millis) -> bool {
@@ -522,6 +535,13 @@ impl Group {
             out.push(Effect::NotifyIdsChanged { group: name.clone(), connections });
         }
     }
+}
+
+/// Whether a client id is one that metaq's library makes: an address, an `@` and 16 hexadecimal digits. Nothing else in
+/// the heartbeats of its released versions tells them from Java's.
+fn is_library_id(client: &str) -> bool {
+    let is_hex = |instance: &str| instance.len() == 16 && instance.bytes().all(|it| it.is_ascii_hexdigit());
+    client.split_once('@').is_some_and(|(_, instance)| is_hex(instance))
 }
 
 /// Formats subscriptions as canonical text, with topics and tags sorted. Retry topics are left out, because the

@@ -1,5 +1,5 @@
 use super::*;
-use crate::broker::groups::start::RequestedStart;
+use crate::broker::groups::start::{RequestedStart, Wish};
 use crate::broker::groups::{GroupRules, GroupTable};
 use crate::broker::topics::{TopicRules, TopicTable};
 use crate::proto::body::{
@@ -346,7 +346,7 @@ fn inv_off_3_a_remoting_members_heartbeat_tells_where_its_group_begins() {
     let mut broker = broker();
     broker.beat(1, &consumer("a", &[("t", "*", 7)]), 0);
     let consumers = &mut broker.clients.consumers;
-    assert_eq!(["t", "u"].map(|topic| consumers.wish("g", topic)), [Some(RequestedStart::Last { version: 7 }), None]);
+    assert_eq!(["t", "u"].map(|topic| consumers.wish("g", topic)), [Some(RequestedStart::new(Wish::Last, 7)), None]);
     consumers.note_grpc("g", ConnectionId(1));
     assert_eq!(consumers.wish("g", "t"), None);
 }

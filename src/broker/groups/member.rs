@@ -1,17 +1,28 @@
 //! Replicates the consumer group table under automatic failover, where a slave mirrors its master's exactly.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::GroupTable;
 use crate::broker::table_copy::Delta;
 use crate::broker::Effect;
-use crate::proto::body::group_history::{GroupEntry, StoredGroups};
+use crate::proto::body::group_history::{GroupEntry, StartChange, StoredGroups};
 
 impl GroupTable {
-    /// The changes after change number `seen`, for a slave; `None` if they are not all remembered, or too many.
-    pub(crate) fn delta(&self, seen: u64) -> Option<Delta<GroupEntry>> {
-        let change = |name: &Arc<str>| (Arc::clone(name), self.groups.get(name).map(|group| group.entry()));
-        Delta::of(self.version, self.recent.since(seen)?.into_iter().map(change))
+    /// The changes after change number `seen`, for a slave; `None` if they are not all remembered, or too many. A slave
+    /// of release 0.6.0 does not set `takes_starts`, and gets a changed start with its group's whole entry.
+    pub(crate) fn delta(&self, seen: u64, takes_starts: bool) -> Option<(Delta<GroupEntry>, Vec<StartChange>)> {
+        let mut rows = BTreeSet::new();
+        let mut starts = Vec::new();
+        for name in self.recent.since(seen)? {
+            match self.start_change(name) {
+                Some(change) if takes_starts => starts.push(change),
+                Some(change) => _ = rows.insert(Arc::from(change.group)),
+                None => _ = rows.insert(Arc::clone(name)),
+            }
+        }
+        let row = |name: Arc<str>| (Arc::clone(&name), self.groups.get(&name).map(|group| self.entry_of(group)));
+        Some((Delta::of(self.version, rows.into_iter().map(row))?, starts))
     }
 
     /// The changes that make this table equal to the master's, whatever their versions are.
@@ -22,10 +33,15 @@ impl GroupTable {
     }
 
     /// Applies changes from the elected master.
-    pub(crate) fn mirror(&mut self, Delta { version, put, removed }: Delta<GroupEntry>, out: &mut Vec<Effect>) {
+    pub(crate) fn mirror(
+        &mut self,
+        Delta { version, put, removed }: Delta<GroupEntry>,
+        starts: Vec<StartChange>,
+        out: &mut Vec<Effect>,
+    ) {
         let before = (self.recent.count(), std::mem::replace(&mut self.version, version));
         for entry in put {
-            if self.groups.get(entry.config.group_name.as_str()).is_none_or(|own| own.entry() != entry) {
+            if self.groups.get(entry.config.group_name.as_str()).is_none_or(|own| self.entry_of(own) != entry) {
                 self.put_entry(entry);
             }
         }
@@ -33,6 +49,9 @@ impl GroupTable {
             if self.groups.contains_key(name.as_str()) {
                 self.withdraw(&name);
             }
+        }
+        for StartChange { group, topic, start } in starts {
+            self.put_start(&group, &topic, start);
         }
         if before != (self.recent.count(), version) {
             self.changes += 1;

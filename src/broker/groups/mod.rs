@@ -4,6 +4,7 @@ mod idle;
 mod member;
 mod size;
 pub(crate) mod start;
+mod starts;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use crate::proto::message::{names, system};
 use crate::proto::pages::page_of;
 
 use self::idle::LastUse;
+use self::starts::Starts;
 use super::attributes::{alter, SETTABLE_GROUP_ATTRIBUTES};
 use super::changes::Changes;
 use super::directory::Directory;
@@ -30,10 +32,8 @@ pub struct GroupView {
     config: SubscriptionGroupConfig,
     /// The group's denied permission bits, by topic.
     forbidden: BTreeMap<String, i32>,
+    /// Without the starts, which the table keeps.
     history: GroupHistory,
-    /// Whether any topic for which the group has a start position (the time from which it must get every message) has
-    /// been deleted since.
-    has_deleted_topic: bool,
     last_use: LastUse,
 }
 
@@ -91,7 +91,8 @@ impl GroupView {
         &self.forbidden
     }
 
-    pub(crate) fn entry(&self) -> GroupEntry {
+    /// The group's entry without its starts.
+    fn entry(&self) -> GroupEntry {
         GroupEntry { config: self.config.clone(), forbidden: self.forbidden.clone(), history: self.history.clone() }
     }
 
@@ -115,8 +116,7 @@ pub struct GroupRules {
 pub struct GroupTable {
     rules: GroupRules,
     groups: BTreeMap<Arc<str>, Arc<GroupView>>,
-    /// The number of start positions over all groups. A start position records when a group began to consume a topic.
-    start_count: usize,
+    starts: Starts,
     version: DataVersion,
     directory: Arc<Directory<GroupView>>,
     changes: u64,
@@ -138,7 +138,7 @@ impl GroupTable {
         let mut table = GroupTable {
             rules,
             groups: BTreeMap::new(),
-            start_count: 0,
+            starts: Starts::default(),
             version: loaded.data_version,
             directory: Arc::default(),
             changes: 0,
@@ -147,7 +147,8 @@ impl GroupTable {
             role: Role::master(),
         };
         for entry in loaded.into_entries() {
-            table.put_entry(entry).warn_if_too_large();
+            let group = table.put_entry(entry);
+            table.warn_if_too_large(&group);
         }
         let missing: Vec<&str> =
             system::BOOT_GROUPS.into_iter().filter(|group| !table.groups.contains_key(*group)).collect();
@@ -331,8 +332,16 @@ impl GroupTable {
         &self.recent
     }
 
+    /// The number of groups and starts.
     pub(crate) fn count(&self) -> usize {
-        self.groups.len()
+        self.groups.len() + self.starts.len()
+    }
+
+    /// A group's entry with its starts.
+    pub(crate) fn entry_of(&self, group: &GroupView) -> GroupEntry {
+        let mut entry = group.entry();
+        entry.history.starts = self.starts.of(&group.name).cloned().unwrap_or_default();
+        entry
     }
 
     pub(crate) fn version(&self) -> DataVersion {
@@ -348,15 +357,30 @@ impl GroupTable {
     /// Like [`GroupTable::follow`], including each group's history: its start positions and idle time.
     pub(crate) fn follow_stored(&mut self, master: StoredGroups, anew: bool, out: &mut Vec<Effect>) -> Vec<Arc<str>> {
         let data_version = master.data_version;
-        let new = Table::from_iter(master.into_entries().map(view).map(|view| (view.name.clone(), Arc::new(view))));
+        let mut new = Table::new();
+        let mut starts = Vec::new();
+        for mut entry in master.into_entries() {
+            let of_group = std::mem::take(&mut entry.history.starts);
+            let view = Arc::new(view(entry));
+            starts.push((Arc::clone(&view.name), of_group));
+            new.insert(Arc::clone(&view.name), view);
+        }
         let before = self.followed.take().filter(|_| !anew);
         let taken = take_over((&self.groups, &self.version), before.as_ref(), (&new, &data_version));
-        let changed = !taken.put.is_empty() || !taken.remove.is_empty();
+        let mut changed = !taken.put.is_empty() || !taken.remove.is_empty();
         for group in taken.put {
             self.publish(group);
         }
         for name in &taken.remove {
             self.withdraw(name);
+        }
+        for (name, starts) in starts {
+            let is_same = self.starts.of(&name).map_or(starts.is_empty(), |own| *own == starts);
+            if !is_same && self.groups.contains_key(&name) {
+                self.starts.replace(&name, starts);
+                self.recent.add(name, self.count());
+                changed = true;
+            }
         }
         if taken.whole && self.version != data_version || changed {
             self.changes += 1;
@@ -406,24 +430,23 @@ impl GroupTable {
         after: Option<&str>,
         bytes: usize,
     ) -> (StoredGroups, Option<String>) {
-        let (page, next) = page_of(groups, (after, bytes), |group| group.row_bytes());
+        let (page, next) = page_of(groups, (after, bytes), |group| self.row_bytes(group));
         (self.stored_of(page.into_iter().map(|(_, group)| group)), next)
     }
 
     fn stored_of<'a>(&self, groups: impl Iterator<Item = &'a Arc<GroupView>>) -> StoredGroups {
         let mut stored = StoredGroups { data_version: self.version, ..StoredGroups::default() };
-        groups.for_each(|group| stored.insert(group.entry()));
+        groups.for_each(|group| stored.insert(self.entry_of(group)));
         stored
     }
 
-    /// At a master, changes a group's history (its start positions and idle time). The data version stays, because it
-    /// covers only the settings.
+    /// At a master, changes a group's idle time. The data version stays, because it covers only the settings.
     fn change_history(&mut self, group: &str, out: &mut Vec<Effect>, change: impl FnOnce(&mut GroupHistory)) {
         let Some(old) = self.groups.get(group).filter(|_| self.role.takes_writes()) else { return };
         let mut entry = old.entry();
         change(&mut entry.history);
         if entry.history != old.history {
-            self.put_entry(entry);
+            self.put_row(entry);
             self.changes += 1;
             out.push(Effect::PersistGroups);
         }
@@ -432,27 +455,35 @@ impl GroupTable {
     /// Stores a group's settings and forbidden topics, keeping its history.
     fn put(&mut self, config: SubscriptionGroupConfig, forbidden: BTreeMap<String, i32>) -> Arc<GroupView> {
         let history = self.groups.get(config.group_name.as_str()).map(|old| old.history.clone()).unwrap_or_default();
-        self.put_entry(GroupEntry { config, forbidden, history })
+        self.put_row(GroupEntry { config, forbidden, history })
     }
 
-    fn put_entry(&mut self, entry: GroupEntry) -> Arc<GroupView> {
+    /// Stores a group with its starts.
+    fn put_entry(&mut self, mut entry: GroupEntry) -> Arc<GroupView> {
+        let starts = std::mem::take(&mut entry.history.starts);
+        let group = self.put_row(entry);
+        self.starts.replace(&group.name, starts);
+        group
+    }
+
+    /// Stores a group's entry, which has no starts, and keeps those that the group has.
+    fn put_row(&mut self, entry: GroupEntry) -> Arc<GroupView> {
         let last_use = self.groups.get(entry.config.group_name.as_str()).map(|old| old.last_use.clone());
         self.publish(Arc::new(GroupView { last_use: last_use.unwrap_or_default(), ..view(entry) }))
     }
 
     fn publish(&mut self, view: Arc<GroupView>) -> Arc<GroupView> {
-        self.start_count += view.history.starts.len();
-        self.start_count -=
-            self.groups.insert(view.name.clone(), view.clone()).map_or(0, |old| old.history.starts.len());
+        self.groups.insert(view.name.clone(), view.clone());
         self.directory.publish(view.name.clone(), view.clone());
-        self.recent.add(view.name.clone(), self.groups.len());
+        self.recent.add(view.name.clone(), self.count());
         view
     }
 
     fn withdraw(&mut self, name: &str) {
-        self.start_count -= self.groups.remove(name).map_or(0, |old| old.history.starts.len());
+        self.groups.remove(name);
+        self.starts.replace(&name.into(), BTreeMap::new());
         self.directory.withdraw(name);
-        self.recent.add(name.into(), self.groups.len());
+        self.recent.add(name.into(), self.count());
     }
 
     fn changed(&mut self, wall: Millis, out: &mut Vec<Effect>) {
@@ -467,8 +498,7 @@ impl GroupTable {
 
 fn view(GroupEntry { config, forbidden, history }: GroupEntry) -> GroupView {
     let name = config.group_name.as_str().into();
-    let has_deleted_topic = history.starts.values().any(|start| start.deletion.is_some());
-    GroupView { name, config, forbidden, history, has_deleted_topic, last_use: LastUse::default() }
+    GroupView { name, config, forbidden, history, last_use: LastUse::default() }
 }
 
 #[cfg(test)]

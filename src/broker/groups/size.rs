@@ -1,6 +1,6 @@
 //! Limits the size of a group's table entry, so that it fits the frame in which a slave or another master copies it.
 
-use super::GroupView;
+use super::{GroupTable, GroupView};
 use crate::broker::BrokerError;
 use crate::proto::body::SubscriptionGroupConfig;
 use crate::proto::pages::json_len;
@@ -26,17 +26,17 @@ pub(super) fn check_settings(
     Err(BrokerError::GroupConfig { what })
 }
 
-impl GroupView {
-    /// The group's size in bytes in one page of a paged response. Its name is a key in three JSON maps. Only two of
+impl GroupTable {
+    /// A group's size in bytes in one page of a paged response. Its name is a key in three JSON maps. Only two of
     /// them are counted here, because the paging code adds the key's length once itself.
-    pub(super) fn row_bytes(&self) -> usize {
-        2 * self.name.len() + json_len(&(&self.config, &self.forbidden, &self.history))
+    pub(super) fn row_bytes(&self, group: &GroupView) -> usize {
+        2 * group.name.len() + json_len(&(&group.config, &group.forbidden, &group.history, self.starts.of(&group.name)))
     }
 
-    pub(super) fn warn_if_too_large(&self) {
-        let bytes = self.row_bytes();
+    pub(super) fn warn_if_too_large(&self, group: &GroupView) {
+        let bytes = self.row_bytes(group);
         if bytes > MAX_FRAME_LEN {
-            let group = &*self.name;
+            let group = &*group.name;
             tracing::warn!(group, bytes, "a group is too large for slaves to copy; shorten its settings, or delete it");
         }
     }
@@ -44,7 +44,7 @@ impl GroupView {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{GroupRules, GroupTable};
+    use super::super::GroupRules;
     use super::*;
     use crate::env::Millis;
     use crate::proto::body::group_history::{GroupStart, StoredGroups, TopicDeletion};
@@ -82,7 +82,7 @@ mod tests {
     #[test]
     fn st_4_large_stored_groups_reach_a_slave_in_pages_that_fit_a_frame() {
         let master = table(["shop1", "shop2", "shop3"].map(|name| group(name, 6 << 20)));
-        assert!(master.delta(0).is_none());
+        assert!(master.delta(0, true).is_none());
         let mut copy = StoredGroups { data_version: master.version(), ..StoredGroups::default() };
         let mut after = None;
         loop {
@@ -105,10 +105,9 @@ mod tests {
 
         let deletion = Some(TopicDeletion { time: WALL, is_outlived: false });
         let start = GroupStart { time: WALL, log_end: u64::MAX, deletion, ..GroupStart::default() };
-        let starts = Vec::from_iter(topics.iter().map(|topic| (topic.as_str(), start)));
-        groups.begin("g", &starts, usize::MAX, &mut Vec::new());
-        let row = groups.get("g").unwrap();
-        assert_eq!(row.starts().count(), TOPICS_MAX);
-        assert!(row.row_bytes() < MAX_FRAME_LEN * 3 / 4);
+        let start = GroupStart { is_from_oldest: true, is_first: true, ignores_store_times: true, ..start };
+        topics.iter().for_each(|topic| groups.begin("g", topic, start, usize::MAX, &mut Vec::new()));
+        assert_eq!(groups.starts().count(), TOPICS_MAX);
+        assert!(groups.row_bytes(groups.get("g").unwrap()) < MAX_FRAME_LEN * 3 / 4);
     }
 }

@@ -1,19 +1,15 @@
-//! A consumer group's *start* in a topic: the time from which it must get every message (INV-OFF-3). Also what happens
-//! to a start when the topic is deleted (INV-OFF-5).
+//! A consumer group's *start* in a topic: the time from which it must get every message (INV-OFF-3).
 //!
-//! The table keeps one [`GroupStart`] for each group and topic. The first offsets are derived from it, so only the
-//! start has to be saved before a subscription is acknowledged. If two masters have different starts, the earlier one
-//! wins.
+//! The [table](super::starts) keeps one [`GroupStart`] for each group and topic. The first positions follow from it, so
+//! only the start has to be saved before a subscription is acknowledged. If two masters have different starts, the
+//! earlier one wins.
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
-use std::sync::Arc;
 
-use super::size::TOPICS_MAX;
-use super::{GroupTable, GroupView};
+use super::GroupView;
 use crate::broker::lite::LiteGroup;
-use crate::broker::{BrokerError, Effect};
+use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::body::group_history::{GroupStart, Readers, TopicDeletion};
 use crate::proto::body::{ConsumeFromWhere, ConsumeType, MessageModel, SubscriptionGroupConfig};
@@ -28,10 +24,6 @@ const LOOK_BACK_MS: i64 = 120_000;
 /// A time in 2001. A subscription version below this is a counter, not a timestamp.
 const TIME_MIN_MS: i64 = 1_000_000_000_000;
 const NANOS_IN_MS: i64 = 1_000_000;
-/// How long a group's start position is kept after its topic was deleted.
-const DELETION_KEPT_MS: u64 = 86_400_000;
-/// A group that was used within this time may have members that are only reconnecting.
-const RUNNING_MS: u64 = 120_000;
 
 /// The operator's choice of where a group begins to consume each topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,25 +72,53 @@ pub(super) fn check_policy(group: &SubscriptionGroupConfig, wall: Millis) -> Res
 
 /// Where a member wants to begin consuming, as far as its heartbeat shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RequestedStart {
-    /// Begin at the time of the subscription, which clients send as its `version`.
-    Last {
-        version: i64,
-    },
+pub(crate) enum Wish {
+    Last,
+    /// Go's client 2.0.0 says so whatever its policy is, so the member still chooses.
+    First,
+    Timestamp,
     Unknown,
     Broadcasts,
 }
 
-impl RequestedStart {
-    pub(crate) fn of(model: MessageModel, kind: ConsumeType, from: ConsumeFromWhere, version: i64) -> RequestedStart {
+impl Wish {
+    pub(crate) fn of(model: MessageModel, kind: ConsumeType, from: ConsumeFromWhere) -> Wish {
         match (model, kind, from) {
-            (MessageModel::Broadcasting, ..) => RequestedStart::Broadcasts,
+            (MessageModel::Broadcasting, ..) => Wish::Broadcasts,
             // Java's pull consumers report CONSUME_FROM_LAST_OFFSET whatever their policy is.
-            (_, ConsumeType::ConsumeActively, _) => RequestedStart::Unknown,
-            (.., ConsumeFromWhere::ConsumeFromLastOffset) => RequestedStart::Last { version },
-            // Go's client 2.0.0 reports CONSUME_FROM_FIRST_OFFSET whatever its policy is.
-            _ => RequestedStart::Unknown,
+            (_, ConsumeType::ConsumeActively, _) => Wish::Unknown,
+            (.., ConsumeFromWhere::ConsumeFromLastOffset) => Wish::Last,
+            (.., ConsumeFromWhere::ConsumeFromFirstOffset) => Wish::First,
+            (.., ConsumeFromWhere::ConsumeFromTimestamp) => Wish::Timestamp,
+            _ => Wish::Unknown,
         }
+    }
+}
+
+/// What a member's subscription says of its group's start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct RequestedStart {
+    pub wish: Wish,
+    /// When the member subscribed, by its own clock.
+    subscribed: Option<Millis>,
+}
+
+impl RequestedStart {
+    /// Most clients send the time of a subscription as its `version`: Go in nanoseconds, the others in milliseconds.
+    pub(crate) fn new(wish: Wish, version: i64) -> RequestedStart {
+        let ms = if version >= TIME_MIN_MS * NANOS_IN_MS { version / NANOS_IN_MS } else { version };
+        RequestedStart { wish, subscribed: (ms >= TIME_MIN_MS).then_some(Millis(ms)) }
+    }
+
+    /// Takes the time of another subscription's `version`, if that is earlier.
+    pub(crate) fn or_earlier(self, version: i64) -> RequestedStart {
+        let other = RequestedStart::new(self.wish, version).subscribed;
+        RequestedStart { subscribed: self.subscribed.into_iter().chain(other).min(), ..self }
+    }
+
+    /// The time of the subscription: at most [`LOOK_BACK_MS`] ago, and not in the future.
+    fn time(self, wall: Millis) -> Millis {
+        self.subscribed.map_or(wall, |time| time.clamp(wall.plus(-LOOK_BACK_MS), wall))
     }
 }
 
@@ -108,36 +128,40 @@ pub(crate) struct Moment {
     pub wall: Millis,
     /// The commit log position up to which records are confirmed, and so visible to consumers.
     pub log_end: u64,
-    /// The group has an offset above 0 but no recorded start position, as after a tool or an earlier release set the
-    /// offset. It therefore began at an unknown earlier time.
-    pub has_offsets: bool,
+    /// The store time of the log's last record. Store times stand still while the clock is behind it.
+    pub last_store_time: Millis,
+    pub topic_exists: bool,
+    /// The highest of the offsets that the group has without a start, as after a tool or an earlier release set them.
+    pub highest_offset: Option<i64>,
 }
 
-/// Computes a group's start position in a topic from its first member's request, `wish`. The operator's `policy`
-/// overrides that.
-pub(crate) fn new_start(policy: Option<StartPolicy>, wish: RequestedStart, moment: Moment) -> GroupStart {
-    let Moment { wall, log_end, has_offsets } = moment;
-    let at = |time, readers| GroupStart { time, log_end, with_young: false, readers, deletion: None };
+/// Computes a group's start in a topic from its first member's request. The operator's `policy` overrides that.
+pub(crate) fn new_start(policy: Option<StartPolicy>, requested: RequestedStart, moment: Moment) -> GroupStart {
+    let Moment { wall, log_end, last_store_time, topic_exists, highest_offset } = moment;
+    let wish = requested.wish;
+    let subscribed = GroupStart {
+        time: requested.time(wall),
+        log_end,
+        deletion: (!topic_exists).then_some(TopicDeletion { time: wall, is_outlived: false }),
+        is_first: topic_exists && highest_offset.is_none(),
+        ignores_store_times: last_store_time > wall.plus(LOOK_BACK_MS),
+        ..GroupStart::default()
+    };
+    let since = |time| GroupStart { time, ignores_store_times: false, ..subscribed };
     match (policy, wish) {
-        (_, RequestedStart::Broadcasts) => at(wall, Readers::Broadcasting),
-        (None, RequestedStart::Unknown) => at(wall, Readers::Choosing),
-        (Some(StartPolicy::Time(time)), _) => at(time.plus(-1), Readers::Told),
-        (Some(StartPolicy::End), RequestedStart::Last { version }) => at(subscribed_at(version, wall), Readers::Told),
-        (Some(StartPolicy::End), _) => at(wall, Readers::Told),
-        (None, RequestedStart::Last { version }) if !has_offsets => {
-            GroupStart { with_young: true, ..at(subscribed_at(version, wall), Readers::Told) }
-        }
-        (None | Some(StartPolicy::Begin), _) => at(BEFORE_ALL, Readers::Told),
-    }
-}
-
-/// Derives a subscription's time from its version, at most `LOOK_BACK_MS` ago. Go's versions are nanoseconds, the other
-/// clients' milliseconds.
-fn subscribed_at(version: i64, wall: Millis) -> Millis {
-    let ms = if version >= TIME_MIN_MS * NANOS_IN_MS { version / NANOS_IN_MS } else { version };
-    match (TIME_MIN_MS..wall.0).contains(&ms) {
-        true => Millis(ms).max(wall.plus(-LOOK_BACK_MS)),
-        false => wall,
+        (_, Wish::Broadcasts) => GroupStart { readers: Readers::Broadcasting, ..subscribed },
+        (Some(StartPolicy::Begin), _) => since(BEFORE_ALL),
+        (Some(StartPolicy::Time(time)), _) => since(time.plus(-1)),
+        (Some(StartPolicy::End), _) => subscribed,
+        // The group began at an unknown time. An offset of 0 proves nothing: the broker sets that in a new queue.
+        (None, _) if highest_offset > Some(0) => since(BEFORE_ALL),
+        (None, Wish::Last) => GroupStart { with_young: true, ..subscribed },
+        (None, _) => GroupStart {
+            readers: Readers::Choosing,
+            with_young: wish != Wish::Timestamp,
+            is_from_oldest: wish == Wish::First,
+            ..subscribed
+        },
     }
 }
 
@@ -173,11 +197,14 @@ pub(crate) fn is_kept_over(own: &GroupStart, new: &GroupStart) -> bool {
 /// other, because such members share no offsets.
 pub(crate) fn merged(own: Option<GroupStart>, new: GroupStart) -> GroupStart {
     let Some(own) = own else { return new };
+    let time = own.time.min(new.time);
+    // A log position is no bound for what was stored since an earlier start.
+    let ignores_store_times = own.ignores_store_times && own.time == time;
     match (own.readers, new.readers) {
         (_, Readers::Broadcasting) => own,
         (Readers::Broadcasting, _) => GroupStart { deletion: own.deletion, ..new },
-        _ if is_kept_over(&own, &new) => GroupStart { time: own.time.min(new.time), ..own },
-        _ => GroupStart { time: own.time.min(new.time), log_end: own.log_end, deletion: own.deletion, ..new },
+        _ if is_kept_over(&own, &new) => GroupStart { time, ignores_store_times, ..own },
+        _ => GroupStart { time, ignores_store_times, with_young: new.with_young, readers: new.readers, ..own },
     }
 }
 
@@ -185,116 +212,63 @@ impl GroupView {
     pub(crate) fn start_policy(&self) -> Option<StartPolicy> {
         self.config.attributes.get(ATTRIBUTE)?.parse().ok()
     }
-
-    pub(crate) fn start_in(&self, topic: &str) -> Option<GroupStart> {
-        self.history.starts.get(topic).copied()
-    }
-
-    pub(crate) fn starts(&self) -> impl Iterator<Item = (&str, &GroupStart)> {
-        self.history.starts.iter().map(|(topic, start)| (topic.as_str(), start))
-    }
-
-    /// The group's start position in a topic, but only if members may still hold offsets from a deleted topic of that
-    /// name.
-    #[inline]
-    pub(crate) fn outlived(&self, topic: &str) -> Option<GroupStart> {
-        self.has_deleted_topic.then(|| self.start_in(topic))?.filter(|it| it.deletion.is_some_and(|it| it.is_outlived))
-    }
-}
-
-impl GroupTable {
-    /// [Merges](merged) start positions, by topic, into those of a group. No new one is added once the table has
-    /// `limit` of them, or the group has [`TOPICS_MAX`].
-    pub(crate) fn begin(&mut self, group: &str, starts: &[(&str, GroupStart)], limit: usize, out: &mut Vec<Effect>) {
-        let mut room = limit.saturating_sub(self.start_count);
-        self.change_history(group, out, |history| {
-            for &(topic, new) in starts {
-                let own = history.starts.get(topic).copied();
-                if own.is_some() || room > 0 && history.starts.len() < TOPICS_MAX {
-                    room -= usize::from(own.is_none());
-                    history.starts.insert(topic.to_owned(), merged(own, new));
-                }
-            }
-        });
-    }
-
-    /// Removes a group's start position in a topic, so that its next subscription is treated as the first.
-    pub(crate) fn forget_start(&mut self, group: &str, topic: &str, out: &mut Vec<Effect>) {
-        self.change_history(group, out, |history| _ = history.starts.remove(topic));
-    }
-
-    /// Marks the groups' start positions in these deleted topics. If such a topic is created again, the groups get all
-    /// its messages.
-    pub(crate) fn on_topics_deleted(&mut self, topics: &BTreeSet<&str>, wall: Millis, out: &mut Vec<Effect>) {
-        let has_begun = |group: &&Arc<GroupView>| group.starts().any(|(topic, _)| topics.contains(topic));
-        for group in Vec::from_iter(self.groups.values().filter(has_begun).cloned()) {
-            let deletion = TopicDeletion { time: wall, is_outlived: group.idle_ms(wall) < RUNNING_MS };
-            self.change_history(&group.name, out, |history| {
-                let deleted = history.starts.iter_mut().filter(|(topic, _)| topics.contains(topic.as_str()));
-                deleted.for_each(|(_, start)| start.deletion = Some(deletion));
-            });
-        }
-    }
-
-    /// Removes a start position one day after its topic was deleted, unless the group has offsets in a new topic of
-    /// that name.
-    pub(crate) fn expire_starts(
-        &mut self,
-        wall: Millis,
-        has_offsets: impl Fn(&str, &str) -> bool,
-        out: &mut Vec<Effect>,
-    ) {
-        for group in Vec::from_iter(self.groups.values().filter(|group| group.has_deleted_topic).cloned()) {
-            self.change_history(&group.name, out, |history| {
-                history.starts.retain(|topic, start| {
-                    let expired = start.deletion.take_if(|deletion| wall.since(deletion.time) >= DELETION_KEPT_MS);
-                    expired.is_none() || has_offsets(&group.name, topic)
-                });
-            });
-        }
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::broker::groups::GroupRules;
-    use crate::broker::role::Role;
 
     const WALL: Millis = Millis(1_800_000_000_000);
-    const NOW: Moment = Moment { wall: WALL, log_end: 700, has_offsets: false };
+    const NOW: Moment =
+        Moment { wall: WALL, log_end: 700, last_store_time: WALL, topic_exists: true, highest_offset: None };
+    const CHOOSING: [Wish; 3] = [Wish::First, Wish::Timestamp, Wish::Unknown];
 
-    fn table_with(starts: &[(&str, GroupStart)], limit: usize) -> GroupTable {
-        let rules = GroupRules { auto_create: true, groups_max: 100 };
-        let mut table = GroupTable::new(rules, Default::default(), WALL, &mut Vec::new());
-        table.find_or_create("g", WALL, &mut Vec::new());
-        table.begin("g", starts, limit, &mut Vec::new());
-        table
+    fn now(wish: Wish) -> RequestedStart {
+        RequestedStart::new(wish, 0)
     }
 
     #[test]
     fn a_version_counts_as_a_time_of_the_last_two_minutes() {
-        let ago = |version| WALL.since(subscribed_at(version, WALL));
+        let ago = |version| WALL.since(RequestedStart::new(Wish::Last, version).time(WALL));
         assert_eq!([WALL.0 - 7, (WALL.0 - 7) * NANOS_IN_MS].map(ago), [7; 2]);
         assert_eq!(ago(WALL.0 - 8 * 3_600_000), 120_000);
         assert_eq!([i64::MIN, 0, 1, WALL.0, WALL.0 + 5, i64::MAX].map(ago), [0; 6]);
     }
 
     #[test]
+    fn a_subscription_counts_from_the_consumers_start_for_every_kind_of_member() {
+        for wish in CHOOSING.into_iter().chain([Wish::Last]) {
+            let requested = RequestedStart::new(wish, WALL.0 - 5).or_earlier(WALL.0 - 9).or_earlier(1);
+            let times = [None, Some(StartPolicy::End)].map(|policy| new_start(policy, requested, NOW).time);
+            assert_eq!(times, [WALL.plus(-9); 2], "{wish:?}");
+        }
+    }
+
+    #[test]
     fn a_policy_overrides_every_wish_but_a_broadcasting_members() {
-        for wish in [RequestedStart::Last { version: 0 }, RequestedStart::Unknown] {
+        for wish in CHOOSING.into_iter().chain([Wish::Last]) {
             let policies = [StartPolicy::Begin, StartPolicy::End, StartPolicy::Time(Millis(50))];
-            let starts = policies.map(|policy| new_start(Some(policy), wish, NOW));
+            let starts = policies.map(|policy| new_start(Some(policy), now(wish), NOW));
             assert_eq!(starts.map(|start| start.time), [BEFORE_ALL, WALL, Millis(49)]);
             assert!(starts.iter().all(|start| start.readers == Readers::Told && !start.with_young));
         }
-        assert_eq!(new_start(Some(StartPolicy::Begin), RequestedStart::Broadcasts, NOW).readers, Readers::Broadcasting);
+        assert_eq!(new_start(Some(StartPolicy::Begin), now(Wish::Broadcasts), NOW).readers, Readers::Broadcasting);
     }
 
     #[test]
     fn inv_off_3_a_group_that_began_at_an_unknown_time_is_owed_everything() {
-        let start = new_start(None, RequestedStart::Last { version: WALL.0 }, Moment { has_offsets: true, ..NOW });
-        assert_eq!([start.time, shifted(start, 40).time], [BEFORE_ALL; 2]);
+        for wish in CHOOSING.into_iter().chain([Wish::Last]) {
+            let start = new_start(None, now(wish), Moment { highest_offset: Some(1), ..NOW });
+            assert_eq!([start.time, shifted(start, 40).time], [BEFORE_ALL; 2]);
+        }
+    }
+
+    #[test]
+    fn store_times_far_ahead_of_the_clock_do_not_count_for_a_start_at_the_end() {
+        let ahead = |ms| Moment { last_store_time: WALL.plus(ms), ..NOW };
+        let ignores = |policy, ms| new_start(Some(policy), now(Wish::Last), ahead(ms)).ignores_store_times;
+        assert!(ignores(StartPolicy::End, 3_600_000));
+        assert!(!ignores(StartPolicy::End, 5_000) && !ignores(StartPolicy::Time(Millis(50)), 3_600_000));
     }
 
     #[test]
@@ -305,60 +279,14 @@ mod tests {
 
     #[test]
     fn the_earliest_time_wins_in_any_order() {
-        let start = |ago: i64| new_start(None, RequestedStart::Last { version: WALL.0 - ago }, NOW);
+        let start = |ago: i64| new_start(None, RequestedStart::new(Wish::Last, WALL.0 - ago), NOW);
         assert_eq!([merged(Some(start(5)), start(9)), merged(Some(start(9)), start(5))], [start(9); 2]);
-        let broadcasts = new_start(None, RequestedStart::Broadcasts, Moment { wall: Millis(1), ..NOW });
+        let broadcasts = new_start(None, now(Wish::Broadcasts), Moment { wall: Millis(1), ..NOW });
         assert_eq!([merged(Some(broadcasts), start(5)), merged(Some(start(5)), broadcasts)], [start(5); 2]);
         for (ago, earliest) in [(1, start(5)), (9, start(9))] {
-            let chooses = new_start(None, RequestedStart::Unknown, Moment { wall: WALL.plus(-ago), ..NOW });
+            let chooses = new_start(None, now(Wish::Unknown), Moment { wall: WALL.plus(-ago), ..NOW });
             assert_eq!([merged(Some(chooses), start(5)), merged(Some(start(5)), chooses)], [earliest; 2]);
         }
         assert!(is_kept_over(&start(5), &start(9)), "a further member of the same kind changes nothing");
-    }
-
-    #[test]
-    fn starts_have_a_limit_and_outlast_their_topic_by_a_day() {
-        let start = new_start(None, RequestedStart::Unknown, NOW);
-        let mut table = table_with(&[("a", start), ("b", start), ("c", start)], 2);
-        let topics = |table: &GroupTable| Vec::from_iter(table.get("g").unwrap().starts().map(|it| it.0.to_owned()));
-        assert_eq!(topics(&table), ["a", "b"]);
-        let earlier = GroupStart { time: WALL.plus(-1), ..start };
-        table.begin("g", &[("a", earlier)], 2, &mut Vec::new());
-        assert_eq!(table.get("g").unwrap().start_in("a"), Some(earlier), "a full table still merges");
-
-        table.on_topics_deleted(&BTreeSet::from(["a", "b"]), WALL, &mut Vec::new());
-        table.expire_starts(WALL.plus(DELETION_KEPT_MS as i64 - 1), |_, _| false, &mut Vec::new());
-        assert!(table.get("g").unwrap().outlived("a").is_some());
-
-        table.expire_starts(WALL.plus(DELETION_KEPT_MS as i64), |_, topic| topic == "b", &mut Vec::new());
-        assert_eq!((topics(&table), table.start_count), (vec!["b".to_owned()], 1));
-        assert!(table.get("g").unwrap().outlived("b").is_none());
-    }
-
-    #[test]
-    fn a_deletion_leaves_the_starts_in_other_topics_alone() {
-        let start = new_start(None, RequestedStart::Unknown, NOW);
-        let mut table = table_with(&[("deleted", start), ("kept", start)], 2);
-        table.on_topics_deleted(&BTreeSet::from(["deleted"]), WALL, &mut Vec::new());
-        let group = table.get("g").unwrap();
-        assert_eq!([group.start_in("kept"), group.outlived("kept")], [Some(start), None]);
-    }
-
-    #[test]
-    fn a_slave_has_exactly_its_masters_groups_and_starts() {
-        let start = new_start(None, RequestedStart::Unknown, NOW);
-        let out = &mut Vec::new();
-        let mut master = table_with(&[("a", start), ("b", start)], 2);
-        let mut slave = table_with(&[("a", start), ("b", start)], 2).with_role(Role::slave(1));
-        slave.find_or_create("deleted", WALL, out);
-
-        let before = master.changes();
-        master.forget_start("g", "a", out);
-        assert!(master.changes() > before, "slaves are told of it");
-
-        let delta = slave.delta_to(master.stored());
-        slave.mirror(delta, out);
-        slave.forget_start("g", "b", out);
-        assert_eq!(slave.stored(), master.stored());
     }
 }

@@ -1,51 +1,50 @@
-//! Gives a consumer group its first offset in a queue, and keeps members from starting at a later one. So the group
-//! gets every message stored since it subscribed (INV-OFF-3), also in a topic that was deleted and created again
-//! (INV-OFF-5).
+//! Writes a consumer group's first position in a queue (INV-ACC-1).
+//!
+//! If the group's members choose their first offsets themselves, that position is *provisional*. An offset query still
+//! lets the member choose. A first pull below the position lowers it, and [one above it](super::check) is led back.
+//! Until the group commits in the topic, the position then follows its pulls, so that a consumer with offsets of its own
+//! has no lag.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::{OffsetTable, Who};
+use super::reuse::Reuse;
+use super::{OffsetTable, Position};
 use crate::broker::{Effect, QueueKey};
 use crate::env::{Canary, Millis};
-use crate::maps::CollectMap;
+use crate::proto::body::accounts::Provisional;
+use crate::proto::body::misses::{Miss, MissCause};
 
-/// If a group begins to consume a queue at too late an offset, the messages that it skipped are reported for a day.
-const PASSED_KEPT_MS: u64 = 86_400_000;
-
-/// Marks that a member's offset query returned "not found", so that the member chooses its start offset itself.
+/// A group's first position in a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Choice {
-    /// The offset of the first message that the group must get.
-    pub required_from: i64,
-    pub remedy: Remedy,
+pub(crate) struct First {
+    pub offset: i64,
+    /// If the position is provisional: the highest offset that a member may choose.
+    pub choice: Option<i64>,
 }
 
-/// The broker's reaction if a member chooses a start offset that skips messages which its group must get.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Remedy {
-    /// Reset the group's offset. This is for groups that commit their offsets to the broker.
-    Reset,
-    /// Move the member to where an earlier member last pulled. This is for groups that have never committed. No offset
-    /// is stored, because nobody might ever advance it.
-    Move,
-    /// Only count the skipped messages. The group may keep its offsets elsewhere, and may have read them.
-    Count,
-}
+impl First {
+    pub(crate) fn at(offset: i64) -> First {
+        First { offset, choice: None }
+    }
 
-/// By group and topic: the number of messages that the group skipped by beginning at too late an offset, and the time
-/// of the last skip. It has no more entries than the offset table.
-pub(super) type Passed = BTreeMap<(Arc<str>, Arc<str>), (i64, Millis)>;
+    pub(crate) fn provisional_if(is_provisional: bool, offset: i64) -> First {
+        First { offset, choice: is_provisional.then_some(offset) }
+    }
+}
 
 impl OffsetTable {
-    /// Sets the group's first offset in a queue, unless it already has one.
-    pub(crate) fn begin_at(&mut self, group: &str, queue: &QueueKey, offset: i64, out: &mut Vec<Effect>) {
+    /// Sets the group's first position in a queue, unless it already has one.
+    pub(crate) fn begin_at(&mut self, group: &str, queue: &QueueKey, first: First, out: &mut Vec<Effect>) {
         if !self.may_begin(group, queue) {
             return;
         }
         if let Some(position) = self.position(group, (&queue.topic, queue.queue_id), out) {
-            position.begin_at(offset);
+            position.begin_at(first.offset);
+            if let Some(owed_from) = first.choice {
+                position.account().provisional = Some(Provisional { owed_from, is_pulled: false });
+            }
             self.updated();
         }
     }
@@ -55,89 +54,145 @@ impl OffsetTable {
         self.count < self.limit / 2 && self.committed_offset(group, &queue.topic, queue.queue_id).is_none()
     }
 
-    /// Resets a group to 0 in a queue of a re-created topic. Members may still hold offsets from the deleted queue,
-    /// which can lie within the new one. The reset moves each member, and refuses its commits until it has moved.
-    pub(crate) fn begin_anew(&mut self, group: &str, queue: &QueueKey, out: &mut Vec<Effect>) {
-        let has_offset = self.committed_offset(group, &queue.topic, queue.queue_id).is_some();
-        if !has_offset && !self.canaries.has(Canary::StaleOffsetCounts) {
+    /// Marks all offsets of a queue as reused, because its topic was deleted and created again. Call it before the group
+    /// gets its position there.
+    pub(crate) fn begin_anew(&mut self, group: &str, queue: &QueueKey, broadcasts: bool, now: Millis, wall: Millis) {
+        if !self.may_begin(group, queue) || self.canaries.has(Canary::StaleOffsetCounts) {
+            return;
+        }
+        let Some(position) = self.position(group, (&queue.topic, queue.queue_id), &mut Vec::new()) else { return };
+        let reuse = &mut position.account().reuse;
+        if reuse.is_none() {
             crate::sometimes!("a group that outlived its topic began anew");
-            self.reset(group, (&queue.topic, queue.queue_id), 0, out);
+            *reuse = Some(Reuse::mark(None, 0, broadcasts, now, wall));
+            self.on_marked(now);
         }
     }
 
-    /// Handles the news that a group started earlier than this master knew, so that it must also get the offsets in
-    /// `owed`. Resets the group if it has not consumed yet, and otherwise counts those messages as skipped.
-    pub(crate) fn begin_earlier(&mut self, group: &str, queue: &QueueKey, owed: Range<i64>, now: Millis) {
-        let key = (&*queue.topic, queue.queue_id);
-        match self.get(group, key).filter(|position| position.committed() > Some(owed.start) && !owed.is_empty()) {
-            Some(position) if position.is_untouched() => self.reset(group, key, owed.start, &mut Vec::new()),
-            Some(_) => self.count_passed(group, &queue.topic, owed.end - owed.start, now),
-            None => {}
-        }
-    }
-
-    /// Records that `member`'s offset query returned "not found", so that its first pull or commit is checked. `joined`
-    /// is the monotonic time at which it joined its group.
-    pub(crate) fn leave_choice(
+    /// Gives the groups that consume a topic the position 0 in its `added` queues, however late they first read them.
+    /// `groups` names further consuming groups, which may have no position here yet.
+    pub(crate) fn on_queues_added(
         &mut self,
-        group: &str,
-        queue: &QueueKey,
-        (member, joined): (&str, Millis),
-        choice: Option<Choice>,
+        topic: &Arc<str>,
+        added: &[i32],
+        mut groups: Vec<Arc<str>>,
+        out: &mut Vec<Effect>,
+    ) {
+        if added.is_empty() {
+            return;
+        }
+        groups.extend(self.groups_of(topic).cloned());
+        for group in &groups {
+            crate::sometimes!("a group was owed an added queue from its beginning");
+            let first = First::provisional_if(self.is_all_provisional(group, topic), 0);
+            added.iter().for_each(|id| self.begin_at(group, &QueueKey::new(Arc::clone(topic), *id), first, out));
+        }
+        if !groups.is_empty() && !out.contains(&Effect::PersistOffsets) {
+            out.push(Effect::PersistOffsets);
+        }
+    }
+
+    /// Handles the news that a group began earlier than this master knew, so that it is also owed the offsets in
+    /// `owed`. Moves the group back if it has got no further than their end. Otherwise records them as missed, if
+    /// `began_after` says that the group's first position here was that end.
+    pub(crate) fn begin_earlier(
+        &mut self,
+        (group, queue): (&str, &QueueKey),
+        owed: Range<i64>,
+        began_after: bool,
+        wall: Millis,
         out: &mut Vec<Effect>,
     ) {
         let key = (&*queue.topic, queue.queue_id);
-        let read = self.get(group, key).and_then(|position| position.pulled().zip(position.activity()));
-        let choice = match (choice, read) {
-            // This member is already reading the queue: some applications query the offset before each pull.
-            (_, Some((_, activity))) if activity.is_of(member, joined) => None,
-            (Some(Choice { remedy: Remedy::Reset, .. }), _) | (_, None) => choice,
-            (_, Some((required_from, _))) => Some(Choice { required_from, remedy: Remedy::Move }),
-        };
-        let Some(choice) = choice else { return };
-        if let Some(position) = self.position(group, key, out) {
-            position.choice = Some(Box::new(choice));
-            self.has_left_choices = true;
+        let Some(position) = self.get_mut(group, key).filter(|_| !owed.is_empty()) else { return };
+        match (position.provisional(), position.committed()) {
+            (Some(Provisional { is_pulled: false, .. }), Some(offset)) => {
+                position.set(offset.min(owed.start));
+                position.account().provisional = Some(Provisional { owed_from: owed.start, is_pulled: false });
+                self.updated();
+            }
+            (None, Some(offset)) if offset == owed.end && !position.is_rewound() => {
+                self.reset(group, key, owed.start, out)
+            }
+            (None, Some(offset)) if offset > owed.end && began_after && !position.is_rewound() => {
+                self.add_miss(group, queue, Miss::new(owed, MissCause::LateStart, wall), out);
+            }
+            _ => {}
         }
     }
 
-    /// Call it before a pull or commit at `offset`. If the member's offset query returned "not found", its first pull
-    /// or commit shows which start offset it has chosen. If that skips messages, applies the [`Remedy`]. Returns the
-    /// offset to move the member to, if it must be moved.
+    /// Whether the group's position in a queue is provisional, and a member could choose an earlier offset than it has
+    /// to take. `min` is the queue's oldest offset.
+    pub(crate) fn leaves_choice(&self, group: &str, queue: &QueueKey, min: i64) -> bool {
+        let Some(position) = self.get(group, (&queue.topic, queue.queue_id)) else { return false };
+        position.provisional().is_some_and(|it| position.committed().max(Some(it.owed_from)) > Some(min))
+    }
+
+    /// Records that an offset query was answered with "not found", so that the next pull shows a member's choice.
+    pub(crate) fn await_choice(&mut self, group: &str, queue: &QueueKey) {
+        let position = self.get_mut(group, (&queue.topic, queue.queue_id));
+        if let Some(position) = position.filter(|position| position.provisional().is_some()) {
+            position.account().is_choosing = true;
+        }
+    }
+
+    /// The group's position in a queue, unless that is provisional.
+    pub(crate) fn firm_offset(&self, group: &str, queue: &QueueKey) -> Option<i64> {
+        self.get(group, (&queue.topic, queue.queue_id)).filter(|position| position.is_firm())?.committed()
+    }
+
+    /// The highest offset at which a member can pull a queue without a jump, if that is known.
+    pub(crate) fn frontier(&self, group: &str, queue: &QueueKey) -> Option<i64> {
+        self.get(group, (&queue.topic, queue.queue_id))?.frontier()
+    }
+
+    /// Whether the group has positions in the topic, and all of them are provisional.
+    pub(crate) fn is_all_provisional(&self, group: &str, topic: &str) -> bool {
+        let queues = self.groups.get(group).and_then(|topics| topics.get(topic));
+        queues.is_some_and(|queues| super::has_commit(queues) && !queues.values().any(Position::is_firm))
+    }
+}
+
+/// Call it after the commit that has made a provisional position firm. In the topic's other queues the group may have
+/// pulled messages that it has not finished, so their positions go back to where its pulls began.
+pub(super) fn end_following(queues: &mut BTreeMap<i32, Position>) {
+    for position in queues.values_mut() {
+        if let Some(Provisional { owed_from, is_pulled: true }) = position.provisional() {
+            position.set(position.committed().unwrap_or(owed_from).min(owed_from));
+            position.end_provisional();
+        }
+    }
+}
+
+impl Position {
     #[inline]
-    pub(super) fn check_choice(
-        &mut self,
-        group: &str,
-        queue: (&str, i32),
-        by: Who<'_>,
-        offset: i64,
-        now: Millis,
-    ) -> Option<i64> {
-        if !self.has_left_choices || by == Who::Other {
-            return None;
-        }
-        let position = self.get_mut(group, queue).filter(|position| position.committed().is_none())?;
-        let Choice { required_from, remedy } =
-            *position.choice.take().filter(|choice| offset > choice.required_from)?;
-        crate::sometimes!(remedy != Remedy::Count, "a member that chose its first offset was moved back");
-        match remedy {
-            Remedy::Reset => self.reset(group, queue, required_from, &mut Vec::new()),
-            Remedy::Move => return Some(required_from),
-            Remedy::Count => self.count_passed(group, queue.0, offset - required_from, now),
-        }
-        None
+    pub(super) fn provisional(&self) -> Option<Provisional> {
+        self.account.as_deref()?.provisional
     }
 
-    fn count_passed(&mut self, group: &str, topic: &str, messages: i64, now: Millis) {
-        let before = self.passed_over(group, now).get(topic).copied().unwrap_or(0);
-        self.passed.insert((group.into(), topic.into()), (before.saturating_add(messages), now));
+    pub(super) fn is_firm(&self) -> bool {
+        self.committed().is_some() && self.provisional().is_none()
     }
 
-    /// By topic: the number of messages that the group should have got, but skipped in the last day by beginning at too
-    /// late an offset. Skips that a reset has undone are not counted.
-    pub(crate) fn passed_over(&self, group: &str, now: Millis) -> BTreeMap<String, i64> {
-        let of_group = self.passed.range((Arc::from(group), Arc::from(""))..).take_while(|((of, _), _)| **of == *group);
-        let recent = of_group.filter(|(_, (_, last))| now.since(*last) < PASSED_KEPT_MS);
-        recent.map(|((_, topic), (messages, _))| (topic.to_string(), *messages)).collect_map()
+    /// Returns whether the position was provisional.
+    #[inline]
+    pub(super) fn end_provisional(&mut self) -> bool {
+        let Some(account) = &mut self.account else { return false };
+        account.is_choosing = false;
+        account.provisional.take().is_some()
+    }
+
+    /// Moves a provisional position to a pull at `from`. For a consumer that `will_commit`, it then stays there.
+    pub(super) fn follow_pull(&mut self, from: i64, will_commit: bool) {
+        let Some(before) = self.provisional() else { return };
+        let owed_from = before.owed_from.min(from);
+        let provisional = (!will_commit).then_some(Provisional { owed_from, is_pulled: true });
+        let offset = if will_commit { owed_from } else { from };
+        let is_moved = self.committed() != Some(offset);
+        self.set(offset);
+        let account = self.account();
+        account.is_changed |= is_moved || provisional != Some(before);
+        account.provisional = provisional;
+        account.is_choosing = false;
     }
 }

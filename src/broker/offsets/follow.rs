@@ -245,6 +245,7 @@ impl OffsetTable {
                 // While a reset is pending, a commit at the slave is older than that reset, so ignore it.
                 if position.pending_reset().is_none() && position.committed().is_none_or(|own| own < offset) {
                     position.follow(offset, Millis(i64::MAX));
+                    position.end_provisional();
                     moved += 1;
                 }
             }

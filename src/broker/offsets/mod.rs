@@ -3,13 +3,18 @@
 //! One table, changed by one call at a time, so two first commits of a new group cannot replace each other (OFF-5).
 //! Written to `consumerOffset.json` every few seconds when dirty; what a crash loses of it is consumed again.
 
+mod accounts;
+mod check;
+#[cfg(test)]
+mod check_tests;
 mod first;
 mod follow;
 mod hand_over;
-pub(crate) mod losses;
+mod misses;
 mod pace;
 mod position;
 mod reset;
+mod reuse;
 mod snapshot;
 #[cfg(test)]
 mod tests;
@@ -26,8 +31,10 @@ use super::role::Role;
 use super::topics::TopicView;
 use super::{BrokerError, Effect, QueueKey, Report};
 
-use first::Passed;
-pub(crate) use first::{Choice, Remedy};
+use accounts::Marks;
+pub(crate) use accounts::{is_accounted, TakeOver};
+pub(crate) use check::{Admission, Lead, Reader, Visit};
+pub(crate) use first::First;
 use follow::Following;
 pub use follow::Teller;
 pub(crate) use hand_over::HandOver;
@@ -55,10 +62,9 @@ pub struct OffsetTable {
     last_rewind: u64,
     /// Whether any queue has switched from POP to pulling. Until then, pulls skip the lookup of a [`HandOver`].
     has_handed_over: bool,
-    /// Whether any member was left to choose its own start offset. Until then, pulls and commits skip the lookup of a
-    /// [`Choice`].
-    has_left_choices: bool,
-    passed: Passed,
+    marks: Marks,
+    /// The groups with recorded misses, and some whose misses have ended.
+    may_have_missed: BTreeSet<Arc<str>>,
     role: Role,
     following: Following,
 }
@@ -94,6 +100,24 @@ pub struct PullStep<'a> {
     pub holder: Option<&'a str>,
 }
 
+/// What becomes of a pull.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Arrival {
+    Served,
+    Led(Lead),
+    /// The group has no position in the queue. Nothing was recorded: begin the group, and pass the pull again.
+    NotBegun,
+}
+
+impl Arrival {
+    pub(crate) fn lead(self) -> Option<Lead> {
+        match self {
+            Arrival::Led(lead) => Some(lead),
+            Arrival::Served | Arrival::NotBegun => None,
+        }
+    }
+}
+
 impl OffsetTable {
     /// An empty table of at most `limit` queues (`offsetsMax`). The data version steps once per `version_step` updates
     /// (`consumerOffsetUpdateVersionStep`).
@@ -110,8 +134,8 @@ impl OffsetTable {
             changes: 0,
             last_rewind: 0,
             has_handed_over: false,
-            has_left_choices: false,
-            passed: Passed::new(),
+            marks: Marks::default(),
+            may_have_missed: BTreeSet::new(),
             role: Role::master(),
             following: Following::default(),
         }
@@ -148,48 +172,68 @@ impl OffsetTable {
         now: Millis,
         out: &mut Vec<Effect>,
     ) -> Commit {
-        if let Some(required_from) = self.check_choice(group, queue, by, offset, now) {
-            self.reset(group, queue, required_from, out);
-        }
         let by = if self.canaries.has(Canary::LateCommitCounts) { Who::Other } else { by };
         let holder = holder.filter(|_| !self.canaries.has(Canary::FencingOff));
         let keep = self.keeps_until(now);
         let Some(position) = self.position(group, queue, out) else { return Commit::NoRoom };
-        let before = position.saved();
-        let commit = position.commit(offset, by, holder, now);
-        position.keep(commit, keep);
-        let moved = position.saved().cmp(&before);
-        self.committed(commit, moved, out, || late(group, queue, by, offset));
-        commit
+        let applied = apply_commit(position, offset, (by, holder), now, keep);
+        self.committed((group, queue), applied, out, || late(group, queue, by, offset))
     }
 
     /// Records the start of a pull. `Some(offset)` means that the group was reset: respond with PULL_OFFSET_MOVED and
     /// that offset. Otherwise the pull's commit is applied, and the pulling member becomes the queue's owner.
     pub fn pull(&mut self, step: PullStep<'_>, now: Millis, out: &mut Vec<Effect>) -> Option<i64> {
-        let PullStep { group, topic, queue_id, holder, .. } = step;
-        if let Some(required_from) = self.check_choice(group, (topic, queue_id), step.by, step.from, now) {
-            return Some(required_from);
-        }
+        let (Lead::Moved(target) | Lead::Retry(target)) = self.on_pull(step, None, false, now, out).lead()?;
+        Some(target)
+    }
+
+    /// [`OffsetTable::pull`], which also [checks](check) the pull if it is a `visit`. With `needs_position`, a queue
+    /// without a position yields [`Arrival::NotBegun`].
+    #[inline]
+    pub(crate) fn on_pull(
+        &mut self,
+        step: PullStep<'_>,
+        visit: Option<&Visit<'_>>,
+        needs_position: bool,
+        now: Millis,
+        out: &mut Vec<Effect>,
+    ) -> Arrival {
+        let PullStep { group, topic, queue_id, from, mut commit, by, holder } = step;
+        let queue = (&**topic, queue_id);
         let holder = holder.filter(|_| !self.canaries.has(Canary::FencingOff));
         let keep = self.keeps_until(now);
-        let position = self.position(group, (topic, queue_id), out)?;
+        let Some(mut position) = self.position(group, queue, out) else { return Arrival::Served };
+        if needs_position && position.committed().is_none() {
+            return Arrival::NotBegun;
+        }
         let pending = position.pending_reset();
-        if let Some(target) = position.pull(step.from, step.by, now) {
+        if let Some(target) = position.redirect(from, by, now) {
             crate::sometimes!("a group was reset while it pulled");
-            return Some(target);
+            return Arrival::Led(
+                visit.map_or(Lead::Moved(target), |visit| position.lead_to_reset(from, target, visit)),
+            );
         }
-        let taken_up = pending != position.pending_reset();
-        if taken_up {
-            self.updated();
+        let is_taken_up = pending != position.pending_reset();
+        let visit = visit.filter(|visit| !position.is_plain(from, commit, visit));
+        if is_taken_up || visit.is_some() {
+            if is_taken_up {
+                self.updated();
+            }
+            if let Some(visit) = visit {
+                if let Some(lead) = self.check_pull((group, queue), from, visit, out) {
+                    return Arrival::Led(lead);
+                }
+                commit = commit.filter(|offset| self.admit(group, queue, *offset, visit, out) == Admission::Admitted);
+            }
+            let Some(again) = self.get_mut(group, queue) else { return Arrival::Served };
+            position = again;
         }
-        let offset = step.commit?;
-        let position = self.position(group, (topic, queue_id), out)?;
-        let before = position.saved();
-        let commit = position.commit(offset, step.by, holder, now);
-        position.keep(commit, keep);
-        let moved = position.saved().cmp(&before);
-        self.committed(commit, moved, out, || late(group, (topic, queue_id), step.by, offset));
-        None
+        position.on_pull(from, by, now);
+        if let Some(offset) = commit {
+            let applied = apply_commit(position, offset, (by, holder), now, keep);
+            self.committed((group, queue), applied, out, || late(group, queue, by, offset));
+        }
+        Arrival::Served
     }
 
     /// QUERY_CONSUMER_OFFSET. `None` is QUERY_NOT_FOUND, on which clients apply their start policy.
@@ -227,30 +271,10 @@ impl OffsetTable {
     /// Sets the offset of a queue that the group consumes by POP: all messages below `offset` are finished.
     pub(crate) fn follow_ledger(&mut self, group: &str, queue: &QueueKey, offset: i64, out: &mut Vec<Effect>) {
         let Some(position) = self.position(group, (&queue.topic, queue.queue_id), out) else { return };
-        if std::mem::replace(position, Position::at(offset)).saved() != position.saved() {
+        let before = (position.saved(), position.provisional());
+        position.follow_ledger(offset);
+        if before != (position.saved(), None) {
             self.updated();
-        }
-    }
-
-    /// Gives the groups that consume a topic the offset 0 in its `added` queues, however late they first read them.
-    /// `groups` names further consuming groups, which may have no offset here yet.
-    pub(crate) fn on_queues_added(
-        &mut self,
-        topic: &Arc<str>,
-        added: Range<i32>,
-        mut groups: Vec<Arc<str>>,
-        out: &mut Vec<Effect>,
-    ) {
-        if added.is_empty() {
-            return;
-        }
-        groups.extend(self.groups_of(topic).cloned());
-        for (group, queue_id) in groups.iter().flat_map(|group| added.clone().map(move |id| (group, id))) {
-            crate::sometimes!("a group was owed an added queue from its beginning");
-            self.begin_at(group, &QueueKey::new(Arc::clone(topic), queue_id), 0, out);
-        }
-        if !groups.is_empty() && !out.contains(&Effect::PersistOffsets) {
-            out.push(Effect::PersistOffsets);
         }
     }
 
@@ -440,11 +464,17 @@ impl OffsetTable {
     /// and with every pull, even without progress.
     fn committed(
         &mut self,
-        commit: Commit,
-        moved: Ordering,
+        (group, (topic, _)): (&str, (&str, i32)),
+        Applied { commit, moved, was_provisional }: Applied,
         out: &mut Vec<Effect>,
         report: impl FnOnce() -> Option<LateCommit>,
-    ) {
+    ) -> Commit {
+        if was_provisional {
+            if let Some(queues) = self.groups.get_mut(group).and_then(|topics| topics.get_mut(topic)) {
+                first::end_following(queues);
+            }
+            self.updated();
+        }
         crate::sometimes!(
             matches!(commit, Commit::Locked),
             "a commit was left out because another client has the lock"
@@ -462,6 +492,7 @@ impl OffsetTable {
                 }));
             }
         }
+        commit
     }
 
     fn updated(&mut self) {
@@ -476,10 +507,32 @@ impl OffsetTable {
     }
 
     fn recount(&mut self) {
-        self.passed.retain(|(group, topic), _| self.groups.get(group).is_some_and(|topics| topics.contains_key(topic)));
+        self.may_have_missed.retain(|group| self.groups.contains_key(group));
         self.count = self.groups.values().flat_map(BTreeMap::values).map(BTreeMap::len).sum();
         self.updated();
     }
+}
+
+/// The outcome of a commit at one position.
+struct Applied {
+    commit: Commit,
+    moved: Ordering,
+    was_provisional: bool,
+}
+
+#[inline]
+fn apply_commit(
+    position: &mut Position,
+    offset: i64,
+    (by, holder): (Who<'_>, Option<&str>),
+    now: Millis,
+    keep: Option<Millis>,
+) -> Applied {
+    let before = position.saved();
+    let commit = position.commit(offset, by, holder, now);
+    position.keep(commit, keep);
+    let was_provisional = commit == Commit::Stored && position.end_provisional();
+    Applied { commit, moved: position.saved().cmp(&before), was_provisional }
 }
 
 /// Whether any of the queues has a committed offset. A pull without a commit creates a position too, which monitoring

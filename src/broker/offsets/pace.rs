@@ -104,11 +104,6 @@ impl Activity {
         self.pace.note(committed, now);
     }
 
-    /// Whether this member has pulled or committed since it joined.
-    pub(super) fn is_of(&self, member: &str, joined: Millis) -> bool {
-        *self.member == *member && self.seen_at >= joined
-    }
-
     pub(crate) fn owner(&self, now: Millis) -> Option<&Arc<str>> {
         (now.since(self.seen_at) <= OWNER_MS).then_some(&self.member)
     }

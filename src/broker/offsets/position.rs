@@ -16,9 +16,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::first::Choice;
+use super::check::{Account, Frontier};
 use super::{Activity, HandOver};
 use crate::env::{debug_invariant, Millis};
+use crate::proto::body::misses::MissCause;
 
 /// How long a reset is protected against older commits after the first pull response that reports it, and again after
 /// the group has moved. Old Java clients wait 10 s before they act on that response, and commit the old offset twice
@@ -92,8 +93,8 @@ pub(super) struct Position {
     /// The messages already acknowledged by POP, after a switch to pulling. Cleared when a commit passes them, or a
     /// member seeks to an earlier offset.
     hand_over: Option<Box<HandOver>>,
-    /// Set while a member is choosing its own start offset, until its first pull or commit.
-    pub choice: Option<Box<Choice>>,
+    pub frontier: Frontier,
+    pub account: Option<Box<Account>>,
 }
 
 #[derive(Debug)]
@@ -130,6 +131,27 @@ impl Position {
         self.is_untouched = true;
     }
 
+    pub(super) fn set(&mut self, offset: i64) {
+        self.committed = Some(offset);
+    }
+
+    pub(super) fn account(&mut self) -> &mut Account {
+        self.account.get_or_insert_default()
+    }
+
+    /// Sets the position of a group that consumes the queue by POP. Of all else, only its misses stay.
+    pub(super) fn follow_ledger(&mut self, offset: i64) {
+        *self = Position { frontier: Frontier::OPEN, account: self.take_misses(), ..Position::at(offset) };
+    }
+
+    /// Takes the account, and returns a new one with only its misses.
+    fn take_misses(&mut self) -> Option<Box<Account>> {
+        let misses = self.account.take()?.misses;
+        let mut account = Box::<Account>::default();
+        account.misses = misses;
+        (!account.is_empty()).then_some(account)
+    }
+
     pub(super) fn is_untouched(&self) -> bool {
         self.is_untouched
     }
@@ -139,6 +161,7 @@ impl Position {
         if self.reset.is_none() {
             self.committed = Some(hand_over.required_from(hand_over.received.start).start);
             self.hand_over = Some(Box::new(hand_over));
+            self.frontier = Frontier::OPEN;
         }
         self.active(member, now).on_pull(member, now);
     }
@@ -192,7 +215,7 @@ impl Position {
         let is_rewind = by == Who::Other && self.committed > Some(offset);
         self.hand_over.take_if(|it| is_rewind || !it.received.contains(&offset));
         let offset = self.required_from(offset).map_or(offset, |owed| owed.start);
-        self.check_commit(offset, by, holder);
+        self.assert_commit(offset, by, holder);
         self.is_untouched = false;
         self.is_rewound |= self.committed > Some(offset);
         self.committed = Some(offset);
@@ -202,16 +225,16 @@ impl Position {
         Commit::Stored
     }
 
-    /// Records a pull from offset `from`. `Some(offset)` means: respond with PULL_OFFSET_MOVED and that offset, and
-    /// ignore the pull's commit.
-    pub(super) fn pull(&mut self, from: i64, by: Who<'_>, now: Millis) -> Option<i64> {
+    /// The offset to which a reset sends a pull at `from`. That pull is not served, and its commit is ignored.
+    #[inline]
+    pub(super) fn redirect(&mut self, from: i64, by: Who<'_>, now: Millis) -> Option<i64> {
         self.end_guard(now);
-        if let Some(reset) = &mut self.reset {
-            let moved = reset.pull(from, by, self.committed, now);
-            if moved.is_some() {
-                return moved;
-            }
-        }
+        self.reset.as_mut()?.pull(from, by, self.committed, now)
+    }
+
+    /// Records a pull that is served.
+    #[inline]
+    pub(super) fn on_pull(&mut self, from: i64, by: Who<'_>, now: Millis) {
         self.pulled = Some(from);
         if let Who::Member(member) = by {
             self.hand_over.take_if(|it| from < it.received.start);
@@ -223,7 +246,6 @@ impl Position {
         if !is_doubtful && !self.last_puller.as_ref().is_some_and(|last| by.is(last)) {
             self.last_puller = by.client();
         }
-        None
     }
 
     pub(super) fn activity(&self) -> Option<&Activity> {
@@ -240,8 +262,13 @@ impl Position {
         let owner = self.last_puller.take().filter(|_| self.committed < Some(target));
         let overtaken = owner.or_else(|| self.reset.take()?.overtaken);
         let reset = Some(Box::new(Reset { target, phase: Phase::Waiting, overtaken }));
-        *self =
-            Position { committed: Some(target), pulled: Some(target), reset, is_rewound: true, ..Position::default() };
+        // The group will come to the misses from the target on, and a removed queue is left by command.
+        if let Some(account) = &mut self.account {
+            account.misses.end(target..i64::MAX, |_| true);
+            account.misses.end(0..target, |miss| miss.cause == MissCause::RemovedQueue);
+        }
+        let account = self.take_misses();
+        *self = Position { pulled: Some(target), reset, is_rewound: true, account, ..Position::at(target) };
     }
 
     pub(super) fn is_rewound(&self) -> bool {
@@ -351,7 +378,7 @@ impl Position {
     }
 
     /// Asserts the invariants just before a commit of `offset` is applied.
-    fn check_commit(&self, offset: i64, by: Who<'_>, holder: Option<&str>) {
+    fn assert_commit(&self, offset: i64, by: Who<'_>, holder: Option<&str>) {
         let may_lower = || by == Who::Other || self.last_puller.as_ref().is_none_or(|last| by.is(last));
         debug_invariant!(
             self.committed() <= Some(offset) || may_lower(),
@@ -416,6 +443,16 @@ mod tests {
     use super::*;
 
     const NOW: Millis = Millis(1000);
+
+    impl Position {
+        fn pull(&mut self, from: i64, by: Who<'_>, now: Millis) -> Option<i64> {
+            let target = self.redirect(from, by, now);
+            if target.is_none() {
+                self.on_pull(from, by, now);
+            }
+            target
+        }
+    }
 
     fn clients() -> (Arc<str>, Arc<str>) {
         ("a".into(), "b".into())

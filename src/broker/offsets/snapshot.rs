@@ -6,8 +6,12 @@ use std::sync::Arc;
 
 use crate::env::Millis;
 use crate::maps::CollectMap;
+use crate::proto::body::accounts::{AccountTable, StoredAccounts, StoredOffsets};
 use crate::proto::body::ConsumerOffsetSerializeWrapper as Wrapper;
+use crate::proto::pages::{json_len, Paged};
 
+use super::misses::Misses;
+use super::reuse::Reuse;
 use super::{OffsetTable, Position};
 
 /// The approximate JSON size of a queue id and its offset.
@@ -77,11 +81,55 @@ impl OffsetTable {
         table
     }
 
+    /// Adds the accounts of `consumerOffset.json` to a table that was [loaded](OffsetTable::load) from it.
+    pub(crate) fn with_accounts(mut self, accounts: AccountTable) -> OffsetTable {
+        self.put_accounts(accounts);
+        self
+    }
+
+    /// At a slave, replaces the accounts with the master's. Call it after the master's offsets were applied.
+    pub(crate) fn follow_accounts(&mut self, master: AccountTable, now: Millis) {
+        let own = self
+            .entries_after(None)
+            .filter_map(|(group, topic, queues)| Some((Wrapper::key(topic, group), stored_accounts(queues)?)));
+        if own.collect_map() == master {
+            return;
+        }
+        let positions = self.groups.values_mut().flat_map(BTreeMap::values_mut).flat_map(BTreeMap::values_mut);
+        positions.for_each(|position| position.account = None);
+        self.may_have_missed.clear();
+        self.put_accounts(master);
+        // An offset that was committed at this slave is not provisional.
+        let positions = self.groups.values_mut().flat_map(BTreeMap::values_mut).flat_map(BTreeMap::values_mut);
+        positions.filter(|it| it.is_kept(now) && !it.is_kept_copy(now)).for_each(|it| _ = it.end_provisional());
+        self.updated();
+    }
+
+    fn put_accounts(&mut self, accounts: AccountTable) {
+        for (key, StoredAccounts { provisional, reused, mut broadcast, mut missed }) in accounts {
+            let Some((topic, group)) = Wrapper::split_key(&key) else { continue };
+            if !missed.is_empty() {
+                self.may_have_missed.insert(group.into());
+            }
+            let mut ids = Vec::from_iter(provisional.keys().chain(reused.keys()).copied());
+            ids.extend(broadcast.keys().chain(missed.keys()));
+            ids.sort_unstable();
+            ids.dedup();
+            for id in ids {
+                let Some(position) = self.position(group, (topic, id), &mut Vec::new()) else { continue };
+                let has_offset = position.committed().is_some();
+                let account = position.account();
+                account.provisional = provisional.get(&id).copied().filter(|_| has_offset);
+                account.reuse = Reuse::load(reused.get(&id).copied(), broadcast.remove(&id));
+                account.misses = Misses::load(missed.remove(&id).unwrap_or_default());
+            }
+        }
+    }
+
     /// All committed offsets, with the data version. Positions without a committed offset are left out.
     pub fn snapshot(&mut self, wall: Millis) -> Wrapper {
-        self.step_version(wall);
-        let (mut table, _) = self.collect(self.entries_after(None), usize::MAX, |_| true);
-        table.data_version = Some(self.version);
+        let (stored, _) = self.stored_page(None, usize::MAX, wall, false);
+        let mut table = stored.offsets;
         table.derive_group_topic_map();
         table
     }
@@ -89,9 +137,21 @@ impl OffsetTable {
     /// A page of the snapshot, of about `bytes`, after the key `after`. Also returns the key to continue after, unless
     /// it is the last page; see [`pages`](crate::proto::pages). A page has no `group_topic_map`.
     pub fn page(&mut self, after: Option<&str>, bytes: usize, wall: Millis) -> (Wrapper, Option<String>) {
+        let (page, next) = self.stored_page(after, bytes, wall, false);
+        (page.offsets, next)
+    }
+
+    /// Like [`OffsetTable::page`], optionally with the accounts.
+    pub(crate) fn stored_page(
+        &mut self,
+        after: Option<&str>,
+        bytes: usize,
+        wall: Millis,
+        with_accounts: bool,
+    ) -> (StoredOffsets, Option<String>) {
         self.step_version(wall);
-        let (mut page, next) = self.collect(self.entries_after(after), bytes, |_| true);
-        page.data_version = Some(self.version);
+        let (mut page, next) = collect_with(self.entries_after(after), bytes, |_| true, with_accounts);
+        page.offsets.data_version = Some(self.version);
         (page, next)
     }
 
@@ -100,19 +160,17 @@ impl OffsetTable {
     /// left.
     pub(crate) fn add_groups(
         &mut self,
-        table: &mut Wrapper,
+        table: &mut StoredOffsets,
         after: Option<Arc<str>>,
         wall: Millis,
     ) -> Option<Arc<str>> {
         self.step_version(wall);
-        table.data_version = Some(self.version);
+        table.offsets.data_version = Some(self.version);
         let mut last = None;
         let mut added = 0;
         for (group, topics) in self.groups.range::<Arc<str>, _>((after.map_or(Unbounded, Excluded), Unbounded)) {
             let entries = topics.iter().map(|(topic, queues)| (group, topic, queues));
-            let (part, _) = self.collect(entries, usize::MAX, |_| true);
-            table.offset_table.extend(part.offset_table);
-            table.reset_table.extend(part.reset_table);
+            table.append(collect_with(entries, usize::MAX, |_| true, true).0);
             last = Some(Arc::clone(group));
             added += topics.len();
             if added >= ENTRIES_IN_A_STEP {
@@ -149,34 +207,68 @@ impl OffsetTable {
         bytes: usize,
         is_selected: impl Fn(&Position) -> bool,
     ) -> (Wrapper, Option<String>) {
-        let mut table = Wrapper::default();
-        let mut left = bytes;
-        let mut last = None;
-        for (group, topic, queues) in entries {
-            let queues = queues.iter().filter(|(_, position)| is_selected(position));
-            let committed = queues.clone().filter_map(|(id, position)| Some((*id, position.committed()?)));
-            let committed: BTreeMap<i32, i64> = committed.collect_map();
-            let resets = queues.filter_map(|(id, position)| Some((*id, position.pending_reset()?)));
-            let resets: BTreeMap<i32, i64> = resets.collect_map();
-            if committed.is_empty() && resets.is_empty() {
-                continue;
-            }
-            if left == 0 && last.is_some() {
-                return (table, last);
-            }
-            let key = Wrapper::key(topic, group);
-            let tables = usize::from(!committed.is_empty()) + usize::from(!resets.is_empty());
-            left = left.saturating_sub(tables * (key.len() + 6) + QUEUE_BYTES * (committed.len() + resets.len()));
-            last = Some(key.clone());
-            if !resets.is_empty() {
-                table.reset_table.insert(key.clone(), resets);
-            }
-            if !committed.is_empty() {
-                table.offset_table.insert(key, committed);
-            }
-        }
-        (table, None)
+        let (table, next) = collect_with(entries, bytes, is_selected, false);
+        (table.offsets, next)
     }
+}
+
+/// [`OffsetTable::collect`], optionally with the accounts.
+fn collect_with<'a>(
+    entries: impl Iterator<Item = Entry<'a>>,
+    bytes: usize,
+    is_selected: impl Fn(&Position) -> bool,
+    with_accounts: bool,
+) -> (StoredOffsets, Option<String>) {
+    let mut table = StoredOffsets::default();
+    let mut left = bytes;
+    let mut last = None;
+    for (group, topic, queues) in entries {
+        let accounts = if with_accounts { stored_accounts(queues) } else { None };
+        let queues = queues.iter().filter(|(_, position)| is_selected(position));
+        let committed = queues.clone().filter_map(|(id, position)| Some((*id, position.committed()?)));
+        let committed: BTreeMap<i32, i64> = committed.collect_map();
+        let resets = queues.filter_map(|(id, position)| Some((*id, position.pending_reset()?)));
+        let resets: BTreeMap<i32, i64> = resets.collect_map();
+        if committed.is_empty() && resets.is_empty() && accounts.is_none() {
+            continue;
+        }
+        if left == 0 && last.is_some() {
+            return (table, last);
+        }
+        let key = Wrapper::key(topic, group);
+        let tables = usize::from(!committed.is_empty()) + usize::from(!resets.is_empty());
+        left = left.saturating_sub(tables * (key.len() + 6) + QUEUE_BYTES * (committed.len() + resets.len()));
+        last = Some(key.clone());
+        if let Some(accounts) = accounts {
+            if bytes != usize::MAX {
+                left = left.saturating_sub(key.len() + json_len(&accounts));
+            }
+            table.accounts.insert(key.clone(), accounts);
+        }
+        if !resets.is_empty() {
+            table.offsets.reset_table.insert(key.clone(), resets);
+        }
+        if !committed.is_empty() {
+            table.offsets.offset_table.insert(key, committed);
+        }
+    }
+    (table, None)
+}
+
+/// The saved parts of the accounts of one group in one topic; `None` if there are none.
+fn stored_accounts(queues: &BTreeMap<i32, Position>) -> Option<StoredAccounts> {
+    let mut stored = StoredAccounts::default();
+    for (&id, position) in queues {
+        let Some(account) = &position.account else { continue };
+        let (reused, broadcast) = account.reuse.as_ref().map_or((None, None), Reuse::stored);
+        stored.provisional.extend(account.provisional.map(|it| (id, it)));
+        stored.reused.extend(reused.map(|from| (id, from)));
+        stored.broadcast.extend(broadcast.map(|it| (id, it.clone())));
+        if !account.misses.all().is_empty() {
+            stored.missed.insert(id, account.misses.all().to_vec());
+        }
+    }
+    (stored != StoredAccounts::default()).then_some(stored)
 }
 
 #[cfg(test)]
@@ -211,7 +303,7 @@ mod tests {
                 let count = pages.len();
                 let mut joined = pages.into_iter();
                 let mut first = joined.next().unwrap();
-                joined.for_each(|page| crate::proto::pages::Paged::append(&mut first, page));
+                joined.for_each(|page| first.append(page));
                 assert_eq!(first, whole, "in pages of {bytes} bytes");
                 count
             })

@@ -26,69 +26,9 @@ fn facts(min: i64, max: i64) -> QueueFacts {
 }
 
 #[test]
-fn what_a_group_passes_over_without_a_reset_is_counted_for_a_day() {
-    let mut table = OffsetTable::new(1, 100);
-    let (queue, member) = (QueueKey::new("T", 0), Arc::from("a"));
-    let choice = Choice { required_from: 2, remedy: Remedy::Count };
-    table.leave_choice("chooses", &queue, (&member, Millis(0)), Some(choice), &mut Vec::new());
-    table.commit("chooses", ("T", 0), 5, (Who::Member(&member), None), Millis(0), &mut Vec::new());
-
-    for group in ["untouched", "consumes"] {
-        table.begin_at(group, &queue, 6, &mut Vec::new());
-    }
-    table.commit("consumes", ("T", 0), 7, (Who::Member(&member), None), Millis(0), &mut Vec::new());
-    for group in ["untouched", "consumes"] {
-        table.begin_earlier(group, &queue, 2..6, Millis(0));
-    }
-
-    let groups = ["chooses", "untouched", "consumes"];
-    assert_eq!(groups.map(|group| table.committed_offset(group, "T", 0)), [Some(5), Some(2), Some(7)]);
-    let passed = |now| groups.map(|group| table.passed_over(group, Millis(now)).into_values().sum::<i64>());
-    assert_eq!([passed(86_399_999), passed(86_400_000)], [[3, 0, 4], [0; 3]]);
-
-    table.remove_group("chooses");
-    assert_eq!(table.passed.len(), 1);
-    commit(&mut table, "consumes", ("U", 0), 1);
-    table.remove_topic("T");
-    assert!(table.passed.is_empty(), "a count goes with its offsets");
-}
-
-#[test]
-fn inv_off_3_an_earlier_start_moves_no_group_forward() {
-    let mut table = table();
-    let queue = QueueKey::new("t", 0);
-    table.begin_at("g", &queue, 1, &mut Vec::new());
-    table.begin_earlier("g", &queue, 2..6, NOW);
-    assert_eq!(table.committed_offset("g", "t", 0), Some(1));
-}
-
-#[test]
-fn inv_off_3_a_member_that_chooses_its_offset_goes_on_where_the_last_one_has_read() {
-    let [a, b] = ["a", "b"].map(Arc::<str>::from);
-    // `a` has pulled at 4 without a commit. Then `member`'s offset query returns "not found".
-    let asked_by = |member: &str| {
-        let mut table = table();
-        pull(&mut table, 4, None, &a);
-        table.leave_choice("g", &QueueKey::new("t", 0), (member, NOW), None, &mut Vec::new());
-        table
-    };
-    for (member, from, moved_to) in [(&a, 9, None), (&b, 4, None), (&b, 9, Some(4))] {
-        assert_eq!(pull(&mut asked_by(member), from, None, member).0, moved_to, "{member} pulls at {from}");
-    }
-
-    let mut table = asked_by("b");
-    table.commit("g", ("t", 0), 9, (Who::Member(&b), None), NOW, &mut Vec::new());
-    assert_eq!(table.committed_offset("g", "t", 0), Some(4), "it commits its choice before it pulls");
-
-    let mut table = asked_by("b");
-    commit(&mut table, "g", ("t", 0), 7);
-    assert_eq!(pull(&mut table, 7, None, &b).0, None, "a tool's commit counts");
-}
-
-#[test]
 fn first_offsets_are_saved_and_leave_half_of_the_table_to_commits() {
     let mut table = OffsetTable::new(500, 4);
-    (0..4).for_each(|id| table.begin_at("begins", &QueueKey::new("t", id), 0, &mut Vec::new()));
+    (0..4).for_each(|id| table.begin_at("begins", &QueueKey::new("t", id), First::at(0), &mut Vec::new()));
     assert!(table.take_dirty());
     assert_eq!([0, 1].map(|id| commit(&mut table, "g", ("t", id), 1)), [Commit::Stored; 2]);
 }

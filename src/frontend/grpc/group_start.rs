@@ -17,6 +17,7 @@ use super::members::TOPICS_MAX;
 use super::places::{self, Place};
 use crate::access::{Actions, Need};
 use crate::actors::state::lock;
+use crate::broker::groups::start::{RequestedStart, Wish};
 use crate::env::{spawn, Millis};
 use crate::net::Charge;
 use crate::proto::grpc::Status;
@@ -147,7 +148,7 @@ async fn begin_at(
     let backend = &by.client.backend;
     let Place::There(master) = place else {
         let lane = backend.log.cold_reads.lane(None);
-        return Ok(backend.starts().begin(&lane, group, topic, at.0).await?);
+        return Ok(backend.starts().begin(&lane, group, topic, RequestedStart::new(Wish::Last, at.0)).await?);
     };
     let header = QueryConsumerOffset {
         consumer_group: group.into(),

@@ -183,7 +183,7 @@ async fn copy_topic<'a>(
     let update = topic_update(pending, own.as_ref(), theirs, &node.settings().config.broker_name, has_messages);
     let progress = if update.is_some() { Progress::Copied(source) } else { Progress::NothingToDo };
     // The table is saved even without an update: an earlier attempt may have changed it and failed to save it.
-    save_topics(node, tables, None, Vec::from_iter(update)).await?;
+    save_topics(node, log, tables, None, Vec::from_iter(update)).await?;
     Ok(progress)
 }
 

@@ -74,7 +74,7 @@ async fn lists_if_alone(
 }
 
 /// Stores each list, unless a command has deleted its topic or given it a list meanwhile.
-async fn save(Parts { node, tables, .. }: &Parts, lists: Vec<(Arc<str>, KeyQueues)>) -> Result<()> {
+async fn save(Parts { node, log, tables, .. }: &Parts, lists: Vec<(Arc<str>, KeyQueues)>) -> Result<()> {
     let with_list = |(topic, list): (Arc<str>, KeyQueues)| {
         let view = tables.topic_directory.get(&topic).filter(|view| lacks_list(view.config()))?;
         if !list.contains_key(&node.settings().config.broker_name) {
@@ -92,7 +92,7 @@ async fn save(Parts { node, tables, .. }: &Parts, lists: Vec<(Arc<str>, KeyQueue
     };
     let configs: Vec<TopicConfig> = lists.into_iter().filter_map(with_list).collect();
     if !configs.is_empty() {
-        save_topics(node, tables, None, configs).await?;
+        save_topics(node, log, tables, None, configs).await?;
     }
     Ok(())
 }

@@ -10,9 +10,11 @@ use crate::actors::broker::other_starts::clock_shift_of;
 use crate::actors::state::Tables;
 use crate::broker::groups::start::shifted;
 use crate::broker::neighbours::late_queues::{consumers, LateQueues, Queues, Reason};
+use crate::broker::offsets::First;
 use crate::broker::{Effect, QueueKey};
 use crate::env::Canary;
 use crate::ops::group_start::Starts;
+use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::group_history::{Readers, StoredGroups};
 use crate::proto::body::ConsumerOffsetSerializeWrapper;
 use crate::proto::message::system::UNSEEDED_GROUP;
@@ -54,17 +56,13 @@ pub(super) async fn round(rules: &mut LateQueues, parts: &Parts) {
     }
 }
 
-/// A restart or an election may have lost the offsets that follow from a start. Nobody is owed a deleted topic's successor
-/// until a member comes for it.
+/// A restart or an election may have lost the positions that follow from a start.
 async fn restore_offsets(parts @ Parts { log, tables, .. }: &Parts) {
     let lane = log.cold_reads.lane(None);
-    let groups = Vec::from_iter(tables.groups().iter().cloned());
-    for group in groups {
-        let topics = Vec::from_iter(group.starts().filter(|(_, start)| start.deletion.is_none()).map(|it| it.0));
-        for topic in topics {
-            // After a failure a member gets its offset when it asks.
-            let _ = starts(parts).set_offsets(&lane, group.name(), topic).await;
-        }
+    let begun = Vec::from_iter(tables.groups().starts().map(|(group, topic, _)| (Arc::clone(group), topic.to_owned())));
+    for (group, topic) in begun {
+        // After a failure a member gets its position when it asks.
+        let _ = starts(parts).write_positions(&lane, &group, &topic).await;
     }
 }
 
@@ -76,7 +74,7 @@ fn starts(Parts { node, log, tables, .. }: &Parts) -> Starts<'_> {
 fn save_unseeded(rules: &LateQueues, tables: &Tables) {
     let mut effects = Vec::new();
     for topic in rules.topics().iter().filter(|topic| tables.topic_directory.get(topic).is_some()) {
-        tables.offsets().begin_at(UNSEEDED_GROUP, &QueueKey::new(Arc::clone(topic), 0), 0, &mut effects);
+        tables.offsets().begin_at(UNSEEDED_GROUP, &QueueKey::new(Arc::clone(topic), 0), First::at(0), &mut effects);
     }
     effects.push(Effect::PersistOffsets);
     tables.submit(effects);
@@ -110,7 +108,7 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
         true => table_at::<StoredGroups>(node, master, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?.history_table,
         false => Default::default(),
     };
-    let theirs: ConsumerOffsetSerializeWrapper = table_at(node, master, request::GET_ALL_CONSUMER_OFFSET).await?;
+    let theirs: StoredOffsets = table_at(node, master, request::GET_ALL_CONSUMER_OFFSET).await?;
     let shift_ms = match histories.values().any(|history| !history.starts.is_empty()) {
         true => clock_shift_of(node, master).await.with_context(|| format!("{master} does not tell its time"))?,
         false => 0,
@@ -119,11 +117,17 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
     let lane = log.cold_reads.lane(None);
     let mut effects = Vec::new();
     let mut has_seeded = false;
-    for (topic, group) in consumers(neighbour, &theirs) {
+    // A group of an earlier topic of the same name needs its mark of reused offsets before a position.
+    rules.topics().iter().for_each(|topic| tables.begin_awaited(topic, &mut effects));
+    for (topic, group) in consumers(neighbour, &theirs.offsets) {
         let Some(queues) = rules.queues_to_seed(&topic) else { continue };
         let Some(view) = tables.topic_directory.get(&topic) else { continue };
         let start = histories.get(&group).and_then(|history| history.starts.get(&topic));
-        let start = start.filter(|start| start.readers == Readers::Told);
+        let start = start.filter(|start| start.readers != Readers::Broadcasting);
+        let key = ConsumerOffsetSerializeWrapper::key(&topic, &group);
+        let provisional = theirs.accounts.get(&key).map_or(0, |accounts| accounts.provisional.len());
+        let zero =
+            First::provisional_if(theirs.offsets.offset_table.get(&key).is_some_and(|it| it.len() == provisional), 0);
         let start = match (queues, start) {
             (Queues::Young { log_end }, Some(start)) => {
                 Some(starts.adopt(&lane, (&group, &topic), shifted(*start, shift_ms), log_end).await?)
@@ -135,20 +139,22 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
                 continue;
             }
             let first = match (queues, &start) {
-                (Queues::All, _) => Some(0),
+                (Queues::All, _) => Some(zero),
                 (_, Some(start)) => Some(starts.first_by(&lane, &queue, start).await?),
                 (Queues::Young { log_end }, None) => {
-                    starts.was_young(&lane, log.queue(&topic, queue.queue_id), log_end).await.then_some(0)
+                    starts.was_young(&lane, log.queue(&topic, queue.queue_id), log_end).await.then_some(zero)
                 }
             };
-            if let Some((start, 1..)) = start.zip(first).filter(|_| tables.group_directory.get(&group).is_none()) {
+            if let Some((start, First { offset: 1.., .. })) =
+                start.zip(first).filter(|_| tables.group_directory.get(&group).is_none())
+            {
                 // Without its start, such an offset would stand for a beginning at any earlier time.
                 starts.ensure_group(&group);
                 starts.adopt(&lane, (&group, &topic), start, start.log_end).await?;
             }
             if let Some(first) = first {
                 crate::sometimes!("a group got the first offset of a queue that came later");
-                starts.set_offset(&group, &queue, first, &mut effects);
+                starts.write(&group, &queue, first, &mut effects);
                 has_seeded = true;
             }
         }

@@ -21,6 +21,7 @@ use crate::config::broker::Update;
 use crate::config::{promises, retirement};
 use crate::env::{pause_point, spawn, Canary, Env};
 use crate::maps::CollectMap;
+use crate::ops::group_start::Starts;
 use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::names;
@@ -33,6 +34,7 @@ const ROUND_LIMIT: Duration = Duration::from_millis(500);
 /// Creates or updates topics, either all or none. New topics count towards the limit of `user`.
 pub(crate) async fn update_topics(
     node: &Node,
+    log: &Log,
     tables: &Tables,
     user: Option<&User>,
     configs: Vec<TopicConfig>,
@@ -48,7 +50,7 @@ pub(crate) async fn update_topics(
         select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(ROUND_LIMIT)).await;
     }
     let creates = configs.iter().any(|config| tables.topic_directory.get(&config.topic_name).is_none());
-    save_topics(node, tables, user, configs).await?;
+    save_topics(node, log, tables, user, configs).await?;
     if creates && tables.neighbours.exist() {
         select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(ROUND_LIMIT)).await;
     } else if creates {
@@ -60,6 +62,7 @@ pub(crate) async fn update_topics(
 /// [`update_topics`] without the wait for other brokers.
 pub(crate) async fn save_topics(
     node: &Node,
+    log: &Log,
     tables: &Tables,
     user: Option<&User>,
     mut configs: Vec<TopicConfig>,
@@ -76,6 +79,7 @@ pub(crate) async fn save_topics(
         Some((new.topic_name.clone(), tables.ledgers.read(|book| book.groups_of(&new.topic_name))?))
     };
     let poppers = configs.iter().filter(grows).filter_map(poppers).collect_map();
+    let mut resized = Vec::new();
     {
         let mut topics = tables.topics();
         let own_name = &node.settings().config.broker_name;
@@ -88,15 +92,40 @@ pub(crate) async fn save_topics(
         // Save the groups' offsets in the new queues before the topics, so that a crash cannot leave those queues
         // without offsets.
         for old in before {
-            let added = old.read_queues()..topics.get(old.name()).map_or(0, |new| new.read_queues());
+            let queues = topics.get(old.name()).map_or(0, |new| new.read_queues());
+            // A queue with messages was removed earlier. A group without a position there begins by its start.
+            let is_empty = |id: &i32| log.store.stored_end(old.name(), *id) == 0;
+            let added = Vec::from_iter((old.read_queues()..queues).filter(is_empty));
             let groups = poppers.get(&**old.name()).cloned().unwrap_or_default();
-            tables.offsets().on_queues_added(old.name(), added, groups, &mut effects);
+            tables.offsets().on_queues_added(old.name(), &added, groups, &mut effects);
+            if queues != old.read_queues() {
+                resized.push(Arc::clone(old.name()));
+            }
         }
         effects.append(&mut of_topics);
     }
     // Wake the long-polling POP receives, which do not know the new queues yet.
     poppers.values().flatten().for_each(|group| tables.ledgers.lines.wake(group));
-    save(node, tables, effects, Effect::PersistTopics).await
+    save(node, tables, effects, Effect::PersistTopics).await?;
+    for topic in resized {
+        Box::pin(account_resized(node, log, tables, &topic)).await;
+    }
+    Ok(())
+}
+
+/// Records what the groups of a topic miss in its removed queues, and writes their positions in queues that have
+/// returned.
+async fn account_resized(node: &Node, log: &Log, tables: &Tables, topic: &str) {
+    let starts = Starts { node, log, tables };
+    let lane = log.cold_reads.lane(None);
+    let groups = Vec::from_iter(tables.offsets().groups_of(topic).cloned());
+    let mut effects = Vec::new();
+    for group in groups {
+        tables.account(&log.store, &group, Some(topic), &mut effects);
+        // After a failure a member gets its position when it asks.
+        let _ = starts.write_positions(&lane, &group, topic).await;
+    }
+    tables.submit(effects);
 }
 
 /// Deletes topics with their queues and all offsets in them: all of them or none.

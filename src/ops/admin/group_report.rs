@@ -17,6 +17,7 @@ use crate::broker::tier::HOUR_MS;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::maps::CollectMap;
+use crate::ops::misses;
 use crate::proto::body::reports::{
     Barrier, Finishing, GroupReport, GroupSummary, MixedReaders, QueueProgress, TopicProgress, LATELY_MS,
 };
@@ -67,10 +68,14 @@ impl GroupReporter<'_> {
     }
 
     /// Returns the part of a group's report that needs no disk reads: its configuration, topics and recent access
-    /// refusals.
-    pub(crate) fn settings(&self, group: &str) -> GroupReport {
+    /// refusals. With `only`, no other topic is listed.
+    pub(crate) fn settings(&self, group: &str, only: Option<&str>) -> GroupReport {
         let config = self.tables.group_directory.get(group).map(|view| view.config().clone());
-        let known_topics = self.known_topics(group);
+        let has_offsets = |topic: &&str| self.tables.offsets().offsets(group, topic).next().is_some();
+        let known_topics = match only {
+            Some(_) => Vec::from_iter(only.filter(has_offsets).map(str::to_owned)),
+            None => self.known_topics(group),
+        };
         let rules = self.node.access.snapshot().rules;
         let refused = self.node.access.audit.consumers();
         let refusal = refused.lacking(&rules, group, &known_topics, self.node.now());
@@ -80,7 +85,7 @@ impl GroupReporter<'_> {
 
     pub(crate) fn report(&self, group: &str, topic: Option<&str>) -> Result<GroupReport, BrokerError> {
         let GroupReporter { node, log, tables, .. } = *self;
-        let mut report = self.settings(group);
+        let mut report = self.settings(group, None);
         self.add_members(&mut report, group);
         let members = self.members(group);
         let mut all = progress_of(tables, &log.store, group, Wanted::of(topic, None));
@@ -103,7 +108,10 @@ impl GroupReporter<'_> {
             let left = left.map(|left| self.left_topic(group, left, &members)).collect::<Result<Vec<_>, _>>()?;
             report.left_topics = left.into_iter().flatten().collect();
         }
-        report.passed_over = tables.offsets().passed_over(group, node.now());
+        let mut effects = Vec::new();
+        tables.account(&log.store, group, topic, &mut effects);
+        tables.submit(effects);
+        misses::report(tables, group, topic, &mut report);
         report.finishing = self.finishing(group, &all, &members);
         for dead in log.store.queues_of(&names::dlq_topic(group)) {
             report.new_dead_letters += self.arrivals(&dead, LATELY_MS)? as i64;
@@ -237,7 +245,6 @@ impl GroupReporter<'_> {
         let receives = queues.iter().any(|queue| queue.is_shared);
         let in_removed_queues = queues.iter().filter(is_removed).filter(|_| !receives).map(QueueProgress::lag).sum();
         let is_untouched = tables.offsets().is_untouched(group, topic.name());
-        let lost = tables.losses().of(group, topic.name(), node.now());
         let settings = node.settings();
         let usual_ms = (settings.config.file_reserved_time as i64).saturating_mul(HOUR_MS);
         let in_bucket_ms =
@@ -255,7 +262,7 @@ impl GroupReporter<'_> {
             retention_ms: Some(usual_ms.max(topic.reserve_ms().unwrap_or(in_bucket_ms))),
             barrier: self.barrier(tables.group_directory.get(group).as_deref(), topic),
             bucket_failure: log.tier.get().filter(|_| needs_bucket).and_then(|tier| tier.read_failure()),
-            deleted_unread: lost,
+            deleted_unread: 0,
             without_subscriber: without_subscriber(tables, &log.store, group, topic.name()),
             unreachable: self.unreachable(topic),
             in_removed_queues,

@@ -109,7 +109,7 @@ fn incarnation_progress(
         incarnations.iter().map(|incarnation| subscriptions.is_subscribed(lite.parent, group, &incarnation.name)),
     );
     drop(subscriptions);
-    let lost_below = tables.lost_below(group, lite.parent, incarnations);
+    let lost_below = tables.lost_below(group, incarnations);
     let incarnation_progress = tables.ledgers.read(|book| {
         let progress = |((incarnation, is_subscribed), lost_below): ((&IncarnationView, Option<bool>), u64)| {
             let next = book.next_in(group, incarnation.id);

@@ -120,7 +120,7 @@ impl Status<'_> {
                 let room = half_messages.check_room(halves.max(), settings.config.half_messages_max);
                 health.warnings.extend(room.err().map(|full| full.to_string()));
             }
-            health.warnings.extend(self.tables.losses().warning(node.now()));
+            health.warnings.extend(crate::ops::misses::warnings(self.tables));
             if !settings.extra.allow_unconfirmed_sends {
                 health.warnings.extend(self.tables.unconfirmed_sends().unconfirmed_warning(node.now()));
             }

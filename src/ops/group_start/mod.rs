@@ -1,32 +1,31 @@
 //! A consumer group begins in a topic when it subscribes, not when a member first reads each queue (INV-OFF-3).
 //!
-//! This file records that moment, the group's [start](crate::broker::groups::start), and sets the offsets that follow
-//! from it. The offsets wait for the next periodic save, because [`rule`] derives the same ones after a crash.
+//! This file records that moment, the group's [start](crate::broker::groups::start). [`positions`] writes the positions
+//! that follow from it. They wait for the next periodic save, because the start gives the same ones after a crash.
 
-mod rule;
+mod positions;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures::future::join_all;
 
-pub(crate) use self::rule::{First, Requester};
 use super::pull::new_group;
 use crate::actors::state::{Lane, Log, Node, Tables};
-use crate::broker::groups::start::{is_kept_over, merged, new_start, Moment, RequestedStart, BEFORE_ALL};
+use crate::broker::groups::start::{is_kept_over, new_start, Moment, RequestedStart, StartPolicy, Wish};
 use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::lite::LiteGroup;
+use crate::broker::offsets::{is_accounted, First, Visit};
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::Canary;
+use crate::env::{Canary, ConnectionId};
 use crate::proto::body::group_history::{GroupStart, Readers};
-use crate::proto::body::HeartbeatData;
+use crate::proto::body::{ConsumerData, HeartbeatData};
 use crate::proto::message::{names, system};
 
-/// Two masters' times for a group's first subscription are treated as equal if they differ by less than this, because
-/// their clocks agree only roughly. No offset is then moved.
-const SAME_START_MS: u64 = 1_000;
+/// A consumer that assigns queues to itself does not tell when it started. It shows itself within this time.
+const UNTOLD_START_MS: i64 = 2_000;
 
-/// The parts of a broker needed to decide a consumer group's first offsets in a topic.
+/// The parts of a broker needed to decide a consumer group's first positions in a topic.
 #[derive(Clone, Copy)]
 pub(crate) struct Starts<'a> {
     pub node: &'a Node,
@@ -34,258 +33,223 @@ pub(crate) struct Starts<'a> {
     pub tables: &'a Tables,
 }
 
-/// Marks `topics` as deleted in each group's start, the record of when it first subscribed to a topic. The mark keeps
-/// offsets from the deleted topic from skipping messages in a new one of the same name (INV-OFF-5). A running group
-/// that has offsets but no start in such a topic gets a start first.
+/// Makes the starts in deleted `topics` wait for new topics of these names (INV-OFF-5). A group that has positions but
+/// no start in such a topic gets a start first.
 pub(super) fn on_topics_deleted(node: &Node, tables: &Tables, topics: &BTreeSet<&str>, out: &mut Vec<Effect>) {
     let start = GroupStart { time: node.wall(), readers: Readers::Choosing, ..GroupStart::default() };
     let mut groups = tables.groups();
-    let running = Vec::from_iter(tables.clients().consumers.names().filter_map(|name| groups.get(name).cloned()));
-    for group in running {
-        let consumed = Vec::from_iter(tables.offsets().topics_of(group.name()).cloned());
-        let lacking = consumed.iter().filter(|topic| topics.contains(&***topic) && group.start_in(topic).is_none());
-        let starts =
-            Vec::from_iter(lacking.filter(|topic| !names::is_retry_topic(topic)).map(|topic| (&**topic, start)));
-        if !starts.is_empty() {
-            groups.begin(group.name(), &starts, starts_max(node), out);
-        }
+    let with_start = groups.starts().filter(|(_, topic, _)| topics.contains(topic));
+    let mut begun = BTreeSet::from_iter(with_start.map(|(group, topic, _)| (Arc::clone(group), topic.to_owned())));
+    let offsets = tables.offsets();
+    for group in offsets.groups().filter(|group| is_accounted(group)) {
+        let deleted = offsets.topics_of(group).filter(|topic| topics.contains(&***topic) && has_starts(topic));
+        begun.extend(deleted.map(|topic| (Arc::clone(group), topic.to_string())));
     }
-    groups.on_topics_deleted(topics, node.wall(), out);
+    for (group, topic) in &begun {
+        let has_offsets = offsets.offsets(group, topic).next().is_some();
+        if groups.start_of(group, topic).is_none() {
+            groups.begin(group, topic, start, starts_max(node), out);
+        }
+        let commits = has_offsets && !offsets.is_all_provisional(group, topic);
+        groups.on_topic_deleted((group, topic), commits, node.wall(), out);
+    }
 }
 
 fn starts_max(node: &Node) -> usize {
     node.settings().config.offsets_max / 2
 }
 
+/// Whether groups have a start in such a topic. A retry topic is always consumed from its first message.
+fn has_starts(topic: &str) -> bool {
+    !names::is_retry_topic(topic) && !system::is_internal_topic(topic)
+}
+
 impl Starts<'_> {
-    /// Records when a remoting client's groups first subscribed to their topics. This must happen before the members
-    /// are notified to rebalance, because they may then query any master.
-    pub(super) fn on_heartbeat(self, groups: &mut GroupTable, data: &HeartbeatData, out: &mut Vec<Effect>) {
-        for member in &data.consumer_data_set {
-            let wishes = member.subscription_data_set.iter().map(|it| {
-                let wish = RequestedStart::of(
-                    member.message_model,
-                    member.consume_type,
-                    member.consume_from_where,
-                    it.sub_version,
-                );
-                (it.topic.as_str(), wish)
-            });
-            self.record(groups, &member.group_name, wishes, out);
+    /// Records when a remoting member's group first subscribed to its topics, also to those that do not exist yet. This
+    /// must happen before the members are notified to rebalance, because they may then query any master.
+    pub(super) fn on_heartbeat(
+        self,
+        groups: &mut GroupTable,
+        member: &ConsumerData,
+        is_new: bool,
+        out: &mut Vec<Effect>,
+    ) {
+        // While a topic is missing, Java's push consumer renews the version of that subscription, but not that of its
+        // retry topic.
+        let subscriptions = &member.subscription_data_set;
+        let retries = subscriptions.iter().find(|it| is_new && names::is_retry_topic(&it.topic));
+        let wish = Wish::of(member.message_model, member.consume_type, member.consume_from_where);
+        for subscription in subscriptions {
+            let requested = RequestedStart::new(wish, subscription.sub_version);
+            let requested = retries.map_or(requested, |retries| requested.or_earlier(retries.sub_version));
+            self.record(groups, &member.group_name, &subscription.topic, requested, out);
         }
     }
 
-    /// Sets the first offsets of the groups that a heartbeat has subscribed. If that fails for a queue, the offset is
-    /// set when a member queries it.
+    /// Writes the positions of the groups that a heartbeat has subscribed. If that fails for a queue, the position is
+    /// written when a member queries it.
     pub(crate) async fn after_heartbeat(self, lane: &Lane, data: &HeartbeatData) {
         let subscribed = data.consumer_data_set.iter().flat_map(|member| {
             member.subscription_data_set.iter().map(|it| (member.group_name.as_str(), it.topic.as_str()))
         });
         let unset = subscribed.filter(|(group, topic)| !self.unset_queues(group, topic).is_empty());
-        for outcome in join_all(unset.map(|(group, topic)| self.set_offsets(lane, group, topic))).await {
+        for outcome in join_all(unset.map(|(group, topic)| self.write_positions(lane, group, topic))).await {
             if let Err(error) = outcome {
                 tracing::debug!(%error, "cannot find the first offsets of a group");
             }
         }
     }
 
-    /// Records that a gRPC consumer's group subscribed to `topic` at the time `version`, and sets the group's first
-    /// offsets. The subscription time is saved when this returns.
-    pub(crate) async fn begin(self, lane: &Lane, group: &str, topic: &str, version: i64) -> Result<(), BrokerError> {
+    /// Begins a group in a topic for a consumer that sends no remoting heartbeat, and writes its positions. The start is
+    /// saved when this returns.
+    pub(crate) async fn begin(
+        self,
+        lane: &Lane,
+        group: &str,
+        topic: &str,
+        requested: RequestedStart,
+    ) -> Result<(), BrokerError> {
         let Starts { node, tables, .. } = self;
         if !node.role.takes_writes() {
             return Err(BrokerError::PopOnSlave);
         }
         let mut effects = Vec::new();
-        if self.takes_start(topic) {
+        if self.takes_start(topic) && tables.topic_directory.get(topic).is_some() {
             let mut groups = tables.groups();
             groups.find_or_create(group, node.wall(), &mut effects);
-            self.record(&mut groups, group, [(topic, RequestedStart::Last { version })].into_iter(), &mut effects);
+            self.record(&mut groups, group, topic, requested, &mut effects);
         }
         let saved = tables.apply(effects);
-        self.set_offsets(lane, group, topic).await?;
+        self.write_positions(lane, group, topic).await?;
         Ok(saved.await?)
     }
 
-    /// Call this before an offset reset. If the group's `start` attribute says where it begins to consume, this sets
-    /// the group's first offsets, so that the queues outside the reset have offsets and lag too.
+    /// Call this before an offset reset. If the group has begun in the topic, or its `start` attribute says where it
+    /// will, this writes its positions, so that the queues outside the reset have one too.
     pub(crate) async fn before_reset(self, lane: &Lane, group: &str, topic: &str) -> Result<(), BrokerError> {
         let has_policy = self.tables.group_directory.get(group).is_some_and(|view| view.start_policy().is_some());
-        match has_policy && self.tables.is_master() {
-            true => self.begin(lane, group, topic, 0).await,
-            false => Ok(()),
+        if has_policy && self.tables.is_master() {
+            self.begin(lane, group, topic, RequestedStart::new(Wish::Last, 0)).await
+        } else {
+            self.write_positions(lane, group, topic).await
         }
     }
 
-    fn record<'t>(
+    /// Begins a group whose consumer pulls a queue in which it has no position. A member that chooses for itself begins
+    /// where it pulls. Returns whether positions are left to [write](Starts::write_positions).
+    #[cold]
+    pub(crate) fn on_first_pull(self, group: &str, queue: &QueueKey, from: i64, visit: &Visit<'_>) -> bool {
+        let Starts { tables, .. } = self;
+        let topic = &*queue.topic;
+        if !self.takes_start(topic) {
+            return false;
+        }
+        let mut effects = Vec::new();
+        if self.stored(group, topic).is_some_and(|start| !self.gives_positions(group, topic, &start)) {
+            tables.groups().forget_start(group, topic, &mut effects);
+        }
+        self.record_visitor(group, topic, visit.connection, &mut effects);
+        tables.begin_awaited(topic, &mut effects);
+        if self.stored(group, topic).is_some_and(|start| start.readers == Readers::Choosing) {
+            let mut offsets = tables.offsets();
+            // An offset beyond the queue's end is one of another store.
+            let chosen = if from <= visit.end { from.max(visit.min) } else { visit.min };
+            let offset = offsets.frontier(group, queue).map_or(chosen, |frontier| chosen.min(frontier));
+            offsets.begin_at(group, queue, First::provisional_if(true, offset), &mut effects);
+        }
+        tables.submit(effects);
+        !self.unset_queues(group, topic).is_empty()
+    }
+
+    /// Records the start of a consumer that shows its topic by an offset query or a pull.
+    fn record_visitor(self, group: &str, topic: &str, connection: ConnectionId, out: &mut Vec<Effect>) {
+        let requested = self.requested_by(group, topic, connection);
+        self.record(&mut self.tables.groups(), group, topic, requested, out);
+    }
+
+    /// What the consumer on `connection` wants. One that assigns queues to itself has no subscription in its heartbeat,
+    /// and may not have sent a heartbeat yet.
+    fn requested_by(self, group: &str, topic: &str, connection: ConnectionId) -> RequestedStart {
+        let Starts { node, tables, .. } = self;
+        let clients = tables.clients();
+        clients.consumers.wish(group, topic).unwrap_or_else(|| {
+            let member_ms =
+                clients.consumers.member_over(group, connection).map_or(0, |it| node.now().since(it.joined));
+            let policy = tables.group_directory.get(group).and_then(|view| view.start_policy());
+            let untold_ms = if policy == Some(StartPolicy::End) { UNTOLD_START_MS } else { 0 };
+            RequestedStart::new(Wish::Unknown, node.wall().0 - untold_ms.max(member_ms as i64))
+        })
+    }
+
+    fn record(
         self,
         groups: &mut GroupTable,
         group: &str,
-        wishes: impl Iterator<Item = (&'t str, RequestedStart)>,
+        topic: &str,
+        requested: RequestedStart,
         out: &mut Vec<Effect>,
     ) {
-        let Some(view) = groups.get(group).filter(|_| self.node.role.takes_writes()).cloned() else { return };
-        let starts = wishes.filter_map(|(topic, wish)| Some((topic, self.start_for(&view, topic, wish)?)));
-        let new = Vec::from_iter(
-            starts.filter(|(topic, new)| view.start_in(topic).is_none_or(|own| !is_kept_over(&own, new))),
-        );
-        if !new.is_empty() {
-            groups.begin(group, &new, starts_max(self.node), out);
+        let Some(view) = groups.get(group).filter(|_| self.node.role.takes_writes()) else { return };
+        let own = groups.start_of(group, topic);
+        // A start that exists stays, unless only broadcasting members have begun.
+        let policy = view.start_policy().filter(|_| own.is_none_or(|own| own.readers == Readers::Broadcasting));
+        let Some(new) = self.start_for(view, topic, (policy, requested), own) else { return };
+        if own.is_none_or(|own| !is_kept_over(&own, &new)) {
+            groups.begin(group, topic, new, starts_max(self.node), out);
         }
     }
 
-    /// Builds the record (subscription time and log position) for a group that first subscribes to `topic` now. Returns
-    /// `None` for the kinds of groups and topics for which no such record is kept.
-    fn start_for(self, group: &GroupView, topic: &str, wish: RequestedStart) -> Option<GroupStart> {
-        // A lite group always begins at the first message, and system groups are shared by tools, so neither gets a
-        // recorded start.
-        let is_tool = system::is_system_group(group.name()) && !matches!(wish, RequestedStart::Last { .. });
-        if !self.takes_start(topic) || is_tool || LiteGroup::of(group.config()).is_some() {
+    /// Builds the start of a group that subscribes to `topic` now, and so far has the start `own`. Returns `None` for
+    /// the kinds of groups and topics that have no start.
+    fn start_for(
+        self,
+        group: &GroupView,
+        topic: &str,
+        (policy, requested): (Option<StartPolicy>, RequestedStart),
+        own: Option<GroupStart>,
+    ) -> Option<GroupStart> {
+        let Starts { node, log, tables } = self;
+        // A lite group always begins at the first message, and system groups are shared by tools.
+        let is_tool = system::is_system_group(group.name()) && requested.wish != Wish::Last;
+        let topic_exists = tables.topic_directory.get(topic).is_some();
+        let is_possible = topic_exists || names::validate_topic(topic).is_ok();
+        if !self.takes_start(topic) || !is_possible || is_tool || LiteGroup::of(group.config()).is_some() {
             return None;
         }
-        let has_begun = group.start_in(topic).is_some_and(|start| start.readers != Readers::Broadcasting);
-        let has_offsets = !has_begun && self.has_advanced(group.name(), topic);
-        let moment = Moment { wall: self.node.wall(), log_end: self.log.store.confirmed().0, has_offsets };
-        Some(new_start(group.start_policy(), wish, moment))
+        let has_begun = own.is_some_and(|start| start.readers != Readers::Broadcasting);
+        let highest_offset =
+            if has_begun { None } else { tables.offsets().offsets(group.name(), topic).map(|(_, it)| it).max() };
+        let moment = Moment {
+            wall: node.wall(),
+            log_end: log.store.confirmed().0,
+            last_store_time: log.store.last_store_time(),
+            topic_exists,
+            highest_offset,
+        };
+        Some(new_start(policy, requested, moment))
     }
 
-    /// Whether a group's first subscription to this topic is recorded. It is not for a retry topic, which is always
-    /// consumed from its first message.
     fn takes_start(self, topic: &str) -> bool {
-        !names::is_retry_topic(topic)
-            && !system::is_internal_topic(topic)
-            && self.tables.topic_directory.get(topic).is_some()
-            && !self.node.env.canary(Canary::GroupBeginsAtFirstRead)
-    }
-
-    fn has_offsets(self, group: &str, topic: &str) -> bool {
-        self.tables.offsets().offsets(group, topic).next().is_some()
-    }
-
-    /// Whether the group has an offset above 0 in the topic. An offset of 0 proves nothing, because the broker may have
-    /// set it in a new queue.
-    fn has_advanced(self, group: &str, topic: &str) -> bool {
-        self.tables.offsets().offsets(group, topic).any(|(_, offset)| offset > 0)
+        has_starts(topic) && !self.node.env.canary(Canary::GroupBeginsAtFirstRead)
     }
 
     fn stored(self, group: &str, topic: &str) -> Option<GroupStart> {
-        self.tables.group_directory.get(group)?.start_in(topic)
+        self.tables.groups().start_of(group, topic)
     }
 
     /// Returns when the group first subscribed to the topic, for another master's query. If that is not stored, it is
     /// derived from the group's members or offsets.
     pub(crate) fn known(self, group: &str, topic: &str) -> Option<GroupStart> {
         let view = self.tables.group_directory.get(group)?;
-        view.start_in(topic).or_else(|| {
+        self.stored(group, topic).or_else(|| {
+            let has_advanced = self.tables.offsets().offsets(group, topic).any(|(_, offset)| offset > 0);
             let wish = self.tables.clients().consumers.wish(group, topic);
-            self.start_for(
-                &view,
-                topic,
-                wish.or(self.has_advanced(group, topic).then_some(RequestedStart::Last { version: 0 }))?,
-            )
+            let requested = wish.or(has_advanced.then(|| RequestedStart::new(Wish::Last, 0)))?;
+            self.start_for(&view, topic, (view.start_policy(), requested), None)
         })
     }
 
-    /// Returns the topic's read queues in which the broker must choose the group's first offset, and has not done so
-    /// yet.
-    fn unset_queues(self, group: &str, topic: &str) -> Vec<QueueKey> {
-        let tables = self.tables;
-        let broker_chooses =
-            tables.is_master() && self.stored(group, topic).is_some_and(|it| it.readers == Readers::Told);
-        let Some(view) = tables.topic_directory.get(topic).filter(|_| broker_chooses) else { return Vec::new() };
-        let mut queues = Vec::from_iter((0..view.read_queues()).map(|id| QueueKey::new(Arc::clone(view.name()), id)));
-        queues.retain(|queue| tables.offsets().may_begin(group, queue));
-        queues.retain(|queue| !tables.has_ledger(group, queue));
-        queues
-    }
-
-    /// Sets the group's first offsets from the time of its first subscription, so that its lag and its lost messages
-    /// are counted in all queues.
-    pub(crate) async fn set_offsets(self, lane: &Lane, group: &str, topic: &str) -> Result<(), BrokerError> {
-        let queues = self.unset_queues(group, topic);
-        let firsts = self.firsts(lane, group, &queues, Requester::Broker).await?;
-        let mut effects = Vec::new();
-        for (queue, first) in queues.iter().zip(firsts) {
-            // The topic, the group or its start may have been deleted meanwhile.
-            if let (First::At(offset), Some(_)) = (first, self.stored(group, topic)) {
-                self.set_offset(group, queue, offset, &mut effects);
-            }
-        }
-        self.tables.submit(effects);
-        Ok(())
-    }
-
-    /// Sets the group's first offset in `queue`, unless it already has one.
-    pub(crate) fn set_offset(self, group: &str, queue: &QueueKey, offset: i64, out: &mut Vec<Effect>) {
-        let Starts { log, tables, .. } = self;
-        let offset = offset.min(super::offsets::max(log, &queue.topic, queue.queue_id).0 as i64);
-        let mut offsets = tables.offsets();
-        if tables.topic_directory.get(&queue.topic).is_none() {
-            return;
-        }
-        if tables.group_directory.get(group).is_some_and(|view| view.outlived(&queue.topic).is_some()) {
-            offsets.begin_anew(group, queue, out);
-        }
-        offsets.begin_at(group, queue, offset, out);
-    }
-
-    /// Merges another master's record of when the group first subscribed with this master's, and returns the result.
-    /// `log_end` is where this master's log ended before it asked the other one. It replaces the log position in
-    /// `theirs`, which refers to the other master's log.
-    pub(crate) async fn adopt(
-        self,
-        lane: &Lane,
-        (group, topic): (&str, &str),
-        theirs: GroupStart,
-        log_end: u64,
-    ) -> Result<GroupStart, BrokerError> {
-        let Starts { node, tables, .. } = self;
-        let theirs = GroupStart { log_end, deletion: None, ..theirs };
-        let own = self.stored(group, topic);
-        let agreed = merged(own, theirs);
-        let is_same = |own: &GroupStart| own.readers == agreed.readers && own.time.since(agreed.time) < SAME_START_MS;
-        if let Some(own) = own.filter(|own| is_same(own) && self.has_offsets(group, topic)) {
-            return Ok(own);
-        }
-        if own == Some(agreed) || !tables.is_master() {
-            return Ok(agreed);
-        }
-        crate::sometimes!("a master took over a group's start from another");
-        let mut effects = Vec::new();
-        tables.groups().begin(group, &[(topic, theirs)], starts_max(self.node), &mut effects);
-        tables.submit(effects);
-
-        // The subscription time `BEFORE_ALL` (zero) means "read every stored message", but also stands for an unknown
-        // time. So it moves no existing offset back.
-        let Some(own) = own.filter(|own| own.readers == Readers::Told && agreed.time > BEFORE_ALL) else {
-            return Ok(agreed);
-        };
-        let ids = Vec::from_iter(tables.offsets().offsets(group, topic).map(|(id, _)| id));
-        for queue in ids.into_iter().map(|id| QueueKey::new(topic, id)) {
-            let missed = self.first_by(lane, &queue, &agreed).await?..self.first_by(lane, &queue, &own).await?;
-            tables.offsets().begin_earlier(group, &queue, missed, node.now());
-        }
-        Ok(agreed)
-    }
-
-    /// Returns when the group first subscribed to the topic. If a member's heartbeat came before the topic existed,
-    /// this call, made for the member's offset query, records it.
-    fn recorded(self, group: &str, topic: &str, requester: Requester) -> Option<GroupStart> {
-        let tables = self.tables;
-        let view = tables.group_directory.get(group)?;
-        let wish = tables.clients().consumers.wish(group, topic);
-        // A pull consumer that assigns queues to itself has no subscription in its heartbeat.
-        if let Some(wish) = wish.or(matches!(requester, Requester::Member { .. }).then_some(RequestedStart::Unknown)) {
-            let mut effects = Vec::new();
-            self.record(&mut tables.groups(), group, [(topic, wish)].into_iter(), &mut effects);
-            tables.submit(effects);
-        }
-        let by_policy = || view.start_policy().and_then(|_| self.start_for(&view, topic, RequestedStart::Unknown));
-        self.stored(group, topic).filter(|start| start.readers != Readers::Broadcasting).or_else(by_policy)
-    }
-
-    /// Creates the group as its first pull would, so that the subscription time learned from another master can be
-    /// stored.
+    /// Creates the group as its first pull would, so that the start learned from another master can be stored.
     pub(crate) fn ensure_group(self, group: &str) {
         if self.tables.is_master() && self.tables.group_directory.get(group).is_none() {
             new_group(self.node, self.tables, group);

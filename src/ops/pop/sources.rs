@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use super::{retries, PopContext, ReceiveRequest};
 use crate::actors::state::{store_failure, Lane, Node, Tables};
+use crate::broker::groups::start::{RequestedStart, Wish};
 use crate::broker::groups::GroupView;
 use crate::broker::lite::{refuse_lite_group, NEEDS_LITE_CONSUMER};
 use crate::broker::offsets::HandOver;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::Canary;
-use crate::ops::group_start::{First, Requester, Starts};
+use crate::ops::group_start::Starts;
 use crate::ops::mixed_members::is_pulled;
 use crate::ops::offsets;
 use crate::proto::message::receipt::Origin;
@@ -121,7 +122,7 @@ impl Sources {
         lane: &Lane,
         request: &ReceiveRequest<'_>,
     ) -> Result<(), BrokerError> {
-        let PopContext { node, tables, .. } = pop_context;
+        let PopContext { node, log, tables, .. } = pop_context;
         let group = self.group.name();
         let missing = tables
             .ledgers
@@ -130,6 +131,11 @@ impl Sources {
         missing.retain(|source| !is_pulled(node, tables, group, &source.key));
         if missing.is_empty() {
             return Ok(());
+        }
+        if !system::is_system_group(group) {
+            // A receive without a heartbeat begins its group too.
+            let requested = RequestedStart::new(if request.from_first { Wish::First } else { Wish::Unknown }, 0);
+            Box::pin(Starts { node, log, tables }.begin(lane, group, self.topic.name(), requested)).await?;
         }
         let mut starts = Vec::new();
         for source in missing {
@@ -158,8 +164,7 @@ impl Sources {
                         limit,
                     });
                 }
-                let next =
-                    offsets.committed_offset(group, &key.topic, key.queue_id).map_or(first, |offset| offset as u64);
+                let next = offsets.firm_offset(group, key).map_or(first, |offset| offset as u64);
                 let next = next.min(queue.stored_end().0);
                 match offsets.take_hand_over(group, key).filter(|it| it.received.contains(&(next as i64))) {
                     // A pulling member took over this queue from POP consumers, and left before it had consumed their
@@ -191,12 +196,13 @@ impl Sources {
         from_first: bool,
     ) -> Result<u64, BrokerError> {
         let PopContext { node, log, tables, .. } = pop_context;
-        let starts = Starts { node, log, tables };
-        Ok(match starts.first(lane, self.group.name(), &source.key, Requester::Other).await? {
-            First::At(offset) => offset as u64,
-            First::Open(_) if from_first || source.origin != Origin::Topic => log.store.oldest(&source.queue).0,
-            First::Open(Some(choice)) => choice.required_from as u64,
-            First::Open(None) => source.queue.max().0,
-        })
+        let group = self.group.name();
+        let oldest = || log.store.oldest(&source.queue).0;
+        let position = Starts { node, log, tables }.position(lane, group, &source.key).await?;
+        let may_choose = position.is_none() || tables.offsets().leaves_choice(group, &source.key, oldest() as i64);
+        if may_choose && (from_first || source.origin != Origin::Topic) {
+            return Ok(oldest());
+        }
+        Ok(position.map_or(source.queue.max().0, |offset| offset as u64))
     }
 }

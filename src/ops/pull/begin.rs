@@ -4,17 +4,18 @@ use std::sync::Arc;
 
 use super::{ConsumedCache, Pull, Reader};
 use crate::actors::state::{Node, Tables};
+use crate::broker::clients::Member;
 use crate::broker::directory::Cache;
 use crate::broker::groups::GroupView;
 use crate::broker::lite::{refuse_lite_group, NEEDS_LITE_CONSUMER};
-use crate::broker::offsets::{OffsetTable, PullStep, Who};
+use crate::broker::offsets::{is_accounted, Arrival, PullStep, Reader as Consumer, Visit, Who};
 use crate::broker::pull::{self, Expressions, PullRequest};
 use crate::broker::topics::TopicView;
-use crate::broker::{BrokerError, Effect, QueueKey};
+use crate::broker::{BrokerError, QueueKey};
 use crate::config::broker::BrokerConfig;
-use crate::env::{BuggifySite, Millis};
+use crate::env::BuggifySite;
+use crate::ops::group_start::Starts;
 use crate::ops::mixed_members::hand_over_to_puller;
-use crate::proto::body::group_history::{GroupStart, Readers};
 use crate::store::{ConsumeQueue, Portion, ReadLimits};
 
 /// The maximum long-polling time of a pull in ms, whatever the request asks for.
@@ -85,19 +86,32 @@ impl Pull {
         if let Some(expression) = request.own_expression() {
             clients.pull_subscriptions.note(request.group, request.topic, expression, node.now());
         }
+        let member = clients.consumers.member_over(request.group, request.connection);
+        let consumer = member.map_or_else(|| parameters.consumer_before_heartbeat(), Member::reader);
+        let member = member.map(|member| Arc::clone(&member.client));
         drop(clients);
 
         tables.note_use(&group);
         let resets_seen = long_polls.resets_so_far();
         let queue = log.store.queue(topic.name(), request.queue_id as u32);
         let key = QueueKey::new(Arc::clone(topic.name()), request.queue_id);
-        let (client, holder) = tables.committer(request.group, &key, request.connection);
+        let (client, holder) = tables.committer(request.group, &key, request.connection, member);
         let commit = parameters.commit(queue.as_deref(), node.role.is_slave());
         if let Some(member) = &client {
             hand_over_to_puller(node, tables, request.group, &key, member);
         }
         let mut effects = Vec::new();
-        let mut offsets = tables.offsets();
+        let now = node.now();
+        let visit = (tables.is_master() && is_accounted(request.group)).then(|| Visit {
+            reader: consumer,
+            client: client.as_ref(),
+            connection: request.connection,
+            finished: (request.commits() && parameters.commit_offset >= 0).then_some(parameters.commit_offset),
+            min: queue.as_ref().map_or(0, |queue| log.store.oldest(queue).0 as i64),
+            end: queue.as_ref().map_or(0, |queue| queue.stored_end().0 as i64),
+            now,
+            wall: node.wall(),
+        });
         let step = PullStep {
             group: request.group,
             topic: topic.name(),
@@ -107,10 +121,16 @@ impl Pull {
             by: client.as_ref().map_or(Who::Other, Who::Member),
             holder: holder.as_deref(),
         };
-        let reset = match group.outlived(topic.name()).filter(|_| tables.is_master()) {
-            None => offsets.pull(step, node.now(), &mut effects),
-            Some(start) => pull_outlived(&mut offsets, start, step, node.now(), &mut effects),
-        };
+        let begins_group = visit.as_ref().is_some_and(Visit::shares_offsets);
+        let mut offsets = tables.offsets();
+        let mut arrival = offsets.on_pull(step, visit.as_ref(), begins_group, now, &mut effects);
+        let mut lacks_positions = false;
+        if let (Arrival::NotBegun, Some(visit)) = (arrival, &visit) {
+            drop(offsets);
+            lacks_positions = Starts { node, log, tables }.on_first_pull(request.group, &key, parameters.from, visit);
+            offsets = tables.offsets();
+            arrival = offsets.on_pull(step, Some(visit), false, now, &mut effects);
+        }
         let unacked = offsets.required_from(request.group, &key, parameters.from).filter(|_| client.is_some());
         drop(offsets);
         tables.submit(effects);
@@ -136,10 +156,11 @@ impl Pull {
             filter,
             sub_version: request.own_expression().is_none().then_some(request.sub_version),
             connection: request.connection,
-            reset,
-            commits: request.commits(),
+            lead: arrival.lead(),
+            account: visit.map(|_| (consumer, parameters.from)),
+            lacks_positions,
             resets_seen,
-            deadline: request.may_wait().then(|| node.now().plus(hold_ms)),
+            deadline: request.may_wait().then(|| now.plus(hold_ms)),
             settings,
             group,
             topic,
@@ -149,6 +170,17 @@ impl Pull {
 }
 
 impl PullParameters<'_> {
+    /// The kind of consumer that has sent this pull over a connection without a heartbeat. Tools neither commit with a
+    /// pull nor say that they are a lite pull consumer.
+    fn consumer_before_heartbeat(&self) -> Consumer {
+        let is_lite = self.request.lite || self.request.sys_flag & pull::flag::LITE_PULL != 0;
+        if is_lite || self.request.commits() {
+            Consumer::Pull
+        } else {
+            Consumer::Anonymous
+        }
+    }
+
     /// Returns the offset that this pull commits, if any. An offset beyond the queue's end is ignored: see
     /// `offsets::check_commit`. A pull that starts beyond the end commits nothing either, because its client's offsets
     /// refer to other messages.
@@ -175,28 +207,6 @@ impl PullParameters<'_> {
             },
         }
     }
-}
-
-/// [`OffsetTable::pull`] for a group whose members may hold offsets from a deleted topic of this name. Such an offset
-/// must not skip unread messages of the new topic (INV-OFF-5).
-#[cold]
-fn pull_outlived(
-    offsets: &mut OffsetTable,
-    start: GroupStart,
-    step: PullStep<'_>,
-    now: Millis,
-    out: &mut Vec<Effect>,
-) -> Option<i64> {
-    let queue = QueueKey::new(Arc::clone(step.topic), step.queue_id);
-    if start.readers != Readers::Broadcasting {
-        offsets.begin_anew(step.group, &queue, out);
-        return offsets.pull(step, now, out);
-    }
-    // Track a broadcasting group under another name: an offset under its real name would never move, and would show as
-    // lag.
-    let group = format!("{}@broadcast", step.group);
-    offsets.begin_anew(&group, &queue, out);
-    offsets.pull(PullStep { group: &group, commit: None, ..step }, now, out).or_else(|| offsets.pull(step, now, out))
 }
 
 /// Whether a pull for a group without registered members may come from a consumer that has just reconnected, after an

@@ -18,11 +18,15 @@ pub use consumed::ConsumedCache;
 use crate::actors::state::{store_failure, Lane, Log, LongPolls, Node, Settings, Tables};
 use crate::broker::admin::statistics::GroupCounters;
 use crate::broker::groups::GroupView;
+use crate::broker::offsets::{self, Lead};
 use crate::broker::pull::{self, Chosen, Read, ReadStatus, Verdict};
+use crate::broker::role::MASTER_ID;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
+use crate::ops::group_start::Starts;
 use crate::proto::filter::Filter;
+use crate::proto::remoting::response;
 use crate::proto::QueueOffset;
 use crate::store::{self, ConsumeQueue, ReadLimits, StoreError, Wait};
 
@@ -50,10 +54,12 @@ pub(crate) struct Pull {
     /// heartbeats.
     sub_version: Option<i64>,
     connection: ConnectionId,
-    /// The offset to which the group was reset, if any. The pull then reads nothing, and moves its client there.
-    reset: Option<i64>,
-    /// Whether the client commits the group's offset to this broker with its pulls.
-    commits: bool,
+    /// Where the client has to go, after a reset or a jump. The pull then reads nothing.
+    lead: Option<Lead>,
+    /// The kind of consumer and the offset that it has asked for, if the broker accounts for what it is handed.
+    account: Option<(offsets::Reader, i64)>,
+    /// This pull has begun its group, whose positions in the topic's other queues are still to be written.
+    lacks_positions: bool,
     /// The broker's count of offset resets before this pull checked its offset. If the count has grown, this group may
     /// have been reset.
     resets_seen: u64,
@@ -75,7 +81,8 @@ pub(crate) enum Attempt {
     Done(Pulled),
     /// There are no messages yet: long-poll with [`Pull::finish`].
     Wait,
-    /// The messages are in object storage, or not in the page cache: read them with [`Pull::finish`].
+    /// The messages are in object storage or not in the page cache, or the group's positions have to be found in the
+    /// log: go on with [`Pull::finish`].
     Cold,
 }
 
@@ -91,6 +98,9 @@ impl Pull {
     /// Appends the matching records to `records`, as they are stored. It never waits for messages.
     #[inline]
     pub(crate) fn read(&mut self, reader: Reader<'_>, records: &mut Vec<u8>) -> Result<Attempt, BrokerError> {
+        if self.lacks_positions {
+            return Ok(Attempt::Cold);
+        }
         self.attempt(reader, records, false)
     }
 
@@ -102,6 +112,12 @@ impl Pull {
         lane: &Lane,
         records: &mut Vec<u8>,
     ) -> Result<Pulled, BrokerError> {
+        if self.lacks_positions {
+            let starts = Starts { node: reader.node, log: reader.log, tables: reader.tables };
+            // After a failure a member gets its position when it asks.
+            let _ = Box::pin(starts.write_positions(lane, self.group.name(), self.topic.name())).await;
+            attempt = self.attempt(reader, records, false)?;
+        }
         loop {
             (attempt, self) = match attempt {
                 Attempt::Done(pulled) => return Ok(pulled),
@@ -115,7 +131,7 @@ impl Pull {
     }
 
     fn attempt(&mut self, reader: Reader<'_>, records: &mut Vec<u8>, woken: bool) -> Result<Attempt, BrokerError> {
-        if let Some(target) = self.reset {
+        if let Some(Lead::Moved(target) | Lead::Retry(target)) = self.lead {
             let queue = reader.log.queue(self.topic.name(), self.queue_id);
             let (min, max) =
                 queue.map_or((0, 0), |queue| (reader.log.store.oldest(&queue).0 as i64, queue.max().0 as i64));
@@ -147,30 +163,34 @@ impl Pull {
                 Attempt::Wait
             }
             Verdict::Answer(mut answer) => {
-                if read.status == ReadStatus::OffsetOverflowBadly {
-                    answer.next = self.group_offset(reader).map_or(answer.next, |it| it.max(read.min).min(answer.next));
+                if let Some(Lead::Retry(_)) = self.lead {
+                    answer.code = response::PULL_RETRY_IMMEDIATELY;
                 }
                 let queue = || QueueKey::new(Arc::clone(self.topic.name()), self.queue_id);
                 if let Some(moved) = pull::report_moved(&read, &answer, self.group.name(), queue) {
                     reader.tables.submit(vec![moved]);
                 }
                 let suggested_broker_id = pull::suggested_broker_id(&self.settings.pull, &self.group, &read);
+                if self.lead.is_none() && answer.code != response::PULL_OFFSET_MOVED {
+                    self.note_handed(reader, answer.next, suggested_broker_id != MASTER_ID as i64);
+                }
                 Attempt::Done(Pulled { answer, suggested_broker_id })
             }
         }
     }
 
-    /// For a pull whose offset is beyond the queue's end, returns the group's committed offset, or 0, as the place to
-    /// continue. With `None`, the pull continues from the queue's end.
-    ///
-    /// Such an offset comes from a lost log tail or a deleted topic, so continuing from the end would skip the messages
-    /// stored since (INV-OFF-5). But the broker knows what a client has read only if the client commits its offsets
-    /// here.
-    #[cold]
-    fn group_offset(&self, Reader { node, tables, .. }: Reader<'_>) -> Option<i64> {
-        (self.commits && node.role.takes_writes() && !node.env.canary(Canary::StaleOffsetCounts)).then(|| {
-            tables.offsets().committed_offset(self.group.name(), self.topic.name(), self.queue_id).unwrap_or(0)
-        })
+    /// Moves the group's frontier to `next`. A client that is sent to a slave may come back with any offset.
+    #[inline]
+    fn note_handed(&self, reader: Reader<'_>, next: i64, goes_to_slave: bool) {
+        let Some((consumer, from)) = self.account else { return };
+        let queue = (&**self.topic.name(), self.queue_id);
+        let mut offsets = reader.tables.offsets();
+        if next > from {
+            offsets.on_handed(self.group.name(), queue, from..next, (consumer, self.connection));
+        }
+        if goes_to_slave {
+            offsets.allow(self.group.name(), queue, i64::MAX);
+        }
     }
 
     /// Reads the pull's records from the store. Returns `None` if they are in object storage, or if the read would

@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 
 use super::{Attempt, Pull, Reader};
 use crate::actors::state::{store_failure, Tables};
-use crate::broker::offsets::{PullStep, Who};
+use crate::broker::offsets::{Lead, PullStep, Who};
 use crate::broker::{pull, BrokerError};
 use crate::env::{BuggifySite, Canary};
 use crate::proto::QueueOffset;
@@ -27,7 +27,7 @@ impl Pull {
         if let Some(group) = reader.tables.group_directory.get(self.group.name()) {
             pull::check_again(&group, self.topic.name())?;
         }
-        self.reset = self.reset_meanwhile(reader);
+        self.lead = self.reset_meanwhile(reader).map(Lead::Moved);
         self.renew_filter(reader.tables);
         self.attempt(reader, records, true)
     }

@@ -34,8 +34,27 @@ pub(crate) struct GroupStart {
     /// The group is also owed all of each queue that was young at `log_end`.
     pub with_young: bool,
     pub readers: Readers,
+    /// The start waits for its topic to be created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deletion: Option<TopicDeletion>,
+    /// The members say that they begin with the oldest message.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_from_oldest: bool,
+    /// The group had no position in the topic before, so its first ones follow from this start.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_first: bool,
+    /// The log's store times were far ahead of the clock, so only `log_end` tells which messages came later.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub ignores_store_times: bool,
+}
+
+/// The present value of one start, for the journal and for slaves.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct StartChange {
+    pub group: String,
+    pub topic: String,
+    pub start: Option<GroupStart>,
 }
 
 /// How a group's members find their first offsets.
@@ -51,12 +70,12 @@ pub(crate) enum Readers {
     Broadcasting,
 }
 
-/// The topic was deleted after the group had begun in it.
+/// The topic was deleted after the group had begun in it, or did not exist when the group subscribed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct TopicDeletion {
     pub time: Millis,
-    /// Members were running, and may still hold offsets of the deleted queues.
+    /// Members may still hold offsets of deleted queues.
     pub is_outlived: bool,
 }
 
@@ -91,6 +110,13 @@ impl StoredGroups {
             self.history_table.insert(name.clone(), history);
         }
         self.subscription_group_table.insert(name, config);
+    }
+
+    pub(crate) fn change_start(&mut self, StartChange { group, topic, start }: StartChange) {
+        match start {
+            Some(start) => _ = self.history_table.entry(group).or_default().starts.insert(topic, start),
+            None => _ = self.history_table.get_mut(&group).map(|history| history.starts.remove(&topic)),
+        }
     }
 
     pub(crate) fn remove(&mut self, group: &str) {

@@ -4,6 +4,7 @@
 //! order of the declaration. Every member may be missing; its default is the one Java's bean has.
 
 pub(crate) mod access;
+pub(crate) mod accounts;
 pub(crate) mod acks;
 pub(crate) mod lite;
 pub(crate) mod changes;

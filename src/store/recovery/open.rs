@@ -175,6 +175,7 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
         queues,
         files,
         index,
+        last_store_time: AtomicI64::new(0),
         index_synced: AtomicI64::new(checkpoint.index_msg_timestamp.0),
         dispatched: AtomicU64::new(dispatch_from),
         queues_synced: AtomicU64::new(table_end),

@@ -197,7 +197,7 @@ impl LogWriter {
         }
         if let Some(Ok(last)) = results.last() {
             self.last_record = last.physical.0;
-            self.last_store_time = last.store_time;
+            self.set_last_store_time(last.store_time);
         }
         self.enqueue(&items[run.first..results.len()], &results[run.first..], bytes);
         self.feed_index(&items[run.first..], &results[run.first..]);

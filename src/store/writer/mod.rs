@@ -10,6 +10,7 @@ mod truncate;
 mod upkeep;
 
 use std::collections::VecDeque;
+use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 pub use append::Progress;
@@ -86,6 +87,7 @@ impl LogWriter {
         (last_record, last_store_time): (u64, Millis),
         unwritten: Vec<Arc<ConsumeQueue>>,
     ) -> LogWriter {
+        store.last_store_time.store(last_store_time.0, Ordering::Relaxed);
         let position = store.log.end();
         let active = store.log.segments().find(position).cloned();
         let upkeep = Upkeep::new(files, checkpoint, &store.env);
@@ -199,5 +201,10 @@ impl LogWriter {
         while self.lite_changes.front().is_some_and(|(end, _)| *end <= position) {
             self.lite_changes.pop_front().inspect(|(_, change)| self.store.lite.notify(change));
         }
+    }
+
+    fn set_last_store_time(&mut self, time: Millis) {
+        self.last_store_time = time;
+        self.store.last_store_time.store(time.0, Ordering::Relaxed);
     }
 }

@@ -237,7 +237,7 @@ impl LogWriter {
             let physical = record.physical_offset().0;
             let stored = record.store_timestamp();
             self.last_record = physical;
-            self.last_store_time = stored.max(self.last_store_time);
+            self.set_last_store_time(stored.max(self.last_store_time));
             if record.topic_bytes() != topic.as_bytes() {
                 topic = record.topic();
                 queue = None;

@@ -200,7 +200,7 @@ impl LogWriter {
         self.store.queue_table_end.store(0, Ordering::Release);
         self.store.queues_synced.store(0, Ordering::Release);
         self.last_record = last;
-        self.last_store_time = stored;
+        self.set_last_store_time(stored);
         self.upkeep.begin_again(table, end, stored).await.map_err(StoreError::io("save the checkpoint"))
     }
 

@@ -35,6 +35,7 @@ async fn broker_with_member() -> (Broker, Client) {
     let client = broker.client().await;
     send_many(&client, 10).await;
     client.join("a", "cg", "Orders", Language::Java).await;
+    client.get(member_pull(0)).await;
     assert_eq!(client.ask(member_pull(10)).await.code, response::PULL_NOT_FOUND);
     (broker, client)
 }

@@ -320,7 +320,7 @@ impl State {
 
     async fn scan(&mut self) {
         let mut effects = Vec::new();
-        let FlusherArguments { node, tables, .. } = &self.arguments;
+        let FlusherArguments { node, log, tables, .. } = &self.arguments;
         let now = node.now();
         for ((what, about), lines) in self.reported.on_tick(now) {
             tracing::warn!(what, about = &*about, lines, "repeats of this warning were not logged");
@@ -328,12 +328,42 @@ impl State {
         tables.clients().on_scan(now, &mut effects);
         tables.locks().on_tick(now);
         tables.scan_groups();
+        let with_misses = tables.offsets().groups_with_misses();
+        for group in with_misses {
+            tables.account(&log.store, &group, None, &mut effects);
+        }
         // A failed save is logged and retried later.
         self.apply(&mut [Submission { effects, done: None, result: Ok(()) }]).await;
+        self.end_waits_for_topics().await;
+    }
+
+    /// A start waits for its topic until the group's positions there are saved.
+    async fn end_waits_for_topics(&mut self) {
+        let tables = Arc::clone(&self.arguments.tables);
+        if !tables.is_master() {
+            return;
+        }
+        let mut effects = Vec::new();
+        let created = tables.begin_in_created_topics(None, &mut effects);
+        if !created.is_empty() && self.save_offsets().await.is_ok() {
+            let mut groups = tables.groups();
+            // A topic may have been deleted again meanwhile.
+            let exists = |topic: &&String| tables.topic_directory.get(topic).is_some();
+            created.iter().filter(exists).for_each(|topic| groups.on_topic_begun(topic, &mut effects));
+            // Slaves have to get the positions with that change.
+            effects.push(Effect::PersistOffsets);
+        }
+        tables.submit(effects);
     }
 
     async fn save_topics(&mut self) -> Result<(), String> {
         let tables = &self.arguments.tables;
+        // A new topic takes no sends before this save, so its groups have their positions first.
+        if tables.is_master() {
+            let mut effects = Vec::new();
+            tables.begin_in_created_topics(Some(self.arguments.topics.saved_changes()), &mut effects);
+            tables.submit(effects);
+        }
         let saved = self.arguments.topics.save_changes(|| tables.topics()).await;
         tables.topics().on_saved(self.arguments.topics.saved_changes());
         self.topics_unsaved = saved.is_err();

@@ -224,7 +224,8 @@ impl PromotionArguments {
         matches!(select(response, late).await, Either::Left((Some(_), _)))
     }
 
-    /// Lowers the consumer offsets that lie beyond their queue's end. Their groups would otherwise skip new messages.
+    /// Lowers the consumer offsets that lie beyond their queue's end, and marks that end as reused. Their groups would
+    /// otherwise skip new messages.
     async fn lower_offsets(&self) -> Result<(), String> {
         if self.node.env.canary(Canary::OffsetsAboveEnd) {
             return Ok(());
@@ -253,6 +254,7 @@ impl PromotionArguments {
                      this broker"
             );
         }
+        self.tables.take_over_groups(store, true);
         // Save even if no offset was lowered now: an earlier attempt may have lowered some and failed to save them.
         Ok(self.tables.apply(vec![Effect::PersistOffsets]).await?)
     }

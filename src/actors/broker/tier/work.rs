@@ -12,6 +12,7 @@ use crate::actors::state::tier::{Concern, Tier, TierMessage};
 use crate::broker::metadata_sync::Marks;
 use crate::broker::tier::{self as rules, Expiry, LogFacts, Turns, Work};
 use crate::env::{spawn, Canary, Millis};
+use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::config_files::ConfigFile;
 use crate::proto::tier::{Change, Dropped, Shortening};
 use crate::store::tier::{Backup, Origin, TierError};
@@ -320,7 +321,7 @@ impl Worker {
 
     fn take_progress(&self, backup: &mut Backup) {
         let TierParts { node, tables, .. } = &self.parts;
-        let offsets = tables.offsets().snapshot(node.wall());
+        let offsets = StoredOffsets { is_copy: true, ..tables.offsets_file() };
         let delays = tables.delays().snapshot(node.wall());
         backup.tables.extend([file(&offsets), file(&delays)]);
     }

@@ -90,7 +90,8 @@ async fn update_topics(call: &Call, mut configs: Vec<TopicConfig>) -> Result<Res
             &mut config.attributes,
         );
     }
-    changes::update_topics(&call.backend.node, &call.backend.tables, call.ordinary_user(), configs).await?;
+    changes::update_topics(&call.backend.node, &call.backend.log, &call.backend.tables, call.ordinary_user(), configs)
+        .await?;
     Ok(Response::success())
 }
 

@@ -10,6 +10,7 @@ use serde::Serialize;
 use super::{Call, Refused};
 use crate::env::Threshold;
 use crate::maps::CollectMap;
+use crate::proto::body::accounts::WITH_ACCOUNTS;
 use crate::proto::body::group_history::WITH_HISTORY;
 use crate::proto::body::to_vec;
 use crate::proto::pages::{json_len, page_of, ONLY_DECLARED, PAGE_BYTES};
@@ -28,7 +29,10 @@ pub fn consumer_offsets(call: &Call) -> Result<Response, Refused> {
     let wall = call.backend.node.wall();
     match asked(call)? {
         None => Ok(body(&offsets.snapshot(wall))),
-        Some((after, bytes)) => Ok(page(offsets.page(after.as_deref(), bytes, wall))),
+        Some((after, bytes)) => {
+            let with_accounts = call.command.ext(WITH_ACCOUNTS).is_some();
+            Ok(page(offsets.stored_page(after.as_deref(), bytes, wall, with_accounts)))
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Handlers that query and commit consumer offsets, and look up a queue's offsets.
 
 use super::{Call, Refused};
+use crate::broker::groups::start::{RequestedStart, Wish};
 use crate::broker::offsets::Commit;
 use crate::broker::QueueKey;
 use crate::env::Millis;
@@ -26,7 +27,7 @@ pub async fn query(call: &Call) -> Result<Response, Refused> {
         // The time is too late if the sender's clock is ahead, and the age too small if the request was held up.
         let age_ms: u32 = ext.str(SUBSCRIBED_MS_AGO).and_then(|age| age.parse().ok()).unwrap_or(0);
         let version = time.min(call.backend.node.wall().plus(-i64::from(age_ms)).0);
-        Box::pin(starts.begin(&call.lane, group, &header.topic, version)).await?;
+        Box::pin(starts.begin(&call.lane, group, &header.topic, RequestedStart::new(Wish::Last, version))).await?;
     }
     let queue = QueueKey::new(&*header.topic, header.queue_id);
     let offset = starts.query(&call.lane, group, &queue, call.connection.id(), header.set_zero_if_not_found).await?;
@@ -53,7 +54,8 @@ pub fn update(call: &Call) -> Result<Response, Refused> {
 pub fn max(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetMaxOffset::decode(&ext)?;
-    Ok(offset(offsets::max(&call.backend.log, &header.topic, header.queue_id)))
+    let max = offsets::max(&call.backend.log, &header.topic, header.queue_id);
+    Ok(tell(call, (&header.topic, header.queue_id), max))
 }
 
 /// 31
@@ -73,7 +75,8 @@ pub async fn search(call: &Call) -> Result<Response, Refused> {
     };
     let log = &call.backend.log;
     let time = Millis(header.timestamp);
-    Ok(offset(offsets::at_time(log, &call.lane, &header.topic, header.queue_id, time, boundary).await?))
+    let found = offsets::at_time(log, &call.lane, &header.topic, header.queue_id, time, boundary).await?;
+    Ok(tell(call, (&header.topic, header.queue_id), found))
 }
 
 /// 32
@@ -82,6 +85,12 @@ pub async fn earliest_store_time(call: &Call) -> Result<Response, Refused> {
     let header = GetEarliestMsgStoretime::decode(&ext)?;
     let earliest = offsets::earliest_store_time(&call.backend.log, &call.lane, &header.topic, header.queue_id).await?;
     Ok(Response::success().with_ext(&StoretimeResponse { timestamp: earliest.map_or(-1, |time| time.0) }))
+}
+
+/// Responds with an offset at which the client may go on to pull, whatever offsets were reused.
+fn tell(call: &Call, queue: (&str, i32), told: QueueOffset) -> Response {
+    call.backend.tables.offsets().on_told(call.connection.id(), queue, told.0 as i64);
+    offset(told)
 }
 
 fn offset(offset: QueueOffset) -> Response {

@@ -69,7 +69,7 @@ pub fn group_report(call: &Call) -> Result<Response, Refused> {
     let header = GetGroupReport::decode(&ext)?;
     let reporter = call.backend.group_reporter();
     let mut report = match header.settings_only {
-        Some(true) => reporter.settings(&header.group),
+        Some(true) => reporter.settings(&header.group, header.topic.as_deref()),
         _ => reporter.report(&header.group, header.topic.as_deref())?,
     };
     if let Some(topic) = header.topic.as_deref().filter(|_| header.settings_only == Some(true)) {

@@ -13,11 +13,10 @@ use crate::broker::log_progress::{take_transactions, LogProgress};
 use crate::broker::table_copy::{StillMaster, TableChangeRequest, TableChanges, TableMarks, HOLD_MS};
 use crate::env::Millis;
 use crate::net::ConnectionHandle;
+use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::group_history::StoredGroups;
 use crate::proto::body::modes::RequestModes;
-use crate::proto::body::{
-    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, TopicConfigSerializeWrapper,
-};
+use crate::proto::body::{from_slice, to_vec, DeletedTopics, ExpiredQueues, TopicConfigSerializeWrapper};
 use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
 use crate::proto::remoting::{own_request, request, response, Command};
 use crate::proto::PhysicalOffset;
@@ -53,7 +52,7 @@ pub(super) struct Fetched {
     pub modes: Option<RequestModes>,
     pub locks: Option<SavedLocks>,
     pub users: Option<Table>,
-    pub offsets: Option<ConsumerOffsetSerializeWrapper>,
+    pub offsets: Option<StoredOffsets>,
     pub progress: Option<LogProgress>,
     pub deleted: Option<DeletedTopics>,
     pub expired: Option<ExpiredQueues>,
@@ -116,7 +115,7 @@ impl Fetch<'_> {
             let check = Command::request(own_request::CHECK_MASTER).with("epoch", &question.epoch.to_string());
             let master: StillMaster = from_slice(&self.call(check).await?.body)?;
             ensure!(master.run == marks.run, "the master has reopened its store");
-            let transactions = fetched.offsets.as_mut().map(take_transactions);
+            let transactions = fetched.offsets.as_mut().map(|theirs| take_transactions(&mut theirs.offsets));
             let transactions = transactions.filter(|theirs| !theirs.offset_table.is_empty());
             if delays.is_some() || transactions.is_some() {
                 fetched.progress = Some(LogProgress { end: PhysicalOffset(master.log_end), delays, transactions });

@@ -154,7 +154,7 @@ impl Mirror {
         let mut session = Session {
             source: source.clone(),
             round,
-            question: TableChangeRequest { id, start, epoch, ..TableChangeRequest::default() },
+            question: TableChangeRequest { id, start, epoch, takes_starts: true, ..TableChangeRequest::default() },
             master: MasterConnection::new(&self.parts.replication.ha, &address, CONNECT_LIMIT),
             rests_until: node.now(),
             numbered_at: None,
@@ -282,7 +282,9 @@ impl Mirror {
         let topics = topics.map(|whole| tables.topics().delta_to(whole)).or(news.topics);
         topics.into_iter().for_each(|delta| tables.topics().mirror(delta, &mut effects));
         let groups = groups.map(|whole| tables.groups().delta_to(whole)).or(news.groups);
-        groups.into_iter().for_each(|delta| tables.groups().mirror(delta, &mut effects));
+        if let Some(delta) = groups {
+            tables.groups().mirror(delta, news.starts, &mut effects);
+        }
         if let Some(modes) = modes.filter(|_| !node.env.canary(Canary::ModesNotCopied)) {
             tables.modes().follow(modes, |_| false, &mut effects);
         }
@@ -290,8 +292,10 @@ impl Mirror {
         if let Some(locks) = locks {
             tables.locks().mirror(locks, node.now(), &mut effects);
         }
-        if let Some(offsets) = offsets {
-            tables.offsets().mirror(&offsets, node.now(), &mut effects);
+        if let Some(master) = offsets {
+            let mut offsets = tables.offsets();
+            offsets.mirror(&master.offsets, node.now(), &mut effects);
+            offsets.follow_accounts(master.accounts, node.now());
         }
         if let Some(progress) = progress {
             held.hold(progress);

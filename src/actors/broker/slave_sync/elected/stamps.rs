@@ -76,7 +76,8 @@ pub(crate) async fn news(
         if question.is_due(stamp, &marks, waited_ms) || lacks_subscriptions || is_closed() {
             let seen = question.seen.filter(|seen| seen.run == run);
             let topics = seen.and_then(|seen| tables.topics().delta(seen.topics));
-            let groups = seen.and_then(|seen| tables.groups().delta(seen.groups));
+            let (groups, starts) =
+                seen.and_then(|seen| tables.groups().delta(seen.groups, question.takes_starts)).unzip();
             let settings = node.settings();
             let subscriptions = lacks_subscriptions.then(|| tables.clients().consumers.kept.snapshot());
             return Ok(TableChanges {
@@ -85,6 +86,7 @@ pub(crate) async fn news(
                 log_min: log.store.min().0,
                 topics,
                 groups,
+                starts: starts.unwrap_or_default(),
                 writable: Some(settings.config.is_writable()),
                 retirement: Some(settings.extra.unfinished_retirement.clone()),
                 group_settings: Some(failover.group_settings.values()),

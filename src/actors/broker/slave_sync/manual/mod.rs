@@ -273,8 +273,10 @@ impl Poller {
             // deleted group.
             effects.extend((!deleted.is_empty()).then_some(Effect::PersistOffsets));
         }
-        if let Some(offsets) = offsets {
-            tables.offsets().follow(offsets, teller, node.now(), &mut effects);
+        if let Some(master) = offsets {
+            let mut offsets = tables.offsets();
+            offsets.follow(master.offsets, teller, node.now(), &mut effects);
+            offsets.follow_accounts(master.accounts, node.now());
             self.has_received_offsets = true;
         }
         if let Some(rewinds) = rewinds {

@@ -10,6 +10,7 @@ use crate::broker::metadata_sync::{Marks, Tables, HAS_MODES, HOLD_MS, REWINDS};
 use crate::env::pause_point;
 use crate::ha::group::ReplicaGroup;
 use crate::net::ConnectionHandle;
+use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::group_history::StoredGroups;
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{
@@ -44,7 +45,7 @@ pub struct Copied {
     pub(super) expired: Option<(ExpiredQueues, PhysicalOffset)>,
     pub(super) groups: Option<StoredGroups>,
     pub(super) modes: Option<RequestModes>,
-    pub(super) offsets: Option<ConsumerOffsetSerializeWrapper>,
+    pub(super) offsets: Option<StoredOffsets>,
     pub(super) rewinds: Option<ConsumerOffsetSerializeWrapper>,
     pub(super) progress: Option<LogProgress>,
     pub(super) timed: Option<ApacheProgress>,
@@ -90,7 +91,7 @@ pub(super) async fn poll(
     pause_point!(node.env, TableFetch);
     let topics = pages(node, &connection, needed.topics, request::GET_ALL_TOPIC_CONFIG).await?;
     let groups = pages(node, &connection, needed.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?;
-    let mut offsets =
+    let mut offsets: Option<StoredOffsets> =
         pages(node, &connection, needed.offsets || needed.groups, request::GET_ALL_CONSUMER_OFFSET).await?;
     let rewinds = answer.ext(REWINDS).and_then(|text| from_slice(text.as_bytes()).ok());
     let modes = match marks.is_none() || answer.ext(HAS_MODES).is_some() {
@@ -98,7 +99,8 @@ pub(super) async fn poll(
         false => Some(RequestModes::default()),
     };
     let delays = table(node, &connection, needed.delays, request::GET_ALL_DELAY_OFFSET).await?;
-    let transactions = offsets.as_mut().map(take_transactions).filter(|theirs| !theirs.offset_table.is_empty());
+    let transactions = offsets.as_mut().map(|theirs| take_transactions(&mut theirs.offsets));
+    let transactions = transactions.filter(|theirs| !theirs.offset_table.is_empty());
     let progress = match delays.is_some() || transactions.is_some() {
         true => Some(LogProgress { end: log_end(node, &connection, marks.is_some()).await?, delays, transactions }),
         false => None,

@@ -1,0 +1,393 @@
+//! Tests of the [check](super::check): a table of its cases, and a seeded model of a group and its log.
+
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+
+use super::*;
+use crate::env::ConnectionId;
+use crate::proto::body::accounts::StoredOffsets;
+use crate::proto::body::config_files::ConfigFile;
+use crate::proto::body::misses::{Miss, MissCause};
+
+const WALL: i64 = 1_800_000_000_000;
+const QUEUE: (&str, i32) = ("t", 0);
+
+/// A master with one queue, which the group `g` reads.
+struct Master {
+    table: OffsetTable,
+    min: i64,
+    end: i64,
+    now: Millis,
+    broadcasts: bool,
+}
+
+#[derive(Clone)]
+struct Client {
+    reader: Reader,
+    id: Option<Arc<str>>,
+    connection: ConnectionId,
+}
+
+fn client(reader: Reader, number: u64) -> Client {
+    let id = (reader != Reader::Anonymous).then(|| format!("client-{number}").into());
+    Client { reader, id, connection: ConnectionId(number) }
+}
+
+fn key() -> QueueKey {
+    QueueKey::new(QUEUE.0, QUEUE.1)
+}
+
+impl Master {
+    fn with(first: Option<First>, end: i64) -> Master {
+        let mut table = OffsetTable::new(1, 100);
+        first.into_iter().for_each(|first| table.begin_at("g", &key(), first, &mut Vec::new()));
+        Master { table, min: 0, end, now: Millis(1_000), broadcasts: false }
+    }
+
+    fn wall(&self) -> Millis {
+        Millis(WALL + self.now.0)
+    }
+
+    fn visit<'a>(&self, client: &'a Client, finished: Option<i64>) -> Visit<'a> {
+        let Master { min, end, now, .. } = *self;
+        let Client { reader, connection, .. } = *client;
+        Visit { reader, client: client.id.as_ref(), connection, finished, min, end, now, wall: self.wall() }
+    }
+
+    /// Pulls up to ten messages, and returns their offsets.
+    fn pull(&mut self, client: &Client, from: i64, finished: Option<i64>) -> Result<Range<i64>, Lead> {
+        let topic = QUEUE.0.into();
+        let by = client.id.as_ref().map_or(Who::Other, Who::Member);
+        let commit = finished.filter(|offset| from.max(*offset) <= self.end);
+        let step = PullStep { group: "g", topic: &topic, queue_id: 0, from, commit, by, holder: None };
+        let visit = self.visit(client, finished);
+        if let Some(lead) = self.table.on_pull(step, Some(&visit), false, self.now, &mut Vec::new()).lead() {
+            return Err(lead);
+        }
+        if from < self.min {
+            return Err(Lead::Moved(self.min));
+        }
+        let read = from..self.end.min(from + 10);
+        self.table.on_handed("g", QUEUE, read.clone(), (client.reader, client.connection));
+        Ok(read)
+    }
+
+    fn commit(&mut self, client: &Client, offset: i64) -> Admission {
+        let visit = self.visit(client, None);
+        let admission = self.table.admit("g", QUEUE, offset, &visit, &mut Vec::new());
+        if admission == Admission::Admitted {
+            let by = client.id.as_ref().map_or(Who::Other, Who::Member);
+            self.table.commit("g", QUEUE, offset, (by, None), self.now, &mut Vec::new());
+        }
+        admission
+    }
+
+    fn file(&mut self) -> Vec<u8> {
+        self.table.stored_page(None, usize::MAX, Millis(WALL), true).0.print()
+    }
+
+    /// Starts again from `file`, with a queue that ends at `end`.
+    fn start(&mut self, file: &[u8], end: i64, may_reuse: bool) {
+        let StoredOffsets { mut offsets, accounts, .. } = StoredOffsets::parse(file).unwrap();
+        lower_to_ends(&mut offsets, |_, _| end);
+        self.table = OffsetTable::load(offsets, 1, 100).with_accounts(accounts);
+        self.table.expect_readers("g", QUEUE);
+        self.end = end;
+        let broadcasts = self.broadcasts;
+        self.table.take_over(TakeOver {
+            may_reuse,
+            end_of: &|_, _| end,
+            broadcasts: &|_, _| broadcasts,
+            now: self.now,
+            wall: self.wall(),
+        });
+    }
+
+    fn restart(&mut self, end: i64, may_reuse: bool) {
+        let file = self.file();
+        self.start(&file, end, may_reuse);
+    }
+
+    fn position(&self) -> Option<i64> {
+        self.table.committed_offset("g", QUEUE.0, QUEUE.1)
+    }
+
+    fn missed(&self) -> Vec<(Range<i64>, MissCause)> {
+        self.table.misses("g").flat_map(|queue| queue.misses).map(|miss| (miss.from..miss.to, miss.cause)).collect()
+    }
+}
+
+/// A member has read and committed ten messages. A power cut has taken the last five, and ten more were sent.
+fn after_a_lost_tail(reader: Reader) -> Master {
+    let broadcasts = reader == Reader::Broadcasting;
+    let mut master = Master { broadcasts, ..Master::with((!broadcasts).then_some(First::at(0)), 10) };
+    let member = client(reader, 1);
+    master.pull(&member, 0, None).unwrap();
+    if !broadcasts {
+        master.commit(&member, 10);
+    }
+    master.restart(5, true);
+    master.end = 15;
+    master
+}
+
+#[test]
+fn inv_acc_2_an_offset_from_a_lost_tail_is_led_back_for_every_kind_of_consumer() {
+    for (reader, finished, lead) in [
+        (Reader::Push, Some(10), Lead::Moved(5)),
+        (Reader::Push, Some(3), Lead::Moved(3)),
+        (Reader::SeekingPush, Some(10), Lead::Moved(5)),
+        (Reader::Pull, None, Lead::Moved(5)),
+        (Reader::Anonymous, None, Lead::Moved(5)),
+        (Reader::Broadcasting, None, Lead::Retry(5)),
+    ] {
+        for end in [8, 15] {
+            let mut master = Master { end, ..after_a_lost_tail(reader) };
+            let member = client(reader, 2);
+            assert_eq!(master.pull(&member, 10, finished), Err(lead), "{reader:?}");
+            assert_eq!(master.pull(&member, 5, None), Ok(5..end), "{reader:?}");
+            assert_eq!((master.pull(&member, end, None), master.missed()), (Ok(end..end), vec![]), "{reader:?}");
+        }
+    }
+}
+
+#[test]
+fn a_mark_outlasts_a_second_crash_and_another_members_progress() {
+    let mut master = after_a_lost_tail(Reader::Pull);
+    master.restart(15, true);
+    assert_eq!(master.pull(&client(Reader::Pull, 2), 5, None), Ok(5..15));
+    assert_eq!(master.pull(&client(Reader::Pull, 3), 10, None), Err(Lead::Moved(5)));
+    master.now = master.now.plus(RESET_GUARD_MS as i64 + 1);
+    assert_eq!(master.pull(&client(Reader::Pull, 4), 10, None), Ok(10..15));
+}
+
+#[test]
+fn an_offset_that_this_log_has_given_is_served_also_over_a_new_connection() {
+    let mut master = after_a_lost_tail(Reader::Pull);
+    master.table.on_told(ConnectionId(2), QUEUE, 7);
+    let member = client(Reader::Pull, 2);
+    assert_eq!(master.pull(&member, 7, None), Ok(7..15));
+    let reconnected = Client { connection: ConnectionId(3), ..member };
+    assert_eq!(master.pull(&reconnected, 12, None), Ok(12..15));
+    assert_eq!(master.pull(&client(Reader::Anonymous, 4), 15, None), Ok(15..15));
+}
+
+#[test]
+fn a_stale_commit_does_not_count_before_or_after_the_member_is_led_back() {
+    let mut master = after_a_lost_tail(Reader::Pull);
+    let member = client(Reader::Pull, 2);
+    assert_eq!(master.commit(&client(Reader::Anonymous, 2), 10), Admission::Refused);
+    assert_eq!(master.commit(&member, 10), Admission::Ignored);
+    master.pull(&member, 10, None).unwrap_err();
+    master.pull(&member, 5, None).unwrap();
+    assert_eq!((master.commit(&member, 10), master.position()), (Admission::Ignored, Some(5)));
+    assert_eq!((master.commit(&member, 15), master.position()), (Admission::Admitted, Some(15)));
+
+    let mut master = after_a_lost_tail(Reader::Pull);
+    master.now = master.now.plus(120_000);
+    assert_eq!(master.commit(&client(Reader::Anonymous, 2), 10), Admission::Admitted, "a tool's");
+}
+
+#[test]
+fn a_stopped_broadcasting_member_is_led_back_for_a_day_and_a_running_one_only_once() {
+    let mut master = after_a_lost_tail(Reader::Broadcasting);
+    let [running, stopped, late] = [2, 3, 4].map(|number| client(Reader::Broadcasting, number));
+    master.pull(&running, 5, None).unwrap();
+    for may_reuse in [false, true] {
+        master.now = master.now.plus(3_600_000);
+        master.restart(15, may_reuse);
+        assert_eq!(master.pull(&running, 15, None), Ok(15..15));
+    }
+    master.now = master.now.plus(3_600_000);
+    assert_eq!(master.pull(&stopped, 10, None), Err(Lead::Retry(5)));
+    master.now = master.now.plus(86_400_000);
+    assert_eq!(master.pull(&late, 10, None), Ok(10..15));
+}
+
+#[test]
+fn inv_acc_3_a_jump_is_led_back_or_recorded() {
+    for (reader, outcome, missed) in [
+        (Reader::Push, Err(Lead::Moved(10)), vec![]),
+        (Reader::SeekingPush, Ok(30..40), vec![(10..30, MissCause::Seek)]),
+        (Reader::Pull, Ok(30..40), vec![(10..30, MissCause::Seek)]),
+        (Reader::Broadcasting, Ok(30..40), vec![]),
+        (Reader::Anonymous, Ok(30..40), vec![]),
+    ] {
+        let mut master = Master::with(Some(First::at(0)), 50);
+        master.pull(&client(Reader::Push, 1), 0, None).unwrap();
+        let finished = (reader == Reader::Push).then_some(10);
+        assert_eq!((master.pull(&client(reader, 2), 30, finished), master.missed()), (outcome, missed), "{reader:?}");
+        if matches!(reader, Reader::Broadcasting | Reader::Anonymous) {
+            assert!(master.pull(&client(Reader::Push, 1), 40, None).is_err(), "{reader:?} has moved the frontier");
+        }
+    }
+}
+
+#[test]
+fn what_a_member_has_read_before_its_heartbeat_is_no_jump() {
+    let mut master = Master::with(Some(First::at(0)), 50);
+    master.pull(&client(Reader::Anonymous, 1), 0, None).unwrap();
+    assert_eq!((master.pull(&client(Reader::Push, 1), 10, None), master.missed()), (Ok(10..20), vec![]));
+}
+
+#[test]
+fn a_client_that_follows_neither_code_is_served_after_a_minute_and_the_range_is_recorded() {
+    let mut master = after_a_lost_tail(Reader::Push);
+    let member = client(Reader::Push, 2);
+    assert_eq!([0, 0].map(|_| master.pull(&member, 10, Some(10))), [Err(Lead::Moved(5)), Err(Lead::Retry(5))]);
+    master.now = master.now.plus(RESET_GUARD_MS as i64 + 1);
+    assert_eq!(master.pull(&member, 10, Some(10)), Ok(10..15));
+    assert_eq!(master.missed(), [(5..10, MissCause::NotFollowed)]);
+
+    master.restart(15, false);
+    assert_eq!(master.missed(), [(5..10, MissCause::NotFollowed)]);
+    master.table.reset("g", QUEUE, 7, &mut Vec::new());
+    assert_eq!(master.missed(), [(5..7, MissCause::NotFollowed)], "a reset ends what it goes back over");
+}
+
+#[test]
+fn a_broadcasting_member_that_ignores_a_reset_gets_the_other_code() {
+    let mut master = Master::with(None, 10);
+    let [first, second] = [1, 2].map(|number| client(Reader::Broadcasting, number));
+    master.table.reset("g", QUEUE, 2, &mut Vec::new());
+    for member in [first, second] {
+        assert_eq!([0, 0].map(|_| master.pull(&member, 10, None)), [Err(Lead::Moved(2)), Err(Lead::Retry(2))]);
+        assert_eq!((master.pull(&member, 2, None), master.pull(&member, 10, None)), (Ok(2..10), Ok(10..10)));
+    }
+}
+
+#[test]
+fn inv_acc_1_a_provisional_position_follows_pulls_until_the_group_commits() {
+    let mut master = Master::with(Some(First::provisional_if(true, 20)), 50);
+    let other = QueueKey::new("t", 1);
+    master.table.begin_at("g", &other, First::provisional_if(true, 0), &mut Vec::new());
+    let member = client(Reader::Pull, 1);
+    master.restart(50, false);
+    master.table.await_choice("g", &key());
+    assert_eq!(master.pull(&member, 50, None), Err(Lead::Moved(20)));
+    for from in [15, 25, 35] {
+        master.pull(&member, from, None).unwrap();
+        assert_eq!(master.position(), Some(from));
+    }
+    master.table.commit("g", ("t", 1), 1, (Who::Other, None), master.now, &mut Vec::new());
+    assert_eq!((master.table.firm_offset("g", &key()), master.missed()), (Some(15), vec![]));
+}
+
+#[test]
+fn inv_acc_4_an_earlier_start_records_only_what_the_group_has_not_got() {
+    for (position, began_after, now_at, missed) in [(6, true, 2, 0), (7, true, 7, 1), (7, false, 7, 0), (1, true, 1, 0)]
+    {
+        let mut master = Master::with(Some(First::at(position)), 10);
+        master.table.begin_earlier(("g", &key()), 2..6, began_after, Millis(WALL), &mut Vec::new());
+        assert_eq!((master.position(), master.missed().len()), (Some(now_at), missed), "at {position}");
+    }
+}
+
+#[test]
+fn a_dismissed_miss_is_not_recorded_again() {
+    let out = &mut Vec::new();
+    let mut master = Master::with(Some(First::at(0)), 50);
+    master.pull(&client(Reader::Push, 1), 0, None).unwrap();
+    assert_eq!([0, 0].map(|_| master.table.note_deleted(("g", &key()), 20, Millis(WALL), out)), [10, 0]);
+    master.table.note_stranded(("g", &key()), Some(20..50), Millis(WALL), out);
+    assert_eq!(master.missed(), [(10..20, MissCause::Retention), (20..50, MissCause::RemovedQueue)]);
+    assert_eq!(*out, [Effect::PersistOffsets]);
+
+    master.table.end_miss("g", &key(), &Miss::new(10..20, MissCause::Retention, Millis(0)), out);
+    master.restart(50, false);
+    master.table.note_deleted(("g", &key()), 20, Millis(WALL), out);
+    assert_eq!(master.missed(), [(20..50, MissCause::RemovedQueue)]);
+    master.table.note_stranded(("g", &key()), None, Millis(WALL), out);
+    assert_eq!((master.missed(), master.position()), (vec![], Some(20)), "the queue has returned");
+}
+
+#[test]
+fn a_slave_has_its_masters_accounts() {
+    let mut master = after_a_lost_tail(Reader::Pull);
+    master.table.add_miss("g", &key(), Miss::new(1..2, MissCause::Seek, Millis(WALL)), &mut Vec::new());
+    let mut slave = Master::with(None, 15);
+    for _ in 0..2 {
+        let copied = StoredOffsets::parse(&master.file()).unwrap();
+        slave.table.mirror(&copied.offsets, slave.now, &mut Vec::new());
+        slave.table.follow_accounts(copied.accounts.clone(), slave.now);
+        assert_eq!(StoredOffsets::parse(&slave.file()).unwrap().accounts, copied.accounts);
+        assert_eq!(slave.table.miss_counts(), master.table.miss_counts());
+        master.table.reset("g", QUEUE, 0, &mut Vec::new());
+    }
+}
+
+/// One member at a time reads a queue while tails are lost, messages expire and the member is replaced. In the end,
+/// exactly the messages that it never got are recorded as missed. A push consumer misses only expired ones.
+#[test]
+fn inv_acc_2_to_4_the_record_has_exactly_the_messages_that_a_group_never_got() {
+    for seed in 0..2_000 {
+        let random = &mut SmallRng::seed_from_u64(seed);
+        let reader = [Reader::Push, Reader::Pull][seed as usize % 2];
+        let mut master = Master::with(Some(First::at(0)), 0);
+        let mut member = client(reader, 1);
+        // Whether the group has got the message that is now at each offset.
+        let mut got: Vec<bool> = Vec::new();
+        let mut next = 0;
+        // The offset that the member commits. After a lost tail, it keeps its old one until it gets a message.
+        let mut finished = 0;
+        // A `seek` that is a member's first pull after a start can go unseen.
+        let mut has_pulled = false;
+        for step in 0..80 {
+            master.now = master.now.plus(random.random_range(0..20_000));
+            match if step < 60 { random.random_range(0..12) } else { 0 } {
+                0..=4 => match master.pull(&member, next, (reader == Reader::Push).then_some(finished)) {
+                    Ok(read) => {
+                        got[read.start as usize..read.end as usize].fill(true);
+                        has_pulled = true;
+                        next = read.end;
+                        finished = if read.is_empty() { finished } else { read.end };
+                    }
+                    Err(Lead::Moved(to)) if reader == Reader::Push => (next, finished) = (to, to),
+                    Err(Lead::Moved(to) | Lead::Retry(to)) => next = to,
+                },
+                5..=6 => {
+                    master.end += random.random_range(1..6);
+                    got.resize(master.end as usize, false);
+                }
+                7 if finished <= master.end => _ = master.commit(&member, finished),
+                8 => {
+                    let end = (master.end - random.random_range(0..6)).max(master.min);
+                    got.truncate(end as usize);
+                    master.restart(end, true);
+                    member.connection = ConnectionId(step + 2);
+                    has_pulled = false;
+                }
+                9 => {
+                    member = client(reader, step + 2);
+                    next = master.position().unwrap();
+                    finished = next;
+                    has_pulled = false;
+                }
+                // Retention runs long after a start, when the group has shown how far it has got.
+                10 if has_pulled && !got[next as usize..].contains(&true) => {
+                    master.min = random.random_range(master.min..=master.end);
+                    master.table.note_deleted(("g", &key()), master.min, Millis(WALL), &mut Vec::new());
+                }
+                11 if reader == Reader::Pull
+                    && has_pulled
+                    && got[master.min.min(next) as usize..next as usize].iter().all(|it| *it) =>
+                {
+                    let frontier = master.table.frontier("g", &key()).unwrap();
+                    if next == frontier {
+                        next = random.random_range(next..=master.end);
+                        let read = master.pull(&member, next, None).unwrap();
+                        got[read.start as usize..read.end as usize].fill(true);
+                        (next, finished) = (read.end, read.end);
+                    }
+                }
+                _ => {}
+            }
+        }
+        let missed = master.missed();
+        assert!(reader == Reader::Pull || missed.iter().all(|(_, cause)| *cause == MissCause::Retention), "{seed}");
+        for (offset, has_got) in (0..).zip(got) {
+            let is_recorded = missed.iter().any(|(offsets, _)| offsets.contains(&offset));
+            assert_ne!(has_got, is_recorded, "seed {seed}, offset {offset}: {missed:?}");
+        }
+    }
+}

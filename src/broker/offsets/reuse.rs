@@ -1,0 +1,142 @@
+//! Catches an offset that a client has kept from a part of the log that is gone (INV-ACC-2).
+//!
+//! Offsets are *reused* after a lost tail, a forced election or a restore, and in a topic that is created again. A
+//! master cannot always tell that this has happened, so it marks the end of each queue whenever it may have. Above that
+//! mark, a client may bring only an offset that this log has given it. Without a loss, no client has any other.
+
+use std::collections::BTreeMap;
+
+use super::check::{Reader, Visit};
+use super::RESET_GUARD_MS;
+use crate::env::{ConnectionId, Millis};
+use crate::proto::body::accounts::BroadcastReuse;
+
+/// How long a mark waits for a stopped group, or for a stopped member of a broadcasting one.
+pub(super) const KEPT_MS: u64 = 86_400_000;
+/// The most connections that one mark knows. A further one ends the mark.
+const CONNECTIONS_MAX: usize = 1_024;
+
+/// The mark of reused offsets, for one consumer group in one queue.
+#[derive(Debug)]
+pub(super) struct Reuse {
+    /// The first offset that may have been reused.
+    from: i64,
+    /// When this process set or loaded the mark.
+    since: Millis,
+    /// When a consumer first pulled at an offset of this log.
+    followed: Option<Millis>,
+    /// The highest offset given over each connection that has pulled since.
+    given: BTreeMap<ConnectionId, Given>,
+    /// For a broadcasting group: the part of the mark that outlasts the running members' first pulls.
+    broadcast: Option<BroadcastReuse>,
+    /// The queue's end at `since`. The saved followers of a broadcasting group may hold any offset up to it.
+    end: i64,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Given {
+    client: Option<u32>,
+    /// Where the last pull began. A client that has lost the response pulls there again.
+    pulled: i64,
+    offset: i64,
+}
+
+impl Reuse {
+    pub(super) fn load(from: Option<i64>, broadcast: Option<BroadcastReuse>) -> Option<Reuse> {
+        let is_marked = from.is_some() || broadcast.is_some();
+        let followed = from.is_none().then_some(Millis(i64::MIN / 2));
+        let from = from.unwrap_or(i64::MAX);
+        is_marked.then(|| Reuse { from, since: Millis(0), followed, given: BTreeMap::new(), broadcast, end: i64::MAX })
+    }
+
+    /// The parts to save: the mark until a consumer has followed, and what holds for broadcasting members.
+    pub(super) fn stored(&self) -> (Option<i64>, Option<&BroadcastReuse>) {
+        (self.followed.is_none().then_some(self.from), self.broadcast.as_ref())
+    }
+
+    /// Marks the offsets from `from` on as reused. What an `earlier` mark still waits for stays.
+    pub(super) fn mark(earlier: Option<Reuse>, from: i64, broadcasts: bool, now: Millis, wall: Millis) -> Reuse {
+        let (waiting, broadcast) = earlier.map_or((None, None), |it| (it.stored().0, it.broadcast));
+        let broadcast = broadcast.filter(|it| it.from < from && wall.since(it.time) < KEPT_MS);
+        Reuse {
+            from: waiting.map_or(from, |waiting| waiting.min(from)),
+            since: now,
+            followed: None,
+            given: BTreeMap::new(),
+            broadcast: broadcast.or(broadcasts.then(|| BroadcastReuse { from, time: wall, followers: Vec::new() })),
+            end: from,
+        }
+    }
+
+    /// Continues a loaded mark at a master that has lost nothing. `end` is the queue's end.
+    pub(super) fn resume(&mut self, end: i64, now: Millis) {
+        self.since = now;
+        self.end = end;
+        self.given.clear();
+    }
+
+    pub(super) fn age_ms(&self, now: Millis) -> u64 {
+        now.since(self.since)
+    }
+
+    pub(super) fn is_over(&self, now: Millis, wall: Millis) -> bool {
+        let awaits_members = self.broadcast.as_ref().is_some_and(|it| wall.since(it.time) < KEPT_MS);
+        let has_ended = !self.is_fresh(now) && !awaits_members;
+        has_ended || self.age_ms(now) >= KEPT_MS || self.given.len() > CONNECTIONS_MAX
+    }
+
+    /// Whether running members may still come with offsets from before the mark.
+    fn is_fresh(&self, now: Millis) -> bool {
+        self.followed.is_none_or(|followed| now.since(followed) <= RESET_GUARD_MS)
+    }
+
+    pub(super) fn has_served(&self, connection: ConnectionId) -> bool {
+        self.given.contains_key(&connection)
+    }
+
+    /// The highest offset that a client which brings `offset` can have from this log. `None` if any will do.
+    pub(super) fn limit(&self, visit: &Visit<'_>, offset: i64) -> Option<i64> {
+        if let Some(given) = self.given.get(&visit.connection) {
+            return Some(given.offset);
+        }
+        // A client that has reconnected may pull before its heartbeat. It is then known by its offset alone.
+        let client = visit.client_hash();
+        let is_same = |given: &&Given| match (client, given.client) {
+            (Some(client), Some(known)) => client == known,
+            _ => offset == given.offset || offset == given.pulled,
+        };
+        let before = self.given.values().filter(is_same).map(|given| given.offset).max();
+        let broadcast = self.broadcast.as_ref().filter(|_| visit.reader == Reader::Broadcasting);
+        let unknown = match broadcast {
+            Some(it) if !client.is_some_and(|client| it.followers.contains(&client)) => Some(it.from),
+            Some(_) if self.followed.is_some() => Some(self.end),
+            _ => self.is_fresh(visit.now).then_some(self.from),
+        };
+        before.or(unknown)
+    }
+
+    /// Records that a pull at `from` is served. Returns whether the saved parts have changed.
+    pub(super) fn on_served(&mut self, visit: &Visit<'_>, from: i64) -> bool {
+        let client = visit.client_hash();
+        let given = self.given.entry(visit.connection).or_insert(Given { client, pulled: from, offset: from });
+        *given = Given { client, pulled: from, offset: given.offset.max(from) };
+        // A tool's read does not show that the group's consumers have come back.
+        let mut is_changed = self.followed.is_none() && visit.reader != Reader::Anonymous;
+        if is_changed {
+            self.followed = Some(visit.now);
+        }
+        if let Some((broadcast, client)) = self.broadcast.as_mut().zip(client) {
+            if !broadcast.followers.contains(&client) && broadcast.followers.len() < CONNECTIONS_MAX {
+                broadcast.followers.push(client);
+                is_changed = true;
+            }
+        }
+        is_changed
+    }
+
+    pub(super) fn on_handed(&mut self, connection: ConnectionId, next: i64) {
+        if let Some(given) = self.given.get_mut(&connection) {
+            given.offset = given.offset.max(next);
+        }
+    }
+}

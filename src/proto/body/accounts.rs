@@ -1,0 +1,117 @@
+//! What a broker saves of its consumer groups' positions besides the offsets: see [`StoredAccounts`].
+
+use std::collections::BTreeMap;
+
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize};
+
+use super::config_files::ConfigFile;
+use super::misses::Miss;
+use super::{ConsumerOffsetSerializeWrapper, DataVersion};
+use crate::env::Millis;
+use crate::proto::pages::Paged;
+
+/// A field of GET_ALL_CONSUMER_OFFSET: pages have the `accountTable` too.
+pub(crate) const WITH_ACCOUNTS: &str = "withAccounts";
+
+/// Accounts by `topic@group`.
+pub(crate) type AccountTable = BTreeMap<String, StoredAccounts>;
+
+/// One group in one topic. Each map is by queue id.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct StoredAccounts {
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub provisional: BTreeMap<i32, Provisional>,
+    /// The offset from which offsets may have been reused, until the group has pulled again.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub reused: BTreeMap<i32, i64>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub broadcast: BTreeMap<i32, BroadcastReuse>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub missed: BTreeMap<i32, Vec<Miss>>,
+}
+
+/// Marks a position that no member has committed, in a group whose members choose their first offsets themselves.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Provisional {
+    /// The group is owed the messages from this offset on.
+    pub owed_from: i64,
+    /// A member has pulled the queue, and the position follows the pulls.
+    pub is_pulled: bool,
+}
+
+/// Reused offsets in a queue of a broadcasting group, whose members keep their offsets in files.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct BroadcastReuse {
+    pub from: i64,
+    /// When the offsets were marked as reused, by the wall clock.
+    pub time: Millis,
+    /// The CRC-32 of the client id of each member that has pulled since.
+    pub followers: Vec<u32>,
+}
+
+/// `consumerOffset.json`: a [`ConsumerOffsetSerializeWrapper`] with two more keys, which other brokers pass over.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(from = "Fields")]
+pub(crate) struct StoredOffsets {
+    pub offsets: ConsumerOffsetSerializeWrapper,
+    pub accounts: AccountTable,
+    /// A slave or a backup has written the file, so consumers may have read more of the log than lies beside it.
+    pub is_copy: bool,
+}
+
+/// [`StoredOffsets`] as it is read: one JSON object.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Fields {
+    account_table: AccountTable,
+    data_version: Option<DataVersion>,
+    group_topic_map: Option<BTreeMap<String, Vec<String>>>,
+    is_copy: bool,
+    offset_table: BTreeMap<String, BTreeMap<i32, i64>>,
+    reset_table: BTreeMap<String, BTreeMap<i32, i64>>,
+}
+
+impl From<Fields> for StoredOffsets {
+    fn from(fields: Fields) -> StoredOffsets {
+        let Fields { account_table, data_version, group_topic_map, is_copy, offset_table, reset_table } = fields;
+        let offsets = ConsumerOffsetSerializeWrapper { data_version, group_topic_map, offset_table, reset_table };
+        StoredOffsets { offsets, accounts: account_table, is_copy }
+    }
+}
+
+impl Serialize for StoredOffsets {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let ConsumerOffsetSerializeWrapper { data_version, group_topic_map, offset_table, reset_table } = &self.offsets;
+        let mut object = serializer.serialize_struct("StoredOffsets", 6)?;
+        if !self.accounts.is_empty() {
+            object.serialize_field("accountTable", &self.accounts)?;
+        }
+        object.serialize_field("dataVersion", data_version)?;
+        object.serialize_field("groupTopicMap", group_topic_map)?;
+        if self.is_copy {
+            object.serialize_field("isCopy", &true)?;
+        }
+        object.serialize_field("offsetTable", offset_table)?;
+        if !reset_table.is_empty() {
+            object.serialize_field("resetTable", reset_table)?;
+        }
+        object.end()
+    }
+}
+
+impl ConfigFile for StoredOffsets {
+    const NAME: &'static str = ConsumerOffsetSerializeWrapper::NAME;
+}
+
+impl Paged for StoredOffsets {
+    const FLAG: Option<&'static str> = Some(WITH_ACCOUNTS);
+
+    fn append(&mut self, page: Self) {
+        self.offsets.append(page.offsets);
+        self.accounts.extend(page.accounts);
+    }
+}
