@@ -14,17 +14,18 @@ from . import examples, frameworks, toolchain
 from .cluster import ApacheCluster, MetaqCluster
 from .explain import group as explain
 from .failover import group as failover
+from .positions import group as positions
 from .report import Report
 
 RESULTS = toolchain.HERE / "results-apache.txt"
 # Groups of checks that are no client's driver; all but `cli` need Java.
 GROUPS = ["across", "cli", "mqadmin", "apache-broker", "processes", "migration", "security", "grpc", "pop"]
-GROUPS += ["lite", "examples", "frameworks", "replace", "grpc-faults", "explain", "failover", "cut-off"]
+GROUPS += ["lite", "examples", "frameworks", "replace", "grpc-faults", "explain", "positions", "failover", "cut-off"]
 # These follow the drivers, beside the other groups.
 AFTER_DRIVERS = ["grpc", "pop", "lite", "frameworks"]
 # These start many JVMs at once. On two slow cores, the clients of a group beside them would pass their timeouts.
 MANY_JVMS = ["across", "apache-broker", "migration", "security", "examples"]
-MEASURE_TIMES = ["replace", "grpc-faults", "explain", "failover", "cut-off"]
+MEASURE_TIMES = ["replace", "grpc-faults", "explain", "positions", "failover", "cut-off"]
 # These come last, one after the other.
 ALONE = MANY_JVMS + MEASURE_TIMES
 
@@ -62,6 +63,9 @@ def parse():
     parser.add_argument("--target", choices=["metaq", "apache"], default="metaq", help="the cluster to test")
     parser.add_argument("--only", action="append", metavar="NAME", help="one of: " + ", ".join(names) + " (repeatable)")
     parser.add_argument("--metaq", type=Path, default=toolchain.REPOSITORY / "target/release/metaq", metavar="PATH")
+    parser.add_argument(
+        "--from", dest="old", type=Path, metavar="PATH", help="the binary that `positions` upgrades (default: --metaq)"
+    )
     parser.add_argument("--keep", action="store_true", help="keep logs and data of a run that passed")
     options = parser.parse_args()
     unknown = set(options.only or []) - set(names)
@@ -152,6 +156,7 @@ class Target:
             "lite": self.run_lite,
             "frameworks": self.run_frameworks,
             "explain": self.run_explain,
+            "positions": self.run_positions,
             "examples": self.run_examples,
             "failover": self.run_failover,
             "cut-off": self.run_cut_off,
@@ -221,6 +226,11 @@ class Target:
     def run_explain(self) -> None:
         if self.name == "metaq":
             explain.run(self.report, self.options.metaq.resolve(), self.directory / "explain")
+
+    def run_positions(self) -> None:
+        if self.name == "metaq":
+            binary, old = self.options.metaq.resolve(), (self.options.old or self.options.metaq).resolve()
+            positions.run(self.report, binary, old, self.directory / "positions")
 
     def run_examples(self) -> None:
         if self.name == "metaq":

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 
 from . import remoting
@@ -188,7 +189,9 @@ class MetaqBroker(Node):
 class MetaqUp(Node):
     """`metaq up`: NameServer and broker in one process."""
 
-    def __init__(self, binary, directory, nameserver, broker, settings):
+    def __init__(
+        self, binary: Path, directory: Path, nameserver: str, broker: str, settings: Mapping[str, object]
+    ) -> None:
         super().__init__("metaq-up", directory)
         self.binary = binary
         self.nameserver = nameserver
@@ -196,14 +199,14 @@ class MetaqUp(Node):
         self.store = directory / "data"
         self.settings = settings
 
-    def argv(self):
+    def argv(self) -> list[str]:
         argv = [str(self.binary), "up", "--data", str(self.store)]
         argv += ["--nameserver", self.nameserver, "--broker", self.broker]
         for key, value in self.settings.items():
             argv += ["--set", f"{key}={value}"]
         return argv
 
-    def wait_ready(self):
+    def wait_ready(self) -> None:
         self.child.wait_for("ready", START_SECONDS)
         self.wait(lambda: self.broker in remoting.broker_addresses(self.nameserver), "the broker in the route")
 

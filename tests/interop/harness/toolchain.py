@@ -89,6 +89,10 @@ def java_sdk():
     return java(HERE / "sdk", JAVA_SDK_VERSION)
 
 
+def java_remoting(version: str) -> str:
+    return java(HERE / "sdk", version, f"remoting-{version[0]}")
+
+
 def java_lite_remoting() -> str:
     return java(HERE / "sdk", APACHE_LITE_VERSION, "lite-remoting")
 

@@ -8,6 +8,7 @@
 
   <properties>
     <output.directory>${project.basedir}/target</output.directory>
+    <also.left.out>${left.out}</also.left.out>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
@@ -63,6 +64,43 @@
         </dependency>
       </dependencies>
     </profile>
+    <!-- Only the remoting client, from 5.3.3 on. -->
+    <profile>
+      <id>remoting-5</id>
+      <properties>
+        <rocketmq.version>5.3.3</rocketmq.version>
+        <left.out>GrpcAgent</left.out>
+        <also.left.out>LiteRemotingAgent</also.left.out>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-client</artifactId>
+          <version>${rocketmq.version}</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <!-- Only the remoting client 4.9, which signs with an artifact of its own. -->
+    <profile>
+      <id>remoting-4</id>
+      <properties>
+        <rocketmq.version>4.9.8</rocketmq.version>
+        <left.out>GrpcAgent</left.out>
+        <also.left.out>LiteRemotingAgent</also.left.out>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-client</artifactId>
+          <version>${rocketmq.version}</version>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-acl</artifactId>
+          <version>${rocketmq.version}</version>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 
   <build>
@@ -75,6 +113,7 @@
         <configuration>
           <excludes>
             <exclude>interop/${left.out}.java</exclude>
+            <exclude>interop/${also.left.out}.java</exclude>
           </excludes>
         </configuration>
       </plugin>

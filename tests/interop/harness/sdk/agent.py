@@ -24,6 +24,10 @@ These arguments make a push consumer that is in trouble:
 The remoting agent also starts a `lite` pull consumer, and sends a message with a delay `level`. The agent
 `go-remoting`, in go/agent, starts only `push` (also `orderly` or `broadcast`) and `lite`, always with defaults.
 
+An agent such as `remoting-4.9.8` is the remoting agent with that version of the client. In each, a push consumer with
+`fromFirst` has `CONSUME_FROM_FIRST_OFFSET`. A `lite` one with `allQueues` calls `assign` in place of `subscribe`, and
+one with `ownOffsets` never commits.
+
 For lite topics, Java and Python also start a `litePush` or `liteSimple` consumer. Java's tell their `names`. The agent
 `lite-remoting` is the remoting agent with a newer client, whose producers also `pull` one lite topic. Node starts
 `litePush`. The agent `go-checkout` is `go` with a newer SDK, and adds `push`, `litePush` and `liteSimple`.
@@ -78,6 +82,9 @@ def command(name: str, home: Path, defaults: bool = False) -> tuple[list[str], d
         return [str(toolchain.go_remoting_agent())], {}
     if name == "lite-remoting":
         return java_argv(toolchain.java_lite_remoting(), home, "interop.LiteRemotingAgent"), {}
+    if name.startswith("remoting-"):
+        classpath = toolchain.java_remoting(name.removeprefix("remoting-"))
+        return java_argv(classpath, home, "interop.RemotingAgent", heap="128m"), {}
     main = {"java": "interop.GrpcAgent", "remoting": "interop.RemotingAgent"}[name]
     properties = [] if defaults else ["rocketmq.client.rebalance.waitInterval=1000"]
     return java_argv(toolchain.java_sdk(), home, main, heap="384m", properties=properties), {}

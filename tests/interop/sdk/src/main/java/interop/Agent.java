@@ -35,6 +35,9 @@ abstract class Agent {
         boolean brief;
         boolean orderly;
         boolean broadcast;
+        boolean fromFirst;
+        boolean allQueues;
+        boolean ownOffsets;
         String instance;
         String unreachable;
         String fails;

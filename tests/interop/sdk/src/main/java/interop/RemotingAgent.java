@@ -26,7 +26,6 @@ import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
-import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
 /** The remoting client: plain and ordered sends, push and lite pull consumers. Its endpoint is a NameServer. */
 public class RemotingAgent extends Agent {
@@ -90,9 +89,13 @@ public class RemotingAgent extends Agent {
     }
 
     private void push(Request request) throws Exception {
-        DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(request.group, signing(request));
+        DefaultMQPushConsumer consumer =
+            new DefaultMQPushConsumer(request.group, signing(request), new AllocateMessageQueueAveragely());
         configure(consumer, request);
-        consumer.setClientRebalance(!request.assigned);
+        if (request.assigned) {
+            // Version 4 lacks this method.
+            consumer.getClass().getMethod("setClientRebalance", boolean.class).invoke(consumer, false);
+        }
         if (!request.defaults) {
             consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
             consumer.setPersistConsumerOffsetInterval(1000);
@@ -132,7 +135,11 @@ public class RemotingAgent extends Agent {
             consumer.setMaxReconsumeTimes(request.retries);
         }
         if (request.broadcast) {
-            consumer.setMessageModel(MessageModel.BROADCASTING);
+            // The package of this enum differs between versions 4 and 5.
+            consumer.setMessageModel(Enum.valueOf(consumer.getMessageModel().getDeclaringClass(), "BROADCASTING"));
+        }
+        if (request.fromFirst) {
+            consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
         }
         if (request.queues != null) {
             consumer.setAllocateMessageQueueStrategy(new AllocateMessageQueueAveragely() {
@@ -147,8 +154,14 @@ public class RemotingAgent extends Agent {
     private void lite(Request request) throws Exception {
         DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(request.group, signing(request));
         configure(consumer, request);
-        consumer.subscribe(request.topic, request.filter);
-        consumer.start();
+        consumer.setAutoCommit(!request.ownOffsets);
+        if (request.allQueues) {
+            consumer.start();
+            consumer.assign(consumer.fetchMessageQueues(request.topic));
+        } else {
+            consumer.subscribe(request.topic, request.filter);
+            consumer.start();
+        }
         closers.put(request.client, consumer::shutdown);
         new Thread(() -> {
             while (consumer.isRunning()) {

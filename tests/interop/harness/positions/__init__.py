@@ -1,0 +1,1 @@
+"""Real consumers get every message that their group is owed, where a broker could let them skip some."""

@@ -1,0 +1,69 @@
+"""`metaq up`, and what can happen to its disk and its clock."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+import struct
+from pathlib import Path
+
+from .. import remoting
+from ..cluster import MetaqUp
+from ..failover.trio import PORTS_BETWEEN_GROUPS, SMALL_FILES
+from ..process import free_port
+
+# No queue is young, as in a log that has outgrown the memory.
+OLD_LOG = {"accessMessageInMemoryMaxRatio": 0}
+SMALL_INDEX = {"maxHashSlotNum": 1000, "maxIndexNum": 40000}
+FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
+# Of a record from an IPv4 address: its size and its store time.
+RECORD = struct.Struct(">i52xq")
+
+
+class Up(MetaqUp):
+    """One process with default settings but for the sizes of its files, and with one or several masters."""
+
+    def __init__(self, binary: Path, directory: Path, old_log: bool, masters: int) -> None:
+        port = free_port(below=2, above=1, times=masters, step=PORTS_BETWEEN_GROUPS)
+        self.masters = [f"127.0.0.1:{port + n * PORTS_BETWEEN_GROUPS}" for n in range(masters)]
+        self.grpc = f"127.0.0.1:{free_port()}"
+        self.hours_behind = 0  # of its wall clock, from its next start on
+        settings = {**SMALL_FILES, **SMALL_INDEX, **(OLD_LOG if old_log else {})}
+        super().__init__(binary, directory, f"127.0.0.1:{free_port()}", self.masters[0], settings)
+
+    def argv(self) -> list[str]:
+        clock = ["env", f"LD_PRELOAD={FAKETIME}", f"FAKETIME=-{self.hours_behind}h", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+        flags = ["--groups", str(len(self.masters)), "--grpc", self.grpc, "--http", "off"]
+        return [*(clock if self.hours_behind else []), *super().argv(), *flags]
+
+    def wait_ready(self) -> None:
+        super().wait_ready()
+        self.wait(lambda: set(self.masters) <= remoting.broker_addresses(self.nameserver), "all masters in the route")
+
+    def lose_volume(self) -> None:
+        self.kill()
+        shutil.rmtree(self.store)
+
+    def cut_power(self, records: int) -> bool:
+        """Kills the process and zeroes the log's last records. Does neither if the checkpoint vouches for them."""
+        assert self.child
+        os.kill(self.child.pid, signal.SIGSTOP)
+        os.waitid(os.P_PID, self.child.pid, os.WSTOPPED)
+        (segment,) = self.store.rglob(f"commitlog/{0:020}")
+        (fsynced,) = struct.unpack_from(">q", (segment.parent.parent / "checkpoint").read_bytes())
+
+        log, end, found = segment.read_bytes(), 0, []
+        while (record := RECORD.unpack_from(log, end))[0]:
+            found.append((end, record[1]))
+            end += record[0]
+        position, stored = found[-records]
+        if stored <= fsynced:
+            os.kill(self.child.pid, signal.SIGCONT)
+            return False
+
+        self.kill()
+        with segment.open("r+b") as file:
+            file.seek(position)
+            file.write(bytes(end - position))
+        return True
