@@ -1,5 +1,6 @@
 //! Field faults that need a whole broker to show. Every function is named by its case; `tests/CASES.md` lists them all.
 
+mod accounting;
 mod connections;
 mod folders;
 mod health;

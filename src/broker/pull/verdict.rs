@@ -88,6 +88,17 @@ pub struct Answer {
     pub max: i64,
 }
 
+impl Answer {
+    pub(crate) fn is_moved(&self) -> bool {
+        self.code == code::PULL_OFFSET_MOVED
+    }
+
+    /// The same response with PULL_RETRY_IMMEDIATELY, on which a client goes on at `next` and drops nothing.
+    pub(crate) fn as_retry(&self) -> Answer {
+        Answer { code: code::PULL_RETRY_IMMEDIATELY, ..*self }
+    }
+}
+
 /// Decides the response to a read, or that the pull waits. `may_wait` is true if the request allows long polling, has
 /// time left, and there is room to park it.
 ///
@@ -123,7 +134,7 @@ pub fn verdict(read: &Read, may_wait: bool, woken: bool) -> Verdict {
 /// The log report for a response that corrects a group's out-of-range offset (DSK-5). A reset is deliberate and needs
 /// none.
 pub fn report_moved(read: &Read, answer: &Answer, group: &str, queue: impl FnOnce() -> QueueKey) -> Option<Effect> {
-    let corrected = answer.code == code::PULL_OFFSET_MOVED && read.status != ReadStatus::OffsetReset;
+    let corrected = answer.is_moved() && read.status != ReadStatus::OffsetReset;
     corrected.then(|| {
         Effect::Report(Report::OffsetMoved { group: group.into(), queue: queue(), from: read.from, to: answer.next })
     })

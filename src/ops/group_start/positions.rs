@@ -58,9 +58,9 @@ impl Starts<'_> {
                 return Ok(offset);
             }
         }
-        let min = offsets::min(log, topic, queue.queue_id).0 as i64;
         // A slave checks no choice, so it leaves none.
         let is_told = self.stored(group, topic).is_some_and(|start| start.readers == Readers::Told);
+        let min = if searches { -1 } else { offsets::min(log, topic, queue.queue_id).0 as i64 };
         let chooses =
             may_consume && !is_told && tables.is_master() && tables.offsets().leaves_choice(group, queue, min);
         let found = match (chooses, takes_young) {

@@ -26,7 +26,6 @@ use crate::broker::{BrokerError, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
 use crate::ops::group_start::Starts;
 use crate::proto::filter::Filter;
-use crate::proto::remoting::response;
 use crate::proto::QueueOffset;
 use crate::store::{self, ConsumeQueue, ReadLimits, StoreError, Wait};
 
@@ -164,14 +163,14 @@ impl Pull {
             }
             Verdict::Answer(mut answer) => {
                 if let Some(Lead::Retry(_)) = self.lead {
-                    answer.code = response::PULL_RETRY_IMMEDIATELY;
+                    answer = answer.as_retry();
                 }
                 let queue = || QueueKey::new(Arc::clone(self.topic.name()), self.queue_id);
                 if let Some(moved) = pull::report_moved(&read, &answer, self.group.name(), queue) {
                     reader.tables.submit(vec![moved]);
                 }
                 let suggested_broker_id = pull::suggested_broker_id(&self.settings.pull, &self.group, &read);
-                if self.lead.is_none() && answer.code != response::PULL_OFFSET_MOVED {
+                if self.lead.is_none() && !answer.is_moved() {
                     self.note_handed(reader, answer.next, suggested_broker_id != MASTER_ID as i64);
                 }
                 Attempt::Done(Pulled { answer, suggested_broker_id })

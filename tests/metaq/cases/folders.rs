@@ -68,6 +68,7 @@ async fn filled() -> TempDir {
         client.send("Orders", &format!("{n:400}"), &[]).await;
     }
     client.join("c", "cg", "Orders", metaq::proto::remoting::Language::Java).await;
+    client.read_to("cg", 30).await;
     client.get(commit_offset("cg", 30)).await;
     broker.stop(LIMIT).await.unwrap();
     root

@@ -127,6 +127,7 @@ async fn off_2_a_stop_while_reading_moves_no_offset() {
     for n in 0..5 {
         client.send("Orders", &n.to_string(), &[]).await;
     }
+    client.read_to("cg", 5).await;
     client.get(commit_offset("cg", 5)).await;
     let waits = client.handle.call(&*client.env.clock, pull_command("cg", "Orders", 5, LIMIT), LIMIT);
     let (ended, broker) = join(waits, async {

@@ -129,6 +129,7 @@ async fn a_waiting_pull_goes_by_the_latest_subscription() {
     let client = broker.client().await;
     client.send("Orders", "first", &[]).await;
     client.get(heartbeat("a", "cg", "Orders", ("A", 1))).await;
+    client.read_to("cg", 1).await;
     let pull = pull_command("cg", "Orders", 1, Duration::from_secs(15));
     let ext = pull.ext_fields().unwrap();
     let header = PullHeader { sys_flag: 2, ..PullHeader::decode(&ext).unwrap() };

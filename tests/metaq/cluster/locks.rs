@@ -66,6 +66,7 @@ async fn a_tool_may_give_a_locked_queue_its_first_offset_once() {
     assert_eq!(commit(&tool, 1).await, response::SYSTEM_ERROR, "it would skip a message");
     assert_eq!(commit(&tool, 0).await, response::SUCCESS);
     assert_eq!(tool.get(query_offset("cg", false)).await.ext("offset"), Some("0"));
+    a.read_to("cg", 3).await;
     assert_eq!(commit(&a, 3).await, response::SUCCESS);
     assert_eq!(commit(&tool, 0).await, response::SYSTEM_ERROR, "it would undo the holder's commit");
     assert_eq!(tool.committed("cg").await, 3);

@@ -46,7 +46,7 @@ async fn whole_tables_are_handed_over() {
     client.join("c1", "cg", "Orders", Language::Java).await;
     client.send("Orders", "a", &[]).await;
     client.send("Orders", "b", &[("DELAY", "1")]).await;
-    client.wait_messages("cg", "Orders", 1).await;
+    client.read_to("cg", 2).await;
     client.get(commit_offset("cg", 2)).await;
 
     let topics = client.topics().await;

@@ -203,6 +203,7 @@ async fn offsets_committed_at_a_slave_are_not_lost_when_the_master_returns() {
     for body in ["a", "b", "c"] {
         at_master.send("Orders", body, &[]).await;
     }
+    at_master.read_to("cg", 1).await;
     at_master.get(commit_offset("cg", 1)).await;
     eventually(async || committed(&at_slave, "cg").await == Some(1)).await;
     drop(at_master);
@@ -318,6 +319,7 @@ async fn rol_9_a_promoted_slave_goes_on_where_its_master_was() {
         at_master.send("Orders", &n.to_string(), &[]).await;
     }
     at_master.join("c1", "cg", "Orders", Language::Java).await;
+    at_master.read_to("cg", 90).await;
     at_master.get(commit_offset("cg", 90)).await;
     wait_copied(&master, &slave).await;
     wait_master_registered(&slave, true).await;

@@ -118,6 +118,14 @@ impl Client {
         messages(&answer.body)
     }
 
+    /// Pulls queue 0 of `Orders` from its beginning up to `offset`, so that a push consumer may commit that.
+    pub async fn read_to(&self, group: &str, offset: i64) {
+        let mut next = 0;
+        while next < offset {
+            next += self.wait_messages(group, "Orders", next).await.len() as i64;
+        }
+    }
+
     /// Waits until so many messages of a delay level are delivered, as slaves are told.
     pub async fn wait_delivered(&self, level: i32, messages: i64) {
         eventually(async || {

@@ -2,6 +2,7 @@
 
 mod broker;
 mod client;
+mod clock;
 mod cluster;
 mod command;
 mod files;
@@ -21,6 +22,7 @@ mod wait;
 
 pub use self::broker::*;
 pub use self::client::*;
+pub use self::clock::*;
 pub use self::cluster::*;
 pub use self::command::*;
 pub use self::files::*;

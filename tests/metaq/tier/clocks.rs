@@ -1,52 +1,23 @@
 //! Wrong clocks, in servers that run in this process.
 
-use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metaq::actors::broker::BrokerHandle;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::controller::ControllerConfig;
-use metaq::env::{real, BoxFuture, Clock, Env, Millis};
+use metaq::env::real;
 use metaq::proto::remoting::response;
 use metaq::Embedded;
 
 use super::faults::client_of;
 use super::{assert_filled, fill, read_all, Site, EXPIRED, FILES};
 use crate::support::{
-    commit_offset, create_group, create_topic, eventually, free_address, messages, send_command, Client, Tools,
+    commit_offset, create_group, create_topic, eventually, free_address, machine, messages, send_command, Client, Tools,
 };
 
 const WEEK_MS: i64 = 7 * 86_400_000;
-
-/// The real clock, which the test can set.
-struct Settable(Arc<dyn Clock>, Arc<AtomicI64>);
-
-impl Clock for Settable {
-    fn now(&self) -> Millis {
-        self.0.now().plus(self.1.load(Ordering::Relaxed))
-    }
-
-    fn steady(&self) -> Millis {
-        self.0.steady()
-    }
-
-    fn monotonic(&self) -> Duration {
-        self.0.monotonic()
-    }
-
-    fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()> {
-        self.0.sleep(duration)
-    }
-}
-
-fn machine() -> (Env, Arc<AtomicI64>) {
-    let mut env = real::env();
-    let error_ms = Arc::<AtomicI64>::default();
-    env.clock = Arc::new(Settable(env.clock, Arc::clone(&error_ms)));
-    (env, error_ms)
-}
 
 fn settings() -> String {
     [&FILES[..], &EXPIRED[1..], &["diskSpaceEnoughBytes=1"]].concat().join("\n")
