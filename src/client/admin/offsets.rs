@@ -76,7 +76,11 @@ impl Admin {
     /// # Errors
     /// As [`Admin::min_offset`].
     pub async fn committed(&self, group: &str, queue: &MessageQueue) -> Result<Option<i64>, Error> {
-        self.read_queue(queue, || self.client.committed(group, queue, true)).await
+        // Only the first form shows a provisional position, and only the second one the beginning of a young queue.
+        match self.read_queue(queue, || self.client.committed(group, queue, false)).await? {
+            Some(position) => Ok(Some(position)),
+            None => self.read_queue(queue, || self.client.committed(group, queue, true)).await,
+        }
     }
 
     /// Commits an offset for a group. Running members may overwrite it; use [`Admin::reset`] for a running group.
