@@ -249,6 +249,23 @@ tests:
               summary: Group billing has new dead letters
               description: Read them with `metaq dlq show`, and redeliver them with `metaq dlq redrive`.
 
+  # The misses at two masters add up, and end with their redelivery. A seek raises no alert.
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_consumer_missed_messages{cluster="c",node_id="broker-a",instance="a",consumer_group="billing",topic="Orders",cause="removedQueue"}', values: _x4 12x5 stale}
+      - {series: 'metaq_consumer_missed_messages{cluster="c",node_id="broker-b",instance="b",consumer_group="billing",topic="Orders",cause="removedQueue"}', values: _x4 7x5 stale}
+      - {series: 'metaq_consumer_missed_messages{cluster="c",node_id="broker-a",instance="a",consumer_group="mail",topic="Orders",cause="seek"}', values: 5x20}
+    alert_rule_test:
+      - {alertname: MetaqMissedMessages, eval_time: 2m, exp_alerts: []}
+      - {alertname: MetaqMissedMessages, eval_time: 12m, exp_alerts: []}
+      - alertname: MetaqMissedMessages
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, consumer_group: billing, topic: Orders, cause: removedQueue}
+            exp_annotations:
+              summary: Group billing has missed 19 of the messages in Orders (removedQueue)
+              description: List them with `metaq group missed`, and add `--redeliver` or `--dismiss`.
+
   # The certificate has three weeks and ten minutes left.
   - interval: 1m
     input_series:

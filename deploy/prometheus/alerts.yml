@@ -175,6 +175,14 @@ groups:
           summary: Group {{ $labels.consumer_group }} has new dead letters
           description: Read them with `metaq dlq show`, and redeliver them with `metaq dlq redrive`.
 
+      # An application that seeks may mean to skip. Drop the matcher if yours never do.
+      - alert: MetaqMissedMessages
+        expr: sum by (cluster, consumer_group, topic, cause) (metaq_consumer_missed_messages{cause!="seek"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.consumer_group }} has missed {{ $value | humanize }} of the messages in {{ $labels.topic }} ({{ $labels.cause }})
+          description: List them with `metaq group missed`, and add `--redeliver` or `--dismiss`.
+
       - alert: MetaqCertificateExpires
         expr: min by (instance, certificate) (metaq_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
         labels: {severity: warning}

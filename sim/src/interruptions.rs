@@ -99,6 +99,8 @@ pub enum Step {
     Fill(String),
     /// Gives this consumer group a dead letter at each master.
     DeadLetters(String),
+    /// Makes this consumer group miss a new message at each master, by a pull that jumps over it.
+    Miss(String),
     /// Opens a transaction with this id.
     Transaction(String),
     /// Stops and starts the members of this replica group.

@@ -2,12 +2,15 @@
 //!
 //! It decodes a request with the types that its handler uses, so both see the same names.
 
+use std::collections::BTreeSet;
+
 use smallvec::{smallvec, SmallVec};
 
 use super::{Actions, Kind, Need};
 use crate::proto::body::acks::BatchAckBody;
 use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::lite::LiteSubscriptionBody;
+use crate::proto::body::misses::EndMisses;
 use crate::proto::body::{
     from_slice, CheckClientRequestBody, HeartbeatData, JsonError, LockBatchRequestBody, QueryAssignmentRequestBody,
     SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfigList, TopicList,
@@ -196,6 +199,12 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             one(Need::group(from_slice::<SetMessageRequestModeRequestBody>(body)?.consumer_group, update))
         }
         INVOKE_BROKER_TO_RESET_OFFSET => named!(ResetOffset: group(group, update), topic(topic, read | update)),
+        END_MISSES => {
+            let EndMisses { group, queues } = from_slice(body)?;
+            let topics = BTreeSet::from_iter(queues.into_iter().map(|queue| queue.topic));
+            let topics = topics.into_iter().map(|topic| Need::topic(topic, read | update));
+            [Need::group(group, update)].into_iter().chain(topics).collect()
+        }
         CLONE_GROUP_OFFSET => named!(CloneGroupOffset: group(dest_group, update), group(src_group, read)),
         CONSUME_MESSAGE_DIRECTLY => {
             let header = header::ConsumeMessageDirectly::decode(ext)?;
@@ -369,6 +378,7 @@ pub(crate) fn is_recorded(code: i32) -> bool {
                 | DELETE_TOPIC_IN_BROKER_LIST
                 | DELETE_SUBSCRIPTION_GROUP_LIST
                 | FORGET_OFFSETS
+                | END_MISSES
                 | UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
                 | UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST
                 | DELETE_SUBSCRIPTIONGROUP

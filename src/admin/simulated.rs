@@ -142,6 +142,7 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
         "group forget" => line.apply(groups::remove::forget).await,
         "group lag" => line.run(async |it, args| Ok(groups::lag::lag(it, args).await?.queues)).await,
         "group list" => line.run(groups::list).await,
+        "group missed" => line.run(missed).await,
         "group mode" => line.run(groups::mode::mode).await,
         "group reset" => line.apply(groups::reset::reset).await,
         "group show" => line.run(groups::show).await,
@@ -202,6 +203,17 @@ async fn rotate(cluster: Cluster, Rotation { user, secret, finish }: Rotation) -
 async fn redrive(cluster: Cluster, args: dead_letters::redrive::RedriveArgs) -> Result<()> {
     let done = dead_letters::redrive::redrive(cluster, args).await?.apply.await?;
     done.map_or(Ok(()), |done| done.outcome)
+}
+
+async fn missed(cluster: Cluster, args: groups::missed::MissedArgs) -> Result<Value> {
+    use groups::missed::{dismiss, list, redeliver::redeliver};
+    Ok(if args.redeliver {
+        serde_json::to_value(redeliver(cluster, args.of).await?.apply.await?.complete()?)?
+    } else if args.dismiss {
+        serde_json::to_value(dismiss(cluster, args.of).await?.apply.await?.complete()?)?
+    } else {
+        serde_json::to_value(list(cluster, args.of).await?)?
+    })
 }
 
 impl Line<'_> {

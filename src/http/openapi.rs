@@ -58,7 +58,7 @@ fn describe(operation: &Operation, responses: Value) -> Value {
         command => format!("The same as `metaq {command}`."),
     };
     let mut described = json!({
-        "operationId": operation.command.replace(' ', "_") + suffix,
+        "operationId": operation.command.replace("--", "").replace(' ', "_") + suffix,
         "summary": operation.summary,
         "description": description,
         "responses": responses,

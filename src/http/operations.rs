@@ -80,6 +80,13 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("GET /groups/{group}/lag", "group lag", "Show a group's lag in each queue", async |cluster, args| Ok(groups::lag::lag(cluster, args).await?.queues)),
     Operation::new("GET /groups/{group}/explanation", "group explain", "Say why a group is behind or gets nothing", groups::explain::explain),
     Operation::new("GET /explanations", "group explain", "List the groups that have a finding", async |cluster, args| Ok(groups::explain::explain_all(&cluster, args).await?.0)),
+    Operation::new("GET /groups/{group}/missed", "group missed", "List the messages that a group has missed", groups::missed::list),
+    Operation::planned("POST /groups/{group}/missed/redeliver", "group missed --redeliver", "Redeliver the messages that a group has missed", async |cluster, args| {
+        Ok(groups::missed::redeliver::redeliver(cluster, args).await?.and_then(Partial::complete))
+    }),
+    Operation::planned("POST /groups/{group}/missed/dismiss", "group missed --dismiss", "Take a group's missed messages off the record", async |cluster, args| {
+        Ok(groups::missed::dismiss(cluster, args).await?.and_then(Partial::complete))
+    }),
     Operation::planned("POST /groups/{group}/forget", "group forget", "Drop a group's offsets in a topic", groups::remove::forget),
     Operation::planned("POST /groups/{group}/reset", "group reset", "Reset a group's offsets in a topic", groups::reset::reset),
     Operation::new("GET /dead-letters", "dlq list", "List groups that have dead letters", dead_letters::list),

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, describe } from "node:test";
 
 import { hostile, inTab } from "./browser.mjs";
-import { joinGroup, newDirectory, up } from "./server.mjs";
+import { joinGroup, missInRemovedQueue, newDirectory, up } from "./server.mjs";
 
 const NO_TRACE = /^40[49] GET .*\/trace$/;
 const TOKYO_MS = 9 * 3_600_000;
@@ -254,6 +254,20 @@ describe("pages", () => {
     await tab.sees("sent 1 dead letter");
     assert.equal(await retried(), 3);
   });
+
+  test("missed messages are shown, kept for a stopped group, and dismissed", async (tab) => {
+    await missInRemovedQueue(metaq, "Shrunk", "shrunk");
+    await tab.open("/groups/shrunk");
+    await tab.sees("Missed messages", "The queue was removed");
+    await tab.click("Redeliver");
+    await tab.sees(/no member is connected/);
+    await tab.page.keyboard.press("Escape");
+    await tab.click("Dismiss all");
+    await tab.sees("This will dismiss 2 missed messages of group shrunk.");
+    await tab.click("Dismiss all", tab.page.getByRole("dialog"));
+    await tab.sees("dismissed 2 missed messages");
+    assert.deepEqual(await metaq.json("group", "missed", "shrunk"), []);
+  }, { refused: /^409 POST .*\/redeliver$/ });
 
   test("og_1: lists show the start of large bodies, and a click the whole", async (tab) => {
     const file = join(newDirectory(), "large");

@@ -107,3 +107,13 @@ export async function joinGroup(broker, { clientID, groupName, topic, subString 
   await once(socket, "data");
   return socket;
 }
+
+/** Makes a new group miss two messages of a new topic, in a queue that is removed.
+ * @param {Awaited<ReturnType<typeof up>>} metaq @param {string} topic @param {string} group */
+export async function missInRemovedQueue(metaq, topic, group) {
+  await metaq.run("topic", "create", topic, "--queues", "2");
+  await metaq.run("group", "create", group);
+  await metaq.run("group", "reset", group, topic, "--to", "begin", "--yes");
+  await metaq.run("send", topic, "a", "b", "--queue", "1");
+  await metaq.run("topic", "update", topic, "--queues", "1", "--force");
+}

@@ -19,6 +19,7 @@ mod kept;
 mod letters;
 mod lite;
 mod looking;
+pub mod missed;
 mod moving;
 mod nameservers;
 mod operating;

@@ -9,7 +9,7 @@ use futures::channel::oneshot;
 use metaq::env::OpenMode;
 use metaq::proto::controller::Overview;
 use metaq::proto::message::ids::parse_offset_message_id;
-use metaq::proto::remoting::{own_request, request, Command};
+use metaq::proto::remoting::{own_request, request, response, Command};
 use serde_json::Value;
 
 use super::servers::{credentials, master, master_of, Servers};
@@ -213,6 +213,11 @@ impl Operator {
                 // The new topic has to reach the routes.
                 world.sleep(LOOK_EVERY).await;
             }
+            Step::Miss(group) => {
+                for broker in self.servers.brokers().await? {
+                    self.jump(master(&broker)?, group).await?;
+                }
+            }
             Step::Transaction(id) => {
                 let half = SendMessage::new(PLAIN, 0).with("TRAN_MSG", "true").with("PGROUP", "sellers");
                 let half = half.with("UNIQ_KEY", &self.expand(id)).command("half");
@@ -227,5 +232,21 @@ impl Operator {
             }
         }
         Ok(())
+    }
+
+    /// Reads a queue to its end as a pull consumer does, and then jumps over a new message.
+    async fn jump(&mut self, master: &str, group: &str) -> Result<()> {
+        let pull = |from| requests::Pull { commit: Some(from), ..requests::Pull::new(group, PLAIN, 0, from) }.command();
+        let mut from = 0;
+        loop {
+            let pulled = self.servers.call(master, pull(from)).await?;
+            if pulled.code == response::PULL_NOT_FOUND {
+                break;
+            }
+            from = pulled.ext("nextBeginOffset").context("a pull was refused")?.parse()?;
+        }
+        let sent = self.servers.ask(master, SendMessage::new(PLAIN, 0).command("missed")).await?;
+        let offset: u64 = sent.ext("queueOffset").unwrap_or_default().parse()?;
+        self.servers.call(master, pull(offset + 1)).await.map(drop)
     }
 }

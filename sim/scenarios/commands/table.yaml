@@ -141,6 +141,10 @@ families:
     prepare: *letters
     views: *open_letters
     health_names: dlq discard pickers
+  - line: group missed pickers --dismiss
+    prepare: [try: group create pickers, miss: pickers]
+    views: [{command: group missed pickers, keys: [topic, broker, cause]}]
+    health_names: group missed pickers --dismiss
   - line: txn commit AB{n}
     prepare: &half [transaction: "AB{n}"]
     views: &transactions [{command: txn list, keys: [state]}]

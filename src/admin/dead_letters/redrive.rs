@@ -12,15 +12,11 @@ use super::scan::Letters;
 use super::{choose, Selection};
 use crate::admin::messages::bodies::{unpacked, BodyArg};
 use crate::admin::messages::records::Message;
-use crate::admin::messages::resend::{copy_of, CopySender};
+use crate::admin::messages::redelivery::{Redelivery, StoredAt};
 use crate::admin::text::{count, flag, option, words};
 use crate::admin::unfinished::{Note, Progress};
 use crate::admin::{groups, note, record, Cluster, Failure, Partial, Plan};
-use crate::client::{Durability, Error, MessageQueue, Producer, Received};
 use crate::env::Millis;
-use crate::proto::message::names::retry_topic;
-use crate::proto::message::properties;
-use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
 /// How often the marks are saved. What an interrupted redrive has sent since then is sent again.
 const MARK_EVERY: Duration = Duration::from_millis(200);
@@ -156,16 +152,12 @@ struct Redrive {
 impl Redrive {
     async fn apply(self) -> Result<Option<Partial<Redriven>>> {
         let Redrive { cluster, args, letters, found, to, mut origins } = self;
-        let producer =
-            cluster.client.producer("metaq-redrive").body_max(MAX_FRAME_LEN).timeout(Duration::from_secs(5)).start()?;
-        let lacks_retry_topic = args.is_for_group()
-            && matches!(cluster.admin.route(&retry_topic(&args.of.group)).await, Err(Error::NoRoute { .. }));
         let mut marker = Marker::new(&cluster, &args.of.group, State::Redriven);
         for dead in letters.queues.iter().filter(|dead| dead.offsets(args.states()).next().is_some()) {
             // Without the marks, each try would send the same letters again.
             marker.probe(&dead.queue).await.context("nothing was sent, because the progress could not be saved")?;
         }
-        let mut sender = CopySender::default();
+        let mut sender = Redelivery::start(&cluster, &args.of.group)?;
         let mut sent = 0;
         let mut left = 0;
         let mut marked = cluster.env.clock.monotonic();
@@ -177,9 +169,12 @@ impl Redrive {
                     left += 1;
                 } else {
                     origins.add(&cluster, &args, &message.topic);
-                    send(&cluster, &producer, &mut sender, &args, &message, lacks_retry_topic)
-                        .await
-                        .with_context(|| format!("at {}", message.message_id()))?;
+                    let copied = match &args.to_topic {
+                        Some(topic) => sender.send_to_topic(&message, topic).await,
+                        None if args.to_own_topic => sender.send_to_topic(&message, &message.topic).await,
+                        None => sender.send_to_group(&message, StoredAt::AnyBroker).await,
+                    };
+                    copied.with_context(|| format!("at {}", message.message_id()))?;
                     sent += 1;
                     progress.step_done();
                     marker.add(&message);
@@ -207,35 +202,4 @@ impl Redrive {
         });
         Ok(Some(Partial { data: Redriven { redriven: sent, to }, outcome }))
     }
-}
-
-async fn send(
-    cluster: &Cluster,
-    producer: &Producer,
-    sender: &mut CopySender,
-    args: &RedriveArgs,
-    message: &Received,
-    lacks_retry_topic: bool,
-) -> Result<()> {
-    let copy = match &args.to_topic {
-        Some(topic) => copy_of(message, topic),
-        None if args.to_own_topic => copy_of(message, &message.topic),
-        None => {
-            let copy = copy_of(message, &retry_topic(&args.of.group));
-            // Consumers see the topic and the id of the message that failed.
-            let copy = copy.property(properties::RETRY_TOPIC, &*message.topic);
-            copy.property(properties::ORIGIN_MESSAGE_ID, message.message_id())
-        }
-    };
-    // The broker makes a retry topic with one queue, while a producer assumes several for a topic without a route.
-    let first =
-        MessageQueue { topic: copy.topic().to_owned(), broker_name: message.queue.broker_name.clone(), queue_id: 0 };
-    let sent = if lacks_retry_topic {
-        producer.send_to(copy, &first).await
-    } else {
-        sender.send(cluster, producer, copy, message).await
-    };
-    let durability = sent?.durability;
-    anyhow::ensure!(durability == Durability::AsAsked, "the broker did not confirm the flush or replication: see `metaq cluster health`, then redrive again; the message may be delivered twice");
-    Ok(())
 }

@@ -4,6 +4,7 @@ pub mod change;
 pub mod explain;
 pub mod idle;
 pub mod lag;
+pub(crate) mod missed;
 pub mod mode;
 mod options;
 pub mod remove;

@@ -10,6 +10,7 @@ pub mod place;
 pub mod range;
 pub mod read;
 pub mod records;
+pub(super) mod redelivery;
 pub mod resend;
 pub mod saved;
 pub mod search;

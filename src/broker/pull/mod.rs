@@ -10,6 +10,7 @@ mod verdict;
 use std::sync::Arc;
 
 use crate::proto::filter::{ExpressionType, Filter, FilterError};
+use crate::proto::message::system::TOOLS_GROUP;
 
 use super::clients::{ConsumerGroups, CopiedSubscription, Subscription};
 use super::groups::GroupView;
@@ -34,6 +35,8 @@ pub mod flag {
     pub const CLASS_FILTER: i32 = 0x8;
     /// From a lite pull consumer.
     pub const LITE_PULL: i32 = 0x10;
+    /// metaq's own: a tool may read a queue that the topic has lost.
+    pub(crate) const REMOVED_QUEUE: i32 = 0x4000_0000;
 }
 
 /// The broker's settings for pulls.
@@ -88,6 +91,21 @@ impl PullRequest<'_> {
         is_included.then(|| (kind(), self.subscription.unwrap_or_default(), self.sub_version))
     }
 
+    /// Whether the request is a tool's read that may name a queue that the topic has lost.
+    pub(crate) fn may_read_removed_queue(&self) -> bool {
+        self.sys_flag & flag::REMOVED_QUEUE != 0 && self.queue_id >= 0 && !self.commits() && self.group == TOOLS_GROUP
+    }
+
+    #[cold]
+    pub(crate) fn unknown_queue(&self, topic: &TopicView) -> BrokerError {
+        BrokerError::PullQueueId {
+            queue_id: self.queue_id,
+            topic: self.topic.to_owned(),
+            read_queues: topic.read_queues(),
+            peer: self.peer.to_string(),
+        }
+    }
+
     /// Whether the request's offset is to be committed.
     pub fn commits(&self) -> bool {
         self.sys_flag & flag::COMMIT_OFFSET != 0
@@ -121,13 +139,8 @@ pub fn check(
     if !topic.is_readable() {
         return Err(BrokerError::TopicNotReadable { topic: request.topic.to_owned() });
     }
-    if !(0..topic.read_queues()).contains(&request.queue_id) {
-        return Err(BrokerError::PullQueueId {
-            queue_id: request.queue_id,
-            topic: request.topic.to_owned(),
-            read_queues: topic.read_queues(),
-            peer: request.peer.to_string(),
-        });
+    if !(0..topic.read_queues()).contains(&request.queue_id) && !request.may_read_removed_queue() {
+        return Err(request.unknown_queue(topic));
     }
     if let Some((kind, expression, _)) = request.own_expression() {
         // Apache RocketMQ skips this check of the group's forbidden topics for a pull that carries its own expression,

@@ -59,6 +59,7 @@ impl Admin {
                 per_second: progress.iter().map(|topic| topic.per_second).sum(),
                 finished_per_second: None,
                 idle_ms: None,
+                has_missed: false,
                 group,
             })
         };

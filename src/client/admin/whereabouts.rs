@@ -4,8 +4,9 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::lite::LiteReport;
+use crate::proto::body::misses::EndMisses;
 use crate::proto::body::whereabouts::{MessageStates, WaitingMessages};
-use crate::proto::body::BrokerData;
+use crate::proto::body::{to_vec, BrokerData};
 use crate::proto::remoting::requests::{ForgetOffsets, GetLiteTopics, GetMessageStates, GetWaitingMessages};
 use crate::proto::remoting::{own_request, Command};
 
@@ -42,5 +43,9 @@ impl Admin {
     pub(crate) async fn forget_offsets_on(&self, master: &str, group: &str, topic: &str) -> Result<(), Error> {
         let header = ForgetOffsets { group: group.into(), topic: topic.into() };
         self.change(master, self.offsets_request(own_request::FORGET_OFFSETS).with_ext(&header)).await.map(drop)
+    }
+
+    pub(crate) async fn end_misses_on(&self, master: &str, ended: &EndMisses) -> Result<(), Error> {
+        self.tell(master, self.offsets_request(own_request::END_MISSES).with_body(to_vec(ended))).await
     }
 }

@@ -16,11 +16,14 @@ use crate::proto::remoting::{request, response, Command};
 
 /// How long a failing pull is retried. It is long enough to outlast an election.
 const RETRY_LIMIT: Duration = Duration::from_secs(30);
+/// metaq's own bit of a pull's sysFlag: the queue may be one that the topic has lost.
+const REMOVED_QUEUE: i32 = 0x4000_0000;
 
 /// Reads the messages of one topic that match an expression.
 pub(crate) struct Scanner {
     client: Arc<Shared>,
     subscription: SubscriptionData,
+    sys_flag: i32,
 }
 
 impl Scanner {
@@ -31,7 +34,19 @@ impl Scanner {
         let setup = Setup::new(client.clone(), None);
         let subscription = setup.subscription(topic, kind, expression)?;
         setup.check_expression(NO_GROUP, &subscription).await?;
-        Ok(Scanner { client: Arc::clone(&client.shared), subscription })
+        Ok(Scanner { client: Arc::clone(&client.shared), subscription, sys_flag: HAS_SUBSCRIPTION })
+    }
+
+    /// A scanner that also reads the queues that the topic has lost. No broker checks the expression before the first
+    /// pull, because that needs a right to the tools' group.
+    pub fn with_removed_queues(
+        client: &Client,
+        topic: &str,
+        kind: ExpressionType,
+        expression: &str,
+    ) -> Result<Scanner, Error> {
+        let subscription = Setup::new(client.clone(), None).subscription(topic, kind, expression)?;
+        Ok(Scanner { client: Arc::clone(&client.shared), subscription, sys_flag: HAS_SUBSCRIPTION | REMOVED_QUEUE })
     }
 
     /// Pulls the first matching messages in `offsets`, still compressed, and returns them with the next offset. Only
@@ -75,7 +90,7 @@ impl Scanner {
             queue_id: queue.queue_id,
             queue_offset: offsets.start,
             max_msg_nums: (offsets.end - offsets.start).min(Scanner::BATCH) as i32,
-            sys_flag: HAS_SUBSCRIPTION,
+            sys_flag: self.sys_flag,
             commit_offset: 0,
             suspend_timeout_millis: 0,
             subscription: Some(self.subscription.sub_string.as_str().into()),

@@ -25,12 +25,14 @@ const READY_AGE: Name = ("rocketmq_consumer_queueing_latency", "Age of the oldes
 const FAILURES: Name =
     ("metaq_consumer_failures_total", "Messages that the group sent back, or that POP delivered again.");
 const RETRIES: Name = ("metaq_consumer_retry_waiting_messages", "Failed messages that wait for their next delivery.");
+const MISSED: Name = ("metaq_consumer_missed_messages", "Messages that the group was owed and never got.");
 const PRODUCERS: Name = ("rocketmq_producer_connections", "Producer connections, once for each of their groups.");
 const CONSUMERS: Name = ("rocketmq_consumer_connections", "Connections of the group's members.");
 
 pub(super) fn add(report: &mut Report, backend: &Backend) {
     traffic(report, backend);
     lag(report, backend);
+    misses(report, backend);
     connections(report, backend);
 }
 
@@ -98,6 +100,18 @@ fn lag(report: &mut Report, Backend { node, log, tables, retries, .. }: &Backend
                 report.gauge(name, &labels, value as f64);
             }
         }
+    }
+}
+
+/// Slaves have a copy of the record, which a sum over brokers must not count again.
+fn misses(report: &mut Report, Backend { node, tables, .. }: &Backend) {
+    if node.role.is_slave() {
+        return;
+    }
+    let counts = tables.offsets().miss_counts();
+    for ((group, topic, cause), messages) in counts {
+        let labels = [("consumer_group", &*group), ("topic", &topic), ("cause", cause.name())];
+        report.gauge(MISSED, &labels, messages as f64);
     }
 }
 

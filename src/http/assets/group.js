@@ -7,6 +7,7 @@ import { action, card, facts, field, fill, h, input, link, mono, select, tile } 
 import { explanationPanel, messageAt } from "./explanation.js";
 import { instant, localTime, number, sum, version } from "./format.js";
 import { sentence, t } from "./language.js";
+import { missedCard } from "./missed.js";
 import { Table } from "./table.js";
 import { go, heading, POLL_MS } from "./view.js";
 
@@ -119,6 +120,7 @@ export function groupPage(view, _, group) {
   return [
     heading(group, ["/groups", t("Groups")], actions),
     explanationPanel(view, group),
+    missedCard(view, group),
     view.panel([tiles, columns, card("Members", members.element), card("Lag per queue", queues.element)], async (get) => {
       details = await get(path`/groups/${group}`);
       const lags = /** @type {QueueLag[]} */ (await get(path`/groups/${group}/lag`));

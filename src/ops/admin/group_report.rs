@@ -48,6 +48,7 @@ impl GroupReporter<'_> {
             summary.members = ids.into_iter().collect();
             summary.is_broadcasting = info.message_model == MessageModel::Broadcasting;
         }
+        summary.has_missed = tables.offsets().misses(group).next().is_some();
         let view = tables.group_directory.get(group).filter(|_| tables.is_master());
         summary.idle_ms =
             view.map(

@@ -1,7 +1,7 @@
 //! Adds an admin request to the broker's change history, by comparing the affected settings before and after it
 //! (INV-TEAM-3).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::pin::pin;
 use std::time::Duration;
@@ -31,6 +31,7 @@ pub(crate) enum Subject {
     Group(String),
     Mode { group: String, topic: String },
     Offsets { group: String, topic: String },
+    Misses { group: String, topics: BTreeSet<String> },
     User(String),
     Settings,
 }
@@ -128,7 +129,9 @@ impl<'a> Recording<'a> {
         let broker_name = &self.node.settings().config.broker_name;
         let (kind, name, topic) = match subject {
             Subject::Topic(topic) => (changes::TOPIC, topic, None),
-            Subject::Group(group) | Subject::Mode { group, .. } => (changes::GROUP, group, None),
+            Subject::Group(group) | Subject::Mode { group, .. } | Subject::Misses { group, .. } => {
+                (changes::GROUP, group, None)
+            }
             Subject::Offsets { group, topic } => (changes::OFFSETS, group, Some(topic)),
             Subject::User(user) => (changes::USER, user, None),
             Subject::Settings => (changes::SETTINGS, broker_name, None),
@@ -196,6 +199,16 @@ impl Subject {
                         .map(|(queue, offset)| (queue.to_string(), offset.to_string()))
                         .collect_map(),
                 )
+            }
+            Subject::Misses { group, topics } => {
+                let mut counts = BTreeMap::<String, i64>::new();
+                for queue in tables.offsets().misses(group).filter(|queue| topics.contains(&queue.topic)) {
+                    for miss in &queue.misses {
+                        *counts.entry(format!("missed.{}.{}", queue.topic, miss.cause.name())).or_default() +=
+                            miss.count;
+                    }
+                }
+                Some(counts.into_iter().map(|(key, count)| (key, count.to_string())).collect_map())
             }
             Subject::User(name) => {
                 return node.access.table().users.get(name).map(|it| of_user(it)).unwrap_or_default()

@@ -94,6 +94,9 @@ impl Pull {
         tables.note_use(&group);
         let resets_seen = long_polls.resets_so_far();
         let queue = log.store.queue(topic.name(), request.queue_id as u32);
+        if queue.is_none() && request.queue_id >= topic.read_queues() {
+            return Err(request.unknown_queue(&topic));
+        }
         let key = QueueKey::new(Arc::clone(topic.name()), request.queue_id);
         let (client, holder) = tables.committer(request.group, &key, request.connection, member);
         let commit = parameters.commit(queue.as_deref(), node.role.is_slave());

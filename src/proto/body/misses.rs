@@ -26,6 +26,16 @@ pub(crate) enum MissCause {
 }
 
 impl MissCause {
+    #[cfg(feature = "operations")]
+    pub(crate) const ALL: [MissCause; 6] = [
+        MissCause::Retention,
+        MissCause::RemovedQueue,
+        MissCause::RefusedSendBack,
+        MissCause::NotFollowed,
+        MissCause::LateStart,
+        MissCause::Seek,
+    ];
+
     /// The cause as JSON and the metric's label have it.
     pub(crate) fn name(self) -> &'static str {
         match self {

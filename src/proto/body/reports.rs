@@ -34,6 +34,8 @@ pub(crate) struct GroupSummary {
     pub finished_per_second: Option<f64>,
     /// Since a consumer last used it. Only a master of this release knows.
     pub idle_ms: Option<i64>,
+    /// The broker's record has messages that the group has missed.
+    pub has_missed: bool,
 }
 
 /// The response to GET_GROUP_SUMMARIES with `lastHour`. Release 0.4.0 responds with rows, which read as no samples.

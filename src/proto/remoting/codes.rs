@@ -303,6 +303,8 @@ pub mod own_request {
         FORGET_OFFSETS = 70045;
         /// Tool to master: a parent's lite topics, and how far its lite groups are.
         GET_LITE_TOPICS = 70046;
+        /// Tool to master: take offsets off a group's record of missed messages.
+        END_MISSES = 70047;
     }
 }
 

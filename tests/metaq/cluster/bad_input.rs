@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use metaq::proto::body::{from_slice, to_vec, HeartbeatData, LockBatchRequestBody, TopicConfig, TopicConfigList};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{own_request, request, response, Command};
 
 /// A second is meant; a loaded machine that syncs a file meanwhile gets a few more.
 const SOON: Duration = Duration::from_secs(10);
@@ -237,6 +237,7 @@ pub fn broker_request(code: i32) -> Option<(&'static [Field], Vec<u8>)> {
         request::UPDATE_AND_CREATE_TOPIC_LIST
         | request::DELETE_TOPIC_IN_BROKER_LIST
         | request::DELETE_SUBSCRIPTION_GROUP_LIST
+        | own_request::END_MISSES
         | request::LITE_SUBSCRIPTION_CTL
         | request::GET_ALL_TOPIC_CONFIG
         | request::UPDATE_BROKER_CONFIG
@@ -271,6 +272,10 @@ fn broker_body(code: i32) -> Vec<u8> {
         request::LITE_SUBSCRIPTION_CTL => br#"{"subscriptionSet":[]}"#.to_vec(),
         request::DELETE_TOPIC_IN_BROKER_LIST => br#"{"topicList":["Listed"]}"#.to_vec(),
         request::DELETE_SUBSCRIPTION_GROUP_LIST => br#"{"groupNameList":["made"]}"#.to_vec(),
+        own_request::END_MISSES => {
+            br#"{"group":"cg","queues":[{"topic":"Orders","misses":[{"from":0,"to":1,"count":1,"cause":"seek","time":0}]}]}"#
+                .to_vec()
+        }
         request::AUTH_CREATE_USER | request::AUTH_UPDATE_USER => br#"{"password":"secret"}"#.to_vec(),
         request::UPDATE_BROKER_CONFIG => b"traceOn=true\n".to_vec(),
         request::SET_MESSAGE_REQUEST_MODE => br#"{"topic":"Orders","consumerGroup":"cg","mode":"PULL"}"#.to_vec(),
@@ -302,6 +307,7 @@ fn has_json_body(code: i32) -> bool {
             | request::UPDATE_AND_CREATE_STATIC_TOPIC
             | request::DELETE_TOPIC_IN_BROKER_LIST
             | request::DELETE_SUBSCRIPTION_GROUP_LIST
+            | own_request::END_MISSES
             | request::LITE_SUBSCRIPTION_CTL
             | request::HEART_BEAT
             | request::LOCK_BATCH_MQ
@@ -466,7 +472,7 @@ fn odd_bodies() -> Vec<Vec<u8>> {
 }
 
 fn codes() -> impl Iterator<Item = i32> {
-    (0..=200_200).filter(|code| request::name(*code).is_some())
+    (0..=200_200).filter(|code| request::name(*code).is_some() || *code == own_request::END_MISSES)
 }
 
 #[tokio::test]

@@ -119,6 +119,19 @@ async fn lo_2_a_redriven_letter_follows_its_group_to_pulling_members() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_simple_consumer_receives_the_redelivery_of_missed_messages() {
+    let scene = Scene::start(Topics::Local, "").await;
+    let tools = support::Tools::new(scene.cluster.nameserver());
+    scene.call(&SendMessageRequest { messages: ["0", "1"].map(plain).into() }).await;
+    crate::cli::missed::seek(&tools, &scene.remoting().await, GROUP, 2).await;
+    let settings = Settings { client_type: Some(client_type::SIMPLE_CONSUMER), ..consumer() };
+    let _telemetry = introduce(&scene.grpc, settings).await;
+    assert_eq!(scene.receive(&scene.receiving()).await, []);
+    assert_eq!(tools.json("group missed cg --redeliver --yes")["redelivered"], 2);
+    assert_eq!(bodies(&scene.receive(&scene.waiting()).await), ["0", "1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn lo_4_the_log_names_an_unordered_group_of_a_fifo_topic_and_mixed_members_once() {
     let server = Server::start();
     server.done("topic create Orders -q 1 --type fifo");

@@ -1,10 +1,13 @@
 //! Messages that have left the local log.
 
+use std::time::Duration;
+
 use metaq::client::grpc::Channel;
 use metaq::proto::grpc::ReceiveMessageRequest;
 use metaq::proto::remoting::{request, response, Command};
 
 use super::{assert_filled, fill, read_all, Site, COUNT};
+use crate::cli::missed::seek;
 use crate::grpc::receiving;
 use crate::support::{
     bodies, commit_offset, create_group, create_topic, delete_topic, eventually, eventually_blocking, free_port,
@@ -158,4 +161,15 @@ async fn status_statistics_and_metrics_show_the_bytes_and_the_backup() {
     assert_eq!(server.http().data("GET", "/tier", "")[0]["id"], status["id"]);
     let metrics = server.http().get("/metrics").body;
     assert!(metrics.contains("\nmetaq_tier_bytes") && metrics.contains("\nmetaq_tier_backup_age_seconds"), "{metrics}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn missed_messages_are_redelivered_from_the_bucket() {
+    let site = Site::with_folder();
+    let server = site.aged(site.filled(&[]).await, &[]);
+    seek(&server, &server.client().await, "g", COUNT as i64).await;
+    let client = metaq::client::Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();
+    let member = client.simple_consumer("g").subscribe("Orders", "*").start().await.unwrap();
+    assert!(member.receive(Duration::from_millis(100)).await.unwrap().is_empty());
+    assert_eq!(server.json("group missed g --redeliver --yes")["redelivered"], COUNT);
 }

@@ -118,20 +118,6 @@ impl Case<'_> {
         Some(Finding::new("switchedOff", what, [], next).in_topic(topic))
     }
 
-    pub(super) fn removed_queues(&self) -> Option<Finding> {
-        let (broker, progress) = self.topics().find(|(_, it)| it.in_removed_queues > 0)?;
-        let what = sentence!(
-            "Topic {0} has lost queues at {1} that still hold {2} for the group.",
-            &progress.topic,
-            broker,
-            Messages(progress.in_removed_queues)
-        );
-        let queues = progress.queues.iter().map(|it| it.queue + 1).max().unwrap_or(0);
-        let command = self.command(&words!("topic update {} --read-queues {}", progress.topic, queues));
-        let next = sentence!("If that is not intended, change it with {0}.", command);
-        Some(Finding::new("switchedOff", what, [], next).in_topic(&progress.topic))
-    }
-
     pub(super) fn no_member(&self, queues: &[Queue<'_>]) -> Finding {
         let what = sentence!("No consumer is connected, and the lag is {0}.", Messages(lag_of(queues)));
         let command = self.command(&words!("group delete {}", self.group));

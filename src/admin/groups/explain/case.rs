@@ -223,9 +223,7 @@ impl<'a> Case<'a> {
             found.push(self.never_seen());
         }
         found.extend(self.unreachable_queues());
-        found.extend(self.removed_queues());
-        found.extend(self.deleted_unread());
-        found.extend(self.passed_over());
+        found.extend(self.misses());
         found.extend(self.dead_letters());
         found.extend(self.retries());
         found.extend(self.names_without_subscriber());

@@ -5,6 +5,7 @@
 mod barriers;
 mod case;
 mod members;
+mod misses;
 mod modes;
 mod outcomes;
 mod pace;
@@ -29,7 +30,7 @@ use crate::admin::{record, Cluster};
 use crate::client::Error;
 use crate::client::{RunningInfo, IN_FLIGHT};
 use crate::maps::CollectMap;
-use crate::proto::body::reports::GroupReport;
+use crate::proto::body::reports::{GroupReport, GroupSummary};
 use crate::proto::body::{from_slice, BrokerData};
 use crate::proto::message::system::is_system_group;
 
@@ -73,7 +74,7 @@ record! {
     Finding, "none";
     /// `missingRight`, `loginRefused`, `switchedOff`, `bucketFails`, `noMember`, `noTopic`, `subscriptions`, `sameClientId`,
     /// `mixedMembers`, `filterMatchesNothing`, `neverRead`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`, `idleMembers`,
-    /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `deletedUnread`, `passedOver`,
+    /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `deletedUnread`, `passedOver`, `missed`,
     /// `deadLetters`, `retries` or `unknown`.
     cause: &'static str, "CAUSE";
     what: String, "WHAT";
@@ -180,7 +181,8 @@ pub async fn explain_all(cluster: &Cluster, patience: Patience) -> Result<(Vec<E
     let summaries = masters.ask(async |broker| cluster.admin.group_summaries(broker).await).await?;
     cluster.hint_if_partial(summaries.iter().any(|(_, answer)| answer.is_partial), "groups");
     let all = || summaries.iter().flat_map(|(_, answer)| &answer.rows).filter(|it| !is_system_group(&it.group));
-    let groups = BTreeSet::from_iter(all().filter(|it| it.lag > 0 || !it.members.is_empty()).map(|it| &it.group));
+    let may_have_findings = |it: &&GroupSummary| it.lag > 0 || it.has_missed || !it.members.is_empty();
+    let groups = BTreeSet::from_iter(all().filter(may_have_findings).map(|it| &it.group));
     let broadcasting = BTreeSet::from_iter(all().filter(|it| it.is_broadcasting).map(|it| &it.group));
     let examined = groups.iter().map(|group| {
         examine(

@@ -12,6 +12,7 @@ impl Case<'_> {
         let mut found = Vec::from_iter(refusals.into_iter().flatten());
         let is_refused = !found.is_empty();
         found.extend(self.no_topics());
+        found.extend(self.misses());
         if !is_refused {
             let what = sentence!("Cannot tell: the members of a broadcasting group keep their offsets themselves.");
             found.push(Finding::new(UNKNOWN, what, [], sentence!("Look at each member's own log and metrics.")));

@@ -1,53 +1,12 @@
-//! Finds messages that left the lag without being consumed: expired, dead-lettered, or waiting for a retry.
+//! Finds messages that left the lag without being consumed: dead-lettered, or waiting for a retry.
 
-use super::case::{Case, NAMED_MAX};
+use super::case::Case;
 use super::Finding;
 use crate::admin::text::Value::{Messages, Millis};
 use crate::admin::text::{sentence, words, Sentence};
-use crate::proto::body::reports::{GroupReport, QueueProgress, TopicProgress, LATELY_MS};
+use crate::proto::body::reports::{GroupReport, LATELY_MS};
 
 impl Case<'_> {
-    pub(super) fn deleted_unread(&self) -> Option<Finding> {
-        let lost =
-            |topic: &TopicProgress| topic.deleted_unread.max(topic.queues.iter().map(QueueProgress::expired).sum());
-        let losses = Vec::from_iter(self.topics().filter(|(_, topic)| !topic.is_new && lost(topic) > 0));
-        let topic = &losses.first()?.1.topic;
-        let what = sentence!(
-            "Retention has already deleted {0} unread.",
-            Messages(losses.iter().map(|(_, topic)| lost(topic)).sum())
-        );
-        let evidence = losses.iter().take(NAMED_MAX);
-        let evidence = evidence
-            .map(|(broker, it)| sentence!("Deleted in topic {0} at {1}: {2}.", &it.topic, *broker, Messages(lost(it))));
-        let next = sentence!(
-            "Consume sooner, or keep messages longer. A full disk deletes early: see {0}.",
-            self.command("cluster stats")
-        );
-        let of_lite = self.is_lite().then(|| {
-            sentence!("A lite group also loses the messages of names that expire, and does not read the bucket.")
-        });
-        Some(Finding::new("deletedUnread", what, evidence.chain(of_lite), next).in_topic(topic))
-    }
-
-    pub(super) fn passed_over(&self) -> Option<Finding> {
-        let passed = self.reports.iter().flat_map(|(broker, it)| it.passed_over.iter().map(move |it| (broker, it)));
-        let passed = Vec::from_iter(passed);
-        let (_, (topic, _)) = passed.first()?;
-        let what = sentence!(
-            "The group has passed over {0} sent after it began.",
-            Messages(passed.iter().map(|(_, (_, messages))| **messages).sum())
-        );
-        let evidence = passed.iter().take(NAMED_MAX).map(|(broker, (topic, messages))| {
-            sentence!("Passed over in topic {0} at {1}: {2}.", *topic, *broker, Messages(**messages))
-        });
-        let why = sentence!(
-            "A member without a committed offset chose a later one, or a master learnt too late when the group began."
-        );
-        let reset = self.command(&words!("group reset {} {} --to TIME", self.group, topic));
-        let next = sentence!("If the group needs them, take it back with {0}.", reset);
-        Some(Finding::new("passedOver", what, evidence.chain([why]), next).in_topic(topic))
-    }
-
     pub(super) fn dead_letters(&self) -> Option<Finding> {
         let letters = self.sum(|report| Some(report.new_dead_letters));
         let what = sentence!(

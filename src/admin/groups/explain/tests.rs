@@ -2,6 +2,8 @@ use std::collections::BTreeMap;
 
 use super::case::Case;
 use super::Explanation;
+use crate::env::Millis;
+use crate::proto::body::misses::{Miss, MissCause, QueueMisses};
 use crate::proto::body::reports::{Finishing, GroupReport, QueueProgress, TopicProgress};
 use crate::proto::body::{from_slice, Connection, ConsumerConnection};
 
@@ -152,4 +154,17 @@ fn messages_that_were_passed_over_are_summed_over_the_masters() {
     let passed = findings.iter().find(|finding| finding.cause == "passedOver").unwrap();
     assert_eq!(passed.what, "The group has passed over 7 messages sent after it began.");
     assert_eq!(passed.evidence[1], "Passed over in topic T at b: 4 messages.");
+}
+
+#[test]
+fn every_cause_of_a_miss_gives_one_finding_that_names_the_command() {
+    for cause in MissCause::ALL {
+        let miss = Miss { from: 2, to: 9, count: 7, cause, time: Millis(1), lite: None };
+        let missed = Some(vec![QueueMisses { topic: "T".to_owned(), queue: 0, misses: vec![miss] }]);
+        let reports = [("a".to_owned(), GroupReport { missed, ..GroupReport::default() })];
+        let explanation = Case::new("g", &reports, &[], 30_000, &str::to_owned).explain();
+        let found = Vec::from_iter(explanation.findings.iter().filter(|finding| finding.cause != "unknown"));
+        assert_eq!((explanation.state, found.len()), ("trouble", 1), "{cause:?}");
+        assert!(found[0].what.contains("7 messages") && found[0].next.contains("group missed g"), "{found:?}");
+    }
 }

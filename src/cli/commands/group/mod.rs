@@ -1,6 +1,7 @@
 //! `metaq group`: inspects and manages consumer groups and their offsets.
 
 mod explain;
+mod missed;
 mod watch;
 
 use std::process::ExitCode;
@@ -12,6 +13,7 @@ use clap::{Args, Subcommand};
 use crate::admin::groups::change::{self, CreateGroup, UpdateGroup};
 use crate::admin::groups::idle::{self, DeleteIdle};
 use crate::admin::groups::lag::{self, Lag, LagArgs, QueueLag};
+use crate::admin::groups::missed::MissedArgs;
 use crate::admin::groups::mode::{self, ModeArgs};
 use crate::admin::groups::remove::{self, DeleteGroup, DeletionScope, ForgetTopic};
 use crate::admin::groups::reset::{self, CloneArgs, ResetArgs};
@@ -46,6 +48,18 @@ enum GroupCommand {
     Lag(List<WatchedLag>),
     /// Say why a group is behind or gets nothing: the cause, its evidence, and the next step
     Explain(Show<explain::Explained>),
+    /// List, redeliver or dismiss the messages that a group was owed and never got
+    ///
+    /// `--redeliver` sends the messages that match the group's filter to its retry
+    /// topic, so no other group receives them. It needs connected members. For
+    /// orderly, broadcasting and pull consumers it prints the `group reset` that
+    /// covers the messages. Those that retention has deleted can only be dismissed.
+    ///
+    ///   metaq group missed billing
+    ///   metaq group missed billing --redeliver --dry-run
+    ///   metaq group missed billing --dismiss --cause retention --yes
+    #[command(verbatim_doc_comment)]
+    Missed(Confirm<MissedArgs>),
     /// Create a group on every broker. By default brokers also create a group when its first consumer connects
     Create(Change<CreateGroup>),
     /// Change a group's settings on every broker; omitted options keep their values
@@ -123,6 +137,7 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
         GroupCommand::Lag(it) if it.args.watch => it.run_with(watch::watch),
         GroupCommand::Lag(it) => it.run_with(show_lag),
         GroupCommand::Explain(it) => it.run_with(explain::print),
+        GroupCommand::Missed(it) => it.run_with(missed::run),
         GroupCommand::Producers(it) => it.run(groups::producers),
         GroupCommand::Create(it) => it.run(change::create),
         GroupCommand::Update(it) => it.run(change::update),

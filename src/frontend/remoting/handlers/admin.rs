@@ -12,6 +12,7 @@ use crate::config::used;
 use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
 use crate::ops::admin::{changes, closing};
+use crate::ops::misses;
 use crate::proto::body::lists::{DeletedGroups, QueueMapping};
 use crate::proto::body::topic::TopicConfigList;
 use crate::proto::body::{
@@ -164,6 +165,12 @@ pub async fn delete_group_list(call: &Call) -> Result<Response, Refused> {
 pub async fn forget_offsets(call: &Call) -> Result<Response, Refused> {
     let ForgetOffsets { group, topic } = ForgetOffsets::decode(&call.ext()?)?;
     changes::forget_offsets(&call.backend.node, &call.backend.tables, &group, &topic).await?;
+    Ok(Response::success())
+}
+
+/// 70047
+pub async fn end_misses(call: &Call) -> Result<Response, Refused> {
+    misses::end(&call.backend.node, &call.backend.tables, &from_slice(&call.command.body)?).await?;
     Ok(Response::success())
 }
 

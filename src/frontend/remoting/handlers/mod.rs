@@ -269,6 +269,7 @@ async fn change(call: &Call) -> Result<Response, Refused> {
         request::DELETE_TOPIC_IN_BROKER_LIST => admin::delete_topic_list(call).await,
         request::DELETE_SUBSCRIPTION_GROUP_LIST => admin::delete_group_list(call).await,
         own_request::FORGET_OFFSETS => admin::forget_offsets(call).await,
+        own_request::END_MISSES => admin::end_misses(call).await,
         request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP => admin::update_group(call).await,
         request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST => admin::update_group_list(call).await,
         request::DELETE_SUBSCRIPTIONGROUP => admin::delete_group(call).await,

@@ -1,6 +1,6 @@
 //! Adds administrative requests to the record of changes, and serves GET_CHANGES.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 
 use super::{Call, Refused};
@@ -12,6 +12,7 @@ use crate::ops::admin::record::{Recording, Subject};
 use crate::proto::body::access::{AclInfo, UserCopy, UserInfo};
 use crate::proto::body::changes::{self, ChangeList, ChangeQuery, RecordedChange, COMMAND, UNRECORDED};
 use crate::proto::body::lists::DeletedGroups;
+use crate::proto::body::misses::EndMisses;
 use crate::proto::body::{
     from_slice, ResetOffsetBody, SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList,
     TopicConfigList, TopicList,
@@ -110,6 +111,12 @@ fn subjects(call: &Call) -> Result<Vec<Subject>, Refused> {
         own_request::FORGET_OFFSETS => {
             let header = header::ForgetOffsets::decode(ext)?;
             vec![Subject::Offsets { group: header.group.into(), topic: header.topic.into() }]
+        }
+        own_request::END_MISSES => {
+            let EndMisses { group, queues } = from_slice(body)?;
+            // A request without ranges only tests the caller's rights.
+            let topics = BTreeSet::from_iter(queues.into_iter().filter(|it| !it.misses.is_empty()).map(|it| it.topic));
+            Vec::from_iter((!topics.is_empty()).then_some(Subject::Misses { group, topics }))
         }
         UPDATE_AND_GET_GROUP_FORBIDDEN => {
             let header = header::UpdateAndGetGroupForbidden::decode(ext)?;

@@ -324,12 +324,14 @@ async fn works_at_once(c: &mut Client, health: &Call) -> Taken {
 
 /// Read-only commands with their arguments, of which only the success is checked. `{t}`, `{g}` and `{b}` are replaced
 /// by a topic, a group and a broker.
-const REPORTS: [(&str, &str); 20] = [
+const REPORTS: [(&str, &str); 22] = [
     ("topic list", ""),
     ("topic stats", "{t}"),
     ("topic brokers", "{t}"),
     ("group list", ""),
     ("group explain", "{g}"),
+    ("group missed", "{g}"),
+    ("group missed", "{g} --dismiss --cause seek"),
     ("group mode", "{g}"),
     ("message search", "{t} --contains x --from begin"),
     ("message waiting", "{t}"),

@@ -1,0 +1,295 @@
+//! `metaq group missed`: lists the messages that a consumer group was owed and never got, redelivers or dismisses them.
+
+mod readers;
+pub(crate) mod redeliver;
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use clap::builder::PossibleValuesParser;
+use clap::Args;
+
+use super::require_known;
+use crate::admin::each_broker::of_broker;
+use crate::admin::moving::named;
+use crate::admin::text::{count, option, words};
+use crate::admin::unfinished::{Note, Progress};
+use crate::admin::{note, record, Cluster, Failure, Needs, Partial, Plan};
+use crate::client::MessageQueue;
+use crate::env::Millis;
+use crate::proto::body::misses::{EndMisses, Miss, MissCause, QueueMisses, LITE_QUEUE};
+use crate::proto::body::reports::GroupReport;
+use crate::proto::body::BrokerData;
+
+/// Which of a group's missed messages.
+#[derive(Debug, Args)]
+pub(crate) struct Selection {
+    /// Consumer group
+    pub group: String,
+    /// Only messages of this topic
+    #[arg(long)]
+    topic: Option<String>,
+    /// Only messages that were missed for this cause; may be repeated
+    #[arg(long, value_parser = PossibleValuesParser::new(MissCause::ALL.map(MissCause::name)))]
+    cause: Vec<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct MissedArgs {
+    #[command(flatten)]
+    pub of: Selection,
+    /// Deliver the messages to this group, and to no other
+    #[arg(long)]
+    pub redeliver: bool,
+    /// Take the messages off the record without delivering them
+    #[arg(long, conflicts_with = "redeliver")]
+    pub dismiss: bool,
+}
+
+record! {
+    /// Offsets of one queue that a group has missed.
+    MissedRange, "no missed messages";
+    topic: String, "TOPIC";
+    broker: String, "BROKER";
+    /// Null for messages of lite topics.
+    queue: Option<i32>, "QUEUE";
+    /// The lite topic whose offsets these are. Null also if the range stands for several.
+    lite_topic: Option<String>, "LITE TOPIC";
+    from: i64, "FROM";
+    /// The offset after the last missed message.
+    to: i64, "TO";
+    /// It differs from `to - from` if the broker has merged ranges.
+    count: i64, "COUNT";
+    /// `retention`, `removedQueue`, `refusedSendBack`, `notFollowed`, `lateStart` or `seek`.
+    cause: &'static str, "CAUSE";
+    /// When the broker last added to the range.
+    time: Millis, "TIME";
+}
+
+record! {
+    Dismissed, "";
+    /// The number of messages that were taken off the record.
+    dismissed: i64, "";
+}
+
+/// A miss, and the queue that it is in.
+#[derive(Clone, Debug)]
+struct Missed {
+    queue: MessageQueue,
+    miss: Miss,
+}
+
+impl Missed {
+    fn row(&self) -> MissedRange {
+        let Miss { from, to, count, cause, time, .. } = self.miss;
+        MissedRange {
+            topic: self.queue.topic.clone(),
+            broker: self.queue.broker_name.clone(),
+            queue: Some(self.queue.queue_id).filter(|id| *id != LITE_QUEUE),
+            lite_topic: self.miss.lite.as_ref().map(|lite| lite.name.clone()),
+            from,
+            to,
+            count,
+            cause: cause.name(),
+            time,
+        }
+    }
+}
+
+fn rows(ranges: &[Missed]) -> Vec<MissedRange> {
+    ranges.iter().map(Missed::row).collect()
+}
+
+fn messages_in(ranges: &[Missed]) -> i64 {
+    ranges.iter().map(|it| it.miss.count).sum()
+}
+
+/// What the masters have recorded for one group.
+struct Recorded {
+    masters: Vec<BrokerData>,
+    /// By broker name.
+    reports: Vec<(String, GroupReport)>,
+    /// The selected ones, by queue and offset.
+    ranges: Vec<Missed>,
+    /// The missed messages, selected or not, whose ranges did not fit the reports.
+    unlisted: i64,
+}
+
+impl Selection {
+    fn options(&self) -> String {
+        let causes = self.cause.iter().map(|cause| option("cause", &Some(cause)));
+        option("topic", &self.topic) + &String::from_iter(causes)
+    }
+
+    /// The command with this selection, and with `--redeliver` or `--dismiss` as its `action`.
+    fn line(&self, action: &str) -> String {
+        format!("{}{} {action}", words!("group missed {}", self.group), self.options())
+    }
+
+    /// Both actions have one subject, so that a dismissal also finishes an interrupted redelivery.
+    fn subject(&self) -> String {
+        format!("missed:{}{}", self.group, self.options())
+    }
+
+    fn note(&self, action: &str, steps: usize) -> Note {
+        Note { subject: self.subject(), line: self.line(action), steps }
+    }
+
+    fn selects(&self, topic: &str, cause: MissCause) -> bool {
+        self.topic.as_ref().is_none_or(|only| only == topic)
+            && (self.cause.is_empty() || self.cause.iter().any(|name| name == cause.name()))
+    }
+
+    /// # Errors
+    /// If a master is down or keeps no record, unless `--partial` was given and another one has a record.
+    async fn read(&self, cluster: &Cluster) -> Result<Recorded> {
+        let masters = cluster.every_group(Needs::Master).await?;
+        let report_of = async |master: &BrokerData, address: &str| {
+            let name = &master.broker_name;
+            let report = of_broker(name, cluster.admin.group_report(master, &self.group, None).await)?;
+            // A slave counts no retries, and its copy of the record may be old.
+            if report.retries_waiting.is_none() && cluster.admin.is_no_living_master(name, address).await {
+                return Err(Failure::unreachable(format!("{address} is no longer the master of {name}")).into());
+            }
+            anyhow::Ok((name.clone(), report))
+        };
+        let reports = masters.iter().map(|master| cluster.read_master(master, &report_of));
+        let reports = futures::future::try_join_all(reports).await?;
+        require_known(cluster, &self.group, &reports).await?;
+        require_records(cluster, &reports)?;
+
+        let mut ranges = Vec::new();
+        for (broker, report) in &reports {
+            for QueueMisses { topic, queue, misses } in report.missed.iter().flatten() {
+                let queue = MessageQueue { topic: topic.clone(), broker_name: broker.clone(), queue_id: *queue };
+                let selected = misses.iter().filter(|miss| self.selects(topic, miss.cause));
+                ranges.extend(selected.map(|miss| Missed { queue: queue.clone(), miss: miss.clone() }));
+            }
+        }
+        ranges.sort_by(|left, right| (&left.queue, left.miss.from).cmp(&(&right.queue, right.miss.from)));
+        // A misspelt topic must not read as one without misses.
+        let is_known = |topic: &String| reports.iter().any(|(_, report)| report.known_topics.contains(topic));
+        if let Some(topic) = self.topic.as_ref().filter(|topic| ranges.is_empty() && !is_known(topic)) {
+            cluster.route(topic).await?;
+        }
+        let unlisted = reports.iter().map(|(_, report)| report.missed_unlisted).sum();
+        Ok(Recorded { masters, reports, ranges, unlisted })
+    }
+}
+
+fn require_records(cluster: &Cluster, reports: &[(String, GroupReport)]) -> Result<()> {
+    let without = Vec::from_iter(reports.iter().filter(|(_, report)| report.missed.is_none()).map(|(name, _)| name));
+    if without.is_empty() {
+        return Ok(());
+    }
+    let what = format!("no record of missed messages is kept at {}", named(&without));
+    let has_others = without.len() < reports.len();
+    if has_others && cluster.accepts_partial() {
+        note!(cluster, "warning: {what}, so its messages are left out");
+        return Ok(());
+    }
+    let failure = Failure::refused(what).hint("a master of Apache RocketMQ or of an earlier release keeps none");
+    Err(if has_others { failure.hint("`--partial` takes the other masters") } else { failure }.into())
+}
+
+impl Recorded {
+    /// Fails if misses exist that a change could not see.
+    fn require_all_listed(&self) -> Result<()> {
+        if self.unlisted == 0 {
+            return Ok(());
+        }
+        let failure = Failure::refused(format!("the brokers did not list {}", further(self.unlisted)));
+        Err(failure
+            .hint("they are listed once the others are redelivered or dismissed; then repeat the command")
+            .into())
+    }
+
+    /// Has the masters take these ranges off their records.
+    async fn end(&self, cluster: &Cluster, group: &str, ranges: &[Missed], progress: &Progress) -> Result<()> {
+        for broker in &self.masters {
+            let mut by_queue = BTreeMap::<&MessageQueue, Vec<Miss>>::new();
+            for range in ranges.iter().filter(|range| range.queue.broker_name == broker.broker_name) {
+                by_queue.entry(&range.queue).or_default().push(range.miss.clone());
+            }
+            if !by_queue.is_empty() {
+                end_at(cluster, broker, group, by_queue).await?;
+                progress.step_done();
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends each master a request that ends nothing, and that needs the same rights as ending these ranges.
+    async fn probe(&self, cluster: &Cluster, group: &str, ranges: &[Missed]) -> Result<()> {
+        for broker in &self.masters {
+            let here = ranges.iter().filter(|range| range.queue.broker_name == broker.broker_name);
+            let by_queue = BTreeMap::from_iter(here.map(|range| (&range.queue, Vec::new())));
+            if !by_queue.is_empty() {
+                end_at(cluster, broker, group, by_queue).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+async fn end_at(
+    cluster: &Cluster,
+    broker: &BrokerData,
+    group: &str,
+    by_queue: BTreeMap<&MessageQueue, Vec<Miss>>,
+) -> Result<()> {
+    let queues = by_queue.into_iter().map(|(queue, misses)| QueueMisses {
+        topic: queue.topic.clone(),
+        queue: queue.queue_id,
+        misses,
+    });
+    let request = EndMisses { group: group.to_owned(), queues: queues.collect() };
+    let end = async |broker: &BrokerData, master: &str| {
+        of_broker(&broker.broker_name, cluster.admin.end_misses_on(master, &request).await)
+    };
+    cluster.at_master(broker, || false, end).await
+}
+
+fn further(messages: i64) -> String {
+    count(messages, "further missed message")
+}
+
+pub(crate) async fn list(cluster: Cluster, args: Selection) -> Result<Vec<MissedRange>> {
+    let recorded = args.read(&cluster).await?;
+    if recorded.ranges.is_empty() {
+        recorded.require_all_listed()?;
+        return Ok(Vec::new());
+    }
+    if recorded.unlisted > 0 {
+        cluster.closing_note(format!("warning: the brokers did not list {}", further(recorded.unlisted)));
+    }
+    if cluster.caller().is_at_terminal() {
+        if recorded.ranges.iter().any(|range| range.miss.cause != MissCause::Retention) {
+            cluster.closing_hint("deliver them to the group with", &args.line("--redeliver"));
+        }
+        cluster.closing_hint("if the group does not need them, use", &args.line("--dismiss"));
+    }
+    Ok(rows(&recorded.ranges))
+}
+
+pub(crate) async fn dismiss(cluster: Cluster, args: Selection) -> Result<Plan<Vec<MissedRange>, Partial<Dismissed>>> {
+    let recorded = args.read(&cluster).await?;
+    let dismissed = messages_in(&recorded.ranges);
+    let data = Dismissed { dismissed };
+    if recorded.ranges.is_empty() {
+        recorded.require_all_listed()?;
+        note!(cluster, "there is nothing to dismiss");
+        return Ok(cluster.nothing_to_do(args.subject(), Partial { data, outcome: Ok(()) }).await);
+    }
+    let messages = count(dismissed, "missed message");
+    let what = format!("dismiss {messages} of group {}", args.group);
+    Ok(Plan::new(what, rows(&recorded.ranges), async move {
+        let has_ranges =
+            |it: &&BrokerData| recorded.ranges.iter().any(|range| range.queue.broker_name == it.broker_name);
+        let note = args.note("--dismiss", recorded.masters.iter().filter(has_ranges).count());
+        let end = async |progress: &Progress| recorded.end(&cluster, &args.group, &recorded.ranges, progress).await;
+        cluster.with_note(note, end).await?;
+        note!(cluster, "dismissed {messages}");
+        Ok(Partial { data, outcome: recorded.require_all_listed() })
+    }))
+}

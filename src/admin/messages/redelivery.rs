@@ -1,0 +1,72 @@
+//! Sends copies of stored messages, for `metaq dlq redrive` and `metaq group missed --redeliver`.
+
+use std::time::Duration;
+
+use anyhow::{ensure, Result};
+
+use super::resend::{copy_of, CopySender};
+use crate::admin::Cluster;
+use crate::client::{Durability, Error, MessageQueue, Producer, Received, Sent};
+use crate::proto::message::names::retry_topic;
+use crate::proto::message::properties;
+use crate::proto::remoting::frame::MAX_FRAME_LEN;
+
+/// Which broker stores a consumer group's copy of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::admin) enum StoredAt {
+    AnyBroker,
+    /// Only a broker at which a group receives the message's topic gives the copy to POP and gRPC members.
+    OriginalBroker,
+}
+
+/// When one of its methods returns `Ok`, the broker has confirmed the copy as its settings promise.
+pub(in crate::admin) struct Redelivery<'a> {
+    cluster: &'a Cluster,
+    group: &'a str,
+    producer: Producer,
+    copies: CopySender,
+    /// Looked up before the first copy for the group.
+    lacks_retry_topic: Option<bool>,
+}
+
+impl<'a> Redelivery<'a> {
+    pub(in crate::admin) fn start(cluster: &'a Cluster, group: &'a str) -> Result<Redelivery<'a>> {
+        let producer =
+            cluster.client.producer("metaq-redrive").body_max(MAX_FRAME_LEN).timeout(Duration::from_secs(5)).start()?;
+        Ok(Redelivery { cluster, group, producer, copies: CopySender::default(), lacks_retry_topic: None })
+    }
+
+    /// Sends a new message, which all groups of `topic` get.
+    pub(in crate::admin) async fn send_to_topic(&mut self, message: &Received, topic: &str) -> Result<()> {
+        confirmed(&self.copies.send(self.cluster, &self.producer, copy_of(message, topic), message).await?)
+    }
+
+    /// Sends a copy to the group's retry topic, so that no other group gets it.
+    pub(in crate::admin) async fn send_to_group(&mut self, message: &Received, at: StoredAt) -> Result<()> {
+        let topic = retry_topic(self.group);
+        if self.lacks_retry_topic.is_none() {
+            self.lacks_retry_topic = Some(matches!(self.cluster.admin.route(&topic).await, Err(Error::NoRoute { .. })));
+        }
+        // Consumers see the topic and the id of the original.
+        let copy = copy_of(message, &topic)
+            .property(properties::RETRY_TOPIC, &*message.topic)
+            .property(properties::ORIGIN_MESSAGE_ID, message.message_id());
+        // The broker makes a retry topic with one queue, while a producer assumes several for a topic without a route.
+        let sent = if self.lacks_retry_topic == Some(true) || at == StoredAt::OriginalBroker {
+            let first = MessageQueue { topic, broker_name: message.queue.broker_name.clone(), queue_id: 0 };
+            self.producer.send_to(copy, &first).await
+        } else {
+            self.copies.send(self.cluster, &self.producer, copy, message).await
+        };
+        confirmed(&sent?)
+    }
+}
+
+fn confirmed(sent: &Sent) -> Result<()> {
+    ensure!(
+        sent.durability == Durability::AsAsked,
+        "the broker did not confirm the flush or replication: see `metaq cluster health`, then repeat the command; the \
+         message may be delivered twice"
+    );
+    Ok(())
+}

@@ -1,0 +1,302 @@
+//! `metaq group missed`: listing, redelivering and dismissing, and where else a miss shows.
+
+use std::future::ready;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metaq::client::{Action, Client, ClientOptions, Credentials, PushConsumer, PushConsumerBuilder, Received};
+use metaq::env::real;
+use metaq::proto::body::{to_vec, BrokerData, ClusterInfo, ConsumeType, ConsumerData, MessageModel};
+use metaq::proto::filter::{ExpressionType, SubscriptionData};
+use metaq::proto::remoting::{own_request, request, response, Command, Response};
+use serde_json::json;
+use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver};
+
+use crate::support::{self, commit_offset, heartbeat_of, put, set_flags, ScriptedServer, Server, Tools, LIMIT};
+
+const ROW: &str = "{topic} {broker}/{queue} {from}..{to} {count} {cause}";
+
+/// `Orders` gets one queue with the messages `0` to `3`, of which the odd ones have the tag `odd` and the property `n=1`.
+fn fill(server: &Server) {
+    server.done("topic create Orders -q 1");
+    for number in 0..4 {
+        server.done(&format!("send Orders {number} -t {} -p n={}", ["even", "odd"][number % 2], number % 2));
+    }
+}
+
+fn member(group: &str, consume_type: ConsumeType, message_model: MessageModel, topics: &[&str]) -> Command {
+    let subscription = |topic: &&str| SubscriptionData::new(topic, ExpressionType::Tag, "*", 1).unwrap();
+    let subscription_data_set = topics.iter().map(subscription).collect();
+    let member = ConsumerData {
+        group_name: group.into(),
+        consume_type,
+        message_model,
+        subscription_data_set,
+        ..Default::default()
+    };
+    heartbeat_of("raw", member)
+}
+
+async fn leave(client: &support::Client, group: &str) {
+    client.get(Command::request(request::UNREGISTER_CLIENT).with("clientID", "raw").with("consumerGroup", group)).await;
+}
+
+/// A new group's pull consumer jumps from the start of `Orders` to `end`, and leaves.
+pub async fn seek(tools: &Tools, client: &support::Client, group: &str, end: i64) {
+    tools.done(&format!("group create {group}"));
+    client.get(commit_offset(group, 0)).await;
+    client.get(member(group, ConsumeType::ConsumeActively, MessageModel::Clustering, &["Orders"])).await;
+    assert_eq!(client.pull(group, "Orders", end, Duration::ZERO).await.code, response::PULL_NOT_FOUND);
+    client.get(commit_offset(group, end)).await;
+    leave(client, group).await;
+}
+
+/// The group `g` has missed all four messages.
+async fn with_a_miss(server: Server) -> Server {
+    fill(&server);
+    seek(&server, &server.client().await, "g", 4).await;
+    server
+}
+
+async fn listening(builder: PushConsumerBuilder) -> (PushConsumer, UnboundedReceiver<Arc<Received>>) {
+    let (tell, told) = unbounded_channel();
+    let listener = move |message| ready(tell.send(message).map_or(Action::Retry, |()| Action::Done));
+    (builder.concurrently(listener).await.unwrap(), told)
+}
+
+/// The bodies of the next messages, sorted.
+async fn next_bodies(told: &mut UnboundedReceiver<Arc<Received>>, count: usize) -> Vec<String> {
+    let mut bodies = Vec::new();
+    while bodies.len() < count {
+        let message = tokio::time::timeout(LIMIT, told.recv()).await.unwrap().unwrap();
+        assert_eq!(&*message.topic, "Orders");
+        bodies.push(String::from_utf8_lossy(&message.body).into_owned());
+    }
+    bodies.sort();
+    bodies
+}
+
+fn client_of(server: &Server) -> Client {
+    Client::new(&real::env(), server.nameserver()).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_miss_is_listed_explained_and_counted_until_it_is_dismissed() {
+    let server = with_a_miss(Server::with_http(&[])).await;
+    let http = server.http();
+    assert_eq!(server.rows("group missed g", ROW), "Orders broker-a/0 0..4 4 seek");
+    assert_eq!(http.data("GET", "/groups/g/missed", ""), server.json("group missed g"));
+    assert_eq!(server.json("group missed g --cause retention"), json!([]));
+    server.fails("group missed g --topic Order", 1, &["topic `Order` not found"]);
+    server.fails("group missed h", 1, &["group `h` not found"]);
+    assert!(server.exits("group explain --check", 1, "").out.contains("g: The group has passed over 4 messages"));
+    assert!(server.done("group explain g").contains("`metaq group missed g"));
+    let is_counted = || {
+        let labels =
+            ["metaq_consumer_missed_messages{", r#"consumer_group="g""#, r#"topic="Orders""#, r#"cause="seek""#];
+        let metrics = http.get("/metrics").body;
+        metrics.lines().any(|line| labels.iter().all(|label| line.contains(label)) && line.ends_with(" 4"))
+    };
+    assert!(is_counted());
+
+    server.fails("group missed g --dismiss", 2, &["dismiss 4 missed messages of group g"]);
+    assert_eq!(http.data("POST", "/groups/g/missed/dismiss?dryRun", "")[0]["count"], 4);
+    assert_eq!(server.json("group missed g --dismiss --cause retention --yes"), json!({ "dismissed": 0 }));
+    assert_eq!(http.data("POST", "/groups/g/missed/dismiss", ""), json!({ "dismissed": 4 }));
+    assert!(server.run("group missed g").says("no missed messages"));
+    server.exits("group missed g --dismiss --yes", 0, "nothing to dismiss");
+    assert_eq!(server.done("group explain"), "No group is in trouble.\n");
+    assert!(!is_counted());
+    assert!(server.done("cluster changes g").contains("missed.Orders.seek: 4 -> none"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_redelivery_sends_only_what_the_filter_matches_and_only_to_its_group() {
+    let server = with_a_miss(Server::with(&set_flags(&["enablePropertyFilter=true"]))).await;
+    seek(&server, &server.client().await, "sql", 4).await;
+    let client = client_of(&server);
+    let by_tag = client.push_consumer("g").subscribe("Orders", "odd");
+    let by_sql = client.push_consumer("sql").subscribe_sql("Orders", "n = 0");
+    for (group, builder, expected) in [("g", by_tag, ["1", "3"]), ("sql", by_sql, ["0", "2"])] {
+        let (_member, mut told) = listening(builder).await;
+        server.exits(&format!("group missed {group} --redeliver --dry-run"), 0, "send up to 4 missed messages");
+        let done = server.json(&format!("group missed {group} --redeliver --yes"));
+        assert_eq!(done, json!({ "redelivered": 2, "filteredOut": 2 }));
+        assert_eq!(next_bodies(&mut told, 2).await, expected);
+        server.exits(&format!("group missed {group} --redeliver --yes"), 0, "nothing to redeliver");
+        assert_eq!(server.json(&format!("topic show %RETRY%{group}"))["messages"], 2);
+    }
+    assert_eq!(server.json("topic show Orders")["messages"], 4);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_group_that_receives_by_pop_gets_its_redelivery() {
+    let server = with_a_miss(Server::with_http(&[])).await;
+    let client = client_of(&server);
+    let receiver = client.simple_consumer("g").subscribe("Orders", "even").start().await.unwrap();
+    assert!(receiver.receive(Duration::from_millis(100)).await.unwrap().is_empty());
+    assert_eq!(server.http().data("POST", "/groups/g/missed/redeliver", "")["redelivered"], 2);
+    let mut bodies = Vec::new();
+    while bodies.len() < 2 {
+        let received = receiver.receive(LIMIT).await.unwrap();
+        assert!(!received.is_empty());
+        bodies.extend(received.iter().map(|message| message.body.clone()));
+    }
+    assert_eq!(bodies, [b"0", b"2"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn members_that_would_not_get_the_copies_keep_their_miss_and_are_told_the_reset() {
+    use ConsumeType::{ConsumeActively, ConsumePassively};
+    use MessageModel::{Broadcasting, Clustering};
+    const RESET: &str = "group reset g Orders --queue broker-a/0 --to offset:0";
+
+    let server = with_a_miss(Server::start()).await;
+    let raw = server.client().await;
+    let is_refused = |why| server.fails("group missed g --redeliver --yes", 1, &[why, RESET]);
+    is_refused("no member is connected");
+    for (consume_type, model, topics, why) in [
+        (ConsumeActively, Clustering, &["Orders"][..], "pull consumers"),
+        (ConsumePassively, Broadcasting, &["Orders"], "broadcast"),
+        (ConsumePassively, Clustering, &["%RETRY%g"], "do not subscribe to topic `Orders`"),
+    ] {
+        raw.get(member("g", consume_type, model, topics)).await;
+        is_refused(why);
+        leave(&raw, "g").await;
+    }
+    raw.get(member("g", ConsumePassively, Clustering, &["Orders", "%RETRY%g"])).await;
+    assert_eq!(raw.lock("raw", "g", "Orders", 0..1).await, 1);
+    is_refused("consume in order");
+    assert_eq!(server.json("group missed g")[0]["count"], 4);
+
+    server.done(&format!("{RESET} --yes"));
+    assert_eq!(server.json("group missed g"), json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_messages_of_a_removed_queue_are_named_by_health_and_redelivered() {
+    let server = Server::start();
+    server.done("topic create Orders -q 2");
+    server.done("group create g");
+    server.done("group reset g Orders --to begin --yes");
+    server.done("send Orders a b --queue 1");
+    server.done("topic update Orders --queues 1 --force");
+    let client = client_of(&server);
+    let (_member, mut told) = listening(client.push_consumer("g").subscribe("Orders", "*")).await;
+    server.until("cluster health", |ran| ran.says("metaq group missed g"));
+    assert_eq!(server.rows("group missed g", ROW), "Orders broker-a/1 0..2 2 removedQueue");
+    assert!(server.done("group explain g").contains("`metaq group missed g"));
+
+    server.exits("group missed g --redeliver --yes", 0, "sent 2 missed messages to group g");
+    assert_eq!(next_bodies(&mut told, 2).await, ["a", "b"]);
+    server.until("group lag g", |ran| ran.says("total lag: 0"));
+    assert!(!server.run("cluster health").says("group missed"));
+    assert_eq!(server.json("group missed g"), json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn copies_that_a_broker_refuses_stay_missed_and_the_same_line_finishes() {
+    let server = Server::start();
+    let large = "x".repeat(3000);
+    server.done("topic create Orders -q 1");
+    server.done(&format!("send Orders a {large} z"));
+    seek(&server, &server.client().await, "g", 3).await;
+    let client = client_of(&server);
+    let (_member, mut told) = listening(client.push_consumer("g").subscribe("Orders", "*")).await;
+    server.done("cluster config set broker-a maxMessageSize=2048");
+    server.fails("group missed g --redeliver --yes", 1, &["stopped after 1 missed message"]);
+    assert_eq!(server.rows("group missed g", ROW), "Orders broker-a/0 1..3 2 seek");
+    assert!(server.run("cluster health").says("group missed g --redeliver"));
+
+    server.done("cluster config set broker-a maxMessageSize=1000000");
+    assert_eq!(server.json("group missed g --redeliver --yes")["redelivered"], 2);
+    assert_eq!(next_bodies(&mut told, 3).await, ["a", &large, "z"]);
+    assert!(!server.run("cluster health").says("group missed"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_teams_user_needs_the_rights_of_a_reset_and_sends_nothing_without_them() {
+    let admin = r#"initAuthenticationUser={"username":"admin","password":"secret"}"#;
+    let secure = ["authenticationEnabled=true", "authorizationEnabled=true", "enablePropertyFilter=true", admin];
+    let mut server = Server::with(&set_flags(&secure));
+    let secret = put(server.directory(), "secret", "secret");
+    let login = |user: &str| Vec::from(["--user", user, "--secret-file", &secret].map(String::from));
+    server.tools.connection = login("admin");
+    server.done(&format!("user create shop --new-secret-file {secret}"));
+    server.done("acl grant shop Pub,Sub,Create Topic:Orders Group:g");
+    server.done("topic create Orders -q 2");
+    server.done("group create g");
+    server.done("group reset g Orders --to begin --yes");
+    server.done("send Orders a --queue 1 -p n=1");
+    server.done("topic update Orders --queues 1 --force");
+    let options = ClientOptions::new().credentials(Credentials::new("shop", "secret"));
+    let client = Client::with_options(&real::env(), server.nameserver(), options).unwrap();
+    let (_member, mut told) = listening(client.push_consumer("g").subscribe_sql("Orders", "n = 1")).await;
+
+    let mut shop = Tools::new(server.nameserver());
+    shop.connection = login("shop");
+    shop.until("group missed g", |ran| ran.out.contains("removedQueue"));
+    shop.fails("group missed g --redeliver --yes", 1, &["nothing was sent", "Update"]);
+    shop.fails("group missed g --dismiss --yes", 1, &["Update"]);
+    server.done("acl grant shop Update Group:g");
+    assert_eq!(shop.json("group missed g --redeliver --yes")["redelivered"], 1);
+    assert_eq!(next_bodies(&mut told, 1).await, ["a"]);
+    assert_eq!(server.json("topic show %RETRY%g")["messages"], 1);
+}
+
+/// A NameServer with a master for each report, named `a`, `b` and so on.
+async fn cluster_reporting(reports: &[serde_json::Value]) -> Tools {
+    let mut info = ClusterInfo::default();
+    for (name, report) in ["a", "b"].into_iter().zip(reports) {
+        let report = report.to_string();
+        let master = ScriptedServer::start(move |command| {
+            Some(match command.code {
+                own_request::GET_GROUP_REPORT => Response::success().with_body(report.clone().into_bytes()),
+                own_request::END_MISSES => Response::success(),
+                code => Response::not_supported(code),
+            })
+        });
+        let broker_addrs = [(0, master.await.address)].into();
+        info.broker_addr_table
+            .insert(name.into(), BrokerData { broker_name: name.into(), broker_addrs, ..Default::default() });
+    }
+    let nameserver = ScriptedServer::start(move |command| {
+        Some(match command.code {
+            request::GET_BROKER_CLUSTER_INFO => Response::success().with_body(to_vec(&info)),
+            code => Response::not_supported(code),
+        })
+    });
+    Tools::new(nameserver.await.address)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_master_without_a_record_never_reads_as_nothing_missed() {
+    let tools =
+        cluster_reporting(&[json!({ "knownTopics": ["T"], "missed": [] }), json!({ "knownTopics": ["T"] })]).await;
+    for action in ["", "--redeliver --yes", "--dismiss --yes"] {
+        tools.fails(format!("group missed g {action}").trim_end(), 1, &["no record of missed messages is kept at b"]);
+    }
+    let partial = tools.exits("group missed g --partial", 0, "warning: no record of missed messages is kept at b");
+    assert!(partial.says("at the masters that were read"), "{partial:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_master_that_is_down_is_named() {
+    let server = Server::start();
+    let second = server.start_broker("b", &set_flags(&["brokerName=broker-b"]));
+    server.until("cluster list", |ran| ran.out.contains("broker-b"));
+    server.done("group create g");
+    second.end(libc::SIGKILL);
+    server.fails("group missed g", 3, &["broker-b"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deleted_and_unlisted_messages_fail_the_command_that_cannot_take_them() {
+    let miss = json!({ "from": 0, "to": 9, "count": 7, "cause": "retention", "time": 1 });
+    let missed = json!([{ "topic": "T", "queue": 0, "misses": [miss] }]);
+    let tools = cluster_reporting(&[json!({ "knownTopics": ["T"], "missed": missed, "missedUnlisted": 5 })]).await;
+    tools.exits("group missed g", 0, "did not list 5 further missed messages");
+    tools.fails("group missed g --cause seek", 1, &["did not list 5"]);
+    tools.fails("group missed g --redeliver --yes", 1, &["retention has deleted 7 missed messages", "--dismiss"]);
+    assert!(tools.exits("group missed g --dismiss --yes", 1, "did not list 5").says("dismissed 7 missed messages"));
+}
