@@ -30,6 +30,11 @@ const queueOf = ({ broker, queue, liteTopic }) => `${broker}/${queue ?? liteTopi
 /** @param {MissedRange} row */
 const isStored = ({ cause }) => cause !== "retention";
 
+/** It links to the messages, unless the page of messages cannot read them.
+ * @param {MissedRange} row */
+const firstOffset = (row) =>
+  isStored(row) && row.cause !== "removedQueue" ? link(messageAt(row.topic, queueOf(row), row.from), number(row.from)) : number(row.from);
+
 /** @param {Column<MissedRange>["cell"]} [from] the cell of the first offset @returns {Column<MissedRange>[]} */
 const columns = (from) => [
   { title: "Topic", key: "topic", kind: "wrap" },
@@ -46,8 +51,7 @@ export function missedCard(view, group) {
   /** @type {MissedRange[]} */
   let ranges = [];
   const table = new Table([
-    ...columns((row) =>
-      isStored(row) && row.cause !== "removedQueue" ? link(messageAt(row.topic, queueOf(row), row.from), number(row.from)) : number(row.from)),
+    ...columns(firstOffset),
     { title: "Time", key: "time", kind: "time wide" },
   ], { empty: "" });
   const redeliver = action("Redeliver", () => {
