@@ -133,7 +133,7 @@ def end_is_when_start_returns(scene: Scene) -> None:
 
 def _commit_in_one_queue(scene: Scene, groups: list[Group]) -> None:
     scene.create_topic()
-    history = scene.send(10 * QUEUES * len(scene.masters))
+    history = scene.send(10 * QUEUES * scene.masters)
     time.sleep(5)
     scene.join(scene.add(*groups))
     scene.owe([], earlier=history)
@@ -194,7 +194,6 @@ def upgrade_keeps_progress_and_starts(scene: Scene) -> None:
     """Three nodes restart one at a time, the master last."""
     trio = Trio(scene.old_binary, scene.directory, {**OLD_LOG, **SMALL_INDEX})
     first = scene.stack.enter_context(trio.running()).whole().master
-    scene.masters = [first.broker]
     scene.connect(trio.peers)
     trio.create_topic(TOPIC)
     history = scene.send(10 * QUEUES)
@@ -222,7 +221,6 @@ def upgrade_keeps_progress_and_starts(scene: Scene) -> None:
             member.start()
             trio.whole()
         time.sleep(ROUND_SECONDS)
-    scene.masters = [trio.whole().master.broker]
     scene.owe(sent + scene.send(2 * QUEUES))
 
     for group in scene.groups:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import json
 import threading
 import time
 from collections.abc import Iterator, Sequence
@@ -11,7 +10,6 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from .. import remoting
 from ..process import wait_until
 from ..sdk.agent import Agent, Client, Failed
 from ..sdk.scene import bodies, expect_equal, side_by_side
@@ -20,7 +18,6 @@ from .servers import Up
 
 TOPIC = "Orders"
 QUEUES = 4
-GET_GROUP_REPORT = 70034
 NEW, OLD, OLDEST = VERSIONS = ("5.3.3", "4.9.8", "4.9.4")
 GRPC = "grpc"
 # A Java client asks for routes every 30 s, rebalances every 20 s, and gives a lost pull up after 30 s.
@@ -79,7 +76,7 @@ class Scene:
         self.agents = agents
         self.stack = stack
         self.groups: list[Group] = []
-        self.masters: list[str] = []
+        self.masters = 1
         self._grpc = ""
         self._numbers = itertools.count()
         self._running: list[Client] = []
@@ -91,7 +88,7 @@ class Scene:
         up.hours_behind = hours_behind
         self.stack.callback(up.kill)
         up.start()
-        self.masters, self._grpc = up.masters, up.grpc
+        self.masters, self._grpc = masters, up.grpc
         self.connect(up.nameserver)
         return up
 
@@ -194,7 +191,7 @@ class Scene:
         rounds: list[list[str]] = []
 
         def reached() -> bool:
-            rounds.append(self.send_to(queue) if queue else self.send(QUEUES * len(self.masters)))
+            rounds.append(self.send_to(queue) if queue else self.send(QUEUES * self.masters))
             time.sleep(2)
             return all(any(not group.lacks(sent) for sent in rounds) for group in groups)
 
@@ -225,7 +222,4 @@ class Scene:
         expect(not early, f"it got {len(early)} of {len(group.earlier)} messages from before its start")
         repeats = len(got) - len(set(got))
         expect(group.repeats_max is None or repeats <= group.repeats_max, f"{repeats} deliveries were repeats")
-
-        for master in self.masters:
-            report = json.loads(remoting.call(master, GET_GROUP_REPORT, {"group": group.name})[1])
-            expect_equal(report.get("missed"), [], "the broker's record of misses")
+        expect_equal(self.cli.rows("group", "missed", group.name), [], "the rows of `group missed`")
