@@ -67,6 +67,7 @@ pub(crate) async fn reset(
     let queues = targets.iter().map(|(queue_id, target)| (QueueKey::new(request.topic, *queue_id), *target));
     let ledgers = reset_ledgers(tables, request.group, queues.collect());
     tables.group_directory.get(request.group).inspect(|group| tables.note_use(group));
+    tables.account(&log.store, request.group, Some(request.topic), &mut effects);
     save(tables, effects).await?;
     ledgers.await?;
     Ok(targets)

@@ -255,11 +255,6 @@ impl OffsetTable {
         self.get(group, (&queue.topic, queue.queue_id)).is_some()
     }
 
-    /// The groups that may have recorded misses.
-    pub(crate) fn groups_with_misses(&self) -> Vec<Arc<str>> {
-        self.may_have_missed.iter().cloned().collect()
-    }
-
     /// A group's misses, by topic and queue.
     pub(crate) fn misses(&self, group: &str) -> impl Iterator<Item = QueueMisses> + use<'_> {
         self.misses_of(group).map(|(topic, queue, misses)| QueueMisses {

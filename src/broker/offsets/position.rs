@@ -144,9 +144,11 @@ impl Position {
         *self = Position { frontier: Frontier::OPEN, account: self.take_misses(), ..Position::at(offset) };
     }
 
-    /// Takes the account, and returns a new one with only its misses.
+    /// Takes the account, and returns a new one with only its misses. Those in a removed queue end: POP consumers read
+    /// such a queue, and after a reset they are found anew.
     fn take_misses(&mut self) -> Option<Box<Account>> {
-        let misses = self.account.take()?.misses;
+        let mut misses = self.account.take()?.misses;
+        misses.end(0..i64::MAX, |miss| miss.cause == MissCause::RemovedQueue);
         let mut account = Box::<Account>::default();
         account.misses = misses;
         (!account.is_empty()).then_some(account)
@@ -262,10 +264,9 @@ impl Position {
         let owner = self.last_puller.take().filter(|_| self.committed < Some(target));
         let overtaken = owner.or_else(|| self.reset.take()?.overtaken);
         let reset = Some(Box::new(Reset { target, phase: Phase::Waiting, overtaken }));
-        // The group will come to the misses from the target on, and a removed queue is left by command.
+        // The group will come to the misses from the target on.
         if let Some(account) = &mut self.account {
             account.misses.end(target..i64::MAX, |_| true);
-            account.misses.end(0..target, |miss| miss.cause == MissCause::RemovedQueue);
         }
         let account = self.take_misses();
         *self = Position { pulled: Some(target), reset, is_rewound: true, account, ..Position::at(target) };

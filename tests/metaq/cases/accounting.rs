@@ -411,3 +411,21 @@ async fn a_new_start_costs_one_journal_entry_however_many_topics_its_group_has()
     client.send("T1000", "first", &[]).await;
     assert_eq!(client.get(with(query_offset("cg", false), "topic", "T1000")).await.ext("offset"), Some("0"));
 }
+
+#[tokio::test]
+async fn version_10_opens_with_its_misses_marks_and_starts() {
+    // The marks and the waiting start of the fixture last for a day.
+    let (env, error_ms) = machine();
+    error_ms.store(1_799_077_940_000 - env.clock.now().0, Ordering::Relaxed);
+    let settings = format!("{}\n{OLD_LOG}", crate::released::SETTINGS.join("\n"));
+    let broker = Broker::open(env, crate::released::unpack("10/accounts.tar.gz"), settings).await;
+    let client = broker.client().await;
+    let report = report(&client, "seeker").await;
+    assert_eq!((&report["passedOver"], positions(&client, "seeker").await), (&json!({ "Orders": 2 }), vec![3]));
+    assert_eq!(client.first_offset("seeker").await, None);
+    for group in ["billing", "everyone"] {
+        assert_eq!(next_offset(&client.pull(group, "Again", 1, Duration::ZERO).await), 0, "{group}");
+    }
+    client.send("Later", "first", &[]).await;
+    assert_eq!(client.get(with(query_offset("billing", false), "topic", "Later")).await.ext("offset"), Some("0"));
+}

@@ -40,7 +40,8 @@ impl Broker {
         Broker::open(env, TempDir::new().unwrap(), settings.to_owned()).await
     }
 
-    async fn open(env: Env, directory: TempDir, settings: String) -> Broker {
+    /// Starts in any world on any directory.
+    pub async fn open(env: Env, directory: TempDir, settings: String) -> Broker {
         let config = broker_settings(directory.path(), &settings);
         let handle = BrokerHandle::start_with(&env, config, any_port()).await.unwrap();
         Broker { env, directory, settings, handle }

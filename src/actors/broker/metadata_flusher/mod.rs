@@ -320,7 +320,7 @@ impl State {
 
     async fn scan(&mut self) {
         let mut effects = Vec::new();
-        let FlusherArguments { node, log, tables, .. } = &self.arguments;
+        let FlusherArguments { node, tables, .. } = &self.arguments;
         let now = node.now();
         for ((what, about), lines) in self.reported.on_tick(now) {
             tracing::warn!(what, about = &*about, lines, "repeats of this warning were not logged");
@@ -328,10 +328,6 @@ impl State {
         tables.clients().on_scan(now, &mut effects);
         tables.locks().on_tick(now);
         tables.scan_groups();
-        let with_misses = tables.offsets().groups_with_misses();
-        for group in with_misses {
-            tables.account(&log.store, &group, None, &mut effects);
-        }
         // A failed save is logged and retried later.
         self.apply(&mut [Submission { effects, done: None, result: Ok(()) }]).await;
         self.end_waits_for_topics().await;
