@@ -28,7 +28,7 @@ pub(crate) fn commit(
     tables: &Tables,
     GroupQueue { group, topic, queue_id }: GroupQueue<'_>,
     mut offset: i64,
-    connection: ConnectionId,
+    (connection, is_one_way): (ConnectionId, bool),
 ) -> Result<Commit, BrokerError> {
     let max = match node.role.is_slave() {
         // A slave's queue may lag behind what its groups have consumed at the master.
@@ -42,6 +42,26 @@ pub(crate) fn commit(
     let (client, holder) = tables.committer(group, &queue, connection, member);
     let view = tables.group_directory.get(group);
     view.iter().for_each(|view| tables.note_use(view));
+    let mut effects = Vec::new();
+    if tables.is_master() && is_accounted(group) {
+        // A tool waits for the response to its commit, and most consumers do not.
+        let before_heartbeat = if is_one_way { Reader::Pull } else { Reader::Anonymous };
+        let visit = Visit {
+            reader: reader.unwrap_or(before_heartbeat),
+            client: client.as_ref(),
+            connection,
+            finished: None,
+            min: min(log, topic, queue_id).0 as i64,
+            end: max.unwrap_or(0),
+            now: node.now(),
+            wall: node.wall(),
+        };
+        match tables.offsets().admit(group, (topic, queue_id), offset, &visit, &mut effects) {
+            Admission::Admitted => {}
+            Admission::Ignored => return Ok(Commit::Resetting),
+            Admission::Refused => return Err(BrokerError::CommitReused { topic: topic.to_owned(), queue_id, offset }),
+        }
+    }
     // The Java client's last commit can arrive after it has unregistered. Unlike an admin tool's commit, it must not
     // undo the acknowledgements of POP consumers.
     let has_just_left = client.is_none() && tables.clients().consumers.has_left_to_receivers(group, connection, topic);
@@ -56,25 +76,8 @@ pub(crate) fn commit(
         }
     }
     let is_tools_beginning = client.is_none() && holder.is_some() && offset == min(log, topic, queue_id).0 as i64;
-    let visit = (tables.is_master() && is_accounted(group)).then(|| Visit {
-        reader: reader.unwrap_or(Reader::Anonymous),
-        client: client.as_ref(),
-        connection,
-        finished: None,
-        min: min(log, topic, queue_id).0 as i64,
-        end: max.unwrap_or(0),
-        now: node.now(),
-        wall: node.wall(),
-    });
-    let mut effects = Vec::new();
     let commit = {
         let mut offsets = tables.offsets();
-        let admission = visit.map(|visit| offsets.admit(group, (topic, queue_id), offset, &visit, &mut effects));
-        match admission.unwrap_or(Admission::Admitted) {
-            Admission::Admitted => {}
-            Admission::Ignored => return Ok(Commit::Resetting),
-            Admission::Refused => return Err(BrokerError::CommitReused { topic: topic.to_owned(), queue_id, offset }),
-        }
         // Setting a group's first offset to the start of the queue skips nothing and undoes nothing, so another
         // client's queue lock does not block it. `broker replace` sets such offsets, and an orderly consumer may
         // already hold the lock.

@@ -150,7 +150,7 @@ async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket()
     assert_eq!((pulled.answer.next, long_polls.waiting()), (1, 0));
 
     let queue = GroupQueue { group: "billing", topic: "Orders", queue_id: 0 };
-    offsets::commit(node, log, tables, queue, pulled.answer.next, CONNECTION).unwrap();
+    offsets::commit(node, log, tables, queue, pulled.answer.next, (CONNECTION, false)).unwrap();
     assert_eq!(tables.offsets().committed_offset("billing", "Orders", 0), Some(1));
     broker.stop(Duration::from_secs(30)).await.unwrap();
 }

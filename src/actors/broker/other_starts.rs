@@ -13,7 +13,7 @@ use crate::actors::state::{Elsewhere, Node, Tables};
 use crate::broker::groups::start::{clock_shift, merged, shifted};
 use crate::env::Millis;
 use crate::proto::body::from_slice;
-use crate::proto::body::group_history::Readers;
+use crate::proto::body::group_history::{GroupStart, Readers};
 use crate::proto::body::reports::GroupReport;
 use crate::proto::message::system::{AUTO_CREATE_TOPIC, TOOLS_GROUP};
 use crate::proto::remoting::requests::GetGroupReport;
@@ -41,8 +41,13 @@ pub(crate) async fn ask(node: &Node, tables: &Tables, group: &str, topic: &str) 
         let mut reports: FuturesUnordered<_> = masters.map(|master| report_at(node, master, group, topic)).collect();
         while let Some(report) = reports.next().await {
             let Some((report, shift_ms)) = report else { continue };
-            found.has_offsets |= report.known_topics.iter().any(|known| known == topic);
-            if let Some(start) = report.start.filter(|start| start.readers != Readers::Broadcasting) {
+            let has_offsets = report.known_topics.iter().any(|known| known == topic);
+            // The positions that follow from a start of members who choose may all be provisional.
+            found.has_offsets |=
+                has_offsets && !report.start.is_some_and(|it| it.readers == Readers::Choosing && it.is_first);
+            let counts =
+                |start: &GroupStart| start.readers != Readers::Broadcasting && (has_offsets || !start.needs_commits());
+            if let Some(start) = report.start.filter(counts) {
                 found.start = Some(merged(found.start, shifted(start, shift_ms)));
             }
         }

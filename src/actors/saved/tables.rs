@@ -6,7 +6,7 @@ use super::journal::Journaled;
 use crate::broker::groups::GroupTable;
 use crate::broker::topics::TopicTable;
 use crate::env::Canary;
-use crate::proto::body::group_history::StoredGroups;
+use crate::proto::body::group_history::{StartChange, StoredGroups};
 use crate::proto::body::{from_slice, to_vec, DataVersion, TopicConfigSerializeWrapper};
 use crate::store::config_journal::Change;
 
@@ -84,10 +84,7 @@ impl Journaled for GroupTable {
 
     fn replay(content: &mut Self::Content, (name, entry): Change) -> Result<()> {
         match entry {
-            // A start's key is `topic@group`, and no new group has an `@` in its name.
-            Some(change) if name.contains('@') && !content.subscription_group_table.contains_key(&name) => {
-                content.change_start(from_slice(&change)?);
-            }
+            Some(change) if name.contains(StartChange::SEPARATOR) => content.change_start(from_slice(&change)?),
             Some(entry) => {
                 content.remove(&name);
                 content.insert(from_slice(&entry)?);

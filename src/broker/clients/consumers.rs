@@ -539,7 +539,7 @@ impl Group {
 
 /// Whether a client id is one that metaq's library makes: an address, an `@` and 16 hexadecimal digits. Nothing else in
 /// the heartbeats of its released versions tells them from Java's.
-fn is_library_id(client: &str) -> bool {
+pub(crate) fn is_library_id(client: &str) -> bool {
     let is_hex = |instance: &str| instance.len() == 16 && instance.bytes().all(|it| it.is_ascii_hexdigit());
     client.split_once('@').is_some_and(|(_, instance)| is_hex(instance))
 }

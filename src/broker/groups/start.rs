@@ -208,6 +208,15 @@ pub(crate) fn merged(own: Option<GroupStart>, new: GroupStart) -> GroupStart {
     }
 }
 
+impl GroupStart {
+    /// Whether positions follow from this start only if the group has committed somewhere. Release 0.6.0 stored no
+    /// position for a group that chooses and never commits, so such a group may have read far beyond its start. It
+    /// begins anew at its next pull.
+    pub(crate) fn needs_commits(&self) -> bool {
+        self.readers == Readers::Choosing && !self.is_first && self.deletion.is_none()
+    }
+}
+
 impl GroupView {
     pub(crate) fn start_policy(&self) -> Option<StartPolicy> {
         self.config.attributes.get(ATTRIBUTE)?.parse().ok()

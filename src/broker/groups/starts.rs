@@ -10,7 +10,6 @@ use super::GroupTable;
 use crate::broker::Effect;
 use crate::env::Millis;
 use crate::proto::body::group_history::{GroupStart, Readers, StartChange, TopicDeletion};
-use crate::proto::body::ConsumerOffsetSerializeWrapper as Offsets;
 
 /// How long a start is kept for a topic that does not exist.
 const AWAITED_MS: u64 = 86_400_000;
@@ -133,7 +132,7 @@ impl GroupTable {
 
     /// The present value of the start that the recent change `name` is about. `None` if it is about a group's row.
     pub(crate) fn start_change(&self, name: &str) -> Option<StartChange> {
-        let (topic, group) = Offsets::split_key(name).filter(|_| !self.groups.contains_key(name))?;
+        let (topic, group) = name.split_once(StartChange::SEPARATOR)?;
         Some(StartChange { group: group.to_owned(), topic: topic.to_owned(), start: self.start_of(group, topic) })
     }
 
@@ -144,7 +143,7 @@ impl GroupTable {
             return false;
         }
         self.starts.set(&name, topic, start);
-        self.recent.add(Offsets::key(topic, group).into(), self.count());
+        self.recent.add(format!("{topic}{}{group}", StartChange::SEPARATOR).into(), self.count());
         true
     }
 

@@ -29,6 +29,8 @@ pub(super) struct Marks {
 pub(crate) struct TakeOver<'a> {
     /// Consumers may have read more of the log than this master has.
     pub may_reuse: bool,
+    /// Consumers may go on reading at a slave until their routes list this master.
+    pub slaves_serve: bool,
     /// The end of a topic's queue.
     pub end_of: &'a dyn Fn(&str, i32) -> i64,
     /// Whether a group broadcasts in a topic.
@@ -85,7 +87,10 @@ impl OffsetTable {
                 around.has_committed || queues.values().any(|it| it.provisional().is_some_and(|it| it.is_pulled));
         }
         let reuse = position.account.as_ref().and_then(|account| account.reuse.as_ref());
-        if reuse.and_then(|reuse| reuse.limit(visit, offset)).is_some_and(|limit| offset > limit) {
+        let is_doubtful = |reuse: &Reuse| {
+            reuse.limit(visit, offset).is_some_and(|limit| offset > limit) || reuse.awaits_heartbeat(visit, offset)
+        };
+        if reuse.is_some_and(is_doubtful) {
             around.is_told = self.marks.told.iter().rev().any(|(connection, told, queue)| {
                 (*connection, *told, queue.queue_id) == (visit.connection, offset, queue_id) && *queue.topic == *topic
             });
@@ -138,20 +143,21 @@ impl OffsetTable {
 
     /// Sets each frontier to its queue's end, and marks that end as reused if it may be. Returns whether the table has
     /// changed.
-    pub(crate) fn take_over(&mut self, TakeOver { may_reuse, end_of, broadcasts, now, wall }: TakeOver<'_>) -> bool {
+    pub(crate) fn take_over(&mut self, take_over: TakeOver<'_>) -> bool {
+        let TakeOver { may_reuse, slaves_serve, end_of, broadcasts, now, wall } = take_over;
         let mut has_marks = false;
         for (group, topics) in self.groups.iter_mut().filter(|(group, _)| is_accounted(group)) {
             for (topic, queues) in topics {
                 let broadcasts = broadcasts(group, topic);
                 for (queue_id, position) in queues.iter_mut().filter(|(id, _)| **id != LITE_QUEUE) {
                     let end = end_of(topic, *queue_id);
-                    position.frontier = Frontier::allowing(end);
+                    position.frontier = if slaves_serve { Frontier::OPEN } else { Frontier::allowing(end) };
                     let account = position.account();
                     account.misses.end(end..i64::MAX, |_| true);
                     account.provisional.iter_mut().for_each(|it| it.owed_from = it.owed_from.min(end));
                     match &mut account.reuse {
                         reuse if may_reuse => *reuse = Some(Reuse::mark(reuse.take(), end, broadcasts, now, wall)),
-                        Some(reuse) => reuse.resume(end, now),
+                        Some(reuse) => reuse.resume(now),
                         None => {}
                     }
                     has_marks |= account.reuse.is_some();

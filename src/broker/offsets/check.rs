@@ -66,7 +66,7 @@ impl Visit<'_> {
     }
 
     /// Whether the sender is a consumer whose group shares its positions.
-    pub(crate) fn shares_offsets(&self) -> bool {
+    fn shares_offsets(&self) -> bool {
         !matches!(self.reader, Reader::Broadcasting | Reader::Anonymous)
     }
 }
@@ -76,7 +76,7 @@ impl Visit<'_> {
 pub(crate) enum Lead {
     /// With PULL_OFFSET_MOVED. A push consumer drops the messages that it holds, and commits this offset.
     Moved(i64),
-    /// With PULL_RETRY_IMMEDIATELY. Every client follows at once and drops nothing, but most keep their old commit.
+    /// With PULL_RETRY_IMMEDIATELY. Foreign clients follow at once and drop nothing, but most keep their old commit.
     Retry(i64),
 }
 
@@ -175,8 +175,11 @@ struct Target {
 
 impl Account {
     pub(super) fn is_empty(&self) -> bool {
-        let Account { provisional, reuse, misses, led, read_aside, .. } = self;
-        provisional.is_none() && reuse.is_none() && misses.all().is_empty() && led.is_empty() && read_aside.is_none()
+        !self.concerns_pulls() && self.misses.all().is_empty()
+    }
+
+    fn concerns_pulls(&self) -> bool {
+        self.provisional.is_some() || self.reuse.is_some() || !self.led.is_empty() || self.read_aside.is_some()
     }
 
     /// Drops what has ended by itself.
@@ -195,9 +198,8 @@ impl Account {
         added
     }
 
-    /// Sends a client from `from` to `to`, and tries the other response code if the client comes again with the same
-    /// offset. `done` is the offset below which it has finished everything, if the pull says so. Returns `None` once
-    /// the client has had its time to follow.
+    /// Sends a client from `from` to `target`. Some clients follow only one of the two response codes, so the codes
+    /// alternate while it comes again with the same offset. Returns `None` once the client has had its time to follow.
     fn lead(&mut self, visit: &Visit<'_>, from: i64, target: &Target, done: Done) -> Option<Lead> {
         let Visit { connection, now, .. } = *visit;
         let earlier = self.led.iter().position(|led| led.is_of(visit)).map(|at| self.led.remove(at));
@@ -206,11 +208,15 @@ impl Account {
         if times >= 2 && now.since(first) > RESET_GUARD_MS && from <= visit.end {
             return None;
         }
-        let lead = match done {
-            _ if times > 0 => Lead::Retry(target.offset),
-            Done::Below(done) => Lead::Moved(target.offset.min(done).max(visit.min)),
-            Done::AtLeast(done) if done >= target.offset => Lead::Moved(target.offset),
-            Done::AtLeast(_) | Done::Unknown => Lead::Retry(target.offset),
+        let (finished, prefers_moved) = match done {
+            Done::Below(done) => (done, true),
+            Done::AtLeast(done) => (done, done >= target.offset),
+            Done::Unknown => (target.offset, false),
+        };
+        let lead = if prefers_moved == (times % 2 == 0) {
+            Lead::Moved(target.offset.min(finished).max(visit.min))
+        } else {
+            Lead::Retry(target.offset)
         };
         let (Lead::Moved(to) | Lead::Retry(to)) = lead;
         if self.led.len() == LED_MAX {
@@ -223,7 +229,7 @@ impl Account {
             to,
             first,
             last: now,
-            times: times.saturating_add(1),
+            times: times.checked_add(1).unwrap_or(2),
             has_followed: false,
             is_stale: target.is_stale,
         });
@@ -255,10 +261,20 @@ impl Position {
         self.frontier.handed.max(self.committed())
     }
 
+    /// Whether a pull shows a consumer that its group's start may not reflect yet.
+    #[inline]
+    pub(super) fn awaits_start(&self, visit: &Visit<'_>) -> bool {
+        match visit.reader {
+            Reader::Anonymous => false,
+            Reader::Broadcasting => self.provisional().is_some() || self.unread_from().is_none(),
+            _ => self.committed().is_none(),
+        }
+    }
+
     /// Whether a pull needs no [check](Self::check_pull). Nearly all pulls end here.
     #[inline]
     pub(super) fn is_plain(&self, from: i64, commit: Option<i64>, visit: &Visit<'_>) -> bool {
-        if self.account.is_some() {
+        if self.account.as_ref().is_some_and(|account| account.concerns_pulls()) {
             return false;
         }
         if visit.reader == Reader::Anonymous && self.committed().is_none() {
@@ -369,7 +385,9 @@ impl Position {
         let account = self.account.as_deref()?;
         let is_first = account.reuse.as_ref().is_some_and(|reuse| !reuse.has_served(visit.connection));
         let reused = self.reuse_limit(from, visit, around).filter(|_| is_first);
-        let beyond_end = (from > visit.end).then(|| self.frontier().or(self.committed()).unwrap_or(visit.min));
+        let of_broadcasters = account.reuse.as_ref().and_then(Reuse::broadcast_from);
+        let known = of_broadcasters.or(self.frontier()).or(self.committed());
+        let beyond_end = (from > visit.end).then_some(known.unwrap_or(visit.min));
         if let Some(offset) = reused.or(beyond_end) {
             return Some(Target { offset: offset.min(visit.end).max(visit.min), is_stale: true });
         }
@@ -430,7 +448,7 @@ impl Position {
     fn on_served(&mut self, from: i64, visit: &Visit<'_>, around: Surroundings) {
         let account = self.account();
         account.led.iter_mut().filter(|led| led.is_of(visit)).for_each(|led| led.has_followed = true);
-        account.is_changed |= account.reuse.as_mut().is_some_and(|reuse| reuse.on_served(visit, from));
+        account.is_changed |= account.reuse.as_mut().is_some_and(|reuse| reuse.on_served(visit, from, around.is_told));
         if visit.reader == Reader::Anonymous {
             let own =
                 account.read_aside.take().filter(|it| it.connection == visit.connection && from <= it.offsets.end);

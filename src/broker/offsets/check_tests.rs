@@ -96,6 +96,7 @@ impl Master {
         let broadcasts = self.broadcasts;
         self.table.take_over(TakeOver {
             may_reuse,
+            slaves_serve: false,
             end_of: &|_, _| end,
             broadcasts: &|_, _| broadcasts,
             now: self.now,
@@ -202,6 +203,44 @@ fn a_stopped_broadcasting_member_is_led_back_for_a_day_and_a_running_one_only_on
     assert_eq!(master.pull(&stopped, 10, None), Err(Lead::Retry(5)));
     master.now = master.now.plus(86_400_000);
     assert_eq!(master.pull(&late, 10, None), Ok(10..15));
+}
+
+#[test]
+fn a_broadcasting_member_that_restarts_under_a_new_id_gets_nothing_twice() {
+    for ids in [
+        ["10.0.0.1@00000000000000aa", "10.0.0.1@00000000000000bb"],
+        ["71-10.0.0.1@DEFAULT", "72-10.0.0.1@DEFAULT"],
+        ["10.0.0.1@71#DEFAULT", "10.0.0.1@72#DEFAULT"],
+    ] {
+        let mut master = after_a_lost_tail(Reader::Broadcasting);
+        let named = |number: u64, id: &str| Client { id: Some(id.into()), ..client(Reader::Broadcasting, number) };
+        master.pull(&named(2, ids[0]), 5, None).unwrap();
+        master.now = master.now.plus(3_600_000);
+        assert_eq!(master.pull(&named(3, ids[1]), 12, None), Ok(12..15), "{ids:?}");
+        assert_eq!(master.pull(&named(4, "10.0.0.2@DEFAULT"), 12, None), Err(Lead::Retry(5)));
+    }
+}
+
+#[test]
+fn a_stopped_broadcasting_member_that_pulls_before_its_heartbeat_is_led_back_after_it() {
+    let mut master = after_a_lost_tail(Reader::Broadcasting);
+    master.pull(&client(Reader::Broadcasting, 2), 5, None).unwrap();
+    master.now = master.now.plus(3_600_000);
+    assert_eq!(master.pull(&client(Reader::Anonymous, 3), 10, None), Ok(10..15));
+    assert_eq!(master.pull(&client(Reader::Broadcasting, 3), 15, None), Err(Lead::Retry(5)));
+    assert_eq!(master.pull(&client(Reader::Anonymous, 4), 50, None), Err(Lead::Retry(5)));
+
+    master.table.on_told(ConnectionId(5), QUEUE, 12);
+    master.pull(&client(Reader::Anonymous, 5), 12, None).unwrap();
+    assert_eq!(master.pull(&client(Reader::Broadcasting, 5), 15, None), Ok(15..15), "a new member");
+}
+
+#[test]
+fn a_client_that_follows_only_code_21_goes_back_to_the_groups_position() {
+    let mut master = after_a_lost_tail(Reader::Pull);
+    let member = client(Reader::Pull, 2);
+    master.commit(&member, 3);
+    assert_eq!([0, 0].map(|_| master.pull(&member, 10, None)), [Err(Lead::Retry(5)), Err(Lead::Moved(3))]);
 }
 
 #[test]

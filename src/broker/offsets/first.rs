@@ -16,6 +16,9 @@ use crate::env::{Canary, Millis};
 use crate::proto::body::accounts::Provisional;
 use crate::proto::body::misses::{Miss, MissCause};
 
+/// The most messages of a queue that a pull consumer fetches ahead of its application, by default.
+const PREFETCHED_MAX: i64 = 10_000;
+
 /// A group's first position in a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct First {
@@ -154,7 +157,8 @@ impl OffsetTable {
 }
 
 /// Call it after the commit that has made a provisional position firm. In the topic's other queues the group may have
-/// pulled messages that it has not finished, so their positions go back to where its pulls began.
+/// pulled messages that it has not finished, so their positions go back to where its pulls began, by
+/// [`PREFETCHED_MAX`] at most.
 pub(super) fn end_following(queues: &mut BTreeMap<i32, Position>) {
     for position in queues.values_mut() {
         if let Some(Provisional { owed_from, is_pulled: true }) = position.provisional() {
@@ -185,7 +189,7 @@ impl Position {
     /// Moves a provisional position to a pull at `from`. For a consumer that `will_commit`, it then stays there.
     pub(super) fn follow_pull(&mut self, from: i64, will_commit: bool) {
         let Some(before) = self.provisional() else { return };
-        let owed_from = before.owed_from.min(from);
+        let owed_from = before.owed_from.clamp(from - PREFETCHED_MAX, from);
         let provisional = (!will_commit).then_some(Provisional { owed_from, is_pulled: true });
         let offset = if will_commit { owed_from } else { from };
         let is_moved = self.committed() != Some(offset);

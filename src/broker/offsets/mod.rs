@@ -105,7 +105,7 @@ pub struct PullStep<'a> {
 pub(crate) enum Arrival {
     Served,
     Led(Lead),
-    /// The group has no position in the queue. Nothing was recorded: begin the group, and pass the pull again.
+    /// The group may not have begun in the queue. Nothing was recorded: begin the group, and pass the pull again.
     NotBegun,
 }
 
@@ -187,14 +187,14 @@ impl OffsetTable {
         Some(target)
     }
 
-    /// [`OffsetTable::pull`], which also [checks](check) the pull if it is a `visit`. With `needs_position`, a queue
-    /// without a position yields [`Arrival::NotBegun`].
+    /// [`OffsetTable::pull`], which also [checks](check) the pull if it is a `visit`. With `may_begin`, a consumer's
+    /// first pull of a queue may yield [`Arrival::NotBegun`].
     #[inline]
     pub(crate) fn on_pull(
         &mut self,
         step: PullStep<'_>,
         visit: Option<&Visit<'_>>,
-        needs_position: bool,
+        may_begin: bool,
         now: Millis,
         out: &mut Vec<Effect>,
     ) -> Arrival {
@@ -203,7 +203,7 @@ impl OffsetTable {
         let holder = holder.filter(|_| !self.canaries.has(Canary::FencingOff));
         let keep = self.keeps_until(now);
         let Some(mut position) = self.position(group, queue, out) else { return Arrival::Served };
-        if needs_position && position.committed().is_none() {
+        if may_begin && visit.is_some_and(|visit| position.awaits_start(visit)) {
             return Arrival::NotBegun;
         }
         let pending = position.pending_reset();

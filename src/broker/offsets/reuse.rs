@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use super::check::{Reader, Visit};
 use super::RESET_GUARD_MS;
+use crate::broker::clients::is_library_id;
 use crate::env::{ConnectionId, Millis};
 use crate::proto::body::accounts::BroadcastReuse;
 
@@ -29,8 +30,6 @@ pub(super) struct Reuse {
     given: BTreeMap<ConnectionId, Given>,
     /// For a broadcasting group: the part of the mark that outlasts the running members' first pulls.
     broadcast: Option<BroadcastReuse>,
-    /// The queue's end at `since`. The saved followers of a broadcasting group may hold any offset up to it.
-    end: i64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -46,7 +45,7 @@ impl Reuse {
         let is_marked = from.is_some() || broadcast.is_some();
         let followed = from.is_none().then_some(Millis(i64::MIN / 2));
         let from = from.unwrap_or(i64::MAX);
-        is_marked.then(|| Reuse { from, since: Millis(0), followed, given: BTreeMap::new(), broadcast, end: i64::MAX })
+        is_marked.then(|| Reuse { from, since: Millis(0), followed, given: BTreeMap::new(), broadcast })
     }
 
     /// The parts to save: the mark until a consumer has followed, and what holds for broadcasting members.
@@ -64,14 +63,12 @@ impl Reuse {
             followed: None,
             given: BTreeMap::new(),
             broadcast: broadcast.or(broadcasts.then(|| BroadcastReuse { from, time: wall, followers: Vec::new() })),
-            end: from,
         }
     }
 
-    /// Continues a loaded mark at a master that has lost nothing. `end` is the queue's end.
-    pub(super) fn resume(&mut self, end: i64, now: Millis) {
+    /// Continues a loaded mark at a master that has lost nothing.
+    pub(super) fn resume(&mut self, now: Millis) {
         self.since = now;
-        self.end = end;
         self.given.clear();
     }
 
@@ -107,16 +104,27 @@ impl Reuse {
         };
         let before = self.given.values().filter(is_same).map(|given| given.offset).max();
         let broadcast = self.broadcast.as_ref().filter(|_| visit.reader == Reader::Broadcasting);
-        let unknown = match broadcast {
-            Some(it) if !client.is_some_and(|client| it.followers.contains(&client)) => Some(it.from),
-            Some(_) if self.followed.is_some() => Some(self.end),
-            _ => self.is_fresh(visit.now).then_some(self.from),
-        };
-        before.or(unknown)
+        let is_late = |it: &&BroadcastReuse| !offset_file(visit).is_some_and(|file| it.followers.contains(&file));
+        before.or(broadcast.filter(is_late).map(|it| it.from)).or(self.is_fresh(visit.now).then_some(self.from))
     }
 
-    /// Records that a pull at `from` is served. Returns whether the saved parts have changed.
-    pub(super) fn on_served(&mut self, visit: &Visit<'_>, from: i64) -> bool {
+    /// The first offset that a stopped member of a broadcasting group may lack.
+    pub(super) fn broadcast_from(&self) -> Option<i64> {
+        self.broadcast.as_ref().map(|it| it.from)
+    }
+
+    /// Whether only its heartbeat can tell if a client that brings `offset` is a stopped broadcasting member.
+    pub(super) fn awaits_heartbeat(&self, visit: &Visit<'_>, offset: i64) -> bool {
+        let is_above = self.broadcast_from().is_some_and(|from| offset > from);
+        is_above && visit.client.is_none() && !self.has_served(visit.connection)
+    }
+
+    /// Records that a pull at `from` is served. `is_told` says that this master has told the client that offset. Returns
+    /// whether the saved parts have changed.
+    pub(super) fn on_served(&mut self, visit: &Visit<'_>, from: i64, is_told: bool) -> bool {
+        if !is_told && !self.is_fresh(visit.now) && self.awaits_heartbeat(visit, from) {
+            return false;
+        }
         let client = visit.client_hash();
         let given = self.given.entry(visit.connection).or_insert(Given { client, pulled: from, offset: from });
         *given = Given { client, pulled: from, offset: given.offset.max(from) };
@@ -125,9 +133,9 @@ impl Reuse {
         if is_changed {
             self.followed = Some(visit.now);
         }
-        if let Some((broadcast, client)) = self.broadcast.as_mut().zip(client) {
-            if !broadcast.followers.contains(&client) && broadcast.followers.len() < CONNECTIONS_MAX {
-                broadcast.followers.push(client);
+        if let Some((broadcast, file)) = self.broadcast.as_mut().and_then(|it| Some((it, offset_file(visit)?))) {
+            if !broadcast.followers.contains(&file) && broadcast.followers.len() < CONNECTIONS_MAX {
+                broadcast.followers.push(file);
                 is_changed = true;
             }
         }
@@ -139,4 +147,20 @@ impl Reuse {
             given.offset = given.offset.max(next);
         }
     }
+}
+
+/// Identifies the file in which a broadcasting member keeps its offsets: the CRC-32 of its client id, without the parts
+/// that change at each start. Those are the process id in C++'s `PID-ADDRESS@NAME` and `ADDRESS@PID#NAME`, and the
+/// random number of metaq's library.
+fn offset_file(visit: &Visit<'_>) -> Option<u32> {
+    fn without_number(text: &str, separator: char) -> &str {
+        let is_number = |(number, _): &(&str, &str)| number.parse::<u32>().is_ok();
+        text.split_once(separator).filter(is_number).map_or(text, |(_, rest)| rest)
+    }
+    let client = visit.client?;
+    let (address, instance) = client.split_once('@').unwrap_or((client, ""));
+    let instance = if is_library_id(client) { "" } else { without_number(instance, '#') };
+    let mut hasher = crc32fast::Hasher::new();
+    [without_number(address, '-'), "@", instance].iter().for_each(|part| hasher.update(part.as_bytes()));
+    Some(hasher.finalize())
 }

@@ -128,8 +128,9 @@ impl OffsetTable {
 
     /// All committed offsets, with the data version. Positions without a committed offset are left out.
     pub fn snapshot(&mut self, wall: Millis) -> Wrapper {
-        let (stored, _) = self.stored_page(None, usize::MAX, wall, false);
-        let mut table = stored.offsets;
+        self.step_version(wall);
+        let (mut table, _) = self.collect(self.entries_after(None), usize::MAX, |_| true);
+        table.data_version = Some(self.version);
         table.derive_group_topic_map();
         table
     }
@@ -141,7 +142,8 @@ impl OffsetTable {
         (page.offsets, next)
     }
 
-    /// Like [`OffsetTable::page`], optionally with the accounts.
+    /// Like [`OffsetTable::page`], optionally with the accounts. Without them, provisional positions are left out: a
+    /// slave of release 0.6.0 would take them for commits.
     pub(crate) fn stored_page(
         &mut self,
         after: Option<&str>,
@@ -150,7 +152,8 @@ impl OffsetTable {
         with_accounts: bool,
     ) -> (StoredOffsets, Option<String>) {
         self.step_version(wall);
-        let (mut page, next) = collect_with(self.entries_after(after), bytes, |_| true, with_accounts);
+        let is_listed = |position: &Position| with_accounts || position.provisional().is_none();
+        let (mut page, next) = collect_with(self.entries_after(after), bytes, is_listed, with_accounts);
         page.offsets.data_version = Some(self.version);
         (page, next)
     }

@@ -10,6 +10,7 @@ use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::MessageQueue;
 use crate::env::{Retry, Threshold};
+use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::{
     permission, to_vec, ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig, SubscriptionGroupList,
@@ -30,7 +31,8 @@ impl Admin {
     }
 
     pub(crate) async fn offset_table(&self, address: &str) -> Result<ConsumerOffsetSerializeWrapper, Error> {
-        self.pages(address, request::GET_ALL_CONSUMER_OFFSET).await
+        let stored: StoredOffsets = self.pages(address, request::GET_ALL_CONSUMER_OFFSET).await?;
+        Ok(stored.offsets)
     }
 
     /// Their attributes have a sign before each key, here and below.

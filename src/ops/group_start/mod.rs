@@ -15,11 +15,11 @@ use crate::actors::state::{Lane, Log, Node, Tables};
 use crate::broker::groups::start::{is_kept_over, new_start, Moment, RequestedStart, StartPolicy, Wish};
 use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::lite::LiteGroup;
-use crate::broker::offsets::{is_accounted, First, Visit};
+use crate::broker::offsets::{is_accounted, First, Reader, Visit};
 use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::env::{Canary, ConnectionId};
 use crate::proto::body::group_history::{GroupStart, Readers};
-use crate::proto::body::{ConsumerData, HeartbeatData};
+use crate::proto::body::{ConsumerData, HeartbeatData, MessageModel};
 use crate::proto::message::{names, system};
 
 /// A consumer that assigns queues to itself does not tell when it started. It shows itself within this time.
@@ -138,17 +138,27 @@ impl Starts<'_> {
     /// Begins a group whose consumer pulls a queue in which it has no position. A member that chooses for itself begins
     /// where it pulls. Returns whether positions are left to [write](Starts::write_positions).
     #[cold]
-    pub(crate) fn on_first_pull(self, group: &str, queue: &QueueKey, from: i64, visit: &Visit<'_>) -> bool {
+    pub(crate) fn on_first_pull(self, group: &str, queue: &QueueKey, from: i64, visit: &mut Visit<'_>) -> bool {
         let Starts { tables, .. } = self;
         let topic = &*queue.topic;
         if !self.takes_start(topic) {
             return false;
         }
+        if visit.reader == Reader::Broadcasting {
+            self.begin_broadcasting(group, topic);
+            return false;
+        }
+        if visit.client.is_none() && self.stored(group, topic).is_some_and(|it| it.readers == Readers::Broadcasting) {
+            // This is a broadcasting pull consumer that has reconnected, unless its heartbeat says otherwise.
+            visit.reader = Reader::Anonymous;
+            return false;
+        }
         let mut effects = Vec::new();
-        if self.stored(group, topic).is_some_and(|start| !self.gives_positions(group, topic, &start)) {
+        if self.has_outdated_start(group, topic) {
             tables.groups().forget_start(group, topic, &mut effects);
         }
-        self.record_visitor(group, topic, visit.connection, &mut effects);
+        let requested = self.requested_by(group, topic, visit.connection);
+        self.record(&mut tables.groups(), group, topic, requested, &mut effects);
         tables.begin_awaited(topic, &mut effects);
         if self.stored(group, topic).is_some_and(|start| start.readers == Readers::Choosing) {
             let mut offsets = tables.offsets();
@@ -161,10 +171,20 @@ impl Starts<'_> {
         !self.unset_queues(group, topic).is_empty()
     }
 
-    /// Records the start of a consumer that shows its topic by an offset query or a pull.
-    fn record_visitor(self, group: &str, topic: &str, connection: ConnectionId, out: &mut Vec<Effect>) {
-        let requested = self.requested_by(group, topic, connection);
-        self.record(&mut self.tables.groups(), group, topic, requested, out);
+    /// Records that a group broadcasts in a topic. A member's pulls before its first heartbeat may have begun it as a
+    /// group that shares positions.
+    fn begin_broadcasting(self, group: &str, topic: &str) {
+        let tables = self.tables;
+        let mut effects = Vec::new();
+        let mut groups = tables.groups();
+        let model = tables.clients().consumers.info(group).map(|info| info.message_model);
+        if model == Some(MessageModel::Broadcasting) && tables.offsets().is_all_provisional(group, topic) {
+            groups.forget_start(group, topic, &mut effects);
+            tables.offsets().remove_topic_of(group, topic);
+        }
+        self.record(&mut groups, group, topic, RequestedStart::new(Wish::Broadcasts, 0), &mut effects);
+        drop(groups);
+        tables.submit(effects);
     }
 
     /// What the consumer on `connection` wants. One that assigns queues to itself has no subscription in its heartbeat,

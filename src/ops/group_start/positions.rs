@@ -161,7 +161,7 @@ impl Starts<'_> {
         };
         let mut firsts = self.firsts_by(lane, &queues, &own).await?;
         let oldest = |queue: &QueueKey| offsets::min(log, topic, queue.queue_id).0 as i64;
-        let mut is_given = self.gives_positions(group, topic, &own);
+        let mut is_given = !self.has_outdated_start(group, topic);
         if !is_given || queues.iter().zip(&firsts).any(|(queue, first)| first.offset > oldest(queue)) {
             crate::sometimes!("a new group began in a queue that is no longer young");
             let (agreed, has_offsets_elsewhere) = self.agree(lane, group, topic, Some(own)).await?;
@@ -188,17 +188,13 @@ impl Starts<'_> {
         }
     }
 
-    /// Whether positions follow from `start`. Release 0.6.0 stored none for a group that chooses and never commits, so
-    /// such a group may have read far beyond its start. It begins anew at its next pull.
-    pub(super) fn gives_positions(self, group: &str, topic: &str, start: &GroupStart) -> bool {
-        start.readers != Readers::Choosing
-            || start.is_first
-            || start.deletion.is_some()
-            || self.has_offsets(group, topic)
+    /// Whether the group has no position here, and a start that [gives none](GroupStart::needs_commits).
+    pub(crate) fn has_outdated_start(self, group: &str, topic: &str) -> bool {
+        self.stored(group, topic).is_some_and(|start| start.needs_commits()) && !self.has_offsets(group, topic)
     }
 
     /// Asks the other masters for the group's start, and merges theirs with `own`. Also returns whether the group has
-    /// positions there.
+    /// committed there.
     async fn agree(
         self,
         lane: &Lane,

@@ -105,7 +105,7 @@ impl Pull {
         }
         let mut effects = Vec::new();
         let now = node.now();
-        let visit = (tables.is_master() && is_accounted(request.group)).then(|| Visit {
+        let mut visit = (tables.is_master() && is_accounted(request.group)).then(|| Visit {
             reader: consumer,
             client: client.as_ref(),
             connection: request.connection,
@@ -124,11 +124,10 @@ impl Pull {
             by: client.as_ref().map_or(Who::Other, Who::Member),
             holder: holder.as_deref(),
         };
-        let begins_group = visit.as_ref().is_some_and(Visit::shares_offsets);
         let mut offsets = tables.offsets();
-        let mut arrival = offsets.on_pull(step, visit.as_ref(), begins_group, now, &mut effects);
+        let mut arrival = offsets.on_pull(step, visit.as_ref(), true, now, &mut effects);
         let mut lacks_positions = false;
-        if let (Arrival::NotBegun, Some(visit)) = (arrival, &visit) {
+        if let (Arrival::NotBegun, Some(visit)) = (arrival, &mut visit) {
             drop(offsets);
             lacks_positions = Starts { node, log, tables }.on_first_pull(request.group, &key, parameters.from, visit);
             offsets = tables.offsets();
@@ -160,7 +159,7 @@ impl Pull {
             sub_version: request.own_expression().is_none().then_some(request.sub_version),
             connection: request.connection,
             lead: arrival.lead(),
-            account: visit.map(|_| (consumer, parameters.from)),
+            account: visit.map(|visit| (visit.reader, parameters.from)),
             lacks_positions,
             resets_seen,
             deadline: request.may_wait().then(|| now.plus(hold_ms)),

@@ -49,7 +49,7 @@ pub(crate) struct BroadcastReuse {
     pub from: i64,
     /// When the offsets were marked as reused, by the wall clock.
     pub time: Millis,
-    /// The CRC-32 of the client id of each member that has pulled since.
+    /// A hash of the lasting part of the client id, for each member that has pulled since.
     pub followers: Vec<u32>,
 }
 

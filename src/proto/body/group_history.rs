@@ -57,6 +57,11 @@ pub(crate) struct StartChange {
     pub start: Option<GroupStart>,
 }
 
+impl StartChange {
+    /// Between the topic and the group in the name of such a change. Apache's broker stores groups with an `@`.
+    pub(crate) const SEPARATOR: char = '\n';
+}
+
 /// How a group's members find their first offsets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]

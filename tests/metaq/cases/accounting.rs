@@ -146,6 +146,22 @@ async fn a_broadcasting_member_is_led_back_with_the_code_that_every_client_follo
 }
 
 #[tokio::test]
+async fn a_broadcasting_pull_consumer_that_pulls_before_its_heartbeat_leaves_its_group_no_position() {
+    let broker = Broker::start("").await;
+    send(&broker.client().await, 0, 3).await;
+    // First as a new group, and then after a reconnect.
+    for _ in 0..2 {
+        let client = broker.client().await;
+        client.get(lite_pull(0, 0)).await;
+        client
+            .get(heartbeat_of("c", ConsumerData { consume_type: ConsumeType::ConsumeActively, ..broadcasting() }))
+            .await;
+        client.ask(lite_pull(0, 3)).await;
+        assert_eq!(report(&client, "cg").await["knownTopics"], json!([]));
+    }
+}
+
+#[tokio::test]
 async fn a_consumer_that_outlives_its_brokers_volume_gets_all_of_the_new_store() {
     for (has_heartbeat, sent) in [(false, 3), (true, 3), (true, 15)] {
         let broker = Broker::start("").await;

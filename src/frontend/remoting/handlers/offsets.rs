@@ -44,8 +44,8 @@ pub fn update(call: &Call) -> Result<Response, Refused> {
     let (Some(queue_id), Some(offset)) = (header.queue_id, header.commit_offset) else {
         return Err(offsets::incomplete_commit(tables, group, topic).into());
     };
-    let commit =
-        offsets::commit(node, log, tables, GroupQueue { group, topic, queue_id }, offset, call.connection.id())?;
+    let sender = (call.connection.id(), call.command.is_oneway());
+    let commit = offsets::commit(node, log, tables, GroupQueue { group, topic, queue_id }, offset, sender)?;
     let remark = matches!(commit, Commit::Resetting).then(|| "Offset has been previously reset".to_owned());
     Ok(Response { remark, ..Response::success() })
 }
