@@ -314,9 +314,11 @@ fn inv_acc_1_a_provisional_position_follows_pulls_until_the_group_commits() {
 
 #[test]
 fn inv_acc_4_an_earlier_start_records_only_what_the_group_has_not_got() {
-    for (position, began_after, now_at, missed) in [(6, true, 2, 0), (7, true, 7, 1), (7, false, 7, 0), (1, true, 1, 0)]
+    for (position, began_after, now_at, missed) in
+        [(6, true, 2, 0), (7, true, 7, 1), (7, false, 7, 0), (6, false, 6, 0), (1, true, 1, 0)]
     {
         let mut master = Master::with(Some(First::at(position)), 10);
+        master.restart(10, false);
         master.table.begin_earlier(("g", &key()), 2..6, began_after, Millis(WALL), &mut Vec::new());
         assert_eq!((master.position(), master.missed().len()), (Some(now_at), missed), "at {position}");
     }

@@ -96,8 +96,8 @@ impl OffsetTable {
     }
 
     /// Handles the news that a group began earlier than this master knew, so that it is also owed the offsets in
-    /// `owed`. Moves the group back if it has got no further than their end. Otherwise records them as missed, if
-    /// `began_after` says that the group's first position here was that end.
+    /// `owed`. `began_after` says that its first position here was their end. The group is then moved back if it is
+    /// still there, and otherwise they are recorded as missed.
     pub(crate) fn begin_earlier(
         &mut self,
         (group, queue): (&str, &QueueKey),
@@ -108,16 +108,17 @@ impl OffsetTable {
     ) {
         let key = (&*queue.topic, queue.queue_id);
         let Some(position) = self.get_mut(group, key).filter(|_| !owed.is_empty()) else { return };
+        let began_after = began_after && !position.is_rewound();
         match (position.provisional(), position.committed()) {
             (Some(Provisional { is_pulled: false, .. }), Some(offset)) => {
                 position.set(offset.min(owed.start));
                 position.account().provisional = Some(Provisional { owed_from: owed.start, is_pulled: false });
                 self.updated();
             }
-            (None, Some(offset)) if offset == owed.end && !position.is_rewound() => {
+            (None, Some(offset)) if offset == owed.end && (began_after || position.is_untouched()) => {
                 self.reset(group, key, owed.start, out)
             }
-            (None, Some(offset)) if offset > owed.end && began_after && !position.is_rewound() => {
+            (None, Some(offset)) if offset > owed.end && began_after => {
                 self.add_miss(group, queue, Miss::new(owed, MissCause::LateStart, wall), out);
             }
             _ => {}

@@ -432,7 +432,7 @@ async fn a_new_start_costs_one_journal_entry_however_many_topics_its_group_has()
 async fn version_10_opens_with_its_misses_marks_and_starts() {
     // The marks and the waiting start of the fixture last for a day.
     let (env, error_ms) = machine();
-    error_ms.store(1_799_077_940_000 - env.clock.now().0, Ordering::Relaxed);
+    error_ms.store(1_799_079_296_000 - env.clock.now().0, Ordering::Relaxed);
     let settings = format!("{}\n{OLD_LOG}", crate::released::SETTINGS.join("\n"));
     let broker = Broker::open(env, crate::released::unpack("10/accounts.tar.gz"), settings).await;
     let client = broker.client().await;
