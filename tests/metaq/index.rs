@@ -208,6 +208,19 @@ fn after_an_abnormal_end_files_newer_than_the_checkpoint_are_built_again() {
 }
 
 #[test]
+fn of_several_files_that_end_at_the_checkpoints_time_only_the_first_is_kept() {
+    let disk = MemDisk::new();
+    let (index, _) = load(&disk, None);
+    (0..64).for_each(|n| put(&index, &format!("k{n}"), n * 100, T0));
+    assert_eq!(now(index.sync_finished()).unwrap(), Some(Millis(T0)));
+    (64..130).for_each(|n| put(&index, &format!("k{n}"), n * 100, T0));
+    write(&index);
+    drop(index);
+    let (index, report) = load(&disk, Some(T0));
+    assert_eq!((report.kept, index.next()), (1, PhysicalOffset(6200)), "the second file was full, but not fsynced");
+}
+
+#[test]
 fn unusable_files_go_with_all_behind_them() {
     for (damage, reason) in [
         (vec![0; 10], "it has 10 bytes, 1384 are configured (maxHashSlotNum, maxIndexNum)"),

@@ -54,15 +54,18 @@ impl IndexService {
         // Sort by log position. File names are local times, and can be out of order after a clock change.
         good.sort_by(|(a_name, a), (b_name, b)| (a.end_phy_offset, a_name).cmp(&(b.end_phy_offset, b_name)));
         let first_unusable = unusable.iter().map(|(name, _)| name.clone()).min();
+        // Files are fsynced in order. If several end at the checkpoint's time, as while store times stand still, only
+        // the first of them is known to be fsynced.
+        let last_synced = good.iter().find(|(_, header)| Some(header.end_timestamp) == synced_until);
+        let last_synced_end = last_synced.map(|(_, header)| header.end_phy_offset);
         let reason = |name: &str, header: &IndexHeader| {
+            let is_behind_synced = last_synced_end.is_some_and(|end| header.end_phy_offset > end);
             if header.is_empty() {
                 Some("it is empty".to_string())
-            } else if synced_until.is_some_and(|synced| header.end_timestamp > synced) {
+            } else if is_behind_synced || synced_until.is_some_and(|synced| header.end_timestamp > synced) {
                 Some("it is newer than the checkpoint and may be partly written".to_string())
             } else if synced_until.is_some() && header.index_count < self.options.geometry.entries() {
-                // After a crash, only full files are known to be fsynced. The comparison with the checkpoint above
-                // misses an unfinished file whose last record has the same store time as the previous file's last
-                // record.
+                // After a crash, only full files are known to be fsynced.
                 Some("it was not finished and may be partly written".to_string())
             } else {
                 let lost = first_unusable.as_deref().filter(|lost| *lost < name)?;
