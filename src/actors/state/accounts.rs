@@ -39,6 +39,10 @@ impl Tables {
         for (group, topic) in begun.iter().filter(|(group, _)| is_accounted(group)) {
             let queues = self.topic_directory.get(topic).map_or(0, |topic| topic.read_queues());
             (0..queues).for_each(|id| offsets.expect_readers(group, (topic, id)));
+            // A broadcasting member keeps its offset in a removed queue, which may return.
+            if broadcasting.contains(&(group.to_string(), topic.clone())) {
+                store.queues_of(topic).iter().for_each(|it| offsets.expect_readers(group, (topic, it.id() as i32)));
+            }
         }
         let has_marks = offsets.take_over(TakeOver {
             may_reuse,

@@ -1,7 +1,7 @@
 //! The offset table's part in accounting for messages: it passes pulls and commits through the [check](super::check),
 //! keeps the record of misses, and marks reused offsets when a master takes over.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -23,6 +23,13 @@ pub(super) struct Marks {
     until: Option<Millis>,
     /// The offsets that this master has told connections since, as a queue's end or for a time.
     told: VecDeque<(ConnectionId, i64, QueueKey)>,
+}
+
+impl Marks {
+    /// Forgets the offsets that were told of `deleted` topics, since a new topic of the same name uses them again.
+    pub(super) fn forget_told(&mut self, deleted: &BTreeSet<&str>) {
+        self.told.retain(|(_, _, queue)| !deleted.contains(&*queue.topic));
+    }
 }
 
 /// A master begins to serve: at its start, or after its promotion.

@@ -117,6 +117,11 @@ impl Frontier {
         Frontier { handed: None, allowed: Some(offset) }
     }
 
+    /// Records that the group was handed all messages below `offset`.
+    pub(super) fn raise(&mut self, offset: i64) {
+        self.handed = self.handed.max(Some(offset));
+    }
+
     pub(super) fn allow(&mut self, offset: i64) {
         self.allowed = self.allowed.max(Some(offset));
     }

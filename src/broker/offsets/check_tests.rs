@@ -313,6 +313,31 @@ fn inv_acc_1_a_provisional_position_follows_pulls_until_the_group_commits() {
 }
 
 #[test]
+fn inv_acc_4_what_a_provisional_position_has_followed_is_not_missed_after_a_restart_and_a_commit() {
+    let mut master = Master::with(Some(First::provisional_if(true, 0)), 20);
+    master.table.begin_at("g", &QueueKey::new("t", 1), First::provisional_if(true, 0), &mut Vec::new());
+    let member = client(Reader::Pull, 1);
+    for from in [0, 10] {
+        master.pull(&member, from, None).unwrap();
+    }
+    master.restart(20, false);
+    master.table.commit("g", ("t", 1), 1, (Who::Other, None), master.now, &mut Vec::new());
+    master.table.note_deleted(("g", &key()), 15, master.wall(), &mut Vec::new());
+    assert_eq!(master.missed(), [(10..15, MissCause::Retention)]);
+}
+
+#[test]
+fn an_offset_that_was_told_of_a_deleted_topic_is_led_back_in_the_new_one() {
+    let mut master = after_a_lost_tail(Reader::Pull);
+    let member = client(Reader::Pull, 2);
+    master.table.on_told(member.connection, QUEUE, 7);
+    master.table.remove_topic(QUEUE.0);
+    master.table.begin_anew("g", &key(), false, master.now, master.wall());
+    master.table.begin_at("g", &key(), First::at(0), &mut Vec::new());
+    assert_eq!(master.pull(&member, 7, None), Err(Lead::Moved(0)));
+}
+
+#[test]
 fn inv_acc_4_an_earlier_start_records_only_what_the_group_has_not_got() {
     for (position, began_after, now_at, missed) in
         [(6, true, 2, 0), (7, true, 7, 1), (7, false, 7, 0), (6, false, 6, 0), (1, true, 1, 0)]

@@ -163,7 +163,10 @@ impl OffsetTable {
 pub(super) fn end_following(queues: &mut BTreeMap<i32, Position>) {
     for position in queues.values_mut() {
         if let Some(Provisional { owed_from, is_pulled: true }) = position.provisional() {
-            position.set(position.committed().unwrap_or(owed_from).min(owed_from));
+            let pulled_at = position.committed().unwrap_or(owed_from);
+            position.set(pulled_at.min(owed_from));
+            // After a restart, only the position tells how much the group was handed.
+            position.frontier.raise(pulled_at);
             position.end_provisional();
         }
     }

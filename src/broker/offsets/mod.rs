@@ -384,6 +384,7 @@ impl OffsetTable {
             topics.retain(|topic, _| !deleted.contains(&**topic));
             !topics.is_empty()
         });
+        self.marks.forget_told(deleted);
         self.recount();
     }
 
