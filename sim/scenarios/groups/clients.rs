@@ -286,8 +286,9 @@ async fn commit(world: World, node: NodeId, mut members: Vec<Member>) {
         if !(old.pull(&queue, told).await && (told == 0 || old.commit(&queue, told).await)) {
             continue;
         }
-        let next = random.between(told, max.max(told));
-        let handed_over = new.pull(&queue, told).await && new.commit(&queue, next).await;
+        let next = random.between(told, max.clamp(told, told + 8));
+        let handed_over =
+            new.pull(&queue, told).await && new.read(&queue, told..next).await && new.commit(&queue, next).await;
         // A broker that has restarted does not know whose the queue was.
         if handed_over && next > told && connections == (new.connection(), old.connection()) {
             old.commit_late(&queue, told).await;

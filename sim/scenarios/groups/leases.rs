@@ -202,6 +202,9 @@ impl Locks {
         let peer = if is_stranger { &mut stranger } else { &mut self.clients[client] };
         let before = peer.offset(group, queue).await?;
         let wanted = u64::from(before != Some(1));
+        if !is_stranger {
+            peer.read(group, queue, 0..1).await?;
+        }
         peer.commit(group, queue, wanted).await?;
         let after = peer.offset(group, queue).await?;
         let expected = if lease.client == Some(client) && !is_stranger { Some(wanted) } else { before };

@@ -29,8 +29,9 @@ pub const COMMITS: Scenario = Scenario {
         "members and a tool commit, also with pulls, while the broker restarts; only the last save interval may be lost",
     draft: |d| {
         d.lan().draw("flushConsumerOffsetInterval", &[100, 1_000, 5_000]);
-        // As many as are used, with two of the broker's own for transactions: a leaked entry fills the table.
-        d.draw("offsetsMax", &[GROUPS.len() * QUEUES.len() + 2, 2_000_000]);
+        // As many as are used, with the groups' retry queues and two of the broker's own for transactions: a leaked
+        // entry fills the table.
+        d.draw("offsetsMax", &[GROUPS.len() * (QUEUES.len() + 1) + 2, 2_000_000]);
         crashes(d, ROUNDS, 800);
     },
     play: |world, plan| commits(world, plan).boxed_local(),
@@ -74,6 +75,8 @@ struct Position {
     former: Vec<(Option<u64>, Duration)>,
     /// The member that pulled last.
     owner: Option<usize>,
+    /// The end of what each member was handed over its present connection, since the last reset.
+    handed: [u64; TOOL],
 }
 
 impl Position {
@@ -193,7 +196,20 @@ impl Offsets {
         }
     }
 
+    /// Lets a member pull the messages below `end` that it lacks. The broker ignores its commit past them (INV-ACC-2).
+    async fn read_up_to(&mut self, client: usize, group: &'static str, queue: u32, end: u64) -> Verdict {
+        let position = self.position(group, queue);
+        if client == TOOL || end > END {
+            return Ok(());
+        }
+        for from in position.handed[client].max(position.offset.unwrap_or(0))..end {
+            self.pull_at(client, (group, queue), from, None).await?;
+        }
+        Ok(())
+    }
+
     async fn commit(&mut self, client: usize, group: &'static str, queue: u32, offset: u64) -> Verdict {
+        self.read_up_to(client, group, queue, offset).await?;
         let accepted = self.clients[client].commit(group, queue, offset).await?;
         let what = format!("{} committed {offset}", CLIENTS[client]);
         if accepted != (offset <= END) {
@@ -207,8 +223,26 @@ impl Offsets {
     }
 
     async fn pull(&mut self, client: usize, group: &'static str, queue: u32, commit: Option<u64>) -> Verdict {
+        self.read_up_to(client, group, queue, commit.unwrap_or(0)).await?;
         let from = self.position(group, queue).offset.unwrap_or(0);
-        let pulled = self.clients[client].pull(Pull { commit, ..pull_one(group, queue, from) }).await?;
+        // A pull that commits counts as a consumer's, so the tool cannot skip messages with one.
+        let commit = commit.filter(|offset| client != TOOL || *offset <= from);
+        self.pull_at(client, (group, queue), from, commit).await
+    }
+
+    async fn pull_at(
+        &mut self,
+        client: usize,
+        (group, queue): (&'static str, u32),
+        from: u64,
+        commit: Option<u64>,
+    ) -> Verdict {
+        let pull = Pull { commit, ..pull_one(group, queue, from) };
+        // After a restart, a connection that has pulled may commit only what it was handed. So the tool uses another.
+        let pulled = match client {
+            TOOL => self.stage.peer(CLIENTS[TOOL]).pull(pull).await?,
+            _ => self.clients[client].pull(pull).await?,
+        };
         let what = format!("{} pulled at {from} with the commit {commit:?}", CLIENTS[client]);
         if pulled.code != if from < END { response::SUCCESS } else { response::PULL_NOT_FOUND } {
             return Err(Violation::new(MOVED, format!("{what} in queue {queue} of {group} and got {pulled:?}")));
@@ -216,6 +250,9 @@ impl Offsets {
         let now = self.stage.world.now();
         let position = self.position(group, queue);
         position.owner = (client != TOOL).then_some(client);
+        if let Some(handed) = position.handed.get_mut(client) {
+            *handed = pulled.next.unwrap_or(0).max(*handed);
+        }
         if let Some(offset) = commit.filter(|offset| *offset <= END) {
             position.commit(client, offset, now);
         }
@@ -282,6 +319,7 @@ impl Offsets {
             _ => (requests::delete_group(group, true), all(None)),
         };
         let what = format!("request {} of the tool", command.code);
+        self.read_up_to(0, group, 0, END).await?;
         self.ask_during_pull(command, targets[0].1).await?;
         for (queue, offset) in &targets {
             *self.position(group, *queue) = Position { offset: *offset, ..Position::default() };

@@ -89,8 +89,10 @@ fn heartbeat(member: &Peer, consumer: ConsumerData) -> Command {
 fn is_right(pulled: &Pulled, stored: &[(u64, &str)], (from, most): (u64, u32), tag: Option<&str>) -> bool {
     let end = stored.len() as u64;
     if from >= end {
-        let code = if from == end { response::PULL_NOT_FOUND } else { response::PULL_OFFSET_MOVED };
-        return *pulled == Pulled::empty(code, end);
+        // A member beyond the end is led back with either code.
+        let leading = [response::PULL_OFFSET_MOVED, response::PULL_RETRY_IMMEDIATELY];
+        let codes: &[i32] = if from == end { &[response::PULL_NOT_FOUND] } else { &leading };
+        return codes.iter().any(|code| *pulled == Pulled::empty(*code, end));
     }
     let Some(next) = pulled.next.filter(|next| (from + 1..=end).contains(next)) else { return false };
     let passed = (from..next).map(|offset| (offset, stored[offset as usize]));

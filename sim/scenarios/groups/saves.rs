@@ -133,6 +133,8 @@ async fn ahead(world: World, plan: Arc<Plan>) -> Verdict {
         for _ in 0..random.between(1, 6) {
             committed = member.send(0, world.next_message(), "a").await? + 1;
         }
+        let position = member.offset(GROUP, 0).await?.unwrap_or(0);
+        member.read(GROUP, 0, position..committed).await?;
         member.commit(GROUP, 0, committed).await?;
         world.sleep(Duration::from_millis(150)).await;
         stage.crash_point().await?;

@@ -1,6 +1,7 @@
 //! A client of one broker for requests other than sends: group membership, queue locks, offsets and topics.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -160,6 +161,18 @@ impl Member {
     pub async fn pull(&mut self, queue: &Queue, from: u64) -> bool {
         let request = Pull { topic: &queue.topic, ..pull_one(&self.group, queue.id, from) }.command();
         self.remote.call(request, CALL_LIMIT).await.is_ok()
+    }
+
+    /// Pulls the messages at these offsets, and returns whether all came. The broker ignores a member's commit past a
+    /// message that it has not handed out.
+    pub async fn read(&mut self, queue: &Queue, offsets: Range<u64>) -> bool {
+        for from in offsets {
+            let request = Pull { topic: &queue.topic, ..pull_one(&self.group, queue.id, from) }.command();
+            if self.ask(request).await.is_none() {
+                return false;
+            }
+        }
+        true
     }
 
     /// Fetches a queue's minimum and maximum offsets, and records them in the history.

@@ -11,7 +11,7 @@ use super::consumer::{pull, SUBSCRIPTION};
 use super::routes::CALL_LIMIT;
 use super::Remote;
 use crate::checkers::Violation;
-use crate::cluster::{AUDITORS, BROKER_PORT, GROUP};
+use crate::cluster::{BROKER_PORT, GROUP};
 use crate::exemptions::may_be_corrupt;
 use crate::history::Queue;
 use crate::inspect::{Lookups, Record, Sight, LOOKED_UP};
@@ -20,6 +20,8 @@ use crate::random::Stream;
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
+/// The group of RocketMQ's tools. The broker may take a reader of any other group for a consumer, and lead it back.
+const TOOLS_GROUP: &str = "TOOLS_CONSUMER";
 /// A broker without faults indexes all of its stored messages within this time.
 const INDEXED_WITHIN: Duration = Duration::from_secs(30);
 
@@ -141,7 +143,7 @@ impl Seeker {
     }
 
     async fn pulled(&mut self, queue: &Queue, offset: u64) -> Option<Option<Record>> {
-        let answer = self.ask(pull(AUDITORS, queue, offset, SUBSCRIPTION, 1)).await?;
+        let answer = self.ask(pull(TOOLS_GROUP, queue, offset, SUBSCRIPTION, 1)).await?;
         Some(records(&answer).into_iter().find(|record| record.offset == offset))
     }
 

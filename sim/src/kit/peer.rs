@@ -2,6 +2,7 @@
 //! allows, and the failure of the last attempt is a violation.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 
 use metaq::proto::body::{from_slice, ConsumerData, HeartbeatData, LockBatchResponseBody, MessageQueue};
@@ -160,6 +161,14 @@ impl Peer {
 
     pub async fn pull(&mut self, pull: Pull<'_>) -> Result<Pulled, Violation> {
         Pulled::of(&self.call(pull.command()).await?)
+    }
+
+    /// Pulls the messages at these offsets. A push consumer may commit past them only then (INV-ACC-2).
+    pub async fn read(&mut self, group: &str, queue: u32, offsets: Range<u64>) -> Verdict {
+        for from in offsets {
+            self.pull(pull_one(group, queue, from)).await?;
+        }
+        Ok(())
     }
 
     pub async fn max_offset(&mut self, queue: u32) -> Result<u64, Violation> {

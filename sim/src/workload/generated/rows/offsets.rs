@@ -1,11 +1,13 @@
 //! The steps that commit, read, reset and clone consumer offsets.
 
+use std::time::Duration;
+
 use metaq::proto::body::{ConsumerOffsetSerializeWrapper, ResetOffsetBody};
 use metaq::proto::remoting::{request, response, Command};
 
 use super::super::client::{Client, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{exactly, Call, Fact, Hold, Name, ABSENT, ANY, FACTS, PRESENT, VALID};
+use super::super::model::{exactly, Call, Fact, Hold, Name, ABSENT, ANY, FACTS, NEVER, PRESENT, VALID};
 use super::super::QUEUES;
 use super::members::MEMBERS;
 use super::reading::{pull_with, somewhere};
@@ -28,7 +30,12 @@ pub async fn commit(c: &mut Client) -> Taken {
     }
     let fact = Fact::Offset(group, topic.name, queue);
     let intent = Intent::new().needs_topic(topic).assumes_queue(topic, queue).assumes_group(group);
-    let intent = intent.writes(fact.clone(), exactly(offset), Hold::Lazy);
+    // A commit without a heartbeat is refused for two minutes if its offset may be one of an earlier log or topic.
+    let may_be_reused = c.model(|model| {
+        model.master_lost_at.contains_key(&topic.broker)
+            || model.may_change(&Fact::Deletion(topic), Duration::ZERO, NEVER)
+    });
+    let intent = intent.may_fail(may_be_reused && offset > 0).writes(fact.clone(), exactly(offset), Hold::Lazy);
     let (call, answer) = c.ask(intent, requests::commit(group.name, topic.name, queue, offset)).await?;
     // A remark means that the commit may be ignored: after a reset, commits take effect only once the group has pulled
     // from the new offset (INV-ORD-3).
