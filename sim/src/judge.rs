@@ -64,7 +64,7 @@ pub(crate) fn judge_promised(
     stored_once(&as_sent(&events, plan))?;
     nothing_read_early(&events)?;
     stored_in_order(&events)?;
-    nothing_skipped(&Losses::of_undone_writes(plan, world, all).without_lost_offsets(all.to_vec()))?;
+    nothing_skipped(&Losses::of_undone_writes(plan, world, all).without_holes(all.to_vec()))?;
     all_delivered(all, &plan.groups())?;
     plan.expect.iter().try_for_each(|expect| expected(*expect, plan, &timed, &events, acknowledged))
 }

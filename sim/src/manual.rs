@@ -26,6 +26,8 @@ pub(crate) const KEY_QUEUES_STORED: Duration = Duration::from_secs(20);
 pub(crate) const REPAIR_AGAIN: Duration = Duration::from_secs(70);
 /// Without automatic failover, the time within which slaves learn how many replicas their master waits for.
 pub(crate) const QUORUM_COPIED: Duration = Duration::from_secs(3);
+/// The longest time for which a new master refuses the lock of a queue that nobody holds.
+pub(crate) const LOCKS_WITHHELD: Duration = Duration::from_secs(41);
 
 /// The commands of the CLI, parsed from docs/reference/commands.md. A test of the product keeps that page up to date.
 pub(crate) fn commands() -> Vec<&'static str> {
@@ -56,6 +58,7 @@ mod tests {
             (GRPC_GOES_ON, FAILOVER, "| a gRPC client with Java's keep-alive sends | {} s |"),
             (REPAIR_AGAIN, DURABILITY, "within {} s in a short log"),
             (KEY_QUEUES_STORED, ORDERING, "at several within {} s"),
+            (LOCKS_WITHHELD, ORDERING, "| a slave is promoted by hand | after {} s;"),
             (QUORUM_COPIED, REPLICATION, "or `brokerRole` within {} s"),
             (HAND_OVER, RETENTION, "and up to {} s if"),
         ] {

@@ -17,6 +17,7 @@ use super::{habits, inside};
 use crate::checkers::Violation;
 use crate::client::{message_of, Producer};
 use crate::cluster::{Cluster, AUDITORS, GROUP, QUEUES, TOPIC};
+use crate::exemptions::log_harmed_until;
 use crate::history::{Event, Message, Queue};
 use crate::kit::replication::calm::all_caught_up;
 use crate::kit::replication::slaves::{in_sync, offsets, promote_newest, replication_at, started, COPIED};
@@ -201,7 +202,8 @@ impl PopGroup {
         };
         let sent = world.history().timed().into_iter().filter_map(acknowledged).collect();
         let seen = std::mem::take(&mut *self.shared.seen());
-        checkers::judge(&Seen { sent, stored, expired_below, dead_letters, ..seen })
+        let harmed_until = log_harmed_until(world, &broker_name(0));
+        checkers::judge(&Seen { sent, stored, expired_below, dead_letters, harmed_until, ..seen })
     }
 
     /// Consumes until nothing is open and the group's offsets are the queues' ends (ACK-2, ACK-4), which it returns.

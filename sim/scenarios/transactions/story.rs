@@ -15,7 +15,7 @@ use super::back_checks::Schedule;
 use super::on_disk::{saved_progress, watch_acknowledgements, watch_progress, LogReader};
 use crate::checkers::{transactions_as_decided, Promises, Violation};
 use crate::cluster::Cluster;
-use crate::exemptions::first_clock_fault;
+use crate::exemptions::clock_faults;
 use crate::faults::{self, Fault};
 use crate::history::{Event, Message, Timed};
 use crate::kit::library::members::{Listening, Member};
@@ -175,7 +175,7 @@ fn judge_checks(cluster: &Cluster, broker: NodeId, account: &Account, database: 
     let timeout_ms = cluster.config.transaction_time_out;
     let interval_ms = cluster.config.transaction_check_interval;
     let schedule = Schedule { timeout_ms: timeout_ms as i64, interval_ms: interval_ms as i64, faults };
-    let moved_at = first_clock_fault(world, broker);
+    let moved_at = clock_faults(world, broker).first().map(|period| *period.start());
     let decided_before =
         BTreeSet::from_iter(world.history().timed().into_iter().filter_map(|(at, event)| match event {
             // Under ASYNC_FLUSH a power cut can open a decided transaction again.

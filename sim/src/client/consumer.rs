@@ -76,17 +76,17 @@ impl Consumer {
         self
     }
 
-    /// Consumes until the future is dropped.
+    /// Consumes until the future is dropped. The consumers of half the queues keep their offset through errors, as
+    /// Java's do. The others then ask the broker for it, as after a rebalance.
     pub async fn run(mut self) {
+        let keeps_offset = self.world.random(&format!("habits of {} in {}", self.group, self.queue)).chance(500);
         loop {
-            match self.step().await {
-                Ok(()) => {}
-                Err(_) => {
-                    // Forget the route and the offset, as a client does after a rebalance.
-                    self.route = None;
+            if self.step().await.is_err() {
+                self.route = None;
+                if !keeps_offset {
                     self.next = None;
-                    self.routes.env().clock.sleep(PAUSE).await;
                 }
+                self.routes.env().clock.sleep(PAUSE).await;
             }
         }
     }

@@ -1,7 +1,7 @@
-//! After a fault of a master's clock, the messages that this master delivers are exempt from timing checks. The
-//! exemption does not end with the fault, because the clock's error stays.
+//! A message that waits at a master while a fault moves its clock is exempt from timing checks.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::may_share_log;
@@ -9,17 +9,23 @@ use crate::history::{Event, Timed};
 use crate::plan::{broker_name, Plan};
 use crate::world::{NodeId, World};
 
-/// When a machine's clock was first set or disturbed.
-pub(crate) fn first_clock_fault(world: &World, node: NodeId) -> Option<Duration> {
-    world.noted(node, |it| matches!(it.what, "clock shifted" | "clock disturbed").then_some(it.at)).first().copied()
+type Period = RangeInclusive<Duration>;
+
+/// The periods in which a machine's clock was set or disturbed.
+pub(crate) fn clock_faults(world: &World, node: NodeId) -> Vec<Period> {
+    world.noted(node, |it| match it.what {
+        "clock shifted" => Some(it.at..=it.at),
+        "clock disturbed" => Some(it.at..=it.at + Duration::from_micros(it.numbers[0])),
+        _ => None,
+    })
 }
 
-/// For each broker name, the time from which its master may have used a wrong clock.
-pub(crate) struct MovedClocks(BTreeMap<String, Duration>);
+/// For each broker name, the periods in which the time of its master may have moved.
+pub(crate) struct MovedClocks(BTreeMap<String, Vec<Period>>);
 
 impl MovedClocks {
     pub fn of(plan: &Plan, world: &World) -> MovedClocks {
-        let since = |broker: usize| {
+        let periods = |broker: usize| {
             let roster = plan.roster();
             let mut machines = [roster.brokers, roster.slaves].concat();
             machines.retain(|name| may_share_log(name, &broker_name(broker)));
@@ -28,18 +34,34 @@ impl MovedClocks {
                 // the NameServers. So a NameServer's clock fault counts too.
                 machines.extend(roster.nameservers);
             }
-            let first = machines.iter().filter_map(|name| first_clock_fault(world, world.find(name)?)).min()?;
-            Some((broker_name(broker), first))
+            let nodes = machines.iter().filter_map(|name| world.find(name));
+            let mut periods = Vec::from_iter(nodes.flat_map(|node| clock_faults(world, node)));
+            if plan.failover.is_some() {
+                // A clock's error stays, so each later election may move the master's time again.
+                periods.iter_mut().for_each(|period| *period = *period.start()..=Duration::MAX);
+            }
+            (broker_name(broker), periods)
         };
-        MovedClocks((0..plan.brokers).filter(|_| plan.moves_clocks()).filter_map(since).collect())
+        MovedClocks((0..plan.brokers).filter(|_| plan.moves_clocks()).map(periods).collect())
     }
 
-    /// Removes from the history all messages that a master delivered after a clock fault.
+    /// Removes from the history all messages between whose send and delivery the time of their master has moved.
     pub fn without_excused(&self, history: &[Timed]) -> Vec<Timed> {
-        let excused = BTreeSet::from_iter(history.iter().filter_map(|(at, event)| match event {
-            Event::Consumed(_, message, (queue, _)) => (self.0.get(&*queue.broker)? <= at).then_some(*message),
-            _ => None,
-        }));
+        let mut sent_at = BTreeMap::new();
+        let mut excused = BTreeSet::new();
+        for (at, event) in history {
+            match event {
+                Event::Sending(message) => drop(sent_at.entry(*message).or_insert(*at)),
+                Event::Consumed(_, message, (queue, _)) => {
+                    let sent_at = sent_at.get(message).copied().unwrap_or_default();
+                    let mut periods = self.0.get(&*queue.broker).into_iter().flatten();
+                    if periods.any(|period| period.start() <= at && sent_at <= *period.end()) {
+                        excused.insert(*message);
+                    }
+                }
+                _ => {}
+            }
+        }
         history.iter().filter(|(_, event)| event.message().is_none_or(|it| !excused.contains(&it))).cloned().collect()
     }
 }
@@ -51,15 +73,19 @@ mod tests {
     use crate::history::Queue;
 
     #[test]
-    fn a_clock_excuses_only_what_its_broker_delivers_after_the_fault() {
+    fn a_clock_excuses_only_what_waits_at_its_broker_during_the_fault() {
+        let seconds = Duration::from_secs;
         let early = [
-            (Duration::ZERO, Event::Sending(1)),
-            (Duration::ZERO, Event::TimedFor(1, Duration::from_secs(60))),
-            (Duration::from_secs(5), Event::Consumed("group".into(), 1, (Queue::new("broker-0", "orders", 0), 0))),
+            (seconds(2), Event::Sending(1)),
+            (seconds(2), Event::TimedFor(1, seconds(60))),
+            (seconds(5), Event::Consumed("group".into(), 1, (Queue::new("broker-0", "orders", 0), 0))),
         ];
-        for (broker, at, is_allowed) in [(0, 4, true), (0, 6, false), (1, 4, false)] {
-            let clocks = MovedClocks([(broker_name(broker), Duration::from_secs(at))].into());
-            assert_eq!(timed_on_time(&clocks.without_excused(&early), None).is_ok(), is_allowed, "{broker} at {at}");
+        for (broker, from, to, is_allowed) in
+            [(0, 4, 4, true), (0, 1, 3, true), (0, 0, 1, false), (0, 6, 6, false), (1, 4, 4, false)]
+        {
+            let clocks = MovedClocks([(broker_name(broker), vec![seconds(from)..=seconds(to)])].into());
+            let verdict = timed_on_time(&clocks.without_excused(&early), None);
+            assert_eq!(verdict.is_ok(), is_allowed, "broker {broker} from {from} to {to}");
         }
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use metaq::proto::message::properties::REAL_TOPIC;
 
 use crate::client::LOCK_TRUST;
-use crate::history::{Event, Message, Place, Queue, Timed};
+use crate::history::{Event, Message, Queue, Timed};
 use crate::ledger::Record;
 use crate::plan::{broker_name, Plan};
 use crate::world::World;
@@ -99,6 +99,13 @@ impl Losses {
         self.records().any(|it| it.message == message)
     }
 
+    /// Whether a lost record was a retry of the message, waiting or due, or its dead letter.
+    pub fn took_retry_of(&self, message: Message) -> bool {
+        let copies = self.records().filter(|it| it.message == message);
+        let mut topics = copies.flat_map(|it| it.real_topic.iter().chain([&it.topic]));
+        topics.any(|topic| topic.starts_with("%RETRY%") || topic.starts_with("%DLQ%"))
+    }
+
     /// Whether a lost record had this queue offset. The broker then assigns the offset a second time.
     pub fn took_offset(&self, broker: usize, topic: &str, queue: u32, offset: u64) -> bool {
         let mut records = self.of(broker).flat_map(|loss| &loss.records);
@@ -121,30 +128,25 @@ impl Losses {
         later.any(|loss| loss.left_set_at.is_some_and(|left| left <= request.end))
     }
 
-    /// Rewrites the history for the checkers of consumers, as if the queues had never had the lost offsets. A consumer
-    /// that had passed such an offset does not get the message that reuses it.
-    pub fn without_lost_offsets(&self, mut history: Vec<Event>) -> Vec<Event> {
-        let mut lost: BTreeMap<Queue, BTreeSet<u64>> = BTreeMap::new();
+    /// Renumbers the offsets in the history, as if the queues had never had those of the lost records. Pulls pass over
+    /// such a hole. An offset at which another message was found is no hole.
+    pub fn without_holes(&self, mut history: Vec<Event>) -> Vec<Event> {
+        let mut holes: BTreeMap<Queue, BTreeSet<u64>> = BTreeMap::new();
         for Loss { broker, records, .. } in &self.0 {
             for record in records {
                 let queue = Queue::new(&broker_name(*broker), &record.topic, record.queue);
-                lost.entry(queue).or_default().insert(record.offset);
+                holes.entry(queue).or_default().insert(record.offset);
             }
         }
-        let is_lost = |(queue, offset): &Place| lost.get(queue).is_some_and(|all| all.contains(offset));
-        let excused = BTreeSet::from_iter(history.iter().filter_map(|event| match event {
-            Event::Found(message, place) if is_lost(place) || self.took_copy_of(*message) => Some(*message),
-            _ => None,
-        }));
-        history.retain(|event| match event {
-            Event::Found(message, _) => !excused.contains(message),
-            Event::Consumed(_, _, place) => !is_lost(place),
-            _ => true,
-        });
+        for event in &history {
+            if let Event::Consumed(_, _, (queue, offset)) | Event::Found(_, (queue, offset)) = event {
+                holes.get_mut(queue).map(|all| all.remove(offset));
+            }
+        }
         for event in &mut history {
             if let Event::Began(_, place) | Event::Consumed(_, _, place) | Event::Found(_, place) = event {
                 let (queue, offset) = place;
-                *offset -= lost.get(queue).map_or(0, |all| all.range(..*offset).count() as u64);
+                *offset -= holes.get(queue).map_or(0, |all| all.range(..*offset).count() as u64);
             }
         }
         history
@@ -238,20 +240,26 @@ mod tests {
         for (found, is_allowed) in [(&[0, 2][..], true), (&[0, 1, 2], false)] {
             let got = [0, 2].map(|it| Event::Consumed("group".into(), it, place(it)));
             let history = Vec::from_iter(got.into_iter().chain(found.iter().map(|it| Event::Found(*it, place(*it)))));
-            let history = Losses::of_one("orders", 1, 1).never_read(&history).without_lost_offsets(history);
+            let history = Losses::of_one("orders", 1, 1).never_read(&history).without_holes(history);
             assert_eq!(nothing_skipped(&history).is_ok(), is_allowed, "{found:?}");
         }
     }
 
     #[test]
-    fn a_consumer_may_skip_only_a_lost_offset() {
-        for (broker, skipped, is_allowed) in [(0, 1, true), (0, 2, false), (1, 1, false)] {
-            let place = |offset: u64| (Queue::new(&broker_name(broker), "orders", 0), offset);
-            let got = (0..4).filter(|it| *it != skipped).map(|it| Event::Consumed("group".into(), it, place(it)));
-            let history = got.chain((0..4).map(|it| Event::Found(it, place(it)))).collect();
-            let history = Losses::of_one("orders", 9, 1).without_lost_offsets(history);
-            assert_eq!(nothing_skipped(&history).is_ok(), is_allowed, "offset {skipped} of broker {broker}");
-            assert_eq!(all_delivered(&history, &["group"]).is_ok(), is_allowed, "offset {skipped} of broker {broker}");
-        }
+    fn a_consumer_may_not_skip_the_message_that_has_got_a_lost_offset() {
+        let place = |offset: u64| (Queue::new(&broker_name(0), "orders", 0), offset);
+        let got = [0, 2].map(|it| Event::Consumed("group".into(), it, place(it)));
+        let history = got.into_iter().chain((0..3).map(|it| Event::Found(it, place(it)))).collect();
+        let history = Losses::of_one("orders", 9, 1).without_holes(history);
+        assert!(nothing_skipped(&history).is_err());
+        assert!(all_delivered(&history, &["group"]).is_err());
+    }
+
+    #[test]
+    fn only_a_lost_retry_or_dead_letter_keeps_a_failed_message_from_its_group() {
+        assert!(Losses::of_one("%RETRY%group", 1, 0).took_retry_of(1));
+        assert!(Losses::of_one("%DLQ%group", 1, 0).took_retry_of(1));
+        assert!(!Losses::of_one("%RETRY%group", 2, 0).took_retry_of(1));
+        assert!(!Losses::of_one("orders", 1, 0).took_retry_of(1));
     }
 }

@@ -31,12 +31,13 @@ pub use removed_queues::only_in_read_queues;
 pub use slave_offsets::SlaveOffsets;
 pub use tables::Tables;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use crate::checkers::follow;
-use crate::exemptions::{may_be_corrupt, may_share_log};
-use crate::history::Event;
-use crate::plan::Plan;
+use crate::exemptions::{harmed_until, log_harmed_until, may_be_corrupt, may_share_log};
+use crate::history::{Event, Queue, Timed};
+use crate::plan::{broker_name, Plan};
 use crate::scenarios::Verdict;
 use crate::workload::Work;
 use crate::world::{NodeId, World};
@@ -77,14 +78,16 @@ fn ledgers_agree(world: &World, plan: &Plan, brokers: &[NodeId]) -> Verdict {
         may_be_corrupt(world, &name) || members.any(|member| world.disk(*member).ledger().is_doubted)
     };
     let (doubted, brokers): (Vec<NodeId>, Vec<NodeId>) = brokers.iter().copied().partition(is_doubted);
-    if plan.is_sync_flush() && !brokers.is_empty() {
+    if plan.is_sync_flush() {
         let mut excused = BTreeSet::new();
-        for node in doubted {
-            excused.extend(world.disk(node).ledger().records.iter().map(|record| record.message));
+        for node in &doubted {
+            let until = log_harmed_until(world, &world.name(*node)).unwrap_or(Duration::MAX);
+            let disk = world.disk(*node);
+            excused.extend(disk.ledger().records.iter().filter(|it| it.written_at <= until).map(|it| it.message));
         }
         let mut history = world.history().timed();
         history.retain(|(_, event)| event.message().is_none_or(|message| !excused.contains(&message)));
-        let drives: Vec<_> = brokers.iter().map(|node| world.disk(*node)).collect();
+        let drives: Vec<_> = brokers.iter().chain(&doubted).map(|node| world.disk(*node)).collect();
         let ledgers: Vec<_> = drives.iter().map(|drive| drive.ledger()).collect();
         let records = Records::new(ledgers.iter().flat_map(|ledger| &ledger.records));
         durability::durable_first(&history, &records)?;
@@ -102,26 +105,49 @@ fn topics_were_saved(world: &World) -> Verdict {
     durability::topics_first(&history, &records, &saved)
 }
 
-/// Adjusts the history for the reference model. If the configuration allows data loss, each time that a broker goes
-/// down is marked as a possible loss. If a disk has corrupted records, the final read of all queues may skip messages,
-/// as a consumer may.
+/// Adjusts the history for the reference model, by the losses and the corruption that the run allows.
 fn as_promised(world: &World, plan: &Plan, brokers: &[NodeId]) -> Vec<Event> {
-    let mut history = world.history().events();
     let was_cut = |node: &NodeId| {
         !world.noted(*node, |noted| matches!(noted.what, "power cut" | "os crash").then_some(())).is_empty()
     };
     let loses = |node: &&NodeId| plan.may_lose() || !plan.is_sync_flush() && was_cut(node);
-    let losers: Vec<String> = brokers.iter().filter(loses).map(|node| world.name(*node)).collect();
-    for event in &mut history {
+    let losers = brokers.iter().filter(loses).filter_map(|node| Some((world.name(*node), harmed_until(world, *node)?)));
+    let corrupt = (0..plan.brokers).map(broker_name).filter(|name| may_be_corrupt(world, name));
+    let corrupt = corrupt.map(|name| (name.clone(), log_harmed_until(world, &name).unwrap_or(Duration::MAX)));
+    with_exemptions(world.history().timed(), &losers.collect(), &corrupt.collect())
+}
+
+/// `losers` has the machines that may lose data, and `corrupt` the brokers with corrupt records, each with the time of
+/// its last such fault. Until then, each end of a loser's process is a possible loss. Among the messages that a corrupt
+/// broker got until then, the final read of all queues may skip some, as a consumer may.
+fn with_exemptions(
+    history: Vec<Timed>,
+    losers: &BTreeMap<String, Duration>,
+    corrupt: &BTreeMap<String, Duration>,
+) -> Vec<Event> {
+    let mut sent_at = BTreeMap::new();
+    let mut last_doubted: BTreeMap<Queue, u64> = BTreeMap::new();
+    for (at, event) in &history {
         match event {
-            Event::Down(name) if losers.iter().any(|broker| **broker == **name) => *event = Event::MayLose,
-            Event::Found(message, place) if may_be_corrupt(world, &place.0.broker) => {
-                *event = Event::Consumed("".into(), *message, place.clone())
+            Event::Sending(message) => drop(sent_at.entry(*message).or_insert(*at)),
+            Event::Found(message, (queue, offset)) => {
+                let sent_at = sent_at.get(message).copied().unwrap_or_default();
+                if corrupt.get(&*queue.broker).is_some_and(|until| sent_at <= *until) {
+                    let last = last_doubted.entry(queue.clone()).or_default();
+                    *last = (*last).max(*offset);
+                }
             }
             _ => {}
         }
     }
-    history
+    let exempt = |(at, event): Timed| match event {
+        Event::Down(name) if losers.get(&*name).is_some_and(|until| at <= *until) => Event::MayLose,
+        Event::Found(message, place) if last_doubted.get(&place.0).is_some_and(|last| place.1 <= *last) => {
+            Event::Consumed("".into(), message, place)
+        }
+        other => other,
+    };
+    history.into_iter().map(exempt).collect()
 }
 
 /// Asserts that a checker rejects each `bad` input and accepts each `good` one. There have to be at least five of each.
@@ -134,4 +160,40 @@ pub(crate) fn judges<T: std::fmt::Debug, E>(
     assert!(bad.len() >= 5 && good.len() >= 5, "a checker is tested with five bad and five good sights at least");
     bad.iter().for_each(|(sight, why)| assert!(check(sight).is_err(), "accepted although {why}: {sight:?}"));
     good.iter().for_each(|(sight, why)| assert!(check(sight).is_ok(), "rejected although {why}: {sight:?}"));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Messages 0 to 3 are acknowledged at as many seconds, and the broker's process ends half a second after each. The
+    /// final read lacks `missing`.
+    fn history(missing: u64) -> Vec<Timed> {
+        let place = |offset| (Queue::new("broker-0", "orders", 0), offset);
+        let mut history = Vec::new();
+        for message in 0..4 {
+            let at = Duration::from_secs(message);
+            history.extend([(at, Event::Sending(message)), (at, Event::Acknowledged(message, place(message)))]);
+            history.push((at + Duration::from_millis(500), Event::Down("broker-0".into())));
+        }
+        let found = (0..4).filter(|message| *message != missing);
+        history.extend(found.map(|message| (Duration::from_secs(9), Event::Found(message, place(message)))));
+        history
+    }
+
+    fn until(millis: u64) -> BTreeMap<String, Duration> {
+        [("broker-0".to_owned(), Duration::from_millis(millis))].into()
+    }
+
+    #[test]
+    fn a_restart_after_the_last_power_cut_excuses_no_loss() {
+        assert!(follow(&with_exemptions(history(3), &until(3_500), &BTreeMap::new())).is_ok());
+        assert!(follow(&with_exemptions(history(3), &until(1_500), &BTreeMap::new())).is_err());
+    }
+
+    #[test]
+    fn corruption_excuses_no_gap_among_later_messages() {
+        assert!(follow(&with_exemptions(history(2), &BTreeMap::new(), &until(3_500))).is_ok());
+        assert!(follow(&with_exemptions(history(2), &BTreeMap::new(), &until(500))).is_err());
+    }
 }

@@ -8,7 +8,7 @@ use metaq::proto::controller::Group;
 
 use super::checkers::{LIVELY, ONE_ROUTE, STAYS};
 use super::{LOOK_EVERY, WHOLE_WITHIN};
-use crate::checkers::{messages_intact, one_lock_holder, Violation};
+use crate::checkers::{one_lock_holder, Violation};
 use crate::client::{Producer, Routes};
 use crate::cluster::TOPIC;
 use crate::history::{Event, Timed};
@@ -139,12 +139,7 @@ impl Stage {
         let is_current =
             |(at, event): &Timed| *at >= read_from || !matches!(event, Event::Found(..) | Event::DeadLetter(..));
         let promised: Vec<Timed> = self.promised().0.into_iter().filter(is_current).collect();
-        let mut all: Vec<Event> =
-            world.history().timed().into_iter().filter(is_current).map(|(_, event)| event).collect();
-        if has_losses {
-            messages_intact(&all)?;
-            all = self.losses().without_lost_offsets(all);
-        }
+        let all: Vec<Event> = world.history().timed().into_iter().filter(is_current).map(|(_, event)| event).collect();
         judge_promised(plan, world, &all, promised, workload.acknowledged())?;
         one_lock_holder(&self.losses().without_lost_locks(world.history().timed()))?;
         match self.elections() {

@@ -6,7 +6,6 @@ pub(crate) mod machines;
 mod operator;
 mod terms;
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,7 +21,6 @@ use crate::checkers::Violation;
 use crate::cluster::{Cluster, HA_PORT};
 use crate::exemptions::Losses;
 use crate::faults;
-use crate::history::Message;
 use crate::plan::{Layout, Plan, Quality};
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
@@ -120,21 +118,6 @@ impl Stage {
     /// was forced.
     pub fn losses(&self) -> Arc<Losses> {
         self.watch().losses.clone()
-    }
-
-    /// The messages that were stored at a queue offset whose earlier record was lost in an election. A pull consumer
-    /// that had read the lost record is already past that offset, and may never get them.
-    pub fn at_lost_offsets(&self) -> BTreeSet<Message> {
-        let losses = self.losses();
-        let mut messages = BTreeSet::new();
-        for broker in losses.0.iter().map(|loss| loss.broker) {
-            let disk = self.world.disk(self.present_master(broker));
-            let ledger = disk.ledger();
-            let there =
-                ledger.records.iter().filter(|it| losses.took_offset(broker, &it.topic, it.queue_id, it.offset));
-            messages.extend(there.map(|record| record.message));
-        }
-        messages
     }
 
     /// The replica groups and periods in which a master used a clock that was days ahead. The current master is

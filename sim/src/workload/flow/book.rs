@@ -57,16 +57,14 @@ pub(super) struct MessageState {
     pub recalled: Option<Range<Duration>>,
     /// Whether the log record of the send was lost in a way that the configuration permits.
     pub may_be_gone: bool,
-    /// Whether a pull consumer may have skipped the message after a data loss that the configuration permits. Either
-    /// the message's retry copy was lost, or the message got the offset of a lost record, which the consumer had
-    /// already passed.
-    pub may_be_passed: bool,
+    /// Whether a pull consumer sent the message back, and its retry was lost in a way that the configuration permits.
+    pub has_lost_retry: bool,
 }
 
 impl MessageState {
     /// Whether the group still has to consume the message, provided that it is in the topic and is not a dead letter.
     pub fn is_awaited(&self) -> bool {
-        !(self.is_filtered_out || self.is_consumed || self.may_be_passed)
+        !(self.is_filtered_out || self.is_consumed || self.has_lost_retry)
     }
 }
 
@@ -180,7 +178,7 @@ impl Book {
             life.queued_at.is_some_and(|at| at < lag.asked)
                 && life.finishing_at.is_none_or(|at| at > lag.answered)
                 && !life.is_filtered_out
-                && !life.may_be_passed
+                && !life.has_lost_retry
                 && !self.is_dead(**message)
         };
         let required: Vec<&Message> =

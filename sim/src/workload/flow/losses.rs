@@ -24,11 +24,8 @@ impl App {
         let book = &mut self.shared().book;
         excuse_sends(book, first_topic, &losses);
         if !self.flow.consumes.is_pop() {
-            // A pull consumer may have skipped a message that got the offset of a lost record, and also one whose retry
-            // copy was lost.
-            let passed = self.stage.at_lost_offsets();
             for (message, life) in &mut book.messages_sent {
-                life.may_be_passed |= passed.contains(message) || losses.took_copy_of(*message);
+                life.has_lost_retry = losses.took_retry_of(*message);
             }
         }
     }

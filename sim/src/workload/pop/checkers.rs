@@ -81,7 +81,7 @@ fn pairs<'a>(messages: &'a ByMessage<'a>) -> impl Iterator<Item = (&'a Delivery,
 /// the run's history also compare each delivery with the disks at that moment.
 fn only_confirmed(seen: &Seen) -> Verdict {
     let has_expired = |it: &Delivery| seen.expired_below.get(&it.queue).is_some_and(|min| it.offset < *min);
-    let must_stay = |it: &Delivery| seen.terms.keeps_journal && (seen.terms.is_sync_master || seen.lasts(&it.call));
+    let must_stay = |it: &Delivery| seen.keeps_record(&it.call) && (seen.terms.is_sync_master || seen.lasts(&it.call));
     let gone = seen.deliveries.iter().find(|it| must_stay(it) && !seen.is_stored(it) && !has_expired(it));
     unless(gone.map(|it| format!("{it} is no longer stored there")), CONFIRMED)
 }

@@ -85,7 +85,8 @@ pub(crate) struct Terms {
     /// Whether the group has a tag filter, which matches every eighth message.
     pub is_filtered: bool,
     pub attempts_max: u32,
-    /// Whether a broker's POP journal, its log of leases and acks, survives every crash and restart of the run.
+    /// Whether a broker's POP journal, its log of leases and acks, survives every crash and restart of the run. If not,
+    /// [`Seen::harmed_until`] may limit the loss.
     pub keeps_journal: bool,
     pub is_sync_master: bool,
     /// Whether the run has no faults, a fast network and a steady disk, so that the latency of long polling can be
@@ -130,6 +131,8 @@ pub(crate) struct Seen {
     pub dead_letters: Vec<Message>,
     /// The periods in which the master ran with its clock days ahead, so that any lease may have ended early.
     pub wrong_clocks: Vec<Range<Duration>>,
+    /// The last moment at which a fault may have taken records of the journal, if that is known.
+    pub harmed_until: Option<Duration>,
 }
 
 impl Seen {
@@ -138,18 +141,23 @@ impl Seen {
         self.wrong_clocks = terms.into_iter().filter(|(of, _)| *of == broker).map(|(_, term)| term).collect();
     }
 
+    /// Whether the journal record of a request survives every crash and restart of its broker.
+    pub fn keeps_record(&self, call: &Call) -> bool {
+        self.terms.keeps_journal || self.harmed_until.is_some_and(|until| until < call.asked)
+    }
+
     /// Whether the broker process that served `later` must know the effect of `earlier`, despite any restart or
     /// promotion between them.
     pub fn binds(&self, earlier: &Call, later: &Call) -> bool {
         match earlier.broker == later.broker {
-            true => self.terms.keeps_journal || earlier.life.is_some() && earlier.life == later.life,
+            true => self.keeps_record(earlier) || earlier.life.is_some() && earlier.life == later.life,
             false => earlier.is_replicated && self.replaced == Some(earlier.broker),
         }
     }
 
     /// Whether a request's effect must survive until the end of the run.
     pub fn lasts(&self, call: &Call) -> bool {
-        self.terms.keeps_journal && (call.is_replicated || self.replaced != Some(call.broker))
+        self.keeps_record(call) && (call.is_replicated || self.replaced != Some(call.broker))
     }
 
     /// The time before which a delivery's lease cannot have expired at the broker that served `observer`.

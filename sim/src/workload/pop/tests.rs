@@ -112,6 +112,11 @@ fn sync_master(seen: &mut Seen) {
     seen.terms.is_sync_master = true;
 }
 
+fn cut_at_one_second(seen: &mut Seen) {
+    seen.terms.keeps_journal = false;
+    seen.harmed_until = Some(Duration::from_secs(1));
+}
+
 fn lose_first_use(seen: &mut Seen) {
     let first = &mut seen.deliveries[0].uses[0];
     first.call.answered = None;
@@ -127,6 +132,7 @@ fn broken_promises_are_named() {
         (|s| s.receive(0, &[0], 1).with(|seen| seen.published.push((seen.receives[0], 0, 1))).again(6_000), ACCOUNTED),
         (|s| s.done().again(6_000), ACKED),
         (|s| s.done().restart().again(6_000), ACKED),
+        (|s| s.with(cut_at_one_second).receive(2_000, &[0], 1).ack(2_010, 0).restart().again(8_000), ACKED),
         (|s| s.with(sync_master).done().promote().again(6_000), ACKED),
         (|s| s.done().with(|seen| seen.dead_letters.push(0)), ACKED),
         (|s| s.receive(0, &[0], 1).again(4_000), INVISIBLE),
@@ -191,6 +197,7 @@ fn what_a_correct_broker_may_do_is_accepted() {
         |s| s.done().with(lose_first_use).again(6_000),
         |s| s.receive(0, &[0], 1).uses(10, 0, Some(0), true).with(lose_first_use).again(20),
         |s| s.with(|seen| seen.terms.keeps_journal = false).done().restart().again(100),
+        |s| s.with(cut_at_one_second).done().restart().again(1_100),
         |s| s.done().promote().again(100),
         |s| s.with(sync_master).receive(0, &[0], 1).promote().again(4_100),
         |s| s.receive(0, &[0], 1).with(|seen| (seen.terms.attempts_max, seen.dead_letters) = (1, vec![0])),

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::{Call, Delivery, Model, Outcome};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
+use crate::stage::TCP_TIMEOUT;
 
 /// The name of the checker that each POP delivery raises a message's attempt number by one (INV-POP-5). A receive whose
 /// outcome is unknown may have raised it too. The delivery of a FIFO message that is not the first of its batch need
@@ -51,9 +52,20 @@ impl Model {
         let unseen = self.receives.iter().filter(|(id, source)| {
             let is_here = source.is_grpc || self.brokers.get(*id) == Some(&new.group.broker);
             let is_same = is_here && (source.group, source.topic) == (new.group.name, new.topic);
-            is_same && may_lease_unseen(&self.calls[**id], source, since)
+            let receive = &self.calls[**id];
+            is_same && may_lease_unseen(receive, source, since) && !self.was_sent_after(receive, new)
         });
         (seen.count() + unseen.count()) as i64
+    }
+
+    /// Whether the message of `new` was sent only when no master could serve `receive` any more. A request that is held
+    /// up or was abandoned ends with its connection, at the latest once the cluster has settled.
+    fn was_sent_after(&self, receive: &Call, new: &Delivery) -> bool {
+        let Some(send) = self.messages.get(&(new.topic, new.number)).map(|sent| &self.calls[sent.call]) else {
+            return false;
+        };
+        send.calm_since
+            .is_some_and(|calm| calm.max(receive.responded_at).saturating_add(TCP_TIMEOUT) < send.requested_at)
     }
 
     fn is_behind_another(&self, delivery: &Delivery) -> bool {

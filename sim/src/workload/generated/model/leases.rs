@@ -6,13 +6,14 @@ use std::time::Duration;
 use super::{exactly, Call, Fact, Model, Name, Outcome, Place, ABSENT};
 use crate::checkers::Violation;
 use crate::history::Message;
+use crate::manual::LOCKS_WITHHELD;
 use crate::scenarios::Verdict;
 
 /// The name of the checker that a POP message is redelivered only after its invisible time, and never after its ack
 /// (INV-POP-2 to 5). An offset reset, a deletion or a manual promotion ends the invisible time, and may undo acks.
 pub(crate) const LEASES: &str = "a POP message comes again only when its lease is over and it was not acknowledged";
 /// The name of the checker that a broker grants a queue lock exactly if no other client may still hold it (INV-ORD-1).
-/// A new or restarted master may refuse any lock for as long as a lock lasts, so refusals in that time are not checked.
+/// A new or restarted master may refuse any lock for [`LOCKS_WITHHELD`], so refusals in that time are not checked.
 pub(crate) const LOCKS: &str = "a lock is granted exactly if no other client may hold it";
 
 pub(crate) const DEFAULT_RETRIES: i64 = 16;
@@ -127,7 +128,7 @@ impl Model {
             |fact: &&Fact| matches!(fact, Fact::Claim(t, q, other) if (*t, *q) == (topic, queue) && other != client);
         let may_be_inherited = |calm: Duration| {
             let lost_at = self.master_lost_at.get(&topic.broker);
-            lost_at.is_some_and(|at| read.requested_at < calm.max(*at) + 2 * LOCK_TRUST + CLOCKS_DIFFER)
+            lost_at.is_some_and(|at| read.requested_at < calm.max(*at) + LOCKS_WITHHELD + CLOCKS_DIFFER)
         };
         let mut may_be_held = read.calm_since.is_none_or(may_be_inherited);
         for rival in self.facts().filter(is_rival) {

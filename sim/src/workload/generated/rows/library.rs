@@ -204,7 +204,6 @@ impl Run {
     fn lacking(&self) -> Option<String> {
         let world = &self.stage.world;
         let look = self.look(0);
-        let passed = self.stage.at_lost_offsets();
         let shared = self.shared();
         let model = &shared.model;
         let is_running =
@@ -222,7 +221,7 @@ impl Run {
                 }
                 for (number, sent) in model.sent_to(name).filter(|(number, _)| !subscriber.got.contains(number)) {
                     let is_required = model.must_show(at(sent.broker.unwrap_or(0)), number, sent, &look);
-                    if is_required && !passed.contains(&number) && model.calls[sent.call].requested_at >= *since {
+                    if is_required && model.calls[sent.call].requested_at >= *since {
                         return Some(format!("the group {} lacks #{number} of {name}", subscriber.group));
                     }
                 }

@@ -80,6 +80,17 @@ fn only_the_groups_own_receive_without_a_response_may_count_unseen() {
 }
 
 #[test]
+fn a_receive_without_a_response_uses_up_no_attempt_of_a_much_later_message() {
+    for (sent_at, expected) in [(5, None), (30, Some(COUNTED))] {
+        let model = &mut Model::default();
+        let receive = call(model, 1, Outcome::Unknown);
+        model.receives.insert(receive.id, Source { group: GROUP.name, topic: TOPIC.name, is_grpc: true });
+        send(model, sent_at, 1, Kind::Plain);
+        assert_eq!(gets(model, 40, 2), expected, "sent at {sent_at}");
+    }
+}
+
+#[test]
 fn in_a_fifo_batch_only_the_first_message_has_to_be_counted() {
     let model = &mut Model::default();
     send(model, 1, 0, Kind::Plain);

@@ -71,3 +71,13 @@ fn a_lost_master_excuses_only_its_own_delayed_messages_and_locks_for_a_time() {
         assert_eq!([again.is_ok(), refusal.is_ok()], [is_excused; 2], "broker {broker} at {at}");
     }
 }
+
+#[test]
+fn a_new_master_refuses_a_free_lock_only_for_the_documented_time() {
+    let model = &mut Model::default();
+    model.master_lost_at.insert(0, seconds(10));
+    for (at, is_excused) in [(50, true), (53, false)] {
+        let read = done(model, at);
+        assert_eq!(model.saw_lock(&read, (TOPIC, 0), "client", false).is_ok(), is_excused, "at {at}");
+    }
+}
