@@ -16,13 +16,13 @@ use crate::kit::promises::{RENEWED, UNTOUCHED};
 use crate::ledger::{NEEDLESS, OWED, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
-use crate::scenarios::commands;
 use crate::scenarios::failover::{consumers, lite, owed, teams};
 use crate::scenarios::nameserver::shared_name;
 use crate::scenarios::pop::inside;
 use crate::scenarios::production::{cuts, replica_groups};
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
 use crate::scenarios::topics::{made_anew, replace};
+use crate::scenarios::{accounting, commands};
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::stage::failover::checkers as failover;
 use crate::sweep::{child, in_parallel, ChildRun};
@@ -335,6 +335,11 @@ pub const ALL: &[Planted] = &[
     row(Canary::ClientChoosesDurability, "failover_no_wait", &[scenarios::failover::cut_off::OPERATORS_CHOICE]),
     row(Canary::StaleOffsetCounts, "topic_outlived", &[made_anew::NOT_SKIPPED]),
     row(Canary::StartNotAgreed, "failover_starts", &[model::BEGUN]),
+    row(Canary::ReusedOffsetsTrusted, "accounting", &[accounting::NO_SKIP]),
+    row(Canary::ReusedOffsetsTrusted, "broker_async_power_cut", &[DELIVERED]),
+    row(Canary::OnlyPulledQueuesBegin, "accounting", &[accounting::ONE_POSITION]),
+    row(Canary::RemovedQueueUnrecorded, "accounting", &[accounting::RECORDED]),
+    row(Canary::KeptMessageMissed, "accounting", &[accounting::NO_FALSE_MISS]),
     row(Canary::UnsavedTopicTakesSends, "topic_unsaved", &[made_anew::FOUND]),
     row(Canary::SilentBrokerAskedAgain, "may_stop", &[commands::ONE_TIME_OUT]),
     row(Canary::MayStopIgnoresSet, "may_stop", &[commands::SAFE_TO_STOP]),

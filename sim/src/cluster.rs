@@ -295,8 +295,11 @@ impl Cluster {
         let mut settings = BrokerSettings::from(self.config_of(index));
         if self.has_workloads {
             // A short minimum invisible time keeps runs short.
-            let lines = format!("grpcServerPort={GRPC_PORT}\nminInvisibleTimeMillsForRecv=1000\n{}", self.tiering);
+            let lines = format!("grpcServerPort={GRPC_PORT}\nminInvisibleTimeMillsForRecv=1000");
             settings.apply(&lines).expect("these are good settings");
+        }
+        if !self.tiering.is_empty() {
+            settings.apply(&self.tiering).expect("these are good settings");
         }
         if let Some(hours) = &self.record_hours {
             settings.set(crate::plan::RECORD_HOURS, hours).expect("it is a number of hours");

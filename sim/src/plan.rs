@@ -31,6 +31,8 @@ use crate::workload::Work;
 /// The setting for how many hours a broker keeps its record of administrative changes. It is the one key of
 /// [`Plan::settings`] that [`BrokerConfig`] lacks.
 pub(crate) const RECORD_HOURS: &str = "changesReservedTime";
+/// The retention in object storage. A plan with this setting has a bucket, also without the workload `tier`.
+pub(crate) const BUCKET_HOURS: &str = "tieredStoreFileReservedTime";
 /// The setting for the minimum size of the in-sync set, as a key of [`Layout::members`].
 pub(crate) const MIN_IN_SYNC: &str = "minInSyncReplicas";
 
@@ -309,7 +311,9 @@ impl Plan {
         for (key, value) in usual_settings() {
             config.set(key, &value)?;
         }
-        for (key, value) in self.settings.iter().filter(|(key, _)| *key != RECORD_HOURS) {
+        for (key, value) in
+            self.settings.iter().filter(|(key, _)| ![RECORD_HOURS, BUCKET_HOURS].contains(&key.as_str()))
+        {
             config.set(key, value)?;
         }
         LAST.set(Some((self.settings.clone(), config.clone())));

@@ -21,6 +21,8 @@ mod half_message_back_check;
 
 #[path = "../scenarios/access/mod.rs"]
 mod access;
+#[path = "../scenarios/accounting/mod.rs"]
+pub(crate) mod accounting;
 #[path = "../scenarios/commands/mod.rs"]
 pub(crate) mod commands;
 #[path = "../scenarios/failover/mod.rs"]
@@ -132,6 +134,7 @@ pub const SUBJECTS: &[Subject] = &[
     timers::SUBJECT,
     transactions::SUBJECT,
     groups::SUBJECT,
+    accounting::SUBJECT,
     pop::SUBJECT,
     library::SUBJECT,
     access::SUBJECT,
@@ -141,6 +144,7 @@ pub const SUBJECTS: &[Subject] = &[
 /// The coverage marks that each folder of scenarios declares.
 pub(crate) const MARKS: &[&[&str]] = &[
     access::MARKS,
+    accounting::MARKS,
     commands::MARKS,
     failover::MARKS,
     groups::MARKS,

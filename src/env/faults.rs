@@ -503,6 +503,14 @@ pub enum Canary {
     UnsavedTopicTakesSends,
     /// A master does not ask the others when a group began.
     StartNotAgreed,
+    /// A master that takes over marks no offsets as reused.
+    ReusedOffsetsTrusted,
+    /// A group whose members choose their offsets gets a position only in the queues that it pulls.
+    OnlyPulledQueuesBegin,
+    /// Unread messages in a removed queue are not recorded as missed.
+    RemovedQueueUnrecorded,
+    /// The oldest message that retention has kept is recorded as missed with the deleted ones.
+    KeptMessageMissed,
 }
 
 /// Tells which planted bugs are on, for state machines that have no [`Env`](super::Env). None is on in the shipped

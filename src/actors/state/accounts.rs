@@ -8,6 +8,7 @@ use super::Tables;
 use crate::broker::offsets::{is_accounted, First, TakeOver};
 use crate::broker::topics::TopicView;
 use crate::broker::{Effect, QueueKey};
+use crate::env::Canary;
 use crate::proto::body::group_history::Readers;
 use crate::proto::body::misses::{Miss, MissCause};
 use crate::proto::message::names::retry_topic;
@@ -21,6 +22,7 @@ impl Tables {
     /// Call it before a master serves: at its start, and in its promotion. With `may_reuse`, consumers may have read
     /// more of the log than it has. Returns whether the offsets have to be saved before it stores a message.
     pub(crate) fn take_over_groups(&self, store: &Store, may_reuse: bool) -> bool {
+        let may_reuse = may_reuse && !self.node.env.canary(Canary::ReusedOffsetsTrusted);
         let mut effects = Vec::new();
         self.begin_in_created_topics(None, &mut effects);
         let mut broadcasting = BTreeSet::new();
@@ -144,11 +146,16 @@ impl Tables {
     fn account_queue(&self, store: &Store, group: &str, topic: &TopicView, id: i32, out: &mut Vec<Effect>) -> i64 {
         let Some(queue) = u32::try_from(id).ok().and_then(|id| store.queue(topic.name(), id)) else { return 0 };
         let key = QueueKey::new(Arc::clone(topic.name()), id);
-        let min = store.oldest(&queue).0 as i64;
+        let mut min = store.oldest(&queue).0 as i64;
+        if min > 0 && self.node.env.canary(Canary::KeptMessageMissed) {
+            min += 1;
+        }
         let wall = self.node.wall();
         // POP consumers go on reading a removed queue.
-        let is_stranded =
-            id >= topic.read_queues() && !self.has_ledger(group, &key) && !self.receives(group, topic.name());
+        let is_stranded = id >= topic.read_queues()
+            && !self.has_ledger(group, &key)
+            && !self.receives(group, topic.name())
+            && !self.node.env.canary(Canary::RemovedQueueUnrecorded);
         let unfinished = self.ledgers.read(|book| {
             let ledger = book.get(group, &key)?;
             let open = ledger.open_offsets().map(|offset| offset as i64).take_while(|offset| *offset < min);

@@ -170,6 +170,9 @@ impl Starts<'_> {
                 firsts = self.firsts_by(lane, &queues, &agreed).await?;
             }
         }
+        if own.readers == Readers::Choosing && self.node.env.canary(Canary::OnlyPulledQueuesBegin) {
+            is_given = false;
+        }
         // The topic, the group or its start may have been deleted meanwhile.
         if is_given && self.stored(group, topic).is_some_and(|start| start.deletion == own.deletion) {
             queues.iter().zip(firsts).for_each(|(queue, first)| self.write(group, queue, first, &mut effects));

@@ -22,7 +22,7 @@ use super::{Tiering, Work};
 use crate::checkers::Violation;
 use crate::client::{body_of, message_of};
 use crate::kit::requests::{self, Pop, Pull, SendMessage};
-use crate::plan::Plan;
+use crate::plan::{Plan, BUCKET_HOURS};
 use crate::random::Stream;
 use crate::scenarios::Verdict;
 use crate::sometimes;
@@ -49,17 +49,19 @@ const GROUP: &str = "historians";
 const AGE_EVERY: Duration = Duration::from_secs(4);
 const AGE_MS: i64 = 2 * 3_600_000;
 
-/// The object storage settings of a plan's brokers, as lines of `broker.conf`. Empty if the plan lacks this workload.
+/// The object storage settings of a plan's brokers, as lines of `broker.conf`. Empty if the plan has no bucket.
 pub(crate) fn settings(plan: &Plan) -> String {
-    if !plan.workloads.iter().any(|work| matches!(work, Work::Tier(_))) {
-        return String::new();
-    }
+    let retention = match plan.settings.get(BUCKET_HOURS) {
+        Some(hours) => hours,
+        None if plan.workloads.iter().any(|work| matches!(work, Work::Tier(_))) => "1",
+        None => return String::new(),
+    };
     let mut random = Stream::new(plan.seed, "tier settings");
     let interval = *random.pick(&[300, 1_000, 5_000]);
     let hours = *random.pick(&[0, 3, 24]);
     let cache = *random.pick(&[1, 1, 20_000, 64 << 20]);
     format!(
-        "tieredStoreUrl=http://bucket/metaq\ntieredStoreFileReservedTime=1\ntieredBackupInterval={interval}\n\
+        "tieredStoreUrl=http://bucket/metaq\n{BUCKET_HOURS}={retention}\ntieredBackupInterval={interval}\n\
          tieredBackupHours={hours}\ntieredStoreCacheBytes={cache}"
     )
 }
