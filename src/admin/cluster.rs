@@ -345,6 +345,11 @@ impl Cluster {
         format!("`metaq {}`", with_flags(&self.scoped(command), &self.session.hint_flags))
     }
 
+    /// Whether this operation has `--broker`, which [`Cluster::command`] passes on.
+    pub(super) fn is_of_one_broker(&self) -> bool {
+        self.scope.broker.is_some()
+    }
+
     /// The words with this operation's `--cluster` and `--broker`.
     pub(super) fn scoped(&self, words: &str) -> String {
         format!("{words}{}{}", option("cluster", &self.scope.cluster), option("broker", &self.scope.broker))

@@ -29,12 +29,14 @@ pub struct Message {
     pub(super) body: Vec<u8>,
     pub(super) properties: BTreeMap<String, String>,
     pub(super) flag: i32,
+    /// The id of the message that this one delivers again. Without it, the producer generates an id.
+    pub(super) kept_id: Option<Box<str>>,
 }
 
 impl Message {
     /// Creates a message for `topic`.
     pub fn new(topic: impl Into<String>, body: impl Into<Vec<u8>>) -> Message {
-        Message { topic: topic.into(), body: body.into(), properties: BTreeMap::new(), flag: 0 }
+        Message { topic: topic.into(), body: body.into(), properties: BTreeMap::new(), flag: 0, kept_id: None }
     }
 
     /// Replaces the body.
@@ -96,6 +98,13 @@ impl Message {
     pub fn flag(mut self, flag: i32) -> Message {
         self.flag = flag;
         self
+    }
+
+    /// Gives a copy for a retry topic the id of its original. Another topic could drop the copy as a duplicate.
+    #[cfg(feature = "operations")]
+    pub(crate) fn keep_id(self, id: String) -> Message {
+        debug_assert!(crate::proto::message::names::is_retry_topic(&self.topic));
+        Message { kept_id: Some(id.into()), ..self }
     }
 
     /// The topic.

@@ -264,8 +264,17 @@ describe("pages", () => {
     await tab.page.keyboard.press("Escape");
     await tab.click("Dismiss all");
     await tab.sees("This will dismiss 2 missed messages of group shrunk.");
+    await tab.sees(/does not get them from there if the queues return/);
+    const dismissal = tab.page.waitForRequest(/missed\/dismiss/);
     await tab.click("Dismiss all", tab.page.getByRole("dialog"));
+    assert.deepEqual((await dismissal).postDataJSON().cause, ["removedQueue"]);
     await tab.sees("dismissed 2 missed messages");
+    await tab.page.getByRole("heading", { name: "Missed messages" }).waitFor({ state: "hidden" });
+    let lists = 0;
+    tab.page.on("request", (request) => (lists += Number(request.url().includes("/shrunk/missed"))));
+    await tab.page.waitForResponse(/shrunk\/explanation/);
+    await tab.page.waitForResponse(/shrunk\/explanation/);
+    assert.equal(lists, 0);
     assert.deepEqual(await metaq.json("group", "missed", "shrunk"), []);
   }, { refused: /^409 POST .*\/redeliver$/ });
 

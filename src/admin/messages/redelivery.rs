@@ -6,7 +6,7 @@ use anyhow::{ensure, Result};
 
 use super::resend::{copy_of, CopySender};
 use crate::admin::Cluster;
-use crate::client::{Durability, Error, MessageQueue, Producer, Received, Sent};
+use crate::client::{Durability, Error, Message, MessageQueue, Producer, Received, Sent};
 use crate::proto::message::names::retry_topic;
 use crate::proto::message::properties;
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
@@ -41,16 +41,28 @@ impl<'a> Redelivery<'a> {
         confirmed(&self.copies.send(self.cluster, &self.producer, copy_of(message, topic), message).await?)
     }
 
-    /// Sends a copy to the group's retry topic, so that no other group gets it.
+    /// Sends the group a copy with a new id.
     pub(in crate::admin) async fn send_to_group(&mut self, message: &Received, at: StoredAt) -> Result<()> {
-        let topic = retry_topic(self.group);
+        self.send_to_retry_topic(self.copy_for_group(message), message, at).await
+    }
+
+    /// Sends the group a copy that keeps the message's id, as a retry does. Brokers de-duplicate no sends to a retry topic.
+    pub(in crate::admin) async fn send_as_retry(&mut self, message: &Received, at: StoredAt) -> Result<()> {
+        self.send_to_retry_topic(self.copy_for_group(message).keep_id(message.message_id()), message, at).await
+    }
+
+    /// The copy is for the group's retry topic, so that no other group gets it. Consumers see the original's topic.
+    fn copy_for_group(&self, message: &Received) -> Message {
+        copy_of(message, &retry_topic(self.group))
+            .property(properties::RETRY_TOPIC, &*message.topic)
+            .property(properties::ORIGIN_MESSAGE_ID, message.message_id())
+    }
+
+    async fn send_to_retry_topic(&mut self, copy: Message, message: &Received, at: StoredAt) -> Result<()> {
+        let topic = copy.topic().to_owned();
         if self.lacks_retry_topic.is_none() {
             self.lacks_retry_topic = Some(matches!(self.cluster.admin.route(&topic).await, Err(Error::NoRoute { .. })));
         }
-        // Consumers see the topic and the id of the original.
-        let copy = copy_of(message, &topic)
-            .property(properties::RETRY_TOPIC, &*message.topic)
-            .property(properties::ORIGIN_MESSAGE_ID, message.message_id());
         // The broker makes a retry topic with one queue, while a producer assumes several for a topic without a route.
         let sent = if self.lacks_retry_topic == Some(true) || at == StoredAt::OriginalBroker {
             let first = MessageQueue { topic, broker_name: message.queue.broker_name.clone(), queue_id: 0 };

@@ -38,7 +38,7 @@ pub(super) fn fits_a_batch(message: &Message) -> bool {
 impl Packet {
     pub fn of_message(message: Message, client: &Shared, settings: &Settings) -> Packet {
         let born_at = client.env.clock.now();
-        let id = client.keys.next(born_at);
+        let id = message.kept_id.as_deref().map_or_else(|| client.keys.next(born_at), str::to_owned);
         let mut properties = String::with_capacity(64);
         message.encode_properties(&id, &mut properties);
         let compresses = settings.compress_above.is_some_and(|above| message.body.len() >= above);

@@ -29,18 +29,21 @@ function notice({ cause, sentences: { what, evidence, next }, topic, queue, offs
   return h("div", `notice ${cause === "unknown" ? "calm" : "warn"}`, text, message);
 }
 
-/** @param {View} view @param {string} group */
-export function explanationPanel(view, group) {
+/** @param {View} view @param {string} group
+ * @param {(get: import("./view.js").Get, found: Explanation | null) => Promise<void>} loadMore runs after each poll */
+export function explanationPanel(view, group, loadMore) {
   const place = h("div", "findings");
   let shown = "";
   return view.panel([place], async (get) => {
     // The rest of the page reports a group that cannot be read.
     /** @type {Explanation | null} */
     const found = await get(path`/groups/${group}/explanation`).catch(() => null);
-    if (JSON.stringify(found) === shown) return;
-    shown = JSON.stringify(found);
-    const isWell = found && !found.findings.length;
-    fill(place, isWell && h("div", "notice good", h("strong", "", ...prose(found.summary))), ...(found?.findings ?? []).map(notice));
+    if (JSON.stringify(found) !== shown) {
+      shown = JSON.stringify(found);
+      const isWell = found && !found.findings.length;
+      fill(place, isWell && h("div", "notice good", h("strong", "", ...prose(found.summary))), ...(found?.findings ?? []).map(notice));
+    }
+    await loadMore(get, found);
   }, SLOW_POLL_MS);
 }
 

@@ -117,10 +117,11 @@ export function groupPage(view, _, group) {
     action("Delete", () => remove(group), "danger"),
     action("Reset offsets", () => reset(group, details.topics, view.refresh), "primary"));
   const columns = h("div", "columns", card("Lag over time", chart.element), card("Settings", settings));
+  const missed = missedCard(view, group);
   return [
     heading(group, ["/groups", t("Groups")], actions),
-    explanationPanel(view, group),
-    missedCard(view, group),
+    explanationPanel(view, group, missed.load),
+    missed.element,
     view.panel([tiles, columns, card("Members", members.element), card("Lag per queue", queues.element)], async (get) => {
       details = await get(path`/groups/${group}`);
       const lags = /** @type {QueueLag[]} */ (await get(path`/groups/${group}/lag`));

@@ -7,10 +7,10 @@ import { messageAt } from "./explanation.js";
 import { number } from "./format.js";
 import { t } from "./language.js";
 import { Table } from "./table.js";
-import { SLOW_POLL_MS } from "./view.js";
 
+/** @import {Explanation} from "./explanation.js" */
 /** @import {Column} from "./table.js" */
-/** @import {View} from "./view.js" */
+/** @import {Get, View} from "./view.js" */
 /** @typedef {{topic: string, broker: string, queue: number | null, liteTopic: string | null, from: number, to: number,
  *   count: number, cause: string, time: number}} MissedRange */
 
@@ -23,6 +23,12 @@ const CAUSES = {
   lateStart: "The group's start arrived late",
   seek: "A pull consumer jumped",
 };
+
+/** Each recorded miss gives a finding with one of these causes. That of a removed queue can be `switchedOff`. */
+const FINDINGS_OF_MISSES = ["missed", "passedOver", "deletedUnread", "switchedOff"];
+
+/** @param {MissedRange[]} ranges */
+const causesOf = (ranges) => [...new Set(ranges.map(({ cause }) => cause))];
 
 /** @param {MissedRange} row */
 const queueOf = ({ broker, queue, liteTopic }) => `${broker}/${queue ?? liteTopic ?? "*"}`;
@@ -55,18 +61,24 @@ export function missedCard(view, group) {
     { title: "Time", key: "time", kind: "time wide" },
   ], { empty: "" });
   const redeliver = action("Redeliver", () => {
-    const cause = [...new Set(ranges.filter(isStored).map((row) => row.cause))];
+    const cause = causesOf(ranges.filter(isStored));
     return confirmPlan("Redeliver", ["POST", path`/groups/${group}/missed/redeliver`, { cause }], columns(), view.refresh);
   }, "primary");
-  const dismiss = action("Dismiss all", () =>
-    confirmPlan("Dismiss all", ["POST", path`/groups/${group}/missed/dismiss`], columns(), view.refresh), "danger");
-  const actions = h("div", "actions foot", dismiss, redeliver);
-  const section = Object.assign(card("Missed messages", view.panel([table.element, actions], async (get) => {
+  const dismiss = action("Dismiss all", () => {
+    const cause = causesOf(ranges);
+    return confirmPlan("Dismiss all", ["POST", path`/groups/${group}/missed/dismiss`, { cause }], columns(), view.refresh);
+  }, "danger");
+  const element = card("Missed messages", h("div", "stack", table.element, h("div", "actions foot", dismiss, redeliver)));
+  element.hidden = true;
+  /** The list costs a full report of each master, so it is not read while the explanation rules out a miss.
+   * @param {Get} get @param {Explanation | null} explanation */
+  const load = async (get, explanation) => {
+    const mayHaveMissed = !explanation || explanation.findings.some(({ cause }) => FINDINGS_OF_MISSES.includes(cause));
     // The rest of the page reports a group or a master that cannot be read.
-    ranges = await get(path`/groups/${group}/missed`, { partial: true }).catch(() => ranges);
-    section.hidden = !ranges.length;
+    ranges = mayHaveMissed ? await get(path`/groups/${group}/missed`, { partial: true }).catch(() => ranges) : [];
+    element.hidden = !ranges.length;
     redeliver.hidden = !ranges.some(isStored);
     table.show(ranges);
-  }, SLOW_POLL_MS)), { hidden: true });
-  return section;
+  };
+  return { element, load };
 }

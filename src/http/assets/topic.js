@@ -130,7 +130,7 @@ export function topicPage(view, _, topic) {
     { title: "Messages", key: "messages", kind: "number" },
     { title: "Newest", key: "newest", kind: "time wide" },
   ], { empty: "The topic has no queues." });
-  const removedNote = h("p", "muted", t("No group can read these messages until the topic has their queues again."));
+  const removedNote = h("p", "muted", t("Groups that pull cannot read these messages until the topic has their queues again."));
   const removedCard = card("Removed queues", removedNote, removed.element);
   removedCard.hidden = true;
   /** @type {Table<Share>} */

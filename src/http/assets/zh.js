@@ -171,7 +171,7 @@ export const TEXTS = new Map([
   ["No dead letters match.", "没有符合条件的死信。"],
   ["No dead letters. A message lands here when a group has failed all its retries.", "暂无死信。消息重试全部失败后会进入这里。"],
   ["No entries. Without any, a normal user may do nothing; a super user needs none.", "暂无权限条目。没有条目时普通用户不能执行任何操作；超级用户不需要条目。"],
-  ["No group can read these messages until the topic has their queues again.", "在主题恢复这些队列之前，任何消费组都无法读取这些消息。"],
+  ["Groups that pull cannot read these messages until the topic has their queues again.", "在主题恢复这些队列之前，以 Pull 方式消费的消费组无法读取这些消息。"],
   ["No group consumes this topic.", "没有消费组订阅该主题。"],
   ["No groups yet. A group appears when its first consumer connects.", "暂无消费组。第一个消费者连接后即会出现。"],
   ["No messages found.", "未找到消息。"],

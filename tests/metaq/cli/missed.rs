@@ -8,11 +8,14 @@ use metaq::client::{Action, Client, ClientOptions, Credentials, PushConsumer, Pu
 use metaq::env::real;
 use metaq::proto::body::{to_vec, BrokerData, ClusterInfo, ConsumeType, ConsumerData, MessageModel};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
+use metaq::proto::remoting::requests::{SendHeader, SendNames};
 use metaq::proto::remoting::{own_request, request, response, Command, Response};
 use serde_json::json;
 use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver};
 
-use crate::support::{self, commit_offset, heartbeat_of, put, set_flags, ScriptedServer, Server, Tools, LIMIT};
+use crate::support::{
+    self, commit_offset, heartbeat_of, put, set_flags, Question, ScriptedServer, Server, Tools, LIMIT,
+};
 
 const ROW: &str = "{topic} {broker}/{queue} {from}..{to} {count} {cause}";
 
@@ -187,11 +190,129 @@ async fn the_messages_of_a_removed_queue_are_named_by_health_and_redelivered() {
     assert_eq!(server.rows("group missed g", ROW), "Orders broker-a/1 0..2 2 removedQueue");
     assert!(server.done("group explain g").contains("`metaq group missed g"));
 
+    for action in ["--redeliver", "--dismiss"] {
+        server.exits(
+            &format!("group missed g {action} --dry-run"),
+            0,
+            "does not get them from there if the queues return",
+        );
+    }
     server.exits("group missed g --redeliver --yes", 0, "sent 2 missed messages to group g");
     assert_eq!(next_bodies(&mut told, 2).await, ["a", "b"]);
     server.until("group lag g", |ran| ran.says("total lag: 0"));
     assert!(!server.run("cluster health").says("group missed"));
     assert_eq!(server.json("group missed g"), json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_keeps_its_id_and_is_not_dropped_as_a_duplicate() {
+    let server = Server::with(&set_flags(&["deduplicationWindowMs=600000"]));
+    server.done("topic create Orders -q 1");
+    server.done("send Orders a");
+    let id = server.done("tail Orders --from begin --max 1 --format {id}");
+    let raw = server.client().await;
+    seek(&server, &raw, "g", 1).await;
+    let client = client_of(&server);
+    let (_member, mut told) = listening(client.push_consumer("g").subscribe("Orders", "*")).await;
+    raw.send("%RETRY%g", "earlier", &[("UNIQ_KEY", id.trim()), ("RETRY_TOPIC", "Orders")]).await;
+    assert_eq!(next_bodies(&mut told, 1).await, ["earlier"]);
+
+    server.done("group missed g --redeliver --yes");
+    let copy = tokio::time::timeout(LIMIT, told.recv()).await.unwrap().unwrap();
+    assert_eq!(copy.body, b"a");
+    assert_eq!(copy.message_id(), id.trim());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_redelivery_sends_only_what_was_planned_and_is_still_missed() {
+    let server = Server::start();
+    server.done("group create g");
+    for topic in ["Orders", "Other"] {
+        server.done(&format!("topic create {topic} -q 3"));
+        server.done(&format!("group reset g {topic} --to begin --yes"));
+        server.done(&format!("send {topic} returned --queue 1"));
+        server.done(&format!("send {topic} missed --queue 2"));
+    }
+    server.done("topic update Orders --queues 1 --force");
+    let topics = ["Orders", "Other", "%RETRY%g"];
+    let raw = server.client().await;
+    raw.get(member("g", ConsumeType::ConsumePassively, MessageModel::Clustering, &topics)).await;
+
+    let question = Question::of(server.command("group missed g --redeliver"), "CAUSE");
+    server.done("topic update Orders --read-queues 2");
+    server.done("topic update Other --queues 2 --force");
+    let ran = question.confirm();
+    assert!(ran.code == Some(0) && ran.says("sent 1 missed message"), "{ran:?}");
+    assert_eq!(server.done("tail %RETRY%g --from begin --max 1 --format {body}").trim(), "missed");
+    assert_eq!(server.rows("group missed g", ROW), "Other broker-a/2 0..1 1 removedQueue");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_redelivery_stops_in_a_removed_queue_at_a_damaged_body_and_repeats_nothing() {
+    const RESTORE: &str = "topic update Orders --read-queues 2 -b broker-a";
+
+    let server = Server::start();
+    server.done("topic create Orders -q 3");
+    server.done("group create g");
+    server.done("group reset g Orders --to begin --yes");
+    server.done("send Orders a --queue 1");
+    let compressed = SendHeader {
+        producer_group: "pg".into(),
+        topic: "Orders".into(),
+        queue_id: 1,
+        sys_flag: 1,
+        ..SendHeader::default()
+    };
+    let code = request::SEND_MESSAGE_V2;
+    let damaged = Command::request(code).with_ext(&(SendNames::of(code), &compressed)).with_body("not zlib");
+    server.client().await.get(damaged).await;
+    server.done("send Orders b --queue 1");
+    server.done("send Orders other --queue 2");
+    server.done("topic update Orders --queues 1 --force");
+    let client = client_of(&server);
+    let (member, mut told) = listening(client.push_consumer("g").subscribe("Orders", "*")).await;
+
+    for sent in ["sent 2 missed messages", "sent 0 missed messages"] {
+        let ran = server.exits("group missed g --redeliver --yes", 1, RESTORE);
+        assert!(ran.says(sent), "{ran:?}");
+        assert_eq!(server.rows("group missed g", ROW), "Orders broker-a/1 1..3 2 removedQueue");
+    }
+    assert_eq!(next_bodies(&mut told, 2).await, ["a", "other"]);
+    assert_eq!(server.json("topic show %RETRY%g")["messages"], 2);
+
+    member.stop(Duration::ZERO).await;
+    server.done(RESTORE);
+    assert_eq!(server.json("group missed g"), json!([]));
+    server.until("group lag g --topic Orders", |ran| ran.says("total lag: 2"));
+}
+
+#[test]
+fn the_hints_bring_removed_queues_back_at_each_broker_alone() {
+    const AT_A: &str = "topic update Orders --read-queues 2 -b broker-a";
+    const AT_B: &str = "topic update Orders --read-queues 4 -b broker-b";
+
+    let server = Server::start();
+    let _second = server.start_broker("b", &set_flags(&["brokerName=broker-b"]));
+    server.until("cluster list", |ran| ran.out.contains("broker-b"));
+    server.done("topic create Orders -q 2 -b broker-a");
+    server.done("topic create Orders -q 4 -b broker-b");
+    server.done("group create g");
+    server.done("group reset g Orders --to begin --yes");
+    server.done("send Orders a --queue broker-a/1");
+    server.done("send Orders b --queue broker-b/3");
+    server.done("topic update Orders --queues 1 --force -b broker-a");
+    server.done("topic update Orders --queues 3 --force -b broker-b");
+
+    for line in ["group missed g --redeliver --yes", "group explain g"] {
+        let ran = server.run(line);
+        assert!(ran.says(AT_A) && ran.says(AT_B), "{ran:?}");
+        let ran = server.run(&format!("{line} -b broker-a"));
+        assert!(ran.says("--read-queues 2 --broker broker-a") && !ran.says(" -b "), "{ran:?}");
+    }
+    server.done(AT_A);
+    assert_eq!(server.rows("group missed g", ROW), "Orders broker-b/3 0..1 1 removedQueue");
+    let shown = server.json("topic show Orders");
+    assert_eq!([&shown["brokers"][0]["read"], &shown["brokers"][1]["read"]], [2, 3]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -236,22 +357,25 @@ async fn a_teams_user_needs_the_rights_of_a_reset_and_sends_nothing_without_them
     let mut shop = Tools::new(server.nameserver());
     shop.connection = login("shop");
     shop.until("group missed g", |ran| ran.out.contains("removedQueue"));
-    shop.fails("group missed g --redeliver --yes", 1, &["nothing was sent", "Update"]);
-    shop.fails("group missed g --dismiss --yes", 1, &["Update"]);
+    assert!(shop.exits("group missed g --redeliver --yes", 1, "lacks the right Update").says("nothing was sent"));
+    shop.exits("group missed g --dismiss --yes", 1, "lacks the right Update");
     server.done("acl grant shop Update Group:g");
     assert_eq!(shop.json("group missed g --redeliver --yes")["redelivered"], 1);
     assert_eq!(next_bodies(&mut told, 1).await, ["a"]);
     assert_eq!(server.json("topic show %RETRY%g")["messages"], 1);
 }
 
-/// A NameServer with a master for each report, named `a`, `b` and so on.
+/// A NameServer with a master for each report, named `a`, `b` and so on. The key `ofTopic` has the report on one topic.
 async fn cluster_reporting(reports: &[serde_json::Value]) -> Tools {
     let mut info = ClusterInfo::default();
     for (name, report) in ["a", "b"].into_iter().zip(reports) {
-        let report = report.to_string();
+        let report = report.clone();
         let master = ScriptedServer::start(move |command| {
             Some(match command.code {
-                own_request::GET_GROUP_REPORT => Response::success().with_body(report.clone().into_bytes()),
+                own_request::GET_GROUP_REPORT => {
+                    let report = if command.ext("topic").is_some() { &report["ofTopic"] } else { &report };
+                    Response::success().with_body(report.to_string().into_bytes())
+                }
                 own_request::END_MISSES => Response::success(),
                 code => Response::not_supported(code),
             })
@@ -299,4 +423,15 @@ async fn deleted_and_unlisted_messages_fail_the_command_that_cannot_take_them() 
     tools.fails("group missed g --cause seek", 1, &["did not list 5"]);
     tools.fails("group missed g --redeliver --yes", 1, &["retention has deleted 7 missed messages", "--dismiss"]);
     assert!(tools.exits("group missed g --dismiss --yes", 1, "did not list 5").says("dismissed 7 missed messages"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_topic_is_reached_although_the_ranges_of_others_fill_the_report() {
+    let miss = json!({ "from": 0, "to": 5, "count": 5, "cause": "seek", "time": 1 });
+    let missed = |topic| json!([{ "topic": topic, "queue": 0, "misses": [miss] }]);
+    let of_topic = json!({ "missed": missed("U") });
+    let report = json!({ "knownTopics": ["T", "U"], "missed": missed("T"), "missedUnlisted": 9, "ofTopic": of_topic });
+    let tools = cluster_reporting(&[report]).await;
+    assert_eq!(tools.rows("group missed g --topic U", ROW), "U a/0 0..5 5 seek");
+    tools.exits("group missed g --topic U --dismiss --yes", 0, "dismissed 5 missed messages");
 }

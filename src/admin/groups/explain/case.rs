@@ -24,6 +24,8 @@ pub(super) struct Case<'a> {
     silent: &'a [String],
     pub patience_ms: i64,
     command: &'a dyn Fn(&str) -> String,
+    /// Whether `command` adds a `--broker`.
+    pub is_of_one_broker: bool,
     /// They have only the refusals.
     pub of_slaves: Vec<(String, GroupReport)>,
     /// What members say of themselves, by client id.
@@ -104,6 +106,7 @@ impl<'a> Case<'a> {
             silent,
             patience_ms,
             command,
+            is_of_one_broker: false,
             of_slaves: Vec::new(),
             answers,
             missing_topics: Vec::new(),

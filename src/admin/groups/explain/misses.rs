@@ -6,8 +6,9 @@ use super::case::{Case, NAMED_MAX};
 use super::Finding;
 use crate::admin::text::Value::Messages;
 use crate::admin::text::{sentence, words, Sentence, Value};
+use crate::admin::topics::shrink::restoring;
 use crate::proto::body::misses::MissCause;
-use crate::proto::body::reports::QueueProgress;
+use crate::proto::body::reports::{QueueProgress, TopicProgress};
 
 /// Numbers of messages by topic and broker.
 type Counts<'a> = BTreeMap<(&'a str, &'a str), i64>;
@@ -22,19 +23,26 @@ fn passing_causes() -> [(MissCause, Sentence); 3] {
 }
 
 impl<'a> Case<'a> {
-    /// Each cause of a recorded miss gives a finding.
+    /// Each cause of a recorded miss gives a finding. The console's `missed.js` lists the causes of these findings.
     pub(super) fn misses(&self) -> impl Iterator<Item = Finding> {
-        [self.removed_queues(), self.deleted_unread(), self.passed_over(), self.refused_send_backs()]
-            .into_iter()
-            .flatten()
+        let others = [self.deleted_unread(), self.passed_over(), self.refused_send_backs()];
+        self.removed_queues().into_iter().chain(others.into_iter().flatten())
     }
 
-    fn removed_queues(&self) -> Option<Finding> {
-        let recorded = self.recorded(|cause| cause == MissCause::RemovedQueue);
-        let Some((broker, progress)) = self.topics().find(|(_, it)| it.in_removed_queues > 0) else {
-            let what = sentence!("The group has missed {0} in queues that were removed.", total(&recorded));
-            return self.missed(&recorded, what);
-        };
+    /// Each broker gets a finding of its own, because each needs its own command.
+    fn removed_queues(&self) -> Vec<Finding> {
+        let mut recorded = self.recorded(|cause| cause == MissCause::RemovedQueue);
+        let mut found = Vec::new();
+        for (broker, progress) in self.topics().filter(|(_, it)| it.in_removed_queues > 0).take(NAMED_MAX) {
+            let here = Counts::from_iter(recorded.remove_entry(&(progress.topic.as_str(), broker)));
+            found.push(self.removed_at(broker, progress, &here));
+        }
+        let what = sentence!("The group has missed {0} in queues that were removed.", total(&recorded));
+        found.extend(self.missed(&recorded, what));
+        found
+    }
+
+    fn removed_at(&self, broker: &str, progress: &TopicProgress, recorded: &Counts<'_>) -> Finding {
         let what = sentence!(
             "Topic {0} has lost queues at {1} that still hold {2} for the group.",
             &progress.topic,
@@ -42,7 +50,7 @@ impl<'a> Case<'a> {
             Messages(progress.in_removed_queues)
         );
         let queues = progress.queues.iter().map(|it| it.queue + 1).max().unwrap_or(0);
-        let command = self.command(&words!("topic update {} --read-queues {}", progress.topic, queues));
+        let command = self.command(&restoring(&progress.topic, queues, broker, self.is_of_one_broker));
         let next = if recorded.is_empty() {
             sentence!("If that is not intended, change it with {0}.", command)
         } else {
@@ -52,7 +60,7 @@ impl<'a> Case<'a> {
                 self.group_missed()
             )
         };
-        Some(Finding::new("switchedOff", what, places(&recorded), next).in_topic(&progress.topic))
+        Finding::new("switchedOff", what, places(recorded), next).in_topic(&progress.topic)
     }
 
     fn deleted_unread(&self) -> Option<Finding> {

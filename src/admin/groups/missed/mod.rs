@@ -104,6 +104,13 @@ fn messages_in(ranges: &[Missed]) -> i64 {
     ranges.iter().map(|it| it.miss.count).sum()
 }
 
+/// Ending a miss in a removed queue moves the group's position past it.
+fn warn_of_removed_queues(cluster: &Cluster, ranges: &[Missed]) {
+    if ranges.iter().any(|range| range.miss.cause == MissCause::RemovedQueue) {
+        note!(cluster, "warning: the group moves past the messages in removed queues, and does not get them from there if the queues return");
+    }
+}
+
 /// What the masters have recorded for one group.
 struct Recorded {
     masters: Vec<BrokerData>,
@@ -111,7 +118,7 @@ struct Recorded {
     reports: Vec<(String, GroupReport)>,
     /// The selected ones, by queue and offset.
     ranges: Vec<Missed>,
-    /// The missed messages, selected or not, whose ranges did not fit the reports.
+    /// The missed messages of the selected topics, of any cause, whose ranges did not fit the reports.
     unlisted: i64,
 }
 
@@ -146,10 +153,18 @@ impl Selection {
         let masters = cluster.every_group(Needs::Master).await?;
         let report_of = async |master: &BrokerData, address: &str| {
             let name = &master.broker_name;
-            let report = of_broker(name, cluster.admin.group_report(master, &self.group, None).await)?;
+            // Only the report on all topics shows whether the members consume one of them in order.
+            let mut report = of_broker(name, cluster.admin.group_report(master, &self.group, None).await)?;
             // A slave counts no retries, and its copy of the record may be old.
             if report.retries_waiting.is_none() && cluster.admin.is_no_living_master(name, address).await {
                 return Err(Failure::unreachable(format!("{address} is no longer the master of {name}")).into());
+            }
+            // The ranges of other topics may have filled the report.
+            if self.topic.is_some() && report.missed_unlisted > 0 {
+                let of_topic = cluster.admin.group_report(master, &self.group, self.topic.as_deref()).await;
+                let of_topic = of_broker(name, of_topic)?;
+                report.missed = of_topic.missed;
+                report.missed_unlisted = of_topic.missed_unlisted;
             }
             anyhow::Ok((name.clone(), report))
         };
@@ -281,6 +296,7 @@ pub(crate) async fn dismiss(cluster: Cluster, args: Selection) -> Result<Plan<Ve
         note!(cluster, "there is nothing to dismiss");
         return Ok(cluster.nothing_to_do(args.subject(), Partial { data, outcome: Ok(()) }).await);
     }
+    warn_of_removed_queues(&cluster, &recorded.ranges);
     let messages = count(dismissed, "missed message");
     let what = format!("dismiss {messages} of group {}", args.group);
     Ok(Plan::new(what, rows(&recorded.ranges), async move {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::Missed;
 use crate::admin::messages::redelivery::StoredAt;
 use crate::admin::text::words;
+use crate::admin::topics::shrink::restoring;
 use crate::client::MessageQueue;
 use crate::proto::body::misses::MissCause;
 use crate::proto::body::reports::{GroupReport, QueueProgress};
@@ -93,13 +94,13 @@ impl Readers<'_> {
     }
 
     /// The commands that make the members read these ranges in their own queues: one for each queue, or for the
-    /// removed queues of a topic.
-    pub(super) fn replays(&self, ranges: &[Missed]) -> Vec<String> {
-        let mut read_queues = BTreeMap::<&str, i32>::new();
+    /// removed queues of a topic at one broker.
+    pub(super) fn replays(&self, ranges: &[Missed], is_of_one_broker: bool) -> Vec<String> {
+        let mut read_queues = BTreeMap::<(&str, &str), i32>::new();
         let mut targets = BTreeMap::<&MessageQueue, i64>::new();
         for Missed { queue, miss } in ranges {
             if miss.cause == MissCause::RemovedQueue {
-                let needed = read_queues.entry(&queue.topic).or_default();
+                let needed = read_queues.entry((&queue.topic, &queue.broker_name)).or_default();
                 *needed = (*needed).max(queue.queue_id + 1);
             } else {
                 let target = targets.entry(queue).or_insert_with(|| self.resumes_at(queue).unwrap_or(miss.from));
@@ -107,7 +108,7 @@ impl Readers<'_> {
             }
         }
         let updates =
-            read_queues.iter().map(|(topic, queues)| words!("topic update {} --read-queues {}", topic, queues));
+            read_queues.iter().map(|((topic, broker), queues)| restoring(topic, *queues, broker, is_of_one_broker));
         let resets = targets.iter().map(|(queue, offset)| {
             let place = format!("{}/{}", queue.broker_name, queue.queue_id);
             words!("group reset {} {} --queue {} --to offset:{}", self.group, queue.topic, place, offset)

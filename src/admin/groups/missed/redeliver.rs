@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::readers::{Obstacle, Readers, Reading};
-use super::{messages_in, rows, Missed, MissedRange, Recorded, Selection};
+use super::{messages_in, rows, warn_of_removed_queues, Missed, MissedRange, Recorded, Selection};
 use crate::admin::each_broker::of_broker;
 use crate::admin::messages::bodies::unpacked;
 use crate::admin::messages::merge::Merge;
@@ -57,14 +57,17 @@ pub(crate) async fn redeliver(
     if ranges.iter().any(Missed::is_merged) {
         note!(cluster, "warning: the broker has merged ranges, so the group may get some messages a second time");
     }
+    warn_of_removed_queues(&cluster, &ranges);
     let offsets: i64 = ranges.iter().map(Missed::len).sum();
     let what = format!("send up to {} to group {}", count(offsets, "missed message"), args.group);
-    Ok(Plan::new(what, rows(&ranges), apply(cluster, args, ranges, deleted)))
+    Ok(Plan::new(what, rows(&ranges), apply(cluster, args, ranges)))
 }
 
-async fn apply(cluster: Cluster, args: Selection, ranges: Vec<Missed>, deleted: i64) -> Result<Partial<Redelivered>> {
-    // The members may have changed while the question was open.
+async fn apply(cluster: Cluster, args: Selection, planned: Vec<Missed>) -> Result<Partial<Redelivered>> {
+    // The members and the record may have changed while the question was open.
     let recorded = args.read(&cluster).await?;
+    let (stored, deleted) = still_stored(&cluster, &recorded.ranges).await?;
+    let ranges = intersection(&stored, &planned);
     let group = &args.group;
     let readings = readings(&cluster, group, &recorded, &ranges)?;
     // Without this right, each try would send the same messages again.
@@ -81,6 +84,7 @@ async fn apply(cluster: Cluster, args: Selection, ranges: Vec<Missed>, deleted: 
         counts: Redelivered::default(),
         deleted,
         undecodable: 0,
+        stopped: Vec::new(),
     };
     // A single message takes two requests.
     let note = args.note("--redeliver", ranges.len() + 1);
@@ -122,6 +126,21 @@ async fn still_stored(cluster: &Cluster, all: &[Missed]) -> Result<(Vec<Missed>,
     Ok((ranges, deleted))
 }
 
+/// The parts of the `recorded` ranges that are also `planned`, in the same queue and with the same cause.
+fn intersection(recorded: &[Missed], planned: &[Missed]) -> Vec<Missed> {
+    let mut offsets = BTreeMap::<(&MessageQueue, MissCause), Vec<Offsets<i64>>>::new();
+    for Missed { queue, miss } in planned {
+        offsets.entry((queue, miss.cause)).or_default().push(miss.from..miss.to);
+    }
+    let mut parts = Vec::new();
+    for range in recorded {
+        let candidates = offsets.get(&(&range.queue, range.miss.cause)).into_iter().flatten();
+        let overlapping = candidates.filter(|it| it.start < range.miss.to && range.miss.from < it.end);
+        parts.extend(overlapping.map(|it| range.within(it.clone())));
+    }
+    parts
+}
+
 /// How the members read each of these ranges.
 fn readings(cluster: &Cluster, group: &str, recorded: &Recorded, ranges: &[Missed]) -> Result<Vec<Reading>> {
     let readers = Readers { group, reports: &recorded.reports };
@@ -131,7 +150,7 @@ fn readings(cluster: &Cluster, group: &str, recorded: &Recorded, ranges: &[Misse
         if let Some(remedy) = obstacle.remedy() {
             failure = failure.hint(remedy);
         }
-        let replays = readers.replays(ranges);
+        let replays = readers.replays(ranges, cluster.is_of_one_broker());
         for line in replays.iter().take(REPLAYS_SHOWN_MAX) {
             failure = failure.hint(format!("to replay them with all later messages, use {}", cluster.command(line)));
         }
@@ -166,6 +185,8 @@ struct Run<'a> {
     deleted: i64,
     /// Messages that stay on the record because their bodies cannot be decompressed.
     undecodable: i64,
+    /// The unsent rest of each removed queue's range in which a body could not be decompressed.
+    stopped: Vec<Missed>,
 }
 
 impl Run<'_> {
@@ -193,6 +214,10 @@ impl Run<'_> {
     ) -> Result<()> {
         let cluster = self.cluster;
         let Missed { queue, miss } = range;
+        let is_removed = miss.cause == MissCause::RemovedQueue;
+        if is_removed && self.stopped.iter().any(|rest| rest.queue == *queue) {
+            return Ok(());
+        }
         let scanner =
             Scanner::with_removed_queues(&cluster.client, &queue.topic, reading.kind.clone(), &reading.expression)?;
         let mut matching = Merge::new(scanner, [Range { queue: queue.clone(), from: miss.from, to: miss.to }]);
@@ -203,11 +228,17 @@ impl Run<'_> {
             self.finish(range, next..message.offset);
             next = message.offset + 1;
             if let Some(error) = &message.body_error {
+                // The group's position stays at this message, so the broker would record the later ones as missed again.
+                if is_removed {
+                    note!(cluster, "warning: stopped at {}: {error}", message.message_id());
+                    self.stopped.push(range.within(message.offset..miss.to));
+                    return Ok(());
+                }
                 note!(cluster, "warning: skipped {}: {error}", message.message_id());
                 self.undecodable += 1;
                 continue;
             }
-            let sent = self.sender.send_to_group(&message, reading.copies_at).await;
+            let sent = self.sender.send_as_retry(&message, reading.copies_at).await;
             sent.with_context(|| format!("at {}", message.message_id()))?;
             progress.step_done();
             self.counts.redelivered += 1;
@@ -253,6 +284,21 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// The failure that says how to go on in the removed queues where the run has stopped.
+    fn stopped(&self, args: &Selection) -> Failure {
+        let cluster = self.cluster;
+        let queues = count(self.stopped.len() as i64, "removed queue");
+        let mut failure = Failure::refused(format!(
+            "stopped in {queues} at a message whose body cannot be decompressed; the later messages there stay missed"
+        ));
+        let readers = Readers { group: self.group, reports: &self.recorded.reports };
+        for line in readers.replays(&self.stopped, cluster.is_of_one_broker()).iter().take(REPLAYS_SHOWN_MAX) {
+            failure = failure.hint(format!("to let the group read on from there, use {}", cluster.command(line)));
+        }
+        let dismiss = cluster.command(&args.line("--dismiss"));
+        failure.hint(format!("to give up the later messages too, use {dismiss}"))
+    }
+
     /// Says what was sent, and fails if selected messages are still on the record.
     fn conclude(&self, args: &Selection) -> Result<()> {
         let cluster = self.cluster;
@@ -260,6 +306,10 @@ impl Run<'_> {
         note!(cluster, "sent {} to group {}", count(redelivered, "missed message"), self.group);
         if filtered_out > 0 {
             note!(cluster, "left out {} that the group's filter does not match", count(filtered_out, "message"));
+        }
+        // The failures below suggest `--dismiss` without saying that it would drop intact messages too.
+        if !self.stopped.is_empty() {
+            return Err(self.stopped(args).into());
         }
         if self.undecodable > 0 {
             let what = format!("skipped {} whose body cannot be decompressed", count(self.undecodable, "message"));
