@@ -333,7 +333,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::HealthIgnoresPause, "interrupted", &[commands::REPORTED]),
     row(Canary::HealthSkipsServiceAddress, "failover_balancer_stops", &[model::HEALTH_IS_TRUE]),
     row(Canary::ClientChoosesDurability, "failover_no_wait", &[scenarios::failover::cut_off::OPERATORS_CHOICE]),
-    row(Canary::StaleOffsetCounts, "topic_outlived", &[made_anew::NOT_SKIPPED]),
+    row(Canary::StaleOffsetCounts, "accounting", &[accounting::NO_SKIP]),
     row(Canary::StartNotAgreed, "failover_starts", &[model::BEGUN]),
     row(Canary::ReusedOffsetsTrusted, "accounting", &[accounting::NO_SKIP]),
     row(Canary::ReusedOffsetsTrusted, "broker_async_power_cut", &[DELIVERED]),
