@@ -26,8 +26,8 @@ use crate::proto::body::misses::{Miss, MissCause};
 /// For how long after offsets were marked as reused a commit without a heartbeat may be that of a member which has
 /// reconnected. Later it is taken for a tool's.
 const RECONNECT_MS: u64 = 120_000;
-/// How long a client that has not followed is remembered. One that pulls seldom still has to be served in the end.
-const UNFOLLOWED_MS: u64 = 86_400_000;
+/// How long a client is remembered that has not followed, or has read without a heartbeat. Some pull seldom.
+const REMEMBERED_MS: u64 = 86_400_000;
 /// The most clients that are remembered as led back in one queue.
 const LED_MAX: usize = 256;
 
@@ -136,7 +136,7 @@ pub(super) struct Account {
     pub reuse: Option<Reuse>,
     pub misses: Misses,
     led: Vec<Led>,
-    /// What an anonymous connection has read. It counts as handed to the group once that connection is a member's.
+    /// What a client has read without a heartbeat. It counts as handed to the group once a member goes on from there.
     read_aside: Option<ReadAside>,
     /// A saved part has changed since the table last looked.
     pub is_changed: bool,
@@ -190,8 +190,8 @@ impl Account {
     /// Drops what has ended by itself.
     pub(super) fn expire(&mut self, now: Millis, wall: Millis) {
         self.is_changed |= self.reuse.take_if(|reuse| reuse.is_over(now, wall)).is_some();
-        self.led.retain(|led| now.since(led.last) <= if led.has_followed { RESET_GUARD_MS } else { UNFOLLOWED_MS });
-        self.read_aside.take_if(|aside| now.since(aside.last) > RESET_GUARD_MS);
+        self.led.retain(|led| now.since(led.last) <= if led.has_followed { RESET_GUARD_MS } else { REMEMBERED_MS });
+        self.read_aside.take_if(|aside| now.since(aside.last) > REMEMBERED_MS);
     }
 
     /// Records a miss, and returns how many of its messages were not recorded before.
@@ -292,7 +292,7 @@ impl Position {
     /// Judges a pull at `from`. With `None` it is served.
     pub(super) fn check_pull(&mut self, from: i64, visit: &Visit<'_>, around: Surroundings) -> Option<Lead> {
         self.account().expire(visit.now, visit.wall);
-        self.adopt_read_aside(visit);
+        self.adopt_read_aside(from, visit);
         // Of a broadcasting group, only the member that has read furthest shows what nobody was handed.
         let is_behind = visit.reader == Reader::Broadcasting && from < visit.min && self.frontier.handed == Some(from);
         if visit.shares_offsets() || is_behind {
@@ -329,7 +329,7 @@ impl Position {
     /// Judges a commit of `offset`.
     pub(super) fn check_commit(&mut self, offset: i64, visit: &Visit<'_>, around: Surroundings) -> Admission {
         self.account().expire(visit.now, visit.wall);
-        self.adopt_read_aside(visit);
+        self.adopt_read_aside(offset, visit);
         let account = self.account();
         let led = account.led.iter_mut().find(|led| led.is_stale && led.is_of(visit));
         if let Some(led) = led {
@@ -363,7 +363,7 @@ impl Position {
             _ => is_current,
         };
         if counts {
-            self.frontier.handed = self.frontier.handed.max(Some(read.end));
+            self.frontier.raise(read.end);
         }
         let Some(account) = &mut self.account else { return };
         if let Some(reuse) = &mut account.reuse {
@@ -435,18 +435,28 @@ impl Position {
 
     fn pass(&mut self, passed: Range<i64>, cause: MissCause, visit: &Visit<'_>) {
         if !passed.is_empty() {
-            self.frontier.handed = self.frontier.handed.max(Some(passed.end));
+            self.frontier.raise(passed.end);
             self.account().add(Miss::new(passed, cause, visit.wall));
         }
     }
 
-    /// A connection that has read without a heartbeat has turned out to be a member's.
-    fn adopt_read_aside(&mut self, visit: &Visit<'_>) {
-        let is_own = |aside: &mut ReadAside| aside.connection == visit.connection && visit.reader != Reader::Anonymous;
-        let Some(ReadAside { offsets: read, .. }) = self.account().read_aside.take_if(is_own) else { return };
-        if visit.reader != Reader::Broadcasting {
+    /// Counts what was read without a heartbeat as handed, if the member that brings `offset` has read it. A consumer
+    /// may come over another connection. Only for a push consumer is that doubted, at the price of a repeat.
+    fn adopt_read_aside(&mut self, offset: i64, visit: &Visit<'_>) {
+        if visit.reader == Reader::Anonymous {
+            return;
+        }
+        let frontier = self.frontier().unwrap_or(offset);
+        let is_own = |aside: &mut ReadAside| {
+            let goes_on = offset > frontier && (aside.offsets.start..=aside.offsets.end).contains(&offset);
+            aside.connection == visit.connection || goes_on && visit.reader != Reader::Push
+        };
+        let account = self.account();
+        let own = account.read_aside.take_if(is_own);
+        account.read_aside.take_if(|aside| aside.offsets.end < frontier);
+        if let Some(ReadAside { offsets: read, .. }) = own.filter(|_| visit.shares_offsets()) {
             self.pass_frontier(read.start, visit);
-            self.frontier.handed = self.frontier.handed.max(Some(read.end));
+            self.frontier.raise(read.end);
         }
     }
 
@@ -455,13 +465,12 @@ impl Position {
         account.led.iter_mut().filter(|led| led.is_of(visit)).for_each(|led| led.has_followed = true);
         account.is_changed |= account.reuse.as_mut().is_some_and(|reuse| reuse.on_served(visit, from, around.is_told));
         if visit.reader == Reader::Anonymous {
-            let own =
-                account.read_aside.take().filter(|it| it.connection == visit.connection && from <= it.offsets.end);
+            let own = account.read_aside.take().filter(|it| (it.offsets.start..=it.offsets.end).contains(&from));
             let offsets = own.map_or(from..from, |own| own.offsets);
             account.read_aside = Some(ReadAside { connection: visit.connection, offsets, last: visit.now });
             account.is_choosing = false;
         } else if visit.shares_offsets() {
-            self.frontier.handed = self.frontier.handed.max(Some(from));
+            self.frontier.raise(from);
             self.frontier.allowed.take_if(|allowed| *allowed == i64::MAX);
             let will_commit = visit.reader != Reader::Pull || around.has_committed;
             self.follow_pull(from.max(visit.min), will_commit);

@@ -267,6 +267,12 @@ fn what_a_member_has_read_before_its_heartbeat_is_no_jump() {
     let mut master = Master::with(Some(First::at(0)), 50);
     master.pull(&client(Reader::Anonymous, 1), 0, None).unwrap();
     assert_eq!((master.pull(&client(Reader::Push, 1), 10, None), master.missed()), (Ok(10..20), vec![]));
+
+    // Its connection may change on the way, as when the member that relays it stops.
+    for (number, from) in [(2, 20), (3, 30)] {
+        master.pull(&client(Reader::Anonymous, number), from, None).unwrap();
+    }
+    assert_eq!((master.pull(&client(Reader::Pull, 4), 40, None), master.missed()), (Ok(40..50), vec![]));
 }
 
 #[test]

@@ -242,9 +242,11 @@ impl GroupReporter<'_> {
         let is_pulled =
             |queue: &QueueProgress| tables.offsets().pulled_offset(group, topic.name(), queue.queue).is_some();
         let is_asked_for = queues.iter().any(|queue| queue.is_shared || is_pulled(queue));
-        let is_removed = |queue: &&QueueProgress| queue.queue >= topic.read_queues().max(topic.write_queues());
         let receives = queues.iter().any(|queue| queue.is_shared);
-        let in_removed_queues = queues.iter().filter(is_removed).filter(|_| !receives).map(QueueProgress::lag).sum();
+        for queue in &mut queues {
+            queue.is_stranded = !receives && queue.queue >= topic.read_queues().max(topic.write_queues());
+        }
+        let in_removed_queues = queues.iter().filter(|queue| queue.is_stranded).map(QueueProgress::lag).sum();
         let is_untouched = tables.offsets().is_untouched(group, topic.name());
         let settings = node.settings();
         let usual_ms = (settings.config.file_reserved_time as i64).saturating_mul(HOUR_MS);

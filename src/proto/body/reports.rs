@@ -243,6 +243,8 @@ pub(crate) struct QueueProgress {
     /// The group consumes by POP, so the queue needs no owner.
     pub is_shared: bool,
     pub is_ordered: bool,
+    /// The topic has lost this queue, and the group's members pull, so none of them reads it.
+    pub is_stranded: bool,
     /// With POP: the part of the lag that has failed before, and whether the oldest message is among it.
     pub retrying: i64,
     pub is_oldest_retried: bool,

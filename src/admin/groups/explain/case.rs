@@ -144,7 +144,9 @@ impl<'a> Case<'a> {
 
     /// Those that nothing keeps from the members.
     pub(super) fn open_queues(&self) -> Vec<Queue<'a>> {
-        self.queues().into_iter().filter(|it| it.topic.barrier.is_none() && it.topic.bucket_failure.is_none()).collect()
+        let is_open =
+            |it: &Queue<'_>| it.topic.barrier.is_none() && it.topic.bucket_failure.is_none() && !it.at.is_stranded;
+        self.queues().into_iter().filter(is_open).collect()
     }
 
     pub(super) fn connections(&self) -> impl Iterator<Item = &'a ConsumerConnection> {

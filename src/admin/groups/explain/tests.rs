@@ -77,6 +77,12 @@ fn a_fresh_lag_and_a_queue_that_was_only_idle_are_no_trouble() {
 }
 
 #[test]
+fn no_member_is_blamed_for_a_removed_queue() {
+    assert!(causes(vec![QueueProgress { is_stranded: true, ..stalled(0) }]).is_empty());
+    assert_eq!(causes(vec![stalled(0)]), ["stuckMember"]);
+}
+
+#[test]
 fn a_slow_member_is_no_hot_queue() {
     let done = QueueProgress { committed: 700, oldest_ms: None, ..behind(1) };
     assert_eq!(causes(vec![behind(0), done.clone()]), ["slowConsumers"]);
