@@ -243,8 +243,8 @@ impl OffsetTable {
         });
     }
 
-    /// Ends the part of a recorded miss that `ended` names. Where nobody will pull those offsets, the group's position
-    /// moves past them, so that they are not recorded again.
+    /// Ends the part of a recorded miss that `ended` names. If the group has nothing to read before those offsets, its
+    /// position moves past them, so that they are not recorded again.
     pub(crate) fn end_miss(&mut self, group: &str, queue: &QueueKey, ended: &Miss, out: &mut Vec<Effect>) {
         self.change(group, (&queue.topic, queue.queue_id), out, |position| {
             let is_same = |miss: &Miss| miss.cause == ended.cause && miss.lite == ended.lite;
@@ -255,9 +255,15 @@ impl OffsetTable {
             }
             account.is_changed = true;
             let remains_below = account.misses.all().iter().any(|miss| is_same(miss) && miss.from < ended.from);
-            let is_unreadable = matches!(ended.cause, MissCause::Retention | MissCause::RemovedQueue);
             let to = ended.to.min(recorded_to.unwrap_or(0));
-            if is_unreadable && !remains_below && position.committed().is_some_and(|offset| offset < to) {
+            let Some(offset) = position.committed().filter(|offset| *offset < to) else { return };
+            let moves = match ended.cause {
+                MissCause::Retention | MissCause::RemovedQueue => !remains_below,
+                // The member may still be retrying that message.
+                MissCause::RefusedSendBack => false,
+                MissCause::NotFollowed | MissCause::LateStart | MissCause::Seek => offset >= ended.from,
+            };
+            if moves {
                 position.set(to);
             }
         });

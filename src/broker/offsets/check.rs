@@ -160,7 +160,10 @@ struct Led {
     to: i64,
     first: Millis,
     last: Millis,
-    times: u32,
+    /// The last response was PULL_OFFSET_MOVED.
+    is_moved: bool,
+    /// The client has had both response codes.
+    is_repeated: bool,
     has_followed: bool,
     /// `from` is an offset of another log, which the client may go on committing.
     is_stale: bool,
@@ -209,8 +212,9 @@ impl Account {
         let Visit { connection, now, .. } = *visit;
         let earlier = self.led.iter().position(|led| led.is_of(visit)).map(|at| self.led.remove(at));
         let earlier = earlier.filter(|led| led.from == from && !led.has_followed);
-        let (first, times) = earlier.map_or((now, 0), |led| (led.first, led.times));
-        if times >= 2 && now.since(first) > RESET_GUARD_MS && from <= visit.end {
+        let first = earlier.as_ref().map_or(now, |led| led.first);
+        if earlier.as_ref().is_some_and(|led| led.is_repeated) && now.since(first) > RESET_GUARD_MS && from <= visit.end
+        {
             return None;
         }
         let (finished, prefers_moved) = match done {
@@ -218,11 +222,9 @@ impl Account {
             Done::AtLeast(done) => (done, done >= target.offset),
             Done::Unknown => (target.offset, false),
         };
-        let lead = if prefers_moved == (times % 2 == 0) {
-            Lead::Moved(target.offset.min(finished).max(visit.min))
-        } else {
-            Lead::Retry(target.offset)
-        };
+        let is_moved = earlier.as_ref().map_or(prefers_moved, |led| !led.is_moved);
+        let lead =
+            if is_moved { Lead::Moved(target.offset.min(finished).max(visit.min)) } else { Lead::Retry(target.offset) };
         let (Lead::Moved(to) | Lead::Retry(to)) = lead;
         if self.led.len() == LED_MAX {
             self.led.remove(0);
@@ -234,7 +236,8 @@ impl Account {
             to,
             first,
             last: now,
-            times: times.checked_add(1).unwrap_or(2),
+            is_moved,
+            is_repeated: earlier.is_some(),
             has_followed: false,
             is_stale: target.is_stale,
         });
@@ -295,7 +298,9 @@ impl Position {
         self.adopt_read_aside(from, visit);
         // Of a broadcasting group, only the member that has read furthest shows what nobody was handed.
         let is_behind = visit.reader == Reader::Broadcasting && from < visit.min && self.frontier.handed == Some(from);
-        if visit.shares_offsets() || is_behind {
+        // A member that goes on from an earlier master's offset was handed what lies below it.
+        let resumes = from >= visit.min && self.frontier.allowed >= Some(from);
+        if visit.shares_offsets() && !resumes || is_behind {
             self.note_deleted(visit.min, visit.wall);
         }
         if let Some(target) = self.target(from, visit, around) {

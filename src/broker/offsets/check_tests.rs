@@ -374,6 +374,21 @@ fn a_dismissed_miss_is_not_recorded_again() {
 }
 
 #[test]
+fn inv_acc_4_a_member_that_resumes_above_an_old_commit_has_missed_nothing_below() {
+    let mut master = Master { min: 20, ..Master::with(Some(First::at(0)), 50) };
+    master.restart(50, false);
+    assert_eq!((master.pull(&client(Reader::Pull, 1), 30, None), master.missed()), (Ok(30..40), vec![]));
+}
+
+#[test]
+fn a_group_does_not_come_back_to_a_dismissed_seek() {
+    let mut master = Master::with(Some(First::at(0)), 50);
+    master.pull(&client(Reader::Pull, 1), 30, None).unwrap();
+    master.table.end_miss("g", &key(), &Miss::new(0..30, MissCause::Seek, Millis(0)), &mut Vec::new());
+    assert_eq!((master.position(), master.missed()), (Some(30), vec![]));
+}
+
+#[test]
 fn a_slave_has_its_masters_accounts() {
     let mut master = after_a_lost_tail(Reader::Pull);
     master.table.add_miss("g", &key(), Miss::new(1..2, MissCause::Seek, Millis(WALL)), &mut Vec::new());
@@ -435,8 +450,8 @@ fn inv_acc_2_to_4_the_record_has_exactly_the_messages_that_a_group_never_got() {
                     finished = next;
                     has_pulled = false;
                 }
-                // Retention runs long after a start, when the group has shown how far it has got.
-                10 if has_pulled && !got[next as usize..].contains(&true) => {
+                // A later master knows only of commits, so retention waits until the group has committed what it got.
+                10 if has_pulled && !got[master.position().unwrap() as usize..].contains(&true) => {
                     master.min = random.random_range(master.min..=master.end);
                     master.table.note_deleted(("g", &key()), master.min, Millis(WALL), &mut Vec::new());
                 }

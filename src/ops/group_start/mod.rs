@@ -6,9 +6,11 @@
 mod positions;
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join_all, select};
 
 use super::pull::new_group;
 use crate::actors::state::{Lane, Log, Node, Tables};
@@ -24,6 +26,8 @@ use crate::proto::message::{names, system};
 
 /// A consumer that assigns queues to itself does not tell when it started. It shows itself within this time.
 const UNTOLD_START_MS: i64 = 2_000;
+/// How long an offset query or a pull waits for the save of the start that it has caused. Clients time out after 3 s.
+const SAVE_LIMIT: Duration = Duration::from_secs(1);
 
 /// The parts of a broker needed to decide a consumer group's first positions in a topic.
 #[derive(Clone, Copy)]
@@ -136,7 +140,8 @@ impl Starts<'_> {
     }
 
     /// Begins a group whose consumer pulls a queue in which it has no position. A member that chooses for itself begins
-    /// where it pulls. Returns whether positions are left to [write](Starts::write_positions).
+    /// where it pulls. Returns whether the group has just begun, so that the pull has to
+    /// [wait](Starts::finish_first_pull).
     #[cold]
     pub(crate) fn on_first_pull(self, group: &str, queue: &QueueKey, from: i64, visit: &mut Visit<'_>) -> bool {
         let Starts { tables, .. } = self;
@@ -160,6 +165,7 @@ impl Starts<'_> {
         let requested = self.requested_by(group, topic, visit.connection);
         self.record(&mut tables.groups(), group, topic, requested, &mut effects);
         tables.begin_awaited(topic, &mut effects);
+        let has_just_begun = !self.unset_queues(group, topic).is_empty();
         if self.stored(group, topic).is_some_and(|start| start.readers == Readers::Choosing) {
             let mut offsets = tables.offsets();
             // An offset beyond the queue's end is one of another store.
@@ -168,7 +174,22 @@ impl Starts<'_> {
             offsets.begin_at(group, queue, First::provisional_if(true, offset), &mut effects);
         }
         tables.submit(effects);
-        !self.unset_queues(group, topic).is_empty()
+        has_just_begun
+    }
+
+    /// Saves the start of a group that has begun by a pull, and writes its positions in the topic's other queues.
+    pub(crate) async fn finish_first_pull(self, lane: &Lane, group: &str, topic: &str) {
+        self.wait_saved(vec![Effect::PersistGroups]).await;
+        // After a failure a member gets its position when it asks.
+        let _ = self.write_positions(lane, group, topic).await;
+    }
+
+    /// Waits briefly for the save of a new start. After a power cut, only that start shows that the group may hold
+    /// reused offsets. A failed or stalled save must not keep the group from reading.
+    async fn wait_saved(self, effects: Vec<Effect>) {
+        if !effects.is_empty() {
+            select(pin!(self.tables.apply(effects)), self.node.env.clock.sleep(SAVE_LIMIT)).await;
+        }
     }
 
     /// Records that a group broadcasts in a topic. A member's pulls before its first heartbeat may have begun it as a

@@ -52,7 +52,7 @@ impl Starts<'_> {
             if is_member {
                 let mut effects = Vec::new();
                 self.record(&mut tables.groups(), group, topic, requested, &mut effects);
-                tables.submit(effects);
+                Box::pin(self.wait_saved(effects)).await;
             }
             if let Some(offset) = Box::pin(self.find(lane, group, queue, requested)).await? {
                 return Ok(offset);

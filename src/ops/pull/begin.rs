@@ -126,10 +126,10 @@ impl Pull {
         };
         let mut offsets = tables.offsets();
         let mut arrival = offsets.on_pull(step, visit.as_ref(), true, now, &mut effects);
-        let mut lacks_positions = false;
+        let mut has_begun_group = false;
         if let (Arrival::NotBegun, Some(visit)) = (arrival, &mut visit) {
             drop(offsets);
-            lacks_positions = Starts { node, log, tables }.on_first_pull(request.group, &key, parameters.from, visit);
+            has_begun_group = Starts { node, log, tables }.on_first_pull(request.group, &key, parameters.from, visit);
             offsets = tables.offsets();
             arrival = offsets.on_pull(step, Some(visit), false, now, &mut effects);
         }
@@ -160,7 +160,7 @@ impl Pull {
             connection: request.connection,
             lead: arrival.lead(),
             account: visit.map(|visit| (visit.reader, parameters.from)),
-            lacks_positions,
+            has_begun_group,
             resets_seen,
             deadline: request.may_wait().then(|| now.plus(hold_ms)),
             settings,

@@ -57,8 +57,8 @@ pub(crate) struct Pull {
     lead: Option<Lead>,
     /// The kind of consumer and the offset that it has asked for, if the broker accounts for what it is handed.
     account: Option<(offsets::Reader, i64)>,
-    /// This pull has begun its group, whose positions in the topic's other queues are still to be written.
-    lacks_positions: bool,
+    /// This pull has begun its group, whose start and positions are still to be saved and written.
+    has_begun_group: bool,
     /// The broker's count of offset resets before this pull checked its offset. If the count has grown, this group may
     /// have been reset.
     resets_seen: u64,
@@ -80,8 +80,7 @@ pub(crate) enum Attempt {
     Done(Pulled),
     /// There are no messages yet: long-poll with [`Pull::finish`].
     Wait,
-    /// The messages are in object storage or not in the page cache, or the group's positions have to be found in the
-    /// log: go on with [`Pull::finish`].
+    /// The messages are in object storage or not in the page cache, or the pull has begun its group: go on with [`Pull::finish`].
     Cold,
 }
 
@@ -97,7 +96,7 @@ impl Pull {
     /// Appends the matching records to `records`, as they are stored. It never waits for messages.
     #[inline]
     pub(crate) fn read(&mut self, reader: Reader<'_>, records: &mut Vec<u8>) -> Result<Attempt, BrokerError> {
-        if self.lacks_positions {
+        if self.has_begun_group {
             return Ok(Attempt::Cold);
         }
         self.attempt(reader, records, false)
@@ -111,10 +110,9 @@ impl Pull {
         lane: &Lane,
         records: &mut Vec<u8>,
     ) -> Result<Pulled, BrokerError> {
-        if self.lacks_positions {
+        if self.has_begun_group {
             let starts = Starts { node: reader.node, log: reader.log, tables: reader.tables };
-            // After a failure a member gets its position when it asks.
-            let _ = Box::pin(starts.write_positions(lane, self.group.name(), self.topic.name())).await;
+            Box::pin(starts.finish_first_pull(lane, self.group.name(), self.topic.name())).await;
             attempt = self.attempt(reader, records, false)?;
         }
         loop {
