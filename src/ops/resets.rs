@@ -51,7 +51,11 @@ pub(crate) async fn reset(
     request: &Reset<'_>,
 ) -> Result<QueueOffsets, BrokerError> {
     let topic = request.check(node, tables)?;
-    let removed = offsets::unfinished_removed_queues(&log.store, &tables.offsets(), request.group, &topic);
+    // Only POP consumers read a removed queue. For other groups its messages stay recorded as missed.
+    let mut removed = offsets::unfinished_removed_queues(&log.store, &tables.offsets(), request.group, &topic);
+    if !tables.receives(request.group, request.topic) {
+        removed.clear();
+    }
     let queue_ids =
         request.queues(topic.read_queues()).chain(removed.into_iter().filter(|_| request.queue_id.is_none()));
     let targets = request.targets(node, log, lane, queue_ids.collect()).await?;
@@ -67,7 +71,6 @@ pub(crate) async fn reset(
     let queues = targets.iter().map(|(queue_id, target)| (QueueKey::new(request.topic, *queue_id), *target));
     let ledgers = reset_ledgers(tables, request.group, queues.collect());
     tables.group_directory.get(request.group).inspect(|group| tables.note_use(group));
-    tables.account(&log.store, request.group, Some(request.topic), &mut effects);
     save(tables, effects).await?;
     ledgers.await?;
     Ok(targets)

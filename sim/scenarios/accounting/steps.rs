@@ -325,13 +325,19 @@ impl Model {
             self.read_first_offset(queue).await?;
             let range = self.ranges[&queue].clone();
             let is_removed = !queues.contains(&queue);
+            let target = if to == "begin" { range.start } else { range.end };
             if !is_removed {
                 self.agree(index, queue, position, ("the plan of a reset", column(&plan, queue, "now")))?;
             } else if position.is_none_or(|offset| offset.max(range.start) >= range.end) {
                 // A reset covers a removed queue only if the group has not finished it.
                 continue;
+            } else if self.groups[index].member.kind != Kind::Receiving {
+                self.same_position(index, queue, "a reset found a removed queue at", position).await?;
+                continue;
+            } else if position != Some(target) && self.position(index, queue).await? == position {
+                // The broker takes a group for one that pulls until its first receive in the topic.
+                continue;
             }
-            let target = if to == "begin" { range.start } else { range.end };
             self.same_position(index, queue, "the reset went to", Some(target)).await?;
             self.groups[index].account(queue).reset(target);
             if is_removed {

@@ -145,7 +145,7 @@ impl Position {
     }
 
     /// Takes the account, and returns a new one with only its misses. Those in a removed queue end: POP consumers read
-    /// such a queue, and after a reset they are found anew.
+    /// such a queue, and after a clone they are found anew.
     fn take_misses(&mut self) -> Option<Box<Account>> {
         let mut misses = self.account.take()?.misses;
         misses.end(0..i64::MAX, |miss| miss.cause == MissCause::RemovedQueue);

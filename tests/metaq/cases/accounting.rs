@@ -318,6 +318,11 @@ async fn a_removed_queue_is_missed_until_it_returns_and_a_later_group_begins_the
     client.get(create_topic("Orders", 1, "")).await;
     assert_eq!(missed(&client).await, json!([[1, 0, 4, "removedQueue"]]));
 
+    // The plan of a reset does not list that queue, so the reset leaves it alone.
+    let reset = Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with("topic", "Orders").with("group", "cg");
+    client.get(reset.with("timestamp", "-1").with("isForce", "true")).await;
+    assert_eq!(missed(&client).await, json!([[1, 0, 4, "removedQueue"]]));
+
     client.get(create_group(r#"{"groupName":"later","attributes":{"+start":"end"}}"#)).await;
     client.join_as(ConsumerData { group_name: "later".into(), ..push() }, 1).await;
     client.get(create_topic("Orders", 3, "")).await;
