@@ -115,7 +115,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
     let mut skipped = 0;
     let offsets = place.offsets_in(&cluster, &wholes).await?;
     for (whole, then) in wholes.into_iter().zip(offsets) {
-        let now = if is_broadcasting { None } else { cluster.admin.committed(&args.group, &whole.queue).await? };
+        let now = if is_broadcasting { None } else { cluster.admin.position(&args.group, &whole.queue).await? };
         if args.rewind_only && now.is_none_or(|now| then >= now) {
             continue;
         }
@@ -280,7 +280,7 @@ async fn undo(
                 queue.queue_id
             );
         }
-        let now = cluster.admin.committed(&group, &queue).await?;
+        let now = cluster.admin.position(&group, &queue).await?;
         let then = before.clamp(begin, end);
         let again = now.map_or(0, |now| now.clamp(begin, end) - then);
         changes.push(QueueReset {
@@ -348,8 +348,8 @@ pub async fn clone(mut cluster: Cluster, args: CloneArgs) -> Result<Plan<Vec<Cop
         }
         let is_broadcasting = broadcasts(&cluster, &holders, &args.to, topic).await?;
         for queue in cluster.admin.queues(topic).await? {
-            let Some(then) = cluster.admin.committed(&args.from, &queue).await? else { continue };
-            let now = if is_broadcasting { None } else { cluster.admin.committed(&args.to, &queue).await? };
+            let Some(then) = cluster.admin.position(&args.from, &queue).await? else { continue };
+            let now = if is_broadcasting { None } else { cluster.admin.position(&args.to, &queue).await? };
             changes.push(CopiedOffset {
                 topic: topic.clone(),
                 broker: queue.broker_name,

@@ -52,7 +52,7 @@ impl LastMove {
         for Range { queue, from, to } in wholes {
             let key = (queue.broker_name.clone(), queue.queue_id);
             let Some(&Some(before)) = self.before.get(&key).filter(|_| self.moved.contains(&key)) else { continue };
-            if cluster.admin.committed(group, queue).await? != Some(before.clamp(*from, *to)) {
+            if cluster.admin.position(group, queue).await? != Some(before.clamp(*from, *to)) {
                 return Ok(true);
             }
         }

@@ -76,10 +76,16 @@ impl Admin {
     /// # Errors
     /// As [`Admin::min_offset`].
     pub async fn committed(&self, group: &str, queue: &MessageQueue) -> Result<Option<i64>, Error> {
+        self.read_queue(queue, || self.client.committed(group, queue, true)).await
+    }
+
+    /// The offset from which a group's lag in a queue counts, also if the group has never committed there.
+    #[cfg(feature = "operations")]
+    pub(crate) async fn position(&self, group: &str, queue: &MessageQueue) -> Result<Option<i64>, Error> {
         // Only the first form shows a provisional position, and only the second one the beginning of a young queue.
         match self.read_queue(queue, || self.client.committed(group, queue, false)).await? {
             Some(position) => Ok(Some(position)),
-            None => self.read_queue(queue, || self.client.committed(group, queue, true)).await,
+            None => self.committed(group, queue).await,
         }
     }
 
