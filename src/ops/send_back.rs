@@ -41,7 +41,7 @@ pub(crate) async fn send_back(
 /// The queue and the offset of a stored record.
 fn origin_of(bytes: &[u8]) -> Option<(QueueKey, i64)> {
     let Ok(Parsed::Record(record)) = parse(bytes, BodyCrc::Trust) else { return None };
-    Some((QueueKey::new(&*record.topic(), record.queue_id() as i32), record.queue_offset().0 as i64))
+    Some((QueueKey::new(&*record.topic(), record.queue_id()), record.queue_offset().0 as i64))
 }
 
 /// Records a failed message that the broker could not take back as missed, since some clients go on regardless. A later
