@@ -19,6 +19,7 @@ use std::sync::Arc;
 use super::misses::Misses;
 use super::reuse::Reuse;
 use super::{Position, RESET_GUARD_MS};
+use crate::broker::clients::is_library_id;
 use crate::env::{ConnectionId, Millis};
 use crate::proto::body::accounts::Provisional;
 use crate::proto::body::misses::{Miss, MissCause};
@@ -307,6 +308,7 @@ impl Position {
             let done = match visit.finished {
                 _ if visit.reader == Reader::Broadcasting => Done::Unknown,
                 Some(commit) => Done::Below(commit),
+                None if self.is_out_of_range(from, visit) => Done::Below(target.offset),
                 None => Done::AtLeast(self.committed().unwrap_or(0).max(visit.min)),
             };
             if let Some(lead) = self.account().lead(visit, from, &target, done) {
@@ -390,13 +392,25 @@ impl Position {
         self.account().add(Miss::new(unread..min, MissCause::Retention, wall))
     }
 
+    /// Whether an application has pulled beyond the end of a queue that has lost no offsets. It expects
+    /// PULL_OFFSET_MOVED, which commits nothing in a foreign pull consumer.
+    fn is_out_of_range(&self, from: i64, visit: &Visit<'_>) -> bool {
+        let commits_itself = match visit.reader {
+            Reader::Pull => !visit.client.is_some_and(|client| is_library_id(client)),
+            reader => reader == Reader::Anonymous,
+        };
+        commits_itself && from > visit.end && self.account.as_deref().is_none_or(|account| account.reuse.is_none())
+    }
+
     /// Where a pull at `from` has to go on, if it is not served.
     fn target(&self, from: i64, visit: &Visit<'_>, around: Surroundings) -> Option<Target> {
         let account = self.account.as_deref()?;
         let is_first = account.reuse.as_ref().is_some_and(|reuse| !reuse.has_served(visit.connection));
         let reused = self.reuse_limit(from, visit, around).filter(|_| is_first);
         let of_broadcasters = account.reuse.as_ref().and_then(Reuse::broadcast_from);
-        let known = of_broadcasters.or(self.frontier()).or(self.committed());
+        let own = account.read_aside.as_ref().filter(|aside| aside.connection == visit.connection);
+        let read_to = own.filter(|_| self.is_out_of_range(from, visit)).map(|own| own.offsets.end);
+        let known = of_broadcasters.or(self.frontier().max(read_to)).or(self.committed());
         let beyond_end = (from > visit.end).then_some(known.unwrap_or(visit.min));
         if let Some(offset) = reused.or(beyond_end) {
             return Some(Target { offset: offset.min(visit.end).max(visit.min), is_stale: true });

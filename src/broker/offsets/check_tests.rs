@@ -236,6 +236,17 @@ fn a_stopped_broadcasting_member_that_pulls_before_its_heartbeat_is_led_back_aft
 }
 
 #[test]
+fn a_pull_consumer_beyond_the_end_gets_code_21_and_goes_on_after_what_it_has_read() {
+    for reader in [Reader::Pull, Reader::Anonymous] {
+        let mut master = Master::with(Some(First::at(0)), 50);
+        let consumer = client(reader, 1);
+        master.commit(&consumer, 0);
+        assert_eq!([0, 10].map(|from| master.pull(&consumer, from, None)), [Ok(0..10), Ok(10..20)]);
+        assert_eq!(master.pull(&consumer, 1000, None), Err(Lead::Moved(20)), "{reader:?}");
+    }
+}
+
+#[test]
 fn a_client_that_follows_only_code_21_goes_back_to_the_groups_position() {
     let mut master = after_a_lost_tail(Reader::Pull);
     let member = client(Reader::Pull, 2);
