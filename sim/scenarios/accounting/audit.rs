@@ -177,6 +177,12 @@ impl Model {
     /// the member has told its progress.
     pub async fn audit_end(&mut self, index: usize) -> Verdict {
         self.catch_up(index).await?;
+        // For a minute after a reset, a commit counts only from the registered member that pulled last. A real member
+        // repeats its heartbeats, pulls and commits.
+        for broker in self.brokers() {
+            self.groups[index].member.heartbeat(broker).await?;
+        }
+        self.catch_up(index).await?;
         self.commit(index).await?;
         self.audit(index).await?;
         let member = &self.groups[index].member;

@@ -367,6 +367,17 @@ fn inv_acc_4_an_earlier_start_records_only_what_the_group_has_not_got() {
 }
 
 #[test]
+fn inv_acc_2_a_first_pull_is_led_back_to_an_earlier_start_at_another_master() {
+    for (first_pull, led) in [(6, Err(Lead::Moved(2))), (4, Err(Lead::Moved(2))), (2, Ok(10..10)), (7, Ok(10..10))] {
+        let mut master = Master::with(Some(First::provisional_if(true, first_pull)), 10);
+        let member = client(Reader::Pull, 1);
+        master.pull(&member, first_pull, None).unwrap();
+        master.table.begin_earlier(("g", &key()), 2..6, false, Millis(WALL), &mut Vec::new());
+        assert_eq!(master.pull(&member, 10, None), led, "first pull at {first_pull}");
+    }
+}
+
+#[test]
 fn a_dismissed_miss_is_not_recorded_again() {
     let out = &mut Vec::new();
     let mut master = Master::with(Some(First::at(0)), 50);

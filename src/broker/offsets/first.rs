@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use super::check::Frontier;
 use super::reuse::Reuse;
 use super::{OffsetTable, Position};
 use crate::broker::{Effect, QueueKey};
@@ -115,6 +116,10 @@ impl OffsetTable {
                 position.account().provisional = Some(Provisional { owed_from: owed.start, is_pulled: false });
                 self.updated();
             }
+            (Some(Provisional { owed_from, .. }), _) if owed.start < owed_from && owed_from <= owed.end => {
+                position.choose_again(owed.start);
+                self.updated();
+            }
             (None, Some(offset)) if offset == owed.end && (began_after || position.is_untouched()) => {
                 self.reset(group, key, owed.start, out)
             }
@@ -188,6 +193,15 @@ impl Position {
         let Some(account) = &mut self.account else { return false };
         account.is_choosing = false;
         account.provisional.take().is_some()
+    }
+
+    /// Takes back a member's choice of its first offset, so that its next pull above `owed_from` is led back.
+    fn choose_again(&mut self, owed_from: i64) {
+        self.set(owed_from);
+        self.frontier = Frontier::default();
+        let account = self.account();
+        account.provisional = Some(Provisional { owed_from, is_pulled: false });
+        account.is_choosing = true;
     }
 
     /// Moves a provisional position to a pull at `from`. For a consumer that `will_commit`, it then stays there.

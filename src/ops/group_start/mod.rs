@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use futures::future::{join_all, select};
 
+use super::offsets;
 use super::pull::new_group;
 use crate::actors::state::{Lane, Log, Node, Tables};
 use crate::broker::groups::start::{is_kept_over, new_start, Moment, RequestedStart, StartPolicy, Wish};
@@ -178,10 +179,16 @@ impl Starts<'_> {
     }
 
     /// Saves the start of a group that has begun by a pull, and writes its positions in the topic's other queues.
-    pub(crate) async fn finish_first_pull(self, lane: &Lane, group: &str, topic: &str) {
+    /// Returns whether the pull at `from` leaves out messages, because the group began earlier at another master.
+    pub(crate) async fn finish_first_pull(self, lane: &Lane, group: &str, queue: &QueueKey, from: i64) -> bool {
+        let topic = &*queue.topic;
         self.wait_saved(vec![Effect::PersistGroups]).await;
         // After a failure a member gets its position when it asks.
+        if from > offsets::min(self.log, topic, queue.queue_id).0 as i64 {
+            let _ = self.agree(lane, group, topic, self.shared_start(group, topic)).await;
+        }
         let _ = self.write_positions(lane, group, topic).await;
+        self.tables.offsets().frontier(group, queue).is_some_and(|frontier| frontier < from)
     }
 
     /// Waits briefly for the save of a new start. After a power cut, only that start shows that the group may hold

@@ -23,7 +23,7 @@ use crate::proto::QueueOffset;
 use crate::store::{Boundary, ConsumeQueue, StoreError};
 
 /// Two masters' times for a group's first subscription are treated as equal if they differ by less than this, because
-/// their clocks agree only roughly. No position is then moved.
+/// their clocks agree only roughly. Only provisional positions are then moved.
 const SAME_START_MS: u64 = 1_000;
 
 impl Starts<'_> {
@@ -198,7 +198,7 @@ impl Starts<'_> {
 
     /// Asks the other masters for the group's start, and merges theirs with `own`. Also returns whether the group has
     /// committed there.
-    async fn agree(
+    pub(super) async fn agree(
         self,
         lane: &Lane,
         group: &str,
@@ -237,7 +237,8 @@ impl Starts<'_> {
         let own = self.stored(group, topic);
         let agreed = merged(own, theirs);
         let is_same = |own: &GroupStart| own.readers == agreed.readers && own.time.since(agreed.time) < SAME_START_MS;
-        if let Some(own) = own.filter(|own| is_same(own) && has_offsets) {
+        let has_committed = has_offsets && !tables.offsets().is_all_provisional(group, topic);
+        if let Some(own) = own.filter(|own| is_same(own) && has_committed) {
             return Ok(own);
         }
         if own == Some(agreed) || !tables.is_master() {
@@ -364,7 +365,7 @@ impl Starts<'_> {
     }
 
     /// The group's start, unless only broadcasting members have begun, who share no positions.
-    fn shared_start(self, group: &str, topic: &str) -> Option<GroupStart> {
+    pub(super) fn shared_start(self, group: &str, topic: &str) -> Option<GroupStart> {
         self.stored(group, topic).filter(|start| start.readers != Readers::Broadcasting)
     }
 

@@ -112,7 +112,11 @@ impl Pull {
     ) -> Result<Pulled, BrokerError> {
         if self.has_begun_group {
             let starts = Starts { node: reader.node, log: reader.log, tables: reader.tables };
-            Box::pin(starts.finish_first_pull(lane, self.group.name(), self.topic.name())).await;
+            let queue = QueueKey::new(Arc::clone(self.topic.name()), self.queue_id);
+            if Box::pin(starts.finish_first_pull(lane, self.group.name(), &queue, self.from)).await {
+                // The repeated pull is checked against the earlier start.
+                self.lead = self.lead.or(Some(Lead::Retry(self.from)));
+            }
             attempt = self.attempt(reader, records, false)?;
         }
         loop {

@@ -318,7 +318,11 @@ impl State {
             for (ledger, offset) in
                 published.offsets.iter().filter_map(|(number, offset)| Some((book.numbered(*number)?, *offset)))
             {
-                offsets.follow_ledger(&ledger.group, &ledger.queue, offset as i64, &mut effects);
+                let (group, queue) = (&ledger.group, &ledger.queue);
+                // The dismissal of a miss moves the position over deleted messages that the ledger still counts.
+                let oldest = log.queue(&queue.topic, queue.queue_id).map_or(0, |it| log.store.oldest(&it).0 as i64);
+                let dismissed = offsets.committed_offset(group, &queue.topic, queue.queue_id).unwrap_or(0).min(oldest);
+                offsets.follow_ledger(group, queue, dismissed.max(offset as i64), &mut effects);
             }
             needed_from = Some(published.needed_from.or(book.needed_from()));
             self.published.on_saved();
