@@ -296,6 +296,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::PopUnconfirmedIsLost, "pop_unconfirmed", &[pop::ACCOUNTED]),
     row(Canary::RetentionTakesPopJournal, "pop_retention", &[pop::ACKED, pop::INVISIBLE]),
     row(Canary::PopOneAttemptMore, "pop_calm", &[pop::ATTEMPTS]),
+    row(Canary::PopClientLimitIgnored, "pop_java_push", &[pop::OWN_LIMIT]),
     row(Canary::PopChangeWakesNobody, "pop_calm", &[pop::PROMPT]),
     row(Canary::PopOffsetPassesOpen, "pop_calm", &[pop::ACCOUNTED]),
     row(Canary::PopStatesNotRewritten, "pop_calm", &[inside::BOUNDED]),

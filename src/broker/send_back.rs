@@ -2,6 +2,7 @@
 //! dead-letter queue.
 
 use crate::proto::message::properties::{self, Edit};
+use crate::proto::message::receipt::Origin;
 use crate::proto::message::record::PROPERTIES_MAX;
 use crate::proto::message::{hash, names, system, DelayLevels, RecordView};
 use crate::proto::remoting::version;
@@ -91,7 +92,7 @@ pub fn plan(
     let origin = record.topic();
     let requested = request.max_reconsume_times.filter(|_| request.client_version >= version::V3_4_9);
     let max = requested.unwrap_or(group.retry_max_times());
-    let tried = record.reconsume_times();
+    let tried = failures_of(request.group, record);
     let reconsume_times = tried.saturating_add(1);
     if tried >= max || request.delay_level < 0 {
         crate::sometimes!(tried >= max, "a message that was sent back failed its last retry");
@@ -123,6 +124,21 @@ pub fn plan(
         reconsume_times,
         entry_code: EntryCode::DeliverAfter(rules.levels.delay_ms(level).unwrap_or(0)),
     })
+}
+
+/// Whether `topic` holds the group's retries: those of pulling members, or those of one topic for POP.
+pub(crate) fn is_retry_topic_of(group: &str, topic: &str) -> bool {
+    names::group_of_retry_topic(topic) == Some(group) || Origin::consumed(group, topic) != topic
+}
+
+/// How often the group had failed a message when its record was stored. Any other record's count, such as that of a
+/// dead letter which the group watches, is of another group.
+pub(crate) fn failures_of(group: &str, record: &RecordView<'_>) -> i32 {
+    if is_retry_topic_of(group, &record.topic()) {
+        record.reconsume_times()
+    } else {
+        0
+    }
 }
 
 /// The copy of a message of the topic `origin` for the group's dead letters.

@@ -289,6 +289,8 @@ pub enum Canary {
     PopTokenWithoutEpoch,
     /// A POP message gets one delivery more than its group allows.
     PopOneAttemptMore,
+    /// Java's push consumer in POP mode is shown counts at which it throws a message away.
+    PopClientLimitIgnored,
     /// Waiting receives are not told of a shorter invisible time.
     PopChangeWakesNobody,
     /// The table of lite topics keeps what a truncation has taken from the log.

@@ -73,6 +73,8 @@ pub(super) struct Consumer {
     pub shared: Arc<Shared>,
     /// How long it waits for a response, beyond a receive's own wait. Then it closes the connection.
     pub patience: Duration,
+    /// Set for Java's push consumer, which tells this setting when a broker asks.
+    pub max_reconsume_times: Option<i32>,
     node: NodeId,
     /// It stays with a broker until a request fails.
     remote: Option<(NodeId, Remote)>,
@@ -80,7 +82,7 @@ pub(super) struct Consumer {
 
 impl Consumer {
     pub fn new(shared: &Arc<Shared>, node: NodeId) -> Consumer {
-        Consumer { shared: Arc::clone(shared), patience: CALL_TIMEOUT, node, remote: None }
+        Consumer { shared: Arc::clone(shared), patience: CALL_TIMEOUT, max_reconsume_times: None, node, remote: None }
     }
 
     /// The next request goes to the present master.
@@ -102,7 +104,11 @@ impl Consumer {
             attempt_id: attempt_id.as_deref(),
             ..Pop::new(GROUP, TOPIC, ask.invisible_ms)
         };
-        let (call, answer) = self.call(pop.command(), ask.wait_ms, response::POLLING_TIMEOUT).await;
+        let mut command = pop.command();
+        if self.max_reconsume_times.is_some() {
+            command.ext.set("bornTime", &self.shared.world.env(self.node).clock.now().0.to_string());
+        }
+        let (call, answer) = self.call(command, ask.wait_ms, response::POLLING_TIMEOUT).await;
         let world = &self.shared.world;
         let mut seen = self.shared.seen();
         let receive = seen.receives.len();
@@ -193,6 +199,8 @@ impl Consumer {
         let connect = || (master, Remote::new(world.env(self.node), format!("{}:{BROKER_PORT}", world.ip(master))));
         let (broker, remote) = self.remote.get_or_insert_with(connect);
         let broker = *broker;
+        let running_info = |limit: i32| json!({ "properties": { "maxReconsumeTimes": limit.to_string() } }).to_string();
+        remote.running_info = self.max_reconsume_times.map(running_info);
         let asked = world.now();
         let process = || (world.incarnation(broker), world.pop_probe(broker).and_then(|probe| probe.unreplicated()));
         let before = process();

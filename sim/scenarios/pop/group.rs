@@ -195,7 +195,7 @@ impl PopGroup {
                 stored.extend((offset < end).then_some(((queue, offset), message)));
             }
         }
-        let dead_letters = self.read(&format!("%DLQ%{GROUP}"), 0).await?.1.into_values().collect();
+        let dead_letters = self.dead_letters().await?;
         let acknowledged = |(at, event)| match event {
             Event::Acknowledged(message, _) => Some((message, at)),
             _ => None,
@@ -204,6 +204,10 @@ impl PopGroup {
         let seen = std::mem::take(&mut *self.shared.seen());
         let harmed_until = log_harmed_until(world, &broker_name(0));
         checkers::judge(&Seen { sent, stored, expired_below, dead_letters, harmed_until, ..seen })
+    }
+
+    pub async fn dead_letters(&self) -> Result<Vec<Message>, Violation> {
+        Ok(self.read(&format!("%DLQ%{GROUP}"), 0).await?.1.into_values().collect())
     }
 
     /// Consumes until nothing is open and the group's offsets are the queues' ends (ACK-2, ACK-4), which it returns.

@@ -1,12 +1,14 @@
 //! POP consumers: receives, acks and changes of the invisible time, under faults.
 //!
 //! [`consumer`] records what clients saw and [`crate::workload::pop`] judges that against INV-POP-1 to 6, 8 and 9.
-//! [`inside`] looks at the broker for INV-POP-7 and 10. Every scenario ends with all of them, in [`group::PopGroup::end`].
+//! [`inside`] looks at the broker for INV-POP-7 and 10. Every scenario ends with all of them, in [`group::PopGroup::end`],
+//! except [`java_push`], whose consumer is not shown its true delivery attempts.
 
 mod consumer;
 mod group;
 mod habits;
 pub(crate) mod inside;
+mod java_push;
 mod journal;
 mod load;
 mod promotions;
@@ -23,6 +25,7 @@ pub const SUBJECT: Subject = Subject {
         (rules::RULES, 2),
         (rules::FIFO, 2),
         (renewal::RENEWAL, 1),
+        (java_push::JAVA_PUSH, 4),
         (load::CRASHES, 6),
         (load::DEAD_LETTERS, 3),
         (journal::POWER_CUT, 2),
@@ -39,6 +42,7 @@ pub const SUBJECT: Subject = Subject {
 /// The marks that only these scenarios reach.
 pub const MARKS: &[&str] = &[
     "a POP message came again",
+    "a message failed at its client's own limit",
     "a replay was compared with open messages",
     "an ack won against its deadline",
     "a receive won against an ack",

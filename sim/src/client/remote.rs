@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::{select, Either};
 use metaq::env::{Credentials, Env, Stream};
-use metaq::proto::remoting::{frame, request, Command, Serialization};
+use metaq::proto::remoting::{encode_response, frame, request, Command, Response, Serialization};
 
 use crate::security;
 
@@ -23,6 +23,8 @@ pub struct Remote {
     /// Codes of the requests that the server has sent.
     requests: BTreeSet<i32>,
     back_checks: Vec<Command>,
+    /// The body with which GET_CONSUMER_RUNNING_INFO is answered. Without one, it gets no response.
+    pub(crate) running_info: Option<String>,
     /// The user who signs the requests. Initially that is the administrator, if the run has access control.
     pub(crate) user: Option<Credentials>,
 }
@@ -42,6 +44,7 @@ impl Remote {
             connections: 0,
             requests: BTreeSet::new(),
             back_checks: Vec::new(),
+            running_info: None,
             user: security::credentials("admin"),
         }
     }
@@ -112,20 +115,23 @@ impl Remote {
                 self.stream.insert(stream)
             }
         };
-        let mut sent = 0;
-        while sent < bytes.len() {
-            sent += poll_fn(|cx| stream.poll_write(cx, &bytes[sent..])).await?;
-        }
+        write_all(&mut **stream, &bytes).await?;
         while requests.iter().zip(&*answers).any(|(request, answer)| !request.is_oneway() && answer.is_none()) {
             if let Some(frame) = frame::next(&self.received).map_err(io::Error::other)? {
                 let command = Command::decode(&frame).map_err(io::Error::other)?;
                 let len = frame.len;
                 self.received.drain(..len);
-                // Servers send requests too. This client records them and does not respond.
+                // Servers send requests too. This client records them, and responds to only one kind.
                 if !command.is_response() {
                     self.requests.insert(command.code);
                     self.back_checks
                         .extend((command.code == request::CHECK_TRANSACTION_STATE).then(|| command.clone()));
+                    if let (request::GET_CONSUMER_RUNNING_INFO, Some(body)) = (command.code, &self.running_info) {
+                        let mut answer = Vec::new();
+                        let response = Response::success().with_body(body.clone().into_bytes());
+                        encode_response(&mut answer, Serialization::Json, command.opaque, &response);
+                        write_all(&mut **stream, &answer).await?;
+                    }
                 }
                 let asked = |request: &Command| command.is_response() && command.opaque == request.opaque;
                 if let Some(index) = requests.iter().position(asked) {
@@ -141,4 +147,12 @@ impl Remote {
         }
         Ok(())
     }
+}
+
+async fn write_all(stream: &mut dyn Stream, bytes: &[u8]) -> io::Result<()> {
+    let mut sent = 0;
+    while sent < bytes.len() {
+        sent += poll_fn(|cx| stream.poll_write(cx, &bytes[sent..])).await?;
+    }
+    Ok(())
 }

@@ -6,6 +6,7 @@
 
 mod kept;
 mod mixed;
+mod retry_limits;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,6 +22,8 @@ use crate::proto::message::names;
 pub(crate) use self::kept::CopiedSubscription;
 use self::kept::KeptSubscriptions;
 use self::mixed::Way;
+pub(crate) use self::retry_limits::RetryLimit;
+use self::retry_limits::RetryLimits;
 use super::conflict::{self, Conflict};
 use super::{Connection, Expired, EXPIRY_MS};
 
@@ -139,6 +142,7 @@ pub struct ConsumerGroups {
     count: usize,
     limit: usize,
     pub(crate) kept: KeptSubscriptions,
+    pub(crate) retry_limits: RetryLimits,
 }
 
 #[derive(Debug)]
@@ -165,6 +169,7 @@ impl ConsumerGroups {
             count: 0,
             limit,
             kept: KeptSubscriptions::default(),
+            retry_limits: RetryLimits::default(),
         }
     }
 
@@ -255,6 +260,7 @@ impl ConsumerGroups {
 
     pub(super) fn on_connection_closed(&mut self, connection: ConnectionId, out: &mut Vec<Effect>) {
         self.secondary.remove(&connection);
+        self.retry_limits.on_connection_closed(connection);
         for group in self.connections.get(&connection).cloned().unwrap_or_default() {
             self.leave(&group, &[connection], out);
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use crate::client::MessageQueue;
+use crate::proto::body::running::ConsumerProperties;
 use crate::proto::filter::SubscriptionData;
 
 #[derive(Default, Deserialize)]
@@ -14,14 +15,7 @@ pub(crate) struct RunningInfo {
     pub subscription_set: Vec<SubscriptionData>,
     /// By topic.
     pub status_table: BTreeMap<String, Rates>,
-    properties: Properties,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Properties {
-    #[serde(rename = "PROP_THREADPOOL_CORE_SIZE")]
-    threads: String,
+    pub properties: ConsumerProperties,
 }
 
 /// The messages of one queue that it has fetched and not finished. Times are by its own clock.
@@ -74,7 +68,7 @@ impl RunningInfo {
     }
 
     pub(crate) fn threads(&self) -> i64 {
-        self.properties.threads.parse().unwrap_or(1)
+        self.properties.threads()
     }
 
     /// The latest time that it names.

@@ -297,6 +297,7 @@ impl Watch {
             expression: (ExpressionType::Tag, ""),
             is_ordered: self.consume_kind != ConsumeKind::Plain,
             attempt_id: None,
+            client_limit: None,
         };
         let result = match self.consume_kind {
             ConsumeKind::Lite => pop::lite::has_ready_names(pop_context, &wanted, client.holder).await,

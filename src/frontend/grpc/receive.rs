@@ -111,6 +111,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
         expression,
         is_ordered: consume_kind != ConsumeKind::Plain,
         attempt_id: substitute.as_deref().or(request.attempt_id.as_deref()),
+        client_limit: None,
     };
     if let Some(attempt_id) = wanted.attempt_id {
         call.client.renewals.end_attempt(of, broker_name, attempt_id);

@@ -12,7 +12,7 @@ use crate::actors::address::Stopping;
 use crate::actors::state::{store_failure, DeadLetter, Lane, Log, Node, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::pop::{DeadLettering, Handle, Number, Validity};
-use crate::broker::send_back::dead_letter;
+use crate::broker::send_back::{dead_letter, failures_of};
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::{pause_point, spawn, Canary};
 use crate::ops::send::tags_code;
@@ -180,7 +180,7 @@ impl Mover {
         };
         let Ok(Parsed::Record(view)) = parse(&bytes, BodyCrc::Verify) else { return Ok(Copied::Never) };
         let id = ids::offset_message_id(view.store_host(), view.physical_offset());
-        let reconsume_times = view.reconsume_times().saturating_add(dead_lettering.attempts as i32);
+        let reconsume_times = failures_of(group, &view).saturating_add(dead_lettering.attempts as i32);
         let plan = dead_letter(group, &view, (Origin::consumed(group, &from.topic), &id), reconsume_times);
 
         let mut effects = Vec::new();

@@ -7,7 +7,7 @@ use crate::broker::admin::statistics::Volume;
 use crate::broker::flow::Permit;
 use crate::broker::pop::{Hide, Number, Pick, Terms, Token, HELD_AFTER_LOSS_MS};
 use crate::env::{Canary, Millis};
-use crate::proto::message::encode::raise_reconsume_times;
+use crate::proto::message::encode::change_reconsume_times;
 use crate::proto::message::receipt::{revive_queue_of, Origin, Receipt};
 use crate::proto::message::{record, BodyCrc, RecordView};
 
@@ -18,25 +18,55 @@ pub(crate) struct QueueBatch {
     /// For a lite group: the lite topic to which the offsets refer.
     pub lite_topic: Option<Arc<str>>,
     pub offsets: Vec<u64>,
-    /// The records as they are stored, except that reconsumeTimes includes the earlier deliveries.
+    /// The records as they are stored, except that reconsumeTimes counts the group's earlier deliveries.
     pub records: Vec<u8>,
     /// The number and size of the messages that are redeliveries.
     retried: Volume,
     number: Number,
 }
 
+/// How the reconsumeTimes of a queue's delivered records is computed.
+#[derive(Clone, Copy)]
+pub(super) struct Counting {
+    /// Whether a record's stored count is of this group's failures, so that deliveries add to it.
+    pub continues: bool,
+    pub shown_max: i32,
+}
+
+impl Counting {
+    pub(super) const FROM_ZERO: Counting = Counting { continues: false, shown_max: i32::MAX };
+
+    fn shown(self, stored: i32, attempts: u32) -> i32 {
+        let earlier = if self.continues { stored } else { 0 };
+        earlier.saturating_add(attempts.saturating_sub(1) as i32).min(self.shown_max)
+    }
+}
+
 impl QueueBatch {
-    /// Builds the batch, and raises reconsumeTimes in the redelivered records. `attempts` has each message's number of
-    /// deliveries, including this one.
-    pub(super) fn new(origin: Origin, queue_id: i32, pick: Pick, mut records: Vec<u8>, attempts: &[u32]) -> QueueBatch {
+    /// Builds the batch, and sets reconsumeTimes in its records. `attempts` has each message's number of deliveries,
+    /// including this one.
+    pub(super) fn new(
+        origin: Origin,
+        queue_id: i32,
+        pick: Pick,
+        mut records: Vec<u8>,
+        attempts: &[u32],
+        counting: Counting,
+    ) -> QueueBatch {
         let mut rest = &mut records[..];
-        for attempts in attempts.iter().take(pick.due.len()) {
-            let size = rest.first_chunk().map_or(0, |size| u32::from_be_bytes(*size) as usize);
+        let mut new_bytes = 0;
+        for index in 0..pick.due.len() + pick.new.len() {
+            let Some(size) = rest.first_chunk().map(|size| u32::from_be_bytes(*size) as usize) else { break };
             let (record, behind) = rest.split_at_mut(size);
-            raise_reconsume_times(record, attempts.saturating_sub(1) as i32);
+            let is_new = index >= pick.due.len();
+            let attempts = if is_new { 1 } else { attempts.get(index).copied().unwrap_or(1) };
+            change_reconsume_times(record, |stored| counting.shown(stored, attempts));
+            if is_new {
+                new_bytes += size;
+            }
             rest = behind;
         }
-        let (new, new_bytes) = if origin == Origin::Topic { (pick.new.len(), rest.len()) } else { (0, 0) };
+        let (new, new_bytes) = if origin == Origin::Topic { (pick.new.len(), new_bytes) } else { (0, 0) };
         let retried = Volume {
             messages: (pick.due.len() + pick.new.len() - new) as u64,
             bytes: (records.len() - new_bytes) as u64,

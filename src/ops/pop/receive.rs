@@ -4,15 +4,17 @@ use std::sync::Arc;
 
 use super::candidates::{Candidates, RESCAN_MS};
 use super::dead_letters::Exhausted;
-use super::delivery::Lease;
+use super::delivery::{Counting, Lease};
 use super::handles::attempt_of;
 use super::read::{Candidate, Found, Reading, Subscription};
 use super::sources::Sources;
 use super::{dead_letters, holder_seen, in_range, retries, wait, Delivery, PopContext, QueueBatch};
 use crate::actors::broker::role::lease::is_still_master;
 use crate::actors::state::Lane;
+use crate::broker::clients::RetryLimit;
 use crate::broker::flow::SessionFlow;
 use crate::broker::pop::{Hide, Offer, Terms, BATCH_MAX, INVISIBLE_MS_MAX};
+use crate::broker::send_back::is_retry_topic_of;
 use crate::broker::{BrokerError, Effect, Report};
 use crate::env::{debug_invariant, pause_point, Canary, Millis};
 use crate::proto::filter::ExpressionType;
@@ -40,6 +42,8 @@ pub(crate) struct ReceiveRequest<'a> {
     /// The client's id for this receive. A retry with the id of a batch that is still leased gets the same batch, up to
     /// a few times.
     pub attempt_id: Option<&'a str>,
+    /// Set if the client throws a message away once its count reaches a limit of the client's own.
+    pub client_limit: Option<RetryLimit>,
 }
 
 impl ReceiveRequest<'_> {
@@ -96,8 +100,9 @@ impl<'a> Receive<'a> {
         sources.start(self.pop_context, self.lane, self.request).await?;
         let attempt = attempt_of(self.request.attempt_id);
         let env = &self.pop_context.node.env;
-        let attempts_max =
-            sources.group.retry_max_times().max(0) as u32 + 1 + u32::from(env.canary(Canary::PopOneAttemptMore));
+        let own_retries = self.request.client_limit.and_then(|limit| limit.0);
+        let retries = sources.group.retry_max_times().min(own_retries.unwrap_or(i32::MAX));
+        let attempts_max = retries.max(0) as u32 + 1 + u32::from(env.canary(Canary::PopOneAttemptMore));
         let is_ordered = self.request.is_ordered && !env.canary(Canary::PopFifoNotBlocked);
         Ok((sources, Terms { hide: self.request.hide, is_ordered, attempts_max, attempt }))
     }
@@ -206,12 +211,17 @@ impl<'a> Receive<'a> {
         let mut rest = candidates.unread;
         for (found, attempts) in leased {
             rest = rest.saturating_sub(found.pick.to - found.pick.from);
+            let counting = Counting {
+                continues: is_retry_topic_of(group, &found.source.key.topic),
+                shown_max: self.request.client_limit.map_or(i32::MAX, RetryLimit::shown_max),
+            };
             batches.push(QueueBatch::new(
                 found.source.origin,
                 found.source.key.queue_id,
                 found.pick,
                 found.records,
                 &attempts,
+                counting,
             ));
         }
         if batches.is_empty() {

@@ -27,6 +27,7 @@ pub mod queue;
 pub mod register;
 pub(crate) mod reports;
 pub mod route;
+pub(crate) mod running;
 pub mod small;
 pub mod stats;
 pub mod topic;

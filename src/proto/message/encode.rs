@@ -95,12 +95,12 @@ impl EncodeError {
     pub const CODE: i32 = response::MESSAGE_ILLEGAL;
 }
 
-/// Adds to the reconsumeTimes of a whole record.
-pub(crate) fn raise_reconsume_times(record: &mut [u8], by: i32) {
+/// Changes the reconsumeTimes of a whole record.
+pub(crate) fn change_reconsume_times(record: &mut [u8], change: impl FnOnce(i32) -> i32) {
     let sys_flag = i32_at(record, record::SYS_FLAG_AT);
     let at = record::store_timestamp_at(sys_flag) + 8 + record::host_sizes(sys_flag).1;
-    let raised = i32_at(record, at).saturating_add(by);
-    record[at..at + 4].copy_from_slice(&raised.to_be_bytes());
+    let changed = change(i32_at(record, at));
+    record[at..at + 4].copy_from_slice(&changed.to_be_bytes());
 }
 
 /// Appends the whole record to `out` and returns its size, with queueOffset, physicalOffset and storeTimestamp 0.

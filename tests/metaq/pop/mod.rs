@@ -1,6 +1,7 @@
 //! POP consumers over real TCP. Names with ACK are cases of field faults.
 
 mod delivery;
+mod java_push;
 mod lite;
 mod state;
 

@@ -27,6 +27,8 @@ pub(crate) const HANDLE: &str = "a handle acts only on its own delivery";
 /// that a forwarding broker abandoned. In a FIFO batch, all messages but the first show an attempt number of at most 2,
 /// and their count can start again at 1.
 pub(crate) const ATTEMPTS: &str = "attempts are counted, and end in one dead letter";
+/// INV-POP-5: a message that always fails becomes a dead letter, also if its client would acknowledge it at some count.
+pub(crate) const OWN_LIMIT: &str = "a client's own retry limit loses no message";
 /// The name of the checker that a FIFO queue has at most one batch leased at a time, which begins at its oldest
 /// unfinished message (INV-POP-6).
 pub(crate) const FIFO: &str = "a FIFO queue has one batch out, from its oldest open message";

@@ -222,6 +222,7 @@ impl<'a> Case<'a> {
             found.extend(self.of_members(&open, behind));
             found.extend(self.left_topics());
             found.extend(self.unordered_fifo());
+            found.extend(self.no_retries());
         } else if is_open && lag_of(&queues) > 0 {
             found.push(self.no_member(&queues));
         } else if found.is_empty() && queues.is_empty() && self.silent.is_empty() {

@@ -74,7 +74,7 @@ record! {
     Finding, "none";
     /// `missingRight`, `loginRefused`, `switchedOff`, `bucketFails`, `noMember`, `noTopic`, `subscriptions`, `sameClientId`,
     /// `mixedMembers`, `filterMatchesNothing`, `neverRead`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`, `idleMembers`,
-    /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `deletedUnread`, `passedOver`, `missed`,
+    /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `noRetries`, `deletedUnread`, `passedOver`, `missed`,
     /// `deadLetters`, `retries` or `unknown`.
     cause: &'static str, "CAUSE";
     what: String, "WHAT";
@@ -223,7 +223,7 @@ async fn examine(
     if case.waits() {
         case.of_slaves = ask_slaves(cluster, &masters.brokers, group).await;
     }
-    case.answers = ask_members(cluster, group, case.members_to_ask()).await;
+    case.answers = ask_members(cluster, group, &case.members_to_ask() | &case.java_receivers()).await;
     // The topics of a replica group that is down have no route.
     for topic in case.unreported_topics().into_iter().filter(|_| masters.missing.is_empty() && !masters.lacks_some) {
         if let Err(Error::NoRoute { .. }) = cluster.admin.route(topic).await {

@@ -1,9 +1,12 @@
 //! Finds members whose way of consuming does not fit their group, their topic or each other.
 
+use std::collections::BTreeSet;
+
 use super::case::{Case, NAMED_MAX, UNKNOWN};
 use super::Finding;
 use crate::admin::text::{sentence, words};
 use crate::proto::body::reports::TopicProgress;
+use crate::proto::body::ConsumeType;
 
 impl Case<'_> {
     /// Brokers know only what they refuse to such a group.
@@ -48,6 +51,33 @@ impl Case<'_> {
             mixed.receiving.iter().take(NAMED_MAX).map(|member| sentence!("Member {0} receives.", &**member));
         let next = sentence!("They take over when the last pulling member has left. Finish the move to one kind of client, or give each kind its own group.");
         Some(Finding::new("mixedMembers", what, pulling.chain(receiving), next).in_topic(&mixed.topic))
+    }
+
+    /// A few of the members that may be Java's remoting push consumer in POP mode.
+    pub(super) fn java_receivers(&self) -> BTreeSet<&str> {
+        if !self.queues().iter().any(|queue| queue.at.is_shared) {
+            return BTreeSet::new();
+        }
+        let pushed = self.connections().filter(|members| members.consume_type == ConsumeType::ConsumePassively);
+        let of_java = pushed.flat_map(|members| &members.connection_set).filter(|member| member.language == "JAVA");
+        let clients: BTreeSet<_> = of_java.map(|member| member.client_id.as_str()).collect();
+        clients.into_iter().take(NAMED_MAX).collect()
+    }
+
+    /// The broker keeps the count that it shows below such a member's own limit, which it cannot do for a limit of 0.
+    pub(super) fn no_retries(&self) -> Option<Finding> {
+        let has_none = |client: &&str| {
+            let limit = self.answers.get(*client).and_then(|answer| answer.properties.retries_max());
+            limit.is_some_and(|limit| limit < 1)
+        };
+        let client = self.java_receivers().into_iter().find(has_none)?;
+        let what = sentence!(
+            "Member {0} allows no retries, so in POP mode it throws away a failed message that is over four hours old.",
+            client
+        );
+        let command = self.command(&words!("group update {} --retries 0", self.group));
+        let next = sentence!("Raise its maxReconsumeTimes to 1 or more. To have no retries, use {0}.", command);
+        Some(Finding { client: Some(client.to_owned()), ..Finding::new("noRetries", what, [], next) })
     }
 
     /// A remoting POP consumer asks for order itself, so the group's setting alone does not tell.

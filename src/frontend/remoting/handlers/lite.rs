@@ -64,6 +64,7 @@ pub(super) async fn delivery(call: &Call) -> Result<Delivery, Refused> {
         expression: (ExpressionType::Tag, ""),
         is_ordered: true,
         attempt_id: header.attempt_id.as_deref(),
+        client_limit: None,
     };
     let client = holder(call, &header.client_id);
     while_permitted(call, lite::receive(call.backend.pop_context(), &call.lane, &wanted, client)).await

@@ -16,6 +16,7 @@ mod relays;
 mod replies;
 mod reports;
 mod resets;
+mod retry_limit;
 mod slaves;
 pub(crate) mod statistics;
 mod tables;

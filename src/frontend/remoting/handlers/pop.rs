@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use futures::future::{select, Either};
 
-use super::{lite, Call, Refused};
+use super::{lite, retry_limit, Call, Refused};
 use crate::broker::pop::{Handle, Hide, Holder, Token, Validity};
 use crate::broker::{BrokerError, QueueKey};
 use crate::frontend::remoting::gate::refuse;
@@ -69,6 +69,7 @@ async fn delivery(call: &Call) -> Result<Delivery, Refused> {
         expression: (ExpressionType::of_name(header.exp_type.as_deref()), header.exp.as_deref().unwrap_or_default()),
         is_ordered: header.order,
         attempt_id: header.attempt_id.as_deref(),
+        client_limit: retry_limit::of_receiver(call, &header).await,
     };
     let now = call.backend.node.now();
     call.backend.tables.clients().consumers.note_receive(wanted.group, call.connection.id(), wanted.topic, now);
@@ -253,6 +254,7 @@ fn unleased<'a>(header: &'a PopQueue<'a>) -> ReceiveRequest<'a> {
         expression: (ExpressionType::Tag, ""),
         is_ordered: header.order,
         attempt_id: header.attempt_id.as_deref(),
+        client_limit: None,
     }
 }
 

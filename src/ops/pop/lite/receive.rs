@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::super::candidates::RESCAN_MS;
 use super::super::dead_letters::{dead_letter_exhausted, Exhausted};
-use super::super::delivery::Lease;
+use super::super::delivery::{Counting, Lease};
 use super::super::handles::attempt_of;
 use super::super::receive::may_lease_in_order;
 use super::super::sources::check_group;
@@ -334,7 +334,7 @@ impl Scan<'_> {
         let mut batches = Vec::new();
         for (Found { incarnation, pick, records, .. }, attempts) in self.taken.found.drain(..).zip(attempts) {
             if let Some(attempts) = attempts.filter(|attempts| !attempts.is_empty()) {
-                let mut batch = QueueBatch::new(Origin::Topic, 0, pick, records, &attempts);
+                let mut batch = QueueBatch::new(Origin::Topic, 0, pick, records, &attempts, Counting::FROM_ZERO);
                 batch.lite_topic = Some(incarnation.name);
                 batches.push(batch);
             }
