@@ -18,7 +18,7 @@ from .cuts import rows
 from .deployment import Plan, hosts_for
 from .folder import in_folder
 from .load import Shape
-from .matrix import cells
+from .matrix import cells, delivery, events
 
 # The Debian package of each program.
 FOR_HOSTS = {"ip": "iproute2", "nft": "nftables", "haproxy": "haproxy", "nsenter": "util-linux"}
@@ -50,6 +50,8 @@ def main() -> int:
         case ["lite", *words]:
             parser = common_parser("tests/production/run lite", "Lite topics at two replica groups, with elections.")
             options, action, programs = parser.parse_args(words), play_lite, FOR_HOSTS | FOR_CLIENTS
+        case ["matrix", "delivery", *words]:
+            options, action, programs = parse_for_delivery(words), play_delivery, FOR_MATRIX
         case ["matrix", *words]:
             options, action, programs = parse_for_matrix(words), play_matrix, FOR_MATRIX
         case ["procedures", *words]:
@@ -143,6 +145,15 @@ def play_matrix(options: argparse.Namespace, folder: Path) -> int:
     extent = matrix.Extent(cells.matching(options.cells or ["*"]), options.seconds, options.rate)
     report = Report()
     matrix.play(plan(options, service_address=True, old=None), extent, report, folder)
+    code: int = report.close()
+    return code
+
+
+def play_delivery(options: argparse.Namespace, folder: Path) -> int:
+    rows = cells.matching(options.cells or (delivery.SHORT_CELLS if options.short else ["*"]), cells.RELEASED)
+    columns = events.matching(options.event or (delivery.SHORT_EVENTS if options.short else ["*"]))
+    report = Report()
+    delivery.play(plan(options, service_address=True, old=options.old), rows, columns, report, folder)
     code: int = report.close()
     return code
 
@@ -268,6 +279,20 @@ def parse_for_matrix(words: list[str]) -> argparse.Namespace:
     options = parser.parse_intermixed_args(words)
     if unknown := [pattern for pattern in options.cells if not cells.matching([pattern])]:
         parser.error(f"no such cell: {', '.join(unknown)}; there are {', '.join(cell.name for cell in cells.ALL)}")
+    return options
+
+
+def parse_for_delivery(words: list[str]) -> argparse.Namespace:
+    parser = common_parser("tests/production/run matrix delivery", "Released clients fail messages amid each event.")
+    add = parser.add_argument
+    add("cells", nargs="*", metavar="CELL", help="such as cpp-push, or a pattern such as 'go-*' (default: all)")
+    add("--event", action="append", metavar="NAME", help="such as drain, or a pattern; repeatable (default: all)")
+    add("--short", action="store_true", help=f"for CI: {' and '.join(delivery.SHORT_EVENTS)}, with a few clients")
+    options = parser.parse_intermixed_args(words)
+    if unknown := [pattern for pattern in options.cells if not cells.matching([pattern], cells.RELEASED)]:
+        parser.error(f"no such cell: {', '.join(unknown)}; there are {', '.join(it.name for it in cells.RELEASED)}")
+    if unknown := [pattern for pattern in options.event or [] if not events.matching([pattern])]:
+        parser.error(f"no such event: {', '.join(unknown)}; there are {', '.join(it.name for it in events.ALL)}")
     return options
 
 

@@ -4,7 +4,7 @@ import contextlib
 import json
 import sys
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -76,9 +76,10 @@ class Deployment:
         server = dns.start("dns", [sys.executable, names.__file__, dns.address, str(self._zone_file)])
         server.wait_for("ready", START_SECONDS)
 
-    def start_cluster(self, more_settings: Mapping[str, str]) -> None:
+    def start_cluster(self, more_settings: Mapping[str, str], more_flags: Sequence[str] = ()) -> None:
         self.make_nodes(more_settings)
         for node in self.nodes.values():
+            node.line = [*node.line, *more_flags]
             node.start(self.plan.first_binary)
         if self.plan.service_address:
             self.restart_balancer()
@@ -124,11 +125,12 @@ class Deployment:
         """Runs a command on the client host, as the super user."""
         return self.client.run("metaq", *words)
 
-    def restart_in_turn(self, master: Node) -> None:
+    def restart_in_turn(self, master: Node, before_stop: Callable[[Node], object] = lambda _: None) -> None:
         """As docs/upgrading.md says: one node at a time, the master last."""
         for node in sorted(self.nodes.values(), key=lambda node: node is master):
             # The command has to give its objections before it is killed.
             self.metaq("cluster", "may-stop", node.name, "--wait", f"{COMMAND_SECONDS - 10}s")
+            before_stop(node)
             if self.plan.groups > 1:
                 self.metaq("cluster", "vacate", node.name)
             node.stop()

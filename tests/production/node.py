@@ -30,7 +30,7 @@ class Node:
         if self.child:
             raise RuntimeError(f"{self.name} runs already")
         arguments = list(self.line[1:])
-        if "--secure-dir" not in self.host.run(str(binary), "up", "--help"):
+        if "--secure-dir" in arguments and "--secure-dir" not in self.host.run(str(binary), "up", "--help"):
             arguments = self._with_settings_for_secure_dir(arguments)
         argv = ["env", f"--chdir={self.disk}", str(binary), *arguments]
         self.child = self.host.start("metaq", argv, self.environment)

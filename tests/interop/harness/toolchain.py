@@ -19,6 +19,7 @@ REDIS_PACKAGE = "redis-server=8.8.0"
 MATPLOTLIB = "matplotlib==3.10.7"
 PYTHON_CLIENT = "rocketmq==0.4.4"  # its wheel carries the C++ client as a shared library
 JAVA_SDK_VERSION = "5.2.2"
+SPRING_STARTER_VERSION = "2.3.6"
 PYTHON_SDK = "rocketmq-python-client==5.1.2"
 NODE_SDK = "rocketmq-client-nodejs@1.0.8"
 # The folder `golang` of a checkout of apache/rocketmq-clients.
@@ -97,6 +98,10 @@ def java_lite_remoting() -> str:
     return java(HERE / "sdk", APACHE_LITE_VERSION, "lite-remoting")
 
 
+def java_spring() -> str:
+    return java(HERE / "sdk", SPRING_STARTER_VERSION, "spring")
+
+
 def rust():
     """Compiles the Rust driver; returns the binary.
 
@@ -108,11 +113,11 @@ def rust():
     return Path(next(it["executable"] for it in built if it.get("executable") and it["target"]["name"] == "interop"))
 
 
-def go(name="go", source=HERE / "go", package="."):
+def go(name="go", source=HERE / "go", package=".", flags=()):
     """Compiles one program of a Go module; returns the binary."""
     out = cache() / name
     binary = out / "driver"
-    _once(out, [source], lambda: _run(["go", "build", "-o", str(binary), package], source))
+    _once(out, [source], lambda: _run(["go", "build", *flags, "-o", str(binary), package], source))
     return binary
 
 
@@ -122,6 +127,11 @@ def go_sdk() -> Path:
 
 def go_remoting_agent() -> Path:
     return go("go-remoting", package="./agent")
+
+
+def go_release_agent() -> Path:
+    """The agent of `go_remoting_agent`, built with the client's last release."""
+    return go("go-release", package="./agent", flags=("-modfile=release.mod", "-tags=release"))
 
 
 def go_sdk_checkout() -> Path:

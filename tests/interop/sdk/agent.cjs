@@ -42,8 +42,9 @@ function letter(view) {
  */
 function refuses(client, view) {
   const message = letter(view);
-  say({ client, message });
-  return message.body.startsWith("refuse") || (message.body.startsWith("once") && message.attempt === 1);
+  const failed = message.body.startsWith("refuse") || (message.body.startsWith("once") && message.attempt === 1);
+  say({ client, message: { ...message, failed } });
+  return failed;
 }
 
 /** @param {Record<string, any>} request */

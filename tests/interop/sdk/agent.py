@@ -55,10 +55,11 @@ class Callbacks(rocketmq.MessageListener, rocketmq.TransactionChecker):
         self.seen: set[str] = set()  # the SDK does not count the attempts at a FIFO message
 
     def refuses(self, message: rocketmq.Message) -> bool:
-        say({"client": self.client, "message": letter(message)})
         first = message.delivery_attempt == 1 and message.message_id not in self.seen
         self.seen.add(message.message_id)
-        return message.body.startswith(b"refuse") or message.body.startswith(b"once") and first
+        failed = message.body.startswith(b"refuse") or message.body.startswith(b"once") and first
+        say({"client": self.client, "message": {**letter(message), "failed": failed}})
+        return failed
 
     def consume(self, message: rocketmq.Message) -> rocketmq.ConsumeResult:
         refused = self.refuses(message)

@@ -8,7 +8,7 @@
 
   <properties>
     <output.directory>${project.basedir}/target</output.directory>
-    <also.left.out>${left.out}</also.left.out>
+    <further.agent>RemotingAgent</further.agent>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
@@ -29,7 +29,7 @@
       </activation>
       <properties>
         <rocketmq.version>5.2.2</rocketmq.version>
-        <left.out>LiteRemotingAgent</left.out>
+        <further.agent>GrpcAgent</further.agent>
       </properties>
       <dependencies>
         <dependency>
@@ -54,7 +54,7 @@
       <id>lite-remoting</id>
       <properties>
         <rocketmq.version>5.5.1</rocketmq.version>
-        <left.out>GrpcAgent</left.out>
+        <further.agent>LiteRemotingAgent</further.agent>
       </properties>
       <dependencies>
         <dependency>
@@ -69,8 +69,6 @@
       <id>remoting-5</id>
       <properties>
         <rocketmq.version>5.3.3</rocketmq.version>
-        <left.out>GrpcAgent</left.out>
-        <also.left.out>LiteRemotingAgent</also.left.out>
       </properties>
       <dependencies>
         <dependency>
@@ -85,8 +83,6 @@
       <id>remoting-4</id>
       <properties>
         <rocketmq.version>4.9.8</rocketmq.version>
-        <left.out>GrpcAgent</left.out>
-        <also.left.out>LiteRemotingAgent</also.left.out>
       </properties>
       <dependencies>
         <dependency>
@@ -101,6 +97,32 @@
         </dependency>
       </dependencies>
     </profile>
+    <!-- The Spring Boot starter, with the client that it brings. -->
+    <profile>
+      <id>spring</id>
+      <properties>
+        <rocketmq.version>2.3.6</rocketmq.version>
+        <further.agent>SpringAgent</further.agent>
+      </properties>
+      <dependencyManagement>
+        <dependencies>
+          <dependency>
+            <groupId>org.springframework.boot</groupId>
+            <artifactId>spring-boot-dependencies</artifactId>
+            <version>3.5.16</version>
+            <type>pom</type>
+            <scope>import</scope>
+          </dependency>
+        </dependencies>
+      </dependencyManagement>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-spring-boot-starter</artifactId>
+          <version>${rocketmq.version}</version>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 
   <build>
@@ -111,10 +133,11 @@
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.11.0</version>
         <configuration>
-          <excludes>
-            <exclude>interop/${left.out}.java</exclude>
-            <exclude>interop/${also.left.out}.java</exclude>
-          </excludes>
+          <includes>
+            <include>interop/Agent.java</include>
+            <include>interop/RemotingAgent.java</include>
+            <include>interop/${further.agent}.java</include>
+          </includes>
         </configuration>
       </plugin>
       <plugin>

@@ -31,6 +31,10 @@ PUSH = Kind("push", PLAIN, "push")
 PULL = Kind("pull", PLAIN, "lite", picks_offsets=True)
 ORDERLY = Kind("orderly", ORDERED, "push", flags=("orderly",))
 BROADCASTING = Kind("broadcasting", PLAIN, "push", flags=("broadcast",), picks_offsets=True, usual_causes=("unknown",))
+ASSIGN = Kind("assign", PLAIN, "lite", flags=("allQueues",))
+# The application names the queues and keeps the offsets.
+OWN_OFFSETS = Kind("pull", PLAIN, "lite", flags=("ownOffsets",))
+POP = Kind("pop", PLAIN, "push", flags=("assigned", "shortWaits"))
 SIMPLE = Kind("simple", PLAIN, "simple", is_simple=True)
 FIFO_PUSH = Kind("fifo-push", ORDERED, "push", group_options=("--orderly", "true"))
 FIFO_SIMPLE = Kind("fifo-simple", ORDERED, "simple", group_options=("--orderly", "true"), is_simple=True)
@@ -38,7 +42,8 @@ LITE_PUSH = Kind("lite-push", PARENT, "litePush", group_options=("--lite", PAREN
 LITE_SIMPLE = Kind("lite-simple", PARENT, "liteSimple", group_options=("--lite", PARENT), is_simple=True)
 
 REMOTING_KINDS = (PUSH, PULL, ORDERLY, BROADCASTING)
-GRPC_KINDS = (PUSH, SIMPLE, FIFO_PUSH, FIFO_SIMPLE, LITE_PUSH, LITE_SIMPLE)
+GRPC_PLAIN_KINDS = (PUSH, SIMPLE, FIFO_PUSH, FIFO_SIMPLE)
+GRPC_KINDS = (*GRPC_PLAIN_KINDS, LITE_PUSH, LITE_SIMPLE)
 
 
 @dataclass(frozen=True)
@@ -56,9 +61,27 @@ LIBRARIES = [
     Library("go-remoting", "go-remoting", REMOTING_KINDS, is_remoting=True),
     JAVA,
     Library("python", "python", GRPC_KINDS),
-    Library("node", "node", (PUSH, SIMPLE, FIFO_PUSH, FIFO_SIMPLE, LITE_PUSH)),
+    Library("node", "node", (*GRPC_PLAIN_KINDS, LITE_PUSH)),
     Library("go", "go", (SIMPLE, FIFO_SIMPLE)),
     Library("go-checkout", "go-checkout", GRPC_KINDS if toolchain.GO_CHECKOUT else ()),
+]
+
+JAVA_4_9_4 = Library("java-4.9.4", "remoting-4.9.4", (*REMOTING_KINDS, ASSIGN), is_remoting=True)
+JAVA_5_5_1 = Library("java-5.5.1", "remoting-5.5.1", (*REMOTING_KINDS, ASSIGN, POP), is_remoting=True)
+GO_RELEASE = Library("go-2.1.2", "go-release", REMOTING_KINDS, is_remoting=True)
+CPP = Library("cpp", "cpp", (PUSH, OWN_OFFSETS, ORDERLY, BROADCASTING), is_remoting=True)
+# The rows of the table of delivery.
+RELEASED_LIBRARIES = [
+    JAVA_4_9_4,
+    Library("java-4.9.8", "remoting-4.9.8", (*REMOTING_KINDS, ASSIGN), is_remoting=True),
+    JAVA_5_5_1,
+    Library("spring", "spring", REMOTING_KINDS, is_remoting=True),
+    GO_RELEASE,
+    CPP,
+    Library("grpc-java", "java", GRPC_PLAIN_KINDS),
+    Library("grpc-python", "python", GRPC_PLAIN_KINDS),
+    Library("grpc-node", "node", GRPC_PLAIN_KINDS),
+    Library("grpc-go", "go", (SIMPLE, FIFO_SIMPLE)),
 ]
 
 
@@ -69,12 +92,12 @@ class Cell:
 
     @property
     def name(self) -> str:
-        """Also the name of its group."""
         return f"{self.library.name}-{self.kind.name}"
 
 
 ALL = [Cell(library, kind) for library in LIBRARIES for kind in library.kinds]
+RELEASED = [Cell(library, kind) for library in RELEASED_LIBRARIES for kind in library.kinds]
 
 
-def matching(patterns: Sequence[str]) -> list[Cell]:
-    return [cell for cell in ALL if any(fnmatchcase(cell.name, pattern) for pattern in patterns)]
+def matching(patterns: Sequence[str], cells: Sequence[Cell] = ALL) -> list[Cell]:
+    return [cell for cell in cells if any(fnmatchcase(cell.name, pattern) for pattern in patterns)]

@@ -6,7 +6,7 @@ from .. import figures
 from .clients import Clients
 from .ledger import CALM_PHASES, TARGET_SECONDS, Phase
 
-PHASES = [phase for phase in Phase if phase is not Phase.OLD]
+PHASES = [phase for phase in Phase if phase not in (Phase.OLD, Phase.EVENT)]
 
 
 def table(clients: Clients) -> str:

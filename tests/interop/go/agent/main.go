@@ -3,12 +3,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"log"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,6 +23,8 @@ import (
 type request struct {
 	ID, PollSeconds         int
 	Op, Client              string
+	Instance                string
+	Retries                 *int32
 	Endpoint, User, Secret  string
 	Topic, Group, Filter    string
 	TLS, Orderly, Broadcast bool
@@ -28,7 +32,13 @@ type request struct {
 
 type object = map[string]any
 
-var output sync.Mutex
+// An orderly consumer repeats a failed message without a pause.
+const failureTime = 100 * time.Millisecond
+
+var (
+	closers sync.Map // by the client's name
+	output  sync.Mutex
+)
 
 func main() {
 	for input := json.NewDecoder(os.Stdin); ; {
@@ -64,6 +74,9 @@ func (r request) perform() error {
 		return r.push()
 	case "lite":
 		return r.pull()
+	case "close":
+		closer, _ := closers.LoadAndDelete(r.Client)
+		return closer.(func() error)()
 	}
 	return errors.New("no such operation: " + r.Op)
 }
@@ -77,13 +90,18 @@ func (r request) options() []consumer.Option {
 	options := []consumer.Option{
 		consumer.WithNameServer(nameservers),
 		consumer.WithGroupName(r.Group),
-		consumer.WithInstance(r.Client),
-		consumer.WithTls(r.TLS),
+		consumer.WithInstance(cmp.Or(r.Instance, r.Client)),
 		consumer.WithCredentials(primitive.Credentials{AccessKey: r.User, SecretKey: r.Secret}),
 		consumer.WithConsumerOrder(r.Orderly),
 	}
 	if r.Broadcast {
 		options = append(options, consumer.WithConsumerModel(consumer.BroadCasting))
+	}
+	if r.Retries != nil {
+		options = append(options, consumer.WithMaxReconsumeTimes(*r.Retries))
+	}
+	if r.TLS {
+		options = append(options, withTLS())
 	}
 	return options
 }
@@ -92,10 +110,26 @@ func (r request) selector() consumer.MessageSelector {
 	return consumer.MessageSelector{Type: consumer.TAG, Expression: r.Filter}
 }
 
-func (r request) tell(batch []*primitive.MessageExt) {
+// A batch has one result, so its messages fail together.
+func (r request) consume(batch []*primitive.MessageExt) consumer.ConsumeResult {
+	failed := !r.Broadcast && slices.ContainsFunc(batch, isRefused)
 	for _, message := range batch {
-		say(object{"client": r.Client, "message": object{"topic": message.Topic, "body": string(message.Body)}})
+		told := object{"topic": message.Topic, "body": string(message.Body), "attempt": message.ReconsumeTimes + 1, "failed": failed}
+		say(object{"client": r.Client, "message": told})
 	}
+	if !failed {
+		return consumer.ConsumeSuccess
+	}
+	if r.Orderly {
+		time.Sleep(failureTime)
+		return consumer.SuspendCurrentQueueAMoment
+	}
+	return consumer.ConsumeRetryLater
+}
+
+func isRefused(message *primitive.MessageExt) bool {
+	body := string(message.Body)
+	return strings.HasPrefix(body, "refuse") || strings.HasPrefix(body, "once") && message.ReconsumeTimes == 0
 }
 
 func (r request) push() error {
@@ -104,12 +138,12 @@ func (r request) push() error {
 		return err
 	}
 	listener := func(_ context.Context, batch ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
-		r.tell(batch)
-		return consumer.ConsumeSuccess, nil
+		return r.consume(batch), nil
 	}
 	if err := c.Subscribe(r.Topic, r.selector(), listener); err != nil {
 		return err
 	}
+	closers.Store(r.Client, c.Shutdown)
 	return c.Start()
 }
 
@@ -124,19 +158,23 @@ func (r request) pull() error {
 	if err := c.Start(); err != nil {
 		return err
 	}
-	go r.poll(c)
+	polling, stop := context.WithCancel(context.Background())
+	closers.Store(r.Client, func() error {
+		stop()
+		return c.Shutdown()
+	})
+	go r.poll(polling, c)
 	return nil
 }
 
-func (r request) poll(c rocketmq.PullConsumer) {
-	for {
-		batch, err := c.Poll(context.Background(), time.Duration(r.PollSeconds)*time.Second)
+func (r request) poll(polling context.Context, c rocketmq.PullConsumer) {
+	for polling.Err() == nil {
+		batch, err := c.Poll(polling, time.Duration(r.PollSeconds)*time.Second)
 		if consumer.IsNoNewMsgError(err) {
 			continue
 		} else if err != nil {
 			log.Fatal(err)
 		}
-		r.tell(batch.GetMsgList())
-		c.ACK(context.Background(), batch, consumer.ConsumeSuccess)
+		c.ACK(context.Background(), batch, r.consume(batch.GetMsgList()))
 	}
 }

@@ -50,20 +50,36 @@ class Up(MetaqUp):
         assert self.child
         os.kill(self.child.pid, signal.SIGSTOP)
         os.waitid(os.P_PID, self.child.pid, os.WSTOPPED)
-        (segment,) = self.store.rglob(f"commitlog/{0:020}")
-        (fsynced,) = struct.unpack_from(">q", (segment.parent.parent / "checkpoint").read_bytes())
-
-        log, end, found = segment.read_bytes(), 0, []
-        while (record := RECORD.unpack_from(log, end))[0]:
-            found.append((end, record[1]))
-            end += record[0]
-        position, stored = found[-records]
-        if stored <= fsynced:
+        tail = unsynced_records(self.store)
+        if len(tail) < records:
             os.kill(self.child.pid, signal.SIGCONT)
             return False
 
         self.kill()
-        with segment.open("r+b") as file:
-            file.seek(position)
-            file.write(bytes(end - position))
+        cut_log(self.store, tail[-records])
         return True
+
+
+def unsynced_records(store: Path) -> list[int]:
+    """Where the records begin that the checkpoint does not vouch for. The log has one segment."""
+    segment = _segment(store)
+    (fsynced,) = struct.unpack_from(">q", (segment.parent.parent / "checkpoint").read_bytes())
+    log, end, found = segment.read_bytes(), 0, []
+    while (record := RECORD.unpack_from(log, end))[0]:
+        size, stored = record
+        if stored > fsynced:
+            found.append(end)
+        end += size
+    return found
+
+
+def cut_log(store: Path, position: int) -> None:
+    segment = _segment(store)
+    with segment.open("r+b") as file:
+        file.seek(position)
+        file.write(bytes(segment.stat().st_size - position))
+
+
+def _segment(store: Path) -> Path:
+    (segment,) = store.rglob(f"commitlog/{0:020}")
+    return segment

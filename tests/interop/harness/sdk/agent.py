@@ -7,7 +7,8 @@ library's timeouts and threads. A simple consumer's long poll lasts `pollSeconds
 SDKs for Python and Node have one.
 
 A listener or transaction checker reports each message as {`client`, `message`}. It refuses a body that begins with
-"refuse", and on the first attempt one that begins with "once". The listener of a gRPC consumer that was started
+"refuse", and on the first attempt one that begins with "once"; a listener's message then has `failed`. A broadcasting
+listener refuses nothing, because its client would drop the message. The listener of a gRPC consumer that was started
 with `held` reports, and then waits for `release`. With `brief`, a Java listener reports only the body's first word
 and its CRC-32. With `orderly`, a remoting consumer locks its queues. An agent ends when its standard input does.
 
@@ -22,7 +23,10 @@ These arguments make a push consumer that is in trouble:
 | `unreachable` | remoting, with `user` | No request to this address leaves the client. |
 
 The remoting agent also starts a `lite` pull consumer, and sends a message with a delay `level`. The agent
-`go-remoting`, in go/agent, starts only `push` (also `orderly` or `broadcast`) and `lite`, always with defaults.
+`go-remoting`, in go/agent, starts only `push` (also `orderly` or `broadcast`) and `lite`, always with defaults but for
+`retries` and `instance`. So do `go-release`, which is that agent with the released client, `spring`, and `cpp`, which
+is python/agent.py. With `assigned`, the remoting agent lets the broker choose between pulls and POP, and with
+`shortWaits` it waits 1 s before each retry in POP mode.
 
 An agent such as `remoting-4.9.8` is the remoting agent with that version of the client. In each, a push consumer with
 `fromFirst` has `CONSUME_FROM_FIRST_OFFSET`. A `lite` one with `allQueues` calls `assign` in place of `subscribe`, and
@@ -80,6 +84,12 @@ def command(name: str, home: Path, defaults: bool = False) -> tuple[list[str], d
         return [str(toolchain.go_sdk_checkout())], {GO_LOGS: str(home)}
     if name == "go-remoting":
         return [str(toolchain.go_remoting_agent())], {}
+    if name == "go-release":
+        return [str(toolchain.go_release_agent())], {}
+    if name == "cpp":
+        return [str(toolchain.python()), str(toolchain.HERE / "python/agent.py")], {}
+    if name == "spring":
+        return java_argv(toolchain.java_spring(), home, "interop.SpringAgent"), {}
     if name == "lite-remoting":
         return java_argv(toolchain.java_lite_remoting(), home, "interop.LiteRemotingAgent"), {}
     if name.startswith("remoting-"):

@@ -38,6 +38,7 @@ abstract class Agent {
         boolean fromFirst;
         boolean allQueues;
         boolean ownOffsets;
+        boolean shortWaits;
         String instance;
         String unreachable;
         String fails;
@@ -74,6 +75,7 @@ abstract class Agent {
         String id;
         int attempt;
         String handle;
+        boolean failed;
 
         byte[] bytes() {
             return body.getBytes(StandardCharsets.UTF_8);
@@ -97,8 +99,15 @@ abstract class Agent {
         OUT.println(JSON.toJson(Map.of("client", start.client, "message", told)));
     }
 
+    /** Reports a message, and works on it. Returns whether the listener succeeds. */
+    static boolean consume(Request start, Letter message) {
+        message.failed = !start.broadcast && message.refused();
+        tell(start, message);
+        return work(start, message) && !message.failed;
+    }
+
     /** Takes as long over a message as the listener of {@code start} should. Returns whether it succeeds. */
-    static boolean work(Request start, Letter message) {
+    private static boolean work(Request start, Letter message) {
         boolean hangs = start.hangs != null && message.body.startsWith(start.hangs);
         if (hangs || start.pauseMs > 0) {
             try {

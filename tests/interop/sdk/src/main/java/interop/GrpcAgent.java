@@ -165,12 +165,11 @@ public final class GrpcAgent extends Agent {
     private MessageListener listener(Request request) {
         releases.put(request.client, new CompletableFuture<>());
         return view -> {
-            Letter letter = letter(view);
-            tell(request, letter);
+            boolean succeeds = consume(request, letter(view));
             if (request.held) {
                 releases.get(request.client).join();
             }
-            return work(request, letter) && !letter.refused() ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
+            return succeeds ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
         };
     }
 

@@ -1,6 +1,8 @@
 package interop;
 
+import java.lang.reflect.Field;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -96,6 +98,9 @@ public class RemotingAgent extends Agent {
             // Version 4 lacks this method.
             consumer.getClass().getMethod("setClientRebalance", boolean.class).invoke(consumer, false);
         }
+        if (request.shortWaits) {
+            shortenPopWaits(consumer);
+        }
         if (!request.defaults) {
             consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
             consumer.setPersistConsumerOffsetInterval(1000);
@@ -106,24 +111,26 @@ public class RemotingAgent extends Agent {
         customize(consumer, request);
         consumer.subscribe(request.topic, request.filter);
         if (request.orderly) {
-            consumer.registerMessageListener((MessageListenerOrderly) (one, context) -> {
-                Letter letter = letter(one.get(0));
-                tell(request, letter);
-                return work(request, letter)
+            consumer.registerMessageListener((MessageListenerOrderly) (one, context) ->
+                consume(request, letter(one.get(0)))
                     ? ConsumeOrderlyStatus.SUCCESS
-                    : ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT;
-            });
+                    : ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT);
         } else {
-            consumer.registerMessageListener((MessageListenerConcurrently) (one, context) -> {
-                Letter letter = letter(one.get(0));
-                tell(request, letter);
-                return work(request, letter) && !letter.refused()
+            consumer.registerMessageListener((MessageListenerConcurrently) (one, context) ->
+                consume(request, letter(one.get(0)))
                     ? ConsumeConcurrentlyStatus.CONSUME_SUCCESS
-                    : ConsumeConcurrentlyStatus.RECONSUME_LATER;
-            });
+                    : ConsumeConcurrentlyStatus.RECONSUME_LATER);
         }
         consumer.start();
         closers.put(request.client, consumer::shutdown);
+    }
+
+    /** The client has no setting for the seconds between its retries in POP mode, which add up to hours. */
+    private static void shortenPopWaits(DefaultMQPushConsumer consumer) throws ReflectiveOperationException {
+        Object inner = consumer.getDefaultMQPushConsumerImpl();
+        Field seconds = inner.getClass().getDeclaredField("popDelayLevel");
+        seconds.setAccessible(true);
+        Arrays.fill((int[]) seconds.get(inner), 1);
     }
 
     private static void customize(DefaultMQPushConsumer consumer, Request request) {
@@ -158,6 +165,11 @@ public class RemotingAgent extends Agent {
         if (request.allQueues) {
             consumer.start();
             consumer.assign(consumer.fetchMessageQueues(request.topic));
+            consumer.registerTopicMessageQueueChangeListener(request.topic, (topic, queues) -> {
+                if (!queues.isEmpty()) {
+                    consumer.assign(queues);
+                }
+            });
         } else {
             consumer.subscribe(request.topic, request.filter);
             consumer.start();
