@@ -98,7 +98,7 @@ pub fn plan(
         crate::sometimes!(tried >= max, "a message that was sent back failed its last retry");
         return Ok(dead_letter(request.group, record, (&origin, message_id), reconsume_times));
     }
-    let mut edits = edits_of_copy(&origin, message_id);
+    let mut edits = edits_of_copy(request.group, record, &origin, message_id);
     let level = match request.delay_level {
         0 => tried.saturating_add(3),
         requested => requested,
@@ -149,7 +149,7 @@ pub(crate) fn dead_letter(
     reconsume_times: i32,
 ) -> SendBackPlan {
     let text = record.properties();
-    let mut edits = edits_of_copy(origin, message_id);
+    let mut edits = edits_of_copy(group, record, origin, message_id);
     edits.push(Edit::Set(properties::DELAY, "0"));
     let entry_code = EntryCode::Tag(properties::find(&text, properties::TAGS).map_or(0, hash::tags_code));
     let topic = names::dlq_topic(group);
@@ -188,10 +188,12 @@ pub(crate) fn fitted(text: String) -> String {
     kept
 }
 
-fn edits_of_copy<'a>(origin: &'a str, message_id: &'a str) -> Vec<Edit<'a>> {
+/// A copy names the topic from which this group got the message. Only the group's own retry names that already.
+fn edits_of_copy<'a>(group: &str, record: &RecordView<'_>, origin: &'a str, message_id: &'a str) -> Vec<Edit<'a>> {
+    let set = if is_retry_topic_of(group, &record.topic()) { Edit::SetIfAbsent } else { Edit::Set };
     vec![
-        Edit::SetIfAbsent(properties::RETRY_TOPIC, origin),
-        Edit::SetIfAbsent(properties::ORIGIN_MESSAGE_ID, message_id),
+        set(properties::RETRY_TOPIC, origin),
+        set(properties::ORIGIN_MESSAGE_ID, message_id),
         // Remove the timer properties: a retry has a delay level instead, and a dead letter has no delay.
         Edit::Remove(properties::TIMER_DELIVER_MS),
         Edit::Remove(properties::TIMER_DELAY_SEC),

@@ -9,7 +9,7 @@ use super::compression::UnpackError;
 use super::error::Error;
 use crate::env::Millis;
 use crate::proto::body::MessageQueue;
-use crate::proto::message::names::validate_topic;
+use crate::proto::message::names::{self, validate_topic};
 use crate::proto::message::record::PROPERTIES_MAX;
 use crate::proto::message::sys_flag::Compression;
 use crate::proto::message::{ids, parse, properties, BodyCrc, Parsed, RecordView};
@@ -276,6 +276,14 @@ impl Received {
         properties::iterate(&self.properties)
     }
 
+    /// The topic that a copy for `group` names. For another group's dead letter, that is the dead-letter topic.
+    pub(crate) fn topic_for(&self, group: &str) -> &str {
+        match self.queue.topic.strip_prefix(names::DLQ_PREFIX) {
+            Some(owner) if owner != group => &self.queue.topic,
+            _ => &self.topic,
+        }
+    }
+
     /// Its tag.
     pub fn tag(&self) -> Option<&str> {
         self.property(properties::TAGS)
@@ -320,8 +328,10 @@ impl Origin {
 
     fn message(&self, record: &RecordView<'_>) -> Received {
         let properties = record.properties().into_owned();
-        let topic =
-            properties::find(&properties, properties::RETRY_TOPIC).map_or_else(|| Arc::clone(&self.topic), Arc::from);
+        let topic = match properties::find(&properties, properties::RETRY_TOPIC) {
+            Some(origin) if names::holds_failed_messages(&self.topic) => Arc::from(origin),
+            _ => Arc::clone(&self.topic),
+        };
         Received::new(topic, Arc::clone(&self.queue), properties, record)
     }
 }

@@ -128,9 +128,8 @@ fn copy(
     let mut batch = AppendBatch::default();
     encode_record(&mut batch.bytes, &copy).map_err(|_| rules.illegal())?;
     batch.push(0, queue, tags_code(plan.entry_code));
-    let text = record.properties();
     let topic = record.topic();
-    let origin = properties::find(&text, properties::RETRY_TOPIC).unwrap_or(&topic);
+    let origin = properties::find(&plan.properties, properties::RETRY_TOPIC).unwrap_or(&topic);
     node.statistics.group(origin, request.group).send_backs.add(1);
     if names::is_dlq_topic(&plan.topic) {
         node.statistics.count_dead_letter(origin, request.group);

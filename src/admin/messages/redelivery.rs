@@ -54,7 +54,7 @@ impl<'a> Redelivery<'a> {
     /// The copy is for the group's retry topic, so that no other group gets it. Consumers see the original's topic.
     fn copy_for_group(&self, message: &Received) -> Message {
         copy_of(message, &retry_topic(self.group))
-            .property(properties::RETRY_TOPIC, &*message.topic)
+            .property(properties::RETRY_TOPIC, message.topic_for(self.group))
             .property(properties::ORIGIN_MESSAGE_ID, message.message_id())
     }
 

@@ -25,7 +25,7 @@ use super::BrokerError;
 
 pub use plan::{stamps, BatchItem, BatchPlan, Edits, EntryCode, SendPlan, Target};
 use plan::{Delay, Half, Lite, SHARED_MAX};
-use scan::{Found, RESERVED};
+use scan::{Found, OF_A_RETRY, RESERVED};
 
 /// The broker's settings for sends.
 #[derive(Clone, Debug)]
@@ -161,6 +161,7 @@ impl SendRules {
             dead_letter: dead_letter.is_some(),
             drop_timers: false,
             drop_reserved: found.has_reserved,
+            drop_retry: found.was_retried && !names::holds_failed_messages(request.topic),
             stamped: found.stamped,
         };
         if let Some(dead_letters) = dead_letter {
@@ -210,7 +211,9 @@ impl SendRules {
         // Items inherit the header's properties, except those of the batch as a whole and those that the broker sets.
         let own = [properties::UNIQ_KEY, properties::DELAY];
         let stamped = [properties::MSG_REGION, properties::TRACE_ON, properties::CLUSTER];
-        let is_shared = |name: &str| !own.contains(&name) && !stamped.contains(&name) && !RESERVED.contains(&name);
+        let of_retry: &[&str] = if names::holds_failed_messages(request.topic) { &[] } else { &OF_A_RETRY };
+        let is_shared =
+            |name: &str| [&own[..], &stamped, &RESERVED, of_retry].iter().all(|names| !names.contains(&name));
         let shared: Vec<_> = properties::iterate(request.properties).filter(|(name, _)| is_shared(name)).collect();
         if shared.len() > SHARED_MAX {
             return Err(BrokerError::Unstorable {

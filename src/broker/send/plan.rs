@@ -7,9 +7,9 @@ use crate::broker::timer::DueSecond;
 use crate::broker::BrokerError;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::record::PROPERTIES_MAX;
-use crate::proto::message::{lite, system};
+use crate::proto::message::{lite, names, system};
 
-use super::scan::{Found, RESERVED, TIMERS};
+use super::scan::{Found, OF_A_RETRY, RESERVED, TIMERS};
 use super::SendRules;
 
 /// The tag code field of a consume queue entry: a tag hash, or a delivery time.
@@ -43,6 +43,7 @@ pub struct SendPlan<'a> {
     pub(super) dead_letter: bool,
     pub(super) drop_timers: bool,
     pub(super) drop_reserved: bool,
+    pub(super) drop_retry: bool,
     pub(super) stamped: bool,
 }
 
@@ -127,6 +128,9 @@ impl<'a> SendPlan<'a> {
         }
         if self.drop_reserved {
             RESERVED.iter().for_each(|name| edits.push(Edit::Remove(name)));
+        }
+        if self.drop_retry {
+            OF_A_RETRY.iter().for_each(|name| edits.push(Edit::Remove(name)));
         }
         if self.dead_letter {
             edits.push(Edit::Set(properties::DELAY, "-1"));
@@ -235,6 +239,9 @@ impl BatchPlan<'_> {
         });
         if found.has_reserved {
             RESERVED.iter().for_each(|name| edits.push(Edit::Remove(name)));
+        }
+        if found.was_retried && !names::holds_failed_messages(self.topic) {
+            OF_A_RETRY.iter().for_each(|name| edits.push(Edit::Remove(name)));
         }
         BatchItem { entry_code: EntryCode::Tag(found.tags_code), edits, unique_key, has_own_key, keys }
     }

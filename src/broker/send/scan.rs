@@ -21,6 +21,14 @@ pub(super) const RESERVED: [&str; 5] = [
     properties::TRANSACTION_PREPARED_QUEUE_OFFSET,
 ];
 
+/// Properties that describe a retry or a dead letter. They are removed from a message that is sent to any other topic.
+pub(super) const OF_A_RETRY: [&str; 4] = [
+    properties::RETRY_TOPIC,
+    properties::ORIGIN_MESSAGE_ID,
+    properties::RECONSUME_TIME,
+    properties::MAX_RECONSUME_TIMES,
+];
+
 const NO_LITE_PARENT: &str = "the property __LITE_TOPIC needs a topic of the type LITE";
 pub(super) const NO_LITE_BATCH: &str = "a batch cannot go to a lite topic (__LITE_TOPIC)";
 
@@ -66,6 +74,8 @@ pub(super) struct Found<'a> {
     pub(super) has_timer: bool,
     pub(super) timer: TimerAsk<'a>,
     pub(super) has_reserved: bool,
+    /// Whether the message has one of [`OF_A_RETRY`].
+    pub(super) was_retried: bool,
     /// Set if the message has a priority or a lite topic: the error text for refusing it in a batch.
     pub(super) unserved: Option<&'static str>,
     /// Whether the message already has a property that the broker adds: region, trace or cluster.
@@ -94,6 +104,7 @@ impl<'a> Found<'a> {
             has_timer: false,
             timer: TimerAsk::default(),
             has_reserved: false,
+            was_retried: false,
             unserved: None,
             stamped: false,
             shared: 0,
@@ -115,6 +126,7 @@ impl<'a> Found<'a> {
                 }
                 properties::LITE_TOPIC => found.unserved = Some(NO_LITE_BATCH),
                 _ if RESERVED.contains(&name) => found.has_reserved = true,
+                _ if OF_A_RETRY.contains(&name) => found.was_retried = true,
                 properties::MSG_REGION | properties::TRACE_ON | properties::CLUSTER => found.stamped = true,
                 START_DELIVER_TIME => found.take_timer(name, value),
                 _ if name.starts_with("TIMER_") => found.take_timer(name, value),

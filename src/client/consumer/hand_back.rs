@@ -79,7 +79,7 @@ pub(super) async fn send_to_retry(
     let text = properties::edited(
         &message.properties,
         &[
-            Edit::SetIfAbsent(properties::RETRY_TOPIC, &message.topic),
+            Edit::Set(properties::RETRY_TOPIC, message.topic_for(&core.group)),
             Edit::SetIfAbsent(properties::ORIGIN_MESSAGE_ID, &origin),
             Edit::Set(properties::RECONSUME_TIME, &times_text),
             Edit::Set(properties::MAX_RECONSUME_TIMES, &most_text),

@@ -44,8 +44,10 @@ pub(super) fn move_to_receivers(
     lane: &Lane,
     sources: &Sources,
 ) -> Option<oneshot::Receiver<()>> {
-    // A receive directly from a retry or dead-letter topic comes from an admin tool, and must move nothing.
-    if names::is_retry_topic(sources.topic.name()) || names::is_dlq_topic(sources.topic.name()) {
+    // A receive directly from a retry topic, or from the group's own dead letters, comes from an admin tool, and must
+    // move nothing. Another group's dead letters are a topic like any other.
+    let topic = sources.topic.name();
+    if names::is_retry_topic(topic) || topic.strip_prefix(names::DLQ_PREFIX) == Some(&**sources.group.name()) {
         return None;
     }
     let queues = sources.pulled_retries.iter().map(|(queue, _)| Arc::clone(queue));

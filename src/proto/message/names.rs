@@ -153,6 +153,11 @@ pub fn is_dlq_topic(topic: &str) -> bool {
     topic.starts_with(DLQ_PREFIX)
 }
 
+/// Whether this is a retry or a dead-letter topic. Only there does a message's `RETRY_TOPIC` name its topic.
+pub(crate) fn holds_failed_messages(topic: &str) -> bool {
+    is_retry_topic(topic) || is_dlq_topic(topic)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

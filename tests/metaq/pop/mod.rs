@@ -3,6 +3,7 @@
 mod delivery;
 mod java_push;
 mod lite;
+mod passed_on;
 mod state;
 
 use std::time::Duration;
