@@ -17,7 +17,7 @@ use crate::store::{AppendBatch, StoreError, Trouble};
 /// The size at which a batch of due messages is sent to the log writer. The message that exceeds it ends the batch.
 const APPEND_BYTES: usize = 4 << 20;
 /// The most properties that a delivered copy may remove or replace ([`Due::REPLACED`]).
-const REPLACED_MAX: usize = 5;
+const REPLACED_MAX: usize = 6;
 
 /// A delayed or timed message whose delivery time has come.
 pub trait Due: Sync {

@@ -131,6 +131,7 @@ impl SendRules {
     ) -> Result<SendPlan<'a>, BrokerError> {
         let mut queue_id = self.check_topic(request, topic, random)?;
         let found = Found::scan(request.properties);
+        found.check_level()?;
         let dead_letter = self.is_dead_letter(request, retry)?;
         let mut lite_topic = None;
         if topic.is_lite() {
@@ -159,6 +160,7 @@ impl SendRules {
             half: None,
             lite: lite_topic.map(|name| Lite { name, ending: lite::ending(request.topic, name) }),
             dead_letter: dead_letter.is_some(),
+            drop_level: false,
             drop_timers: false,
             drop_reserved: found.has_reserved,
             drop_retry: found.was_retried && !names::holds_failed_messages(request.topic),
@@ -172,13 +174,18 @@ impl SendRules {
                 // The message would have to wait twice: for its transaction and for its delivery time.
                 return Err(BrokerError::Unstorable { what: "a transactional message cannot have a delivery time" });
             }
+            plan.drop_level = found.level > 0;
+            if plan.drop_level && !was_delivered(request) {
+                return Err(BrokerError::Unstorable { what: "a transactional message cannot have a delay level" });
+            }
             plan.target = Target::Half;
             let real_topic = request.topic;
             let real_queue_id = queue_id.to_string();
-            plan.half = Some(Half { real_topic, real_queue_id, drop_level: found.level > 0 });
-        } else if found.level > 0 {
+            plan.half = Some(Half { real_topic, real_queue_id });
+        } else if found.level > 0 && !(found.timer.is_timed() && was_delivered(request)) {
             self.delay(&mut plan, request.topic, queue_id, &found);
         } else if found.timer.is_timed() {
+            plan.drop_level = found.level > 0;
             if let Some(due) = self.timer.due(&found.timer, wall())? {
                 wait_until(&mut plan, request.topic, queue_id, due, found.timer.recalls);
             }
@@ -203,8 +210,8 @@ impl SendRules {
         let found = Found::scan(request.properties);
         found.check_served()?;
         let transaction = sys_flag::transaction_type(request.sys_flag) != sys_flag::TRANSACTION_NONE;
-        if found.level > 0 || transaction || found.transaction || found.has_timer {
-            return Err(BrokerError::Unstorable { what: "a batch cannot be delayed, timed or part of a transaction" });
+        if found.asks_for_delay() || transaction || found.transaction || found.has_timer {
+            return Err(BrokerError::Unstorable { what: scan::NO_DELAYED_BATCH });
         }
         self.check_body(request.body)?;
         self.check_properties(request.properties)?;
@@ -331,6 +338,13 @@ impl SendRules {
             out_ms: None,
         });
     }
+}
+
+/// Whether a consumer is sending on a message that has waited before, so that its delay level may be left from then. In
+/// a send to a retry topic, the client has just set the level.
+#[cold]
+fn was_delivered(request: &SendRequest<'_>) -> bool {
+    properties::find(request.properties, properties::REAL_TOPIC).is_some() && !names::is_retry_topic(request.topic)
 }
 
 /// Whether a consumer is forwarding a committed transactional message. It still has its transaction's properties, but

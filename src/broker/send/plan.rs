@@ -9,7 +9,7 @@ use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::record::PROPERTIES_MAX;
 use crate::proto::message::{lite, names, system};
 
-use super::scan::{Found, OF_A_RETRY, RESERVED, TIMERS};
+use super::scan::{Found, NO_DELAYED_BATCH, OF_A_RETRY, RESERVED, TIMERS};
 use super::SendRules;
 
 /// The tag code field of a consume queue entry: a tag hash, or a delivery time.
@@ -41,6 +41,8 @@ pub struct SendPlan<'a> {
     pub(super) half: Option<Half<'a>>,
     pub(super) lite: Option<Lite<'a>>,
     pub(super) dead_letter: bool,
+    /// Whether to remove a `DELAY` property that is left from an earlier delivery.
+    pub(super) drop_level: bool,
     pub(super) drop_timers: bool,
     pub(super) drop_reserved: bool,
     pub(super) drop_retry: bool,
@@ -74,9 +76,6 @@ pub enum Target<'a> {
 pub(super) struct Half<'a> {
     pub(super) real_topic: &'a str,
     pub(super) real_queue_id: String,
-    /// Whether to remove the `DELAY` property. With it, the half message would wait in the delay topic, where its
-    /// transaction cannot find it.
-    pub(super) drop_level: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -135,6 +134,9 @@ impl<'a> SendPlan<'a> {
         if self.dead_letter {
             edits.push(Edit::Set(properties::DELAY, "-1"));
         }
+        if self.drop_level {
+            edits.push(Edit::Remove(properties::DELAY));
+        }
         if self.drop_timers {
             TIMERS.iter().for_each(|name| edits.push(Edit::Remove(name)));
         }
@@ -149,9 +151,6 @@ impl<'a> SendPlan<'a> {
             }
         }
         if let Some(half) = &self.half {
-            if half.drop_level {
-                edits.push(Edit::Remove(properties::DELAY));
-            }
             edits.push(Edit::Set(properties::TRANSACTION_ID, self.unique_key.unwrap_or(unique_key)));
             edits.push(Edit::Set(properties::REAL_TOPIC, half.real_topic));
             edits.push(Edit::Set(properties::REAL_QUEUE_ID, &half.real_queue_id));
@@ -189,7 +188,7 @@ pub struct BatchPlan<'a> {
 
 impl BatchPlan<'_> {
     /// Plans one item of the batch. It inherits the header's properties that it lacks, but never the header's UNIQ_KEY:
-    /// `unique_key` generates one if the item has none. A delay level in an item has no effect, as in RocketMQ.
+    /// `unique_key` generates one if the item has none. It ignores an item's delay, which a broker refuses.
     pub fn item<'e>(
         &'e self,
         rules: &'e SendRules,
@@ -208,6 +207,9 @@ impl BatchPlan<'_> {
     ) -> Result<BatchItem<'e>, BrokerError> {
         let found = Found::scan_for(&self.shared, item_properties);
         found.check_served()?;
+        if found.asks_for_delay() {
+            return Err(BrokerError::Unstorable { what: NO_DELAYED_BATCH });
+        }
         Ok(self.item_of(rules, &found, unique_key))
     }
 

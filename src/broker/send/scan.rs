@@ -1,7 +1,9 @@
 //! Extracts the properties that affect a send, in one pass over a message's property text.
 
-use crate::broker::timer::TimerAsk;
+use crate::broker::timer::record::SERVED_MARK;
+use crate::broker::timer::{DueSecond, TimerAsk};
 use crate::broker::BrokerError;
+use crate::env::Millis;
 use crate::proto::message::{hash, lite, properties};
 
 /// The properties that request a timed delivery.
@@ -29,6 +31,7 @@ pub(super) const OF_A_RETRY: [&str; 4] = [
     properties::MAX_RECONSUME_TIMES,
 ];
 
+pub(super) const NO_DELAYED_BATCH: &str = "a batch cannot be delayed, timed or part of a transaction";
 const NO_LITE_PARENT: &str = "the property __LITE_TOPIC needs a topic of the type LITE";
 pub(super) const NO_LITE_BATCH: &str = "a batch cannot go to a lite topic (__LITE_TOPIC)";
 
@@ -66,6 +69,7 @@ pub(super) struct Found<'a> {
     pub(super) unique_key: Option<&'a str>,
     pub(super) tags_code: i64,
     pub(super) level: i32,
+    has_bad_level: bool,
     pub(super) wait_store: bool,
     pub(super) transaction: bool,
     /// Whether the message names a producer group, which a half message needs for back-checks.
@@ -97,6 +101,7 @@ impl<'a> Found<'a> {
             unique_key: None,
             tags_code: 0,
             level: 0,
+            has_bad_level: false,
             wait_store: true,
             transaction: false,
             has_group: false,
@@ -116,7 +121,10 @@ impl<'a> Found<'a> {
             match name {
                 properties::UNIQ_KEY => found.unique_key = Some(value),
                 properties::TAGS => found.tags_code = hash::tags_code(value),
-                properties::DELAY => found.level = value.parse().unwrap_or(0),
+                properties::DELAY => match value.parse() {
+                    Ok(level) => found.level = level,
+                    Err(_) => found.has_bad_level = !value.is_empty(),
+                },
                 properties::WAIT => found.wait_store = !properties::is_false(value),
                 properties::TRANSACTION_PREPARED => found.transaction = value.eq_ignore_ascii_case("true"),
                 properties::PRODUCER_GROUP => found.has_group = true,
@@ -133,11 +141,46 @@ impl<'a> Found<'a> {
                 _ => {}
             }
         }
+        if found.timer.has_waited {
+            found.keep_new_times(text);
+        }
         found
     }
 
     pub(super) fn check_served(&self) -> Result<(), BrokerError> {
         self.unserved.map_or(Ok(()), |what| Err(BrokerError::Unstorable { what }))
+    }
+
+    pub(super) fn check_level(&self) -> Result<(), BrokerError> {
+        if self.has_bad_level {
+            return Err(BrokerError::Unstorable { what: "its delay level (the property DELAY) is not a number" });
+        }
+        Ok(())
+    }
+
+    /// Whether the sender asks for a delay, by a level or by a time that the message has not waited for yet.
+    pub(super) fn asks_for_delay(&self) -> bool {
+        self.level > 0 || self.has_bad_level || self.timer.is_timed()
+    }
+
+    /// For a timed message that a consumer sends on: forgets the times that it has waited for, and keeps those that
+    /// were set since.
+    #[cold]
+    fn keep_new_times(&mut self, text: &'a str) {
+        let waited_until = properties::find_number(text, properties::TIMER_OUT_MS).map(DueSecond::of_out_ms);
+        self.timer = TimerAsk { recalls: self.timer.recalls, ..TimerAsk::default() };
+        for (name, value) in properties::iterate(text) {
+            let is_new = match name {
+                properties::TIMER_DELAY_SEC | properties::TIMER_DELAY_MS => !value.starts_with([SERVED_MARK, '-']),
+                properties::TIMER_DELIVER_MS | START_DELIVER_TIME => {
+                    value.parse().map_or(true, |time| Some(DueSecond::at(Millis(time))) != waited_until)
+                }
+                _ => false,
+            };
+            if is_new {
+                self.take_timer(name, value);
+            }
+        }
     }
 
     fn take_timer(&mut self, name: &str, value: &'a str) {

@@ -164,7 +164,7 @@ fn a_message_with_a_time_goes_to_the_timer() {
     for pair in ["REAL_TOPIC=t", "REAL_QID=1", "TIMER_DELAY_SEC=5", "TIMER_OUT_MS=1700000004000"] {
         assert!(stored.contains(&pair.to_owned()), "{pair} in {stored:?}");
     }
-    for at_once in ["TIMER_DELIVER_MS=1", "TIMER_DELAY_SEC=5 TIMER_OUT_MS=1"] {
+    for at_once in ["TIMER_DELIVER_MS=1", "TIMER_DELAY_SEC=+5 TIMER_OUT_MS=1"] {
         let sent = text(at_once);
         let plan = rules().plan(&request("t", &sent), &topic(6, 4, 4), None, 0, || WALL).unwrap();
         assert_eq!(plan.target.place(), ("t", 1), "{at_once}");
@@ -185,7 +185,7 @@ fn timers_are_refused_clearly() {
 
 #[test]
 fn a_half_message_goes_to_the_half_topic_and_names_where_it_belongs() {
-    let sent = text("TRAN_MSG=true PGROUP=p UNIQ_KEY=U TAGS=TagA DELAY=3");
+    let sent = text("TRAN_MSG=true PGROUP=p UNIQ_KEY=U TAGS=TagA DELAY=3 REAL_TOPIC=earlier");
     let request = SendRequest { sys_flag: 4 | 1, ..request("t", &sent) };
     let plan = rules().plan(&request, &topic(6, 4, 4), None, 0, || WALL).unwrap();
     assert_eq!(plan.target.place(), ("RMQ_SYS_TRANS_HALF_TOPIC", 0));

@@ -55,7 +55,7 @@ fn roll_at(due: DueSecond, now: Millis) -> Option<DueSecond> {
 }
 
 /// The destination of a due record's copy: its real queue, or with `again` the timer topic. The copy's new properties
-/// are appended to `added`; it must not keep the record's values of [`REPLACED`].
+/// are appended to `added`; it must not keep the record's values of [`REPLACED`], nor its relative delays.
 ///
 /// # Errors
 /// If the record does not match its timer log entry, or has no valid destination.
@@ -73,6 +73,14 @@ pub fn copy_of<'a>(
         return Err(DueError::OtherRecord);
     }
     let text = view.properties();
+    for name in RELATIVE_TIMES {
+        let Some(value) = properties::find(&text, name) else { continue };
+        if again || value.starts_with([SERVED_MARK, '-']) {
+            properties::append(added, name, value);
+        } else {
+            properties::append(added, name, &format!("{SERVED_MARK}{value}"));
+        }
+    }
     let mut add = |name: &str, value: i64| properties::append(added, name, &value.to_string());
     add(properties::TIMER_QUEUE_OFFSET, due.number.0 as i64);
     if again {
@@ -93,6 +101,16 @@ pub const REPLACED: [&str; 4] = [
     properties::TIMER_ENQUEUE_MS,
     properties::TIMER_DEQUEUE_MS,
 ];
+
+const RELATIVE_TIMES: [&str; 2] = [properties::TIMER_DELAY_SEC, properties::TIMER_DELAY_MS];
+
+/// All properties of which [`copy_of`] gives the copy its own values.
+pub(crate) const REWRITTEN: [&str; 6] =
+    [REPLACED[0], REPLACED[1], REPLACED[2], REPLACED[3], RELATIVE_TIMES[0], RELATIVE_TIMES[1]];
+
+/// The sign that a delivered copy has before its relative delay. Clients read the same number. When a consumer sends the
+/// message on, the sign tells the delay that is over from one that the consumer has set anew, even to the same value.
+pub(crate) const SERVED_MARK: char = '+';
 
 /// If this record is a copy made by the timer, the offset of its original in the timer topic.
 pub fn copied_number(view: &RecordView<'_>) -> Option<u64> {

@@ -31,7 +31,7 @@ pub(super) struct Packet {
 /// Whether a message may share a batch with others: RocketMQ delays no batches, and hands none back.
 pub(super) fn fits_a_batch(message: &Message) -> bool {
     !message.properties.contains_key(properties::DELAY)
-        && !message.properties.keys().any(|name| name.starts_with("TIMER_"))
+        && !message.properties.keys().any(|name| name.starts_with("TIMER_") || name == "__STARTDELIVERTIME")
         && !names::is_retry_topic(&message.topic)
 }
 

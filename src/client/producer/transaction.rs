@@ -154,8 +154,10 @@ impl TransactionProducer {
 }
 
 impl Inner {
-    async fn send_half(&self, mut message: Message) -> Result<Sent, SendError> {
-        message.properties.remove(properties::DELAY);
+    async fn send_half(&self, message: Message) -> Result<Sent, SendError> {
+        if message.properties.get(properties::DELAY).is_some_and(|level| level != "0") {
+            return Err(Error::Invalid("a transactional message cannot have a delay level".into()).into());
+        }
         let message = message
             .property(properties::TRANSACTION_PREPARED, "true")
             .property(properties::PRODUCER_GROUP, &*self.group);

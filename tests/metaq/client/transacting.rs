@@ -47,7 +47,7 @@ async fn what_the_local_transaction_says_happens() {
     let seen = seen(&cluster).await;
     let producer = producer(&cluster, LocalTransaction::Unknown, Arc::default());
     for (body, state) in [("no", LocalTransaction::Rollback), ("yes", LocalTransaction::Commit)] {
-        let order = Message::new("Orders", body).key("order-1").delay_level(3);
+        let order = Message::new("Orders", body).key("order-1");
         let done = producer.send(order, |half| {
             assert_eq!(half.queue.topic, "Orders");
             async move { state }
@@ -55,6 +55,9 @@ async fn what_the_local_transaction_says_happens() {
         let done = done.await.unwrap();
         assert_eq!((done.state, done.told), (state, Ok(())));
     }
+    let delayed = Message::new("Orders", "later").delay_level(3);
+    let refusal = producer.send(delayed, |_| async { LocalTransaction::Commit }).await.unwrap_err();
+    assert!(refusal.to_string().contains("cannot have a delay level"), "{refusal}");
     eventually(async || !seen.lock().unwrap().is_empty()).await;
     assert_eq!(*seen.lock().unwrap(), ["yes"]);
     producer.close().await;

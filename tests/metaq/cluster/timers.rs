@@ -1,13 +1,14 @@
 //! Messages with a time of delivery of their own.
 
 use metaq::env::{real, Env};
-use metaq::proto::message::RecallHandle;
+use metaq::proto::message::batch::{push_item, Item};
+use metaq::proto::message::{properties, RecallHandle};
 use metaq::proto::remoting::requests::RecallMessage;
 use metaq::proto::remoting::{request, response, Command};
 use metaq::proto::PhysicalOffset;
 use metaq::store::timer::{TimerCheckpoint, TimerLog, Unit, UnitLog, FILE_SIZE, UNIT_SIZE};
 
-use crate::support::{bodies, eventually, send_command, update_settings, Broker};
+use crate::support::{bodies, eventually, send_command, update_settings, Broker, Message};
 
 #[tokio::test]
 async fn a_message_comes_in_the_second_it_asks_for_and_never_early() {
@@ -222,4 +223,70 @@ fn recall(topic: &str, handle: &str) -> Command {
         topic: topic.into(),
         recall_handle: handle.into(),
     })
+}
+
+/// Sends a consumed message on to `Orders`, with `changes` to its properties.
+fn sent_on(consumed: &Message, body: &str, changes: &[(&str, &str)]) -> Command {
+    let kept = properties::iterate(&consumed.properties).filter(|(name, _)| changes.iter().all(|it| it.0 != *name));
+    send_command("Orders", body, &Vec::from_iter(kept.chain(changes.iter().copied())))
+}
+
+#[tokio::test]
+async fn a_consumed_message_waits_again_only_for_a_time_that_was_set_anew() {
+    let broker = Broker::start("messageDelayLevel=1s\n").await;
+    let client = broker.client().await;
+    let now = || broker.env.clock.now();
+    client.send("Relative", "a", &[("TIMER_DELAY_SEC", "1")]).await;
+    client.send("Absolute", "a", &[("TIMER_DELIVER_MS", &now().plus(500).0.to_string())]).await;
+    client.send("Level", "a", &[("DELAY", "1")]).await;
+    let relative = client.wait_messages("cg", "Relative", 0).await.remove(0);
+    let absolute = client.wait_messages("cg", "Absolute", 0).await.remove(0);
+    let level = client.wait_messages("cg", "Level", 0).await.remove(0);
+    assert_eq!(relative.property("TIMER_DELAY_SEC").map(str::parse), Some(Ok(1)));
+
+    let is_timed = async |command: Command| client.get(command).await.ext("recallHandle").is_some();
+    for consumed in [&relative, &absolute] {
+        assert!(!is_timed(sent_on(consumed, "at once", &[])).await);
+    }
+    assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["at once"; 2]);
+    let in_an_hour = now().plus(3_600_000).0.to_string();
+    for consumed in [&relative, &absolute, &level] {
+        for change in [("TIMER_DELAY_SEC", "600"), ("TIMER_DELAY_MS", "600000"), ("TIMER_DELIVER_MS", &in_an_hour)] {
+            assert!(is_timed(sent_on(consumed, "much later", &[change])).await, "{change:?} on {consumed:?}");
+        }
+    }
+    let sent = now();
+    client.get(sent_on(&relative, "the same delay", &[("TIMER_DELAY_SEC", "1")])).await;
+    let came = client.wait_messages("cg", "Orders", 2).await;
+    assert_eq!(bodies(&came), ["the same delay"]);
+    assert!(came[0].stored.since(sent) >= 1_000, "early");
+}
+
+#[tokio::test]
+async fn a_delay_that_cannot_be_kept_is_refused() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    let batch = |properties: &str| {
+        let mut body = Vec::new();
+        for properties in ["", properties] {
+            push_item(&mut body, &Item { flag: 0, body: b"item", properties }).unwrap();
+        }
+        let mut command = send_command("Orders", "", &[]).with_body(body);
+        command.code = request::SEND_BATCH_MESSAGE;
+        command.ext.set("m", "true");
+        command
+    };
+    for (command, why) in [
+        (batch("DELAY\u{1}16\u{2}"), "a batch cannot be delayed"),
+        (batch("TIMER_DELAY_SEC\u{1}600\u{2}"), "a batch cannot be delayed"),
+        (batch("__STARTDELIVERTIME\u{1}9000000000000\u{2}"), "a batch cannot be delayed"),
+        (send_command("Orders", "a", &[("DELAY", "10m")]), "is not a number"),
+        (send_command("Orders", "a", &[("DELAY", "3"), ("TRAN_MSG", "true"), ("PGROUP", "pg")]), "a delay level"),
+    ] {
+        let answer = client.ask(command).await;
+        assert_eq!(answer.code, response::MESSAGE_ILLEGAL, "{why}");
+        assert!(answer.remark.as_ref().is_some_and(|remark| remark.contains(why)), "{answer:?}");
+    }
+    client.get(batch("DELAY\u{1}0\u{2}")).await;
+    assert_eq!(client.wait_messages("cg", "Orders", 0).await.len(), 2, "no item of a refused batch is stored");
 }

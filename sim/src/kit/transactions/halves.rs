@@ -47,7 +47,7 @@ pub(crate) fn half(message: u64, queue_id: i32, immunity_s: Option<u64>, random:
     ];
     pairs.iter().for_each(|(name, value)| properties::append(&mut text, name, value));
     // Some half messages get these properties, none of which may change how the broker treats them.
-    let ignored = [(properties::WAIT, "false"), (properties::DELAY, "3"), (properties::TRANSACTION_CHECK_TIMES, "99")];
+    let ignored = [(properties::WAIT, "false"), (properties::DELAY, "0"), (properties::TRANSACTION_CHECK_TIMES, "99")];
     for (name, value) in ignored.into_iter().filter(|_| random.chance(150)) {
         properties::append(&mut text, name, value);
     }

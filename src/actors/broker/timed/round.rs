@@ -40,7 +40,7 @@ struct TimedDue {
 }
 
 impl Due for TimedDue {
-    const REPLACED: &'static [&'static str] = &record::REPLACED;
+    const REPLACED: &'static [&'static str] = &record::REWRITTEN;
 
     fn position(&self) -> PhysicalOffset {
         self.due.pending.record
