@@ -12,6 +12,7 @@ use super::file::{Definition, List};
 use super::inventory::{is_applications, Inventory};
 use super::Master;
 use crate::admin::each_broker::REQUESTS_AT_ONCE;
+use crate::admin::groups::retries::{waiting, Retries};
 use crate::admin::text::count;
 use crate::admin::users::warn;
 use crate::admin::{groups, note, topics, Cluster, Failure};
@@ -105,9 +106,13 @@ async fn add_affected(cluster: &Cluster, master: &Master, row: &mut Difference) 
     } else if row.kind == "group" {
         // The right to delete a group is none to watch it.
         let report = cluster.admin.group_report(&master.broker, &row.name, None).await.unwrap_or_default();
+        let retries = Retries::in_reports([&report]).delayed;
         let members = report.members.map_or(0, |members| members.connection_set.len());
         let lag: i64 = report.topics.iter().flat_map(|topic| &topic.queues).map(|queue| queue.lag()).sum();
-        row.old = (members > 0 || lag > 0).then(|| format!("{}, lag {lag}", count(members as i64, "member")));
+        row.old = (members > 0 || lag > 0 || retries > 0).then(|| {
+            let waiting = if retries > 0 { format!(", {}", waiting(retries)) } else { String::new() };
+            format!("{}, lag {lag}{waiting}", count(members as i64, "member"))
+        });
     }
     Ok(())
 }

@@ -7,11 +7,12 @@ use futures::{stream, StreamExt, TryStreamExt};
 
 use super::own_topics;
 use super::remove::{self, DeletionScope};
+use super::retries::{despite, Retries};
 use super::undo::name_line;
 use crate::admin::record::record;
 use crate::admin::text::{count, duration_of, span};
 use crate::admin::{note, topics, Cluster, Failure, Plan};
-use crate::client::Error;
+use crate::client::{Error, IN_FLIGHT};
 use crate::proto::body::reports::GroupSummary;
 use crate::proto::message::system::is_system_group;
 
@@ -65,6 +66,14 @@ async fn idle_groups(cluster: &Cluster, for_ms: i64) -> Result<Vec<IdleGroup>> {
     Ok(groups.into_iter().filter_map(row).collect())
 }
 
+/// The groups' retries that their lag does not include yet.
+async fn delayed_retries(cluster: &Cluster, groups: &[String]) -> Result<i64> {
+    let brokers = cluster.every_group_despite_partial().await?;
+    let asked = Vec::from_iter(groups.iter().map(|group| Retries::at(cluster, &brokers, group)));
+    let all: Vec<_> = stream::iter(asked).buffered(IN_FLIGHT).collect().await;
+    Ok(all.iter().map(|retries| retries.delayed).sum())
+}
+
 /// The group's retry and dead-letter topics that exist.
 async fn routed_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
     let mut routed = Vec::new();
@@ -113,8 +122,12 @@ pub async fn delete(mut cluster: Cluster, args: DeleteIdle) -> Result<Plan<Vec<I
     let offsets = if keep_offsets { "" } else { ", with the offsets" };
     let also = if with_topics { ", with the retry and dead-letter topics" } else { "" };
     let groups = count(names.len() as i64, "group");
-    let what =
-        format!("delete {groups} idle for {idle} or longer{offsets}{also}{}{}", cluster.place(), cluster.context());
+    let retries = despite(delayed_retries(&cluster, &names).await?);
+    let what = format!(
+        "delete {groups} idle for {idle} or longer{offsets}{also}{}{}{retries}",
+        cluster.place(),
+        cluster.context()
+    );
     Ok(Plan::new(what, planned, async move {
         let mut deleted = 0;
         for batch in names.chunks(BATCH) {

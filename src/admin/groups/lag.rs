@@ -3,6 +3,7 @@
 use anyhow::Result;
 use clap::Args;
 
+use super::retries::Retries;
 use super::{reports, total};
 use crate::admin::record::known_time;
 use crate::admin::text::span;
@@ -77,6 +78,8 @@ pub struct Lag {
     /// Messages that the group finishes in a second.
     pub per_second: f64,
     pub retries_waiting: i64,
+    /// The waiting retries that no queue's lag includes.
+    pub retries_delayed: i64,
     /// Its members keep their own offsets, so it has no queues here.
     pub is_broadcasting: bool,
 }
@@ -103,5 +106,6 @@ pub async fn lag_of(cluster: &Cluster, group: &str, topic: Option<&str>) -> Resu
     }
     queues.sort_by(|one, other| (&one.topic, &one.broker, one.queue).cmp(&(&other.topic, &other.broker, other.queue)));
     let retries_waiting = total(&reports, |report| report.retries_waiting).unwrap_or(0);
-    Ok(Lag { queues, per_second, retries_waiting, is_broadcasting })
+    let retries_delayed = Retries::in_reports(reports.iter().map(|(_, report)| report)).delayed;
+    Ok(Lag { queues, per_second, retries_waiting, retries_delayed, is_broadcasting })
 }

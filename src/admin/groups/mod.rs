@@ -9,6 +9,7 @@ pub mod mode;
 mod options;
 pub mod remove;
 pub mod reset;
+pub(in crate::admin) mod retries;
 mod undo;
 mod unread;
 

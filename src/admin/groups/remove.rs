@@ -6,6 +6,7 @@ use clap::Args;
 use super::change::refuse_system_group;
 use super::lag::{lag_of, QueueLag};
 use super::reset::offsets_subject;
+use super::retries::{despite, Retries};
 use super::undo::name_line;
 use super::{require_known, settings};
 use crate::admin::each_broker::of_broker;
@@ -114,14 +115,14 @@ pub(in crate::admin) async fn delete_everywhere(
 pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<QueueLag>>> {
     name_line(&mut cluster, &args);
     refuse_system_group(&args.group)?;
-    let changes = match settings(&cluster, &args.group).await {
-        Ok(_) => lag_of(&cluster, &args.group, None).await?.queues,
+    let (changes, retries) = match settings(&cluster, &args.group).await {
+        Ok(_) => lag_of(&cluster, &args.group, None).await.map(|lag| (lag.queues, despite(lag.retries_delayed)))?,
         Err(error) => {
             let may_be_repeat = args.scope.with_topics && failure::kind(&error) == Kind::NotFound;
             if !(may_be_repeat && cluster.stored_note(&deletion_subject(&args.group)).await.is_some()) {
                 return Err(error);
             }
-            Vec::new()
+            (Vec::new(), String::new())
         }
     };
     let members = members_of(&cluster, &args.group).await?;
@@ -134,7 +135,12 @@ pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<
     } else {
         String::new()
     };
-    let what = format!("delete group {}{offsets}{also}{}{}{connected}", args.group, cluster.place(), cluster.context());
+    let what = format!(
+        "delete group {}{offsets}{also}{}{}{retries}{connected}",
+        args.group,
+        cluster.place(),
+        cluster.context()
+    );
     Ok(Plan::new(what, changes, async move {
         match args.scope.with_topics {
             true => delete_with_topics(&cluster, &args, &topics).await?,
@@ -179,6 +185,7 @@ pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<
     if !has_offsets && cluster.stored_note(&subject).await.is_none() {
         return Err(Failure::not_found(format!("group `{group}` has no offsets in `{topic}`")).into());
     }
+    Retries::in_reports(reports.iter().map(|(_, report)| report)).warn_beside(&cluster, &group, &topic);
     let is_of_topic = |it: &&TopicProgress| it.topic == topic;
     let parts = reports.iter().flat_map(|(broker, report)| {
         report.topics.iter().chain(&report.left_topics).filter(is_of_topic).flat_map(|it| QueueLag::all_of(broker, it))

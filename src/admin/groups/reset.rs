@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use clap::Args;
 
+use super::retries::{waiting, Retries};
 use super::settings;
 use super::undo::{last_move, name_line};
 use crate::admin::failure::{self, Kind};
@@ -85,6 +86,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         let reset = cluster.command(&words!("group reset {} {} --to PLACE", args.group, args.topic));
         return Err(failure.hint(format!("{reset} moves all members to one place")).into());
     }
+    Retries::at(&cluster, &brokers, &args.group).await.warn_beside(&cluster, &args.group, &args.topic);
     let Some(to) = &args.to else { return undo(cluster, args, wholes).await };
     if is_broadcasting {
         note!(
@@ -358,6 +360,12 @@ pub async fn clone(mut cluster: Cluster, args: CloneArgs) -> Result<Plan<Vec<Cop
                 then,
             });
         }
+    }
+    let Retries { delayed, due } = Retries::at(&cluster, &brokers, &args.from).await;
+    if delayed + due > 0 {
+        let CloneArgs { from, to, .. } = &args;
+        let retries = waiting(delayed + due);
+        note!(cluster, "warning: group {from} has {retries}, which group {to} will not get; let a member of {from} finish that first");
     }
     let what = format!("copy the offsets of group {} to group {}{}", args.from, args.to, cluster.place());
     Ok(Plan::new(what, changes, async move {

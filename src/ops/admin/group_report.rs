@@ -120,6 +120,8 @@ impl GroupReporter<'_> {
         if !node.role.is_slave() {
             let waiting = self.retries.count(node, log, tables, Some(group));
             report.retries_waiting = Some(waiting.into_values().sum::<u64>() as i64);
+            let delayed = self.retries.count_delayed(node, log, tables, Some(group));
+            report.retries_delayed = Some(delayed.into_values().sum::<u64>() as i64);
             report.failures = Some(all.iter().map(|it| node.statistics.failures(it.topic(), group) as i64).sum());
         }
         Ok(report)

@@ -27,24 +27,7 @@ impl RetryCounter {
     /// Returns each group's number of messages that wait for a retry: those in the delay levels, and failed POP
     /// messages. Reads the disk.
     pub(crate) fn count(&self, node: &Node, log: &Log, tables: &Tables, only: Option<&str>) -> BTreeMap<Arc<str>, u64> {
-        let levels = delayed::progress(node, log, tables);
-        let epoch = node.member().map(|it| it.standing().epoch());
-        let mut counts = {
-            let (known_epoch, retries) = &mut *lock(&self.0);
-            if std::mem::replace(known_epoch, epoch) != epoch {
-                *retries = WaitingRetries::default();
-            }
-            let unread: Vec<_> =
-                levels.iter().map(|it| (it.level, retries.unread(it.level, it.delivered..it.max))).collect();
-            let mut room = READ_BYTES_MAX;
-            for (level, offsets) in unread {
-                if let Err(error) = read(&log.store, retries, level, offsets.start, &mut room) {
-                    tracing::debug!(level, %error, "cannot count the retries of a delay level");
-                }
-            }
-            let selected = retries.counts().iter().filter(|(group, _)| only.is_none_or(|only| only == &***group));
-            selected.map(|(group, count)| (Arc::clone(group), *count)).collect_map()
-        };
+        let mut counts = self.count_delayed(node, log, tables, only);
         if tables.ledgers.has_any() {
             tables.ledgers.read(|book| {
                 for ledger in book.iter().filter(|ledger| only.is_none_or(|only| only == &*ledger.group)) {
@@ -53,6 +36,32 @@ impl RetryCounter {
             });
         }
         counts
+    }
+
+    /// Like [`RetryCounter::count`], without POP messages, which wait in their own queue and so count as lag.
+    pub(crate) fn count_delayed(
+        &self,
+        node: &Node,
+        log: &Log,
+        tables: &Tables,
+        only: Option<&str>,
+    ) -> BTreeMap<Arc<str>, u64> {
+        let levels = delayed::progress(node, log, tables);
+        let epoch = node.member().map(|it| it.standing().epoch());
+        let (known_epoch, retries) = &mut *lock(&self.0);
+        if std::mem::replace(known_epoch, epoch) != epoch {
+            *retries = WaitingRetries::default();
+        }
+        let unread: Vec<_> =
+            levels.iter().map(|it| (it.level, retries.unread(it.level, it.delivered..it.max))).collect();
+        let mut room = READ_BYTES_MAX;
+        for (level, offsets) in unread {
+            if let Err(error) = read(&log.store, retries, level, offsets.start, &mut room) {
+                tracing::debug!(level, %error, "cannot count the retries of a delay level");
+            }
+        }
+        let selected = retries.counts().iter().filter(|(group, _)| only.is_none_or(|only| only == &***group));
+        selected.map(|(group, count)| (Arc::clone(group), *count)).collect_map()
     }
 }
 

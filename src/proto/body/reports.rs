@@ -105,6 +105,8 @@ pub(crate) struct GroupReport {
     pub topics: Vec<TopicProgress>,
     /// Failed messages whose next delivery is still to come. Absent if the broker cannot count them.
     pub retries_waiting: Option<i64>,
+    /// The waiting retries that are in a delay level, and so in no lag. Absent before release 0.7.0.
+    pub retries_delayed: Option<i64>,
     /// Failed deliveries since the broker's start.
     pub failures: Option<i64>,
     pub refusal: Option<ConsumerRefusal>,

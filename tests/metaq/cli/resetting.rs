@@ -4,7 +4,7 @@ use metaq::proto::body::{from_slice, to_vec, HeartbeatData, MessageModel};
 use metaq::proto::remoting::{request, Command};
 
 use crate::released::{unpack, SETTINGS};
-use crate::support::{encoded, heartbeat, set_flags, Peer, Server};
+use crate::support::{encoded, heartbeat, set_flags, Client, Peer, Server};
 
 const UNKNOWN: &str = "group all broadcasts, so no broker knows where its members are";
 
@@ -78,4 +78,32 @@ fn a_group_that_has_turned_to_broadcasting_is_not_put_back_to_its_old_offsets() 
     server.done("group reset all T --to end --yes");
     leave(&server, member);
     server.exits("group reset all T --undo --yes", 1, "had no offsets in T before its last reset");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn commands_that_move_or_drop_a_groups_work_name_its_waiting_retries() {
+    const ONE: &str = "1 failed message waiting for a retry";
+    const TWO: &str = "2 failed messages waiting for a retry";
+    let server = with_two_messages();
+    server.done("tail T -g g --from begin");
+    let lines = ["group clone g h", "group reset g T --to end", "group forget g T", "group delete g"];
+    for line in lines {
+        assert!(!server.run(&format!("{line} --dry-run")).says("retry"), "{line}");
+    }
+    let client = Client::connect(server.broker()).await;
+    let failed = client.wait_messages("other", "T", 0).await;
+    client.send_back("g", &failed[0], 18, 16).await;
+    server.until("topic show %RETRY%g", |ran| ran.code == Some(0));
+    for line in lines.into_iter().chain(["group delete --idle 1ms"]) {
+        server.exits(&format!("{line} --dry-run"), 0, ONE);
+    }
+    for topic in ["T", "%RETRY%g"] {
+        server.exits(&format!("mqadmin resetOffsetByTime -g g -t {topic} -s now"), 0, ONE);
+    }
+
+    // A retry that is due stays behind as well, unless its own topic is reset.
+    client.send("%RETRY%g", "due", &[("RETRY_TOPIC", "T")]).await;
+    server.exits("group clone g h --yes", 0, TWO);
+    server.exits("group reset g T --to end --yes", 0, TWO);
+    server.exits("group reset g %RETRY%g --to end --yes", 0, ONE);
 }

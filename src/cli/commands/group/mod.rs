@@ -185,7 +185,7 @@ async fn show(cluster: Cluster, args: ShowGroup, json: JsonArg) -> Result<()> {
 }
 
 async fn show_lag(cluster: Cluster, args: WatchedLag, list: ListArgs) -> Result<()> {
-    let Lag { queues, per_second, retries_waiting, is_broadcasting } =
+    let Lag { queues, per_second, retries_waiting, is_broadcasting, .. } =
         lag::lag_of(&cluster, &args.of.group, args.of.topic.as_deref()).await?;
     if is_broadcasting && list.is_table() {
         tell!("the group broadcasts: its members keep their offsets themselves, so brokers know no lag");
