@@ -220,7 +220,23 @@ impl GroupTable {
         wall: Millis,
         out: &mut Vec<Effect>,
     ) -> Result<(), BrokerError> {
+        requested.iter().try_for_each(|config| self.check_retries(config))?;
         self.update_within(size::SETTINGS_BYTES_MAX, requested, wall, out)
+    }
+
+    /// Refuses a negative number of retries or of retry queues, which would act as 0. A number that is stored already
+    /// passes, so that the group's other settings can be changed.
+    fn check_retries(&self, config: &SubscriptionGroupConfig) -> Result<(), BrokerError> {
+        let stored = self.groups.get(config.group_name.as_str()).map(|found| &found.config);
+        for (key, value, stored) in [
+            ("retryMaxTimes", config.retry_max_times, stored.map(|it| it.retry_max_times)),
+            ("retryQueueNums", config.retry_queue_nums, stored.map(|it| it.retry_queue_nums)),
+        ] {
+            if value < 0 && stored != Some(value) {
+                return Err(BrokerError::GroupConfig { what: format!("{key} must be at least 0, not {value}") });
+            }
+        }
+        Ok(())
     }
 
     /// Like [`GroupTable::update`] for settings copied from another master, but without the size limit: an earlier

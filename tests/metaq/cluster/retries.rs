@@ -107,3 +107,21 @@ async fn nothing_is_handed_back_to_where_nobody_can_pull_it() {
     client.wait_delivered(1, 8).await;
     assert_eq!(client.wait_messages("cg", "%RETRY%cg", 0).await.len(), 8, "the topic still has one queue");
 }
+
+#[tokio::test]
+async fn a_negative_number_of_retries_is_refused() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    let group = || SubscriptionGroupConfig::new("cg");
+    client.get(create_group(to_vec(&SubscriptionGroupConfig { retry_max_times: 0, ..group() }))).await;
+    for (key, config) in [
+        ("retryMaxTimes", SubscriptionGroupConfig { retry_max_times: -1, ..group() }),
+        ("retryQueueNums", SubscriptionGroupConfig { retry_queue_nums: -1, ..group() }),
+    ] {
+        let answer = client.ask(create_group(to_vec(&config))).await;
+        assert_ne!(answer.code, 0);
+        assert!(answer.remark.unwrap().contains(&format!("{key} must be at least 0")));
+    }
+    let stored = &client.groups().await.subscription_group_table["cg"];
+    assert_eq!((stored.retry_max_times, stored.retry_queue_nums), (0, 1));
+}
