@@ -341,6 +341,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::OnlyPulledQueuesBegin, "accounting", &[accounting::ONE_POSITION]),
     row(Canary::RemovedQueueUnrecorded, "accounting", &[accounting::RECORDED]),
     row(Canary::KeptMessageMissed, "accounting", &[accounting::NO_FALSE_MISS]),
+    row(Canary::DroppedFailuresPassed, "accounting", &[accounting::NO_SKIP]),
     row(Canary::UnsavedTopicTakesSends, "topic_unsaved", &[made_anew::FOUND]),
     row(Canary::SilentBrokerAskedAgain, "may_stop", &[commands::ONE_TIME_OUT]),
     row(Canary::MayStopIgnoresSet, "may_stop", &[commands::SAFE_TO_STOP]),

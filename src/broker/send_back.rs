@@ -1,11 +1,16 @@
 //! The rules of CONSUMER_SEND_MSG_BACK: a failed message goes to its group's retry topic after a delay, or to the
 //! dead-letter queue.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::env::LogLimit;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::record::PROPERTIES_MAX;
 use crate::proto::message::{hash, names, system, DelayLevels, RecordView};
-use crate::proto::remoting::version;
+use crate::proto::remoting::{version, Language};
 
 use super::groups::GroupView;
 use super::send::{EntryCode, SendRules};
@@ -28,6 +33,42 @@ pub struct SendBackRequest<'a> {
     pub max_reconsume_times: Option<i32>,
     /// The client's version number.
     pub client_version: i32,
+}
+
+/// When a client keeps a failed message, and so does not commit past it, although its send-back was not stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Keeps {
+    /// Java's client and metaq's library.
+    Always,
+    /// Go's client up to 2.1.2 takes any response for a success.
+    WithoutResponse,
+    /// C++'s client 1.x goes on even if it cannot reach the broker. Unknown clients are treated alike.
+    Never,
+}
+
+impl Keeps {
+    #[inline]
+    pub(crate) fn of(language: Language) -> Keeps {
+        match language {
+            Language::Java => Keeps::Always,
+            Language::Go => Keeps::WithoutResponse,
+            _ => Keeps::Never,
+        }
+    }
+}
+
+/// What a master keeps in memory about refused send-backs. The messages themselves are in the groups' misses.
+pub(crate) struct RefusedSendBacks {
+    /// The groups whose refused messages a task is storing now.
+    pub in_progress: BTreeSet<Arc<str>>,
+    /// By group.
+    pub log_limit: LogLimit<String>,
+}
+
+impl Default for RefusedSendBacks {
+    fn default() -> Self {
+        RefusedSendBacks { in_progress: BTreeSet::new(), log_limit: LogLimit::new(Duration::from_secs(60)) }
+    }
 }
 
 /// How to store a message that was sent back: a copy of its record with another topic, queue and property text. The
@@ -53,7 +94,7 @@ pub struct RetryQueues {
 }
 
 /// The checks that come before the record is read. `None` means that the group has no retries: respond with SUCCESS,
-/// and store nothing.
+/// and store nothing. A drained broker takes send-backs, because its consumers have to finish their messages.
 pub fn precheck(
     rules: &SendRules,
     request: &SendBackRequest<'_>,
@@ -65,9 +106,6 @@ pub fn precheck(
     let Some(group) = group else {
         return Err(BrokerError::SendGroupNotExist { group: request.group.to_owned() });
     };
-    if !rules.writable {
-        return Err(BrokerError::BrokerNotWritable { address: rules.address.clone() });
-    }
     Ok((group.retry_queues() > 0).then_some(RetryQueues { count: group.retry_queues() }))
 }
 
@@ -309,7 +347,7 @@ mod tests {
         assert_eq!(check(&rules(), Some(&known)), Ok(Some(RetryQueues { count: 4 })));
         assert_eq!(check(&rules(), Some(&group(0, 16))), Ok(None));
         assert_eq!(code(check(&rules(), None)), 26);
-        assert_eq!(code(check(&SendRules { writable: false, ..rules() }, Some(&known))), 16);
+        assert_eq!(check(&SendRules { writable: false, ..rules() }, Some(&known)), Ok(Some(RetryQueues { count: 4 })));
         assert_eq!(code(check(&SendRules { role: Role::slave(1), ..rules() }, Some(&known))), 2);
         let read_only = TopicView::new(TopicConfig::new("%RETRY%cg1", 1, 4));
         let refused = plan(&rules(), &request(0, None), &known, &read_only, &captured(PLAIN), "ID", 0);

@@ -513,6 +513,8 @@ pub enum Canary {
     RemovedQueueUnrecorded,
     /// The oldest message that retention has kept is recorded as missed with the deleted ones.
     KeptMessageMissed,
+    /// A consumer that drops a failed message while it cannot reach the broker goes on where it likes afterwards.
+    DroppedFailuresPassed,
 }
 
 /// Tells which planted bugs are on, for state machines that have no [`Env`](super::Env). None is on in the shipped

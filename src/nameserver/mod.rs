@@ -7,6 +7,7 @@
 //! time comes in as an argument, and work goes out as [`Effect`]s, which `NameServerActor` applies.
 
 mod brokers;
+mod client_sides;
 mod departed;
 mod failover;
 mod key_lists;
@@ -27,6 +28,7 @@ mod views;
 use crate::env::ConnectionId;
 
 pub use brokers::{MinBrokerChange, MASTER_ID};
+pub(crate) use client_sides::{ClientSides, Sighting};
 pub use kv::{KvConfig, KvError, KvTable, KV_TEXT_BYTES_MAX, ORDER_TOPIC_CONFIG};
 pub(crate) use outside::Side;
 pub use registration::{

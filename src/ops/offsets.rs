@@ -6,9 +6,10 @@ use super::found_room;
 use super::mixed_members::hand_over_to_puller;
 use crate::actors::state::{store_failure, Lane, Log, Node, Tables};
 use crate::broker::offsets::{check_commit, is_accounted, Admission, Commit, OffsetTable, Reader, Visit, Who};
+use crate::broker::send_back::Keeps;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
-use crate::env::{ConnectionId, Millis};
+use crate::env::{Canary, ConnectionId, Millis};
 use crate::proto::QueueOffset;
 use crate::store::{Boundary, ConsumeQueue, Store};
 
@@ -20,15 +21,28 @@ pub(crate) struct GroupQueue<'a> {
     pub queue_id: i32,
 }
 
-/// Commits a consumer offset for the client on `connection`, and returns whether it was applied. The offset is written
-/// to disk with the next periodic save.
+/// The sender of a commit.
+#[derive(Clone, Copy)]
+pub(crate) struct Committer {
+    pub connection: ConnectionId,
+    pub is_one_way: bool,
+    pub keeps: Keeps,
+}
+
+#[inline]
+pub(super) fn drops_failures(node: &Node, keeps: Keeps) -> bool {
+    keeps == Keeps::Never && !node.env.canary(Canary::DroppedFailuresPassed)
+}
+
+/// Commits a consumer offset, and returns whether it was applied. The offset is written to disk with the next periodic
+/// save.
 pub(crate) fn commit(
     node: &Node,
     log: &Log,
     tables: &Tables,
     GroupQueue { group, topic, queue_id }: GroupQueue<'_>,
     mut offset: i64,
-    (connection, is_one_way): (ConnectionId, bool),
+    Committer { connection, is_one_way, keeps }: Committer,
 ) -> Result<Commit, BrokerError> {
     let max = match node.role.is_slave() {
         // A slave's queue may lag behind what its groups have consumed at the master.
@@ -50,12 +64,14 @@ pub(crate) fn commit(
             reader: reader.unwrap_or(before_heartbeat),
             client: client.as_ref(),
             connection,
+            drops_failures: drops_failures(node, keeps),
             finished: None,
             min: min(log, topic, queue_id).0 as i64,
             end: max.unwrap_or(0),
             now: node.now(),
             wall: node.wall(),
         };
+        tables.offsets().begin_in_retries(group, &queue, offset, &visit);
         match tables.offsets().admit(group, (topic, queue_id), offset, &visit, &mut effects) {
             Admission::Admitted => {}
             Admission::Ignored => return Ok(Commit::Resetting),

@@ -1,61 +1,136 @@
 //! A consumer sends a message back: it is delivered again later, or becomes one of the group's dead letters.
 
+use std::ops::Range;
+use std::sync::Arc;
+
 use super::messages::record_at;
 use super::send::tags_code;
-use crate::actors::state::{store_failure, Lane, Log, Node, Tables};
+use crate::access::shown;
+use crate::actors::state::{lock, store_failure, Lane, Log, Node, Tables};
 use crate::broker::clients::UNIT_SUBSCRIPTION;
 use crate::broker::offsets::is_accounted;
-use crate::broker::send_back::{plan, precheck, RetryQueues, SendBackRequest};
+use crate::broker::send_back::{plan, precheck, Keeps, RetryQueues, SendBackRequest};
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::{pause_point, Canary, Point};
+use crate::env::{pause_point, spawn, Canary, Pass, Point};
 use crate::proto::body::misses::{Miss, MissCause};
 use crate::proto::message::{encode_record, ids, names, parse, properties, BodyCrc, NewRecord, Parsed};
-use crate::store::AppendBatch;
+use crate::proto::QueueOffset;
+use crate::store::{AppendBatch, ConsumeQueue, Presence, Wait};
 
 /// Stores a copy of the message for a later retry, or as a dead letter. Everything about the message is taken from its record:
 /// C++ clients send neither its topic nor its id.
+///
+/// If that fails and the client does not keep the message, it is recorded as missed until [`take_back_refused`] or a
+/// further send-back has stored it.
 pub(crate) async fn send_back(
     node: &Node,
     log: &Log,
     tables: &Tables,
     lane: &Lane,
-    request: &SendBackRequest<'_>,
+    (request, keeps): (&SendBackRequest<'_>, Keeps),
     unit_mode: bool,
 ) -> Result<(), BrokerError> {
+    let group = request.group;
     let record =
         record_at(log, &lane.unmetered(), request.offset, BrokerError::NoRecord { offset: request.offset }).await;
     let origin = record.as_deref().ok().and_then(origin_of);
     let outcome = store_copy(node, log, tables, request, record, unit_mode).await;
-    if let Some((queue, offset)) = origin.filter(|_| tables.is_master() && is_accounted(request.group)) {
-        account(
-            tables,
-            request.group,
-            &queue,
-            Miss::new(offset..offset + 1, MissCause::RefusedSendBack, node.wall()),
-            outcome.is_ok(),
-        );
+    if let Err(error) = &outcome {
+        log_refusal(node, tables, group, error);
     }
+
+    let Some((queue, offset)) = origin.filter(|_| tables.is_master() && is_accounted(group)) else { return outcome };
+    let miss = Miss::new(offset..offset + 1, MissCause::RefusedSendBack, node.wall());
+    let mut effects = Vec::new();
+    let mut offsets = tables.offsets();
+    if outcome.is_ok() {
+        offsets.end_miss(group, &queue, &miss, &mut effects);
+    } else if keeps == Keeps::Never && offsets.has_entry(group, &queue) {
+        offsets.add_miss(group, &queue, miss, &mut effects);
+    }
+    drop(offsets);
+    tables.submit(effects);
     outcome
+}
+
+fn log_refusal(node: &Node, tables: &Tables, group: &str, error: &BrokerError) {
+    let passed = lock(&tables.refused_send_backs).log_limit.pass(shown(group).to_string(), node.now());
+    if let Some(Pass { held_back }) = passed {
+        tracing::warn!(group = shown(group), %error, held_back, "cannot take back a failed message for its retry");
+    }
+}
+
+/// Starts a task that stores the retries of the group's refused send-backs. Call it at each of the group's heartbeats.
+pub(crate) fn take_back_refused(node: &Arc<Node>, log: &Arc<Log>, tables: &Arc<Tables>, lane: &Lane, group: &str) {
+    let refused = tables.offsets().refused_send_backs(group);
+    if refused.is_empty() || !tables.is_master() || !lock(&tables.refused_send_backs).in_progress.insert(group.into()) {
+        return;
+    }
+    let node = Arc::clone(node);
+    let log = Arc::clone(log);
+    let tables = Arc::clone(tables);
+    let lane = lane.unmetered();
+    let group = group.to_owned();
+    spawn(async move {
+        if let Err(error) = take_back(&node, &log, &tables, &lane, &group, refused).await {
+            log_refusal(&node, &tables, &group, &error);
+        }
+        lock(&tables.refused_send_backs).in_progress.remove(&*group);
+    });
+}
+
+/// Stops at the first message that cannot be stored. One that is deleted or corrupt stays a miss.
+async fn take_back(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    lane: &Lane,
+    group: &str,
+    refused: Vec<(QueueKey, Range<i64>)>,
+) -> Result<(), BrokerError> {
+    for (key, offsets) in refused {
+        let Some(queue) = log.queue(&key.topic, key.queue_id) else { continue };
+        for offset in offsets.start.max(log.store.oldest(&queue).0 as i64)..offsets.end {
+            let Some(bytes) = read(log, lane, &queue, offset).await? else { continue };
+            let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else { continue };
+            let request = SendBackRequest {
+                offset: record.physical_offset().0 as i64,
+                group,
+                delay_level: 0,
+                max_reconsume_times: None,
+                client_version: 0,
+            };
+            // Meanwhile the miss may have been dismissed or redelivered, or its group or topic deleted.
+            let is_it = |(other, range): &(QueueKey, Range<i64>)| *other == key && range.contains(&offset);
+            if !tables.offsets().refused_send_backs(group).iter().any(is_it) {
+                break;
+            }
+            store_copy(node, log, tables, &request, Ok(bytes), false).await?;
+            crate::sometimes!("the broker made up for a refused send-back");
+            let mut effects = Vec::new();
+            let miss = Miss::new(offset..offset + 1, MissCause::RefusedSendBack, node.wall());
+            tables.offsets().end_miss(group, &key, &miss, &mut effects);
+            tables.submit(effects);
+        }
+    }
+    Ok(())
+}
+
+async fn read(log: &Log, lane: &Lane, queue: &Arc<ConsumeQueue>, offset: i64) -> Result<Option<Vec<u8>>, BrokerError> {
+    let store = Arc::clone(&log.store);
+    let queue = Arc::clone(queue);
+    let read = move || {
+        let mut bytes = Vec::new();
+        let presence = store.read_one(Wait::ForDevice, &queue, QueueOffset(offset as u64), &mut bytes)?;
+        Ok(matches!(presence, Presence::Found).then_some(bytes))
+    };
+    log.read(lane, read).await.map_err(|error| store_failure(&error))
 }
 
 /// The queue and the offset of a stored record.
 fn origin_of(bytes: &[u8]) -> Option<(QueueKey, i64)> {
     let Ok(Parsed::Record(record)) = parse(bytes, BodyCrc::Trust) else { return None };
     Some((QueueKey::new(&*record.topic(), record.queue_id()), record.queue_offset().0 as i64))
-}
-
-/// Records a failed message that the broker could not take back as missed, since some clients go on regardless. A later
-/// send-back that `is_stored` ends that miss.
-fn account(tables: &Tables, group: &str, queue: &QueueKey, miss: Miss, is_stored: bool) {
-    let mut effects = Vec::new();
-    let mut offsets = tables.offsets();
-    if is_stored {
-        offsets.end_miss(group, queue, &miss, &mut effects);
-    } else if offsets.has_entry(group, queue) {
-        offsets.add_miss(group, queue, miss, &mut effects);
-    }
-    drop(offsets);
-    tables.submit(effects);
 }
 
 async fn store_copy(

@@ -108,6 +108,7 @@ fn begin_pull(backend: &Backend) -> Pull {
         records_max: 32,
         bytes_max: None,
         compares_tags: false,
+        keeps: crate::broker::send_back::Keeps::Always,
     };
     let mut topics = Default::default();
     let mut groups = Default::default();

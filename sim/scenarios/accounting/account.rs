@@ -99,6 +99,16 @@ impl Account {
         self.fates[offset as usize] = Fate::Missed(Cause::RefusedSendBack);
     }
 
+    /// Notes that the broker has stored the retry of the message at `offset` after all.
+    pub fn take_back(&mut self, offset: u64) {
+        self.change(offset..offset + 1, |_| Fate::Handed);
+    }
+
+    /// Notes that a member has dropped the failed message at `offset`, because it could not reach the broker.
+    pub fn drop_failure(&mut self, offset: u64) {
+        self.change(offset..offset + 1, |_| Fate::Owed);
+    }
+
     /// Notes that the queue is removed, which does not keep this group from its messages.
     pub fn strand(&mut self) {
         self.change(0..u64::MAX, |fate| if fate == Fate::Owed { Fate::Stranded } else { fate });

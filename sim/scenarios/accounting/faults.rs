@@ -36,6 +36,13 @@ impl Model {
     /// Kills or stops a master. With failover, it returns once another member has been elected.
     pub async fn end_master(&mut self) -> Verdict {
         let broker = self.before_fault().await?;
+        let master = self.take_master_down(broker).await?;
+        self.world.boot(master);
+        self.after_fault(broker).await
+    }
+
+    /// Returns the former master. With failover, another member has been elected by then.
+    pub async fn take_master_down(&mut self, broker: usize) -> Result<NodeId, Violation> {
         let master = self.stage.present_master(broker);
         if self.random.chance(700) {
             self.world.kill(master);
@@ -47,8 +54,7 @@ impl Model {
                 || (self.stage.present_master(broker) != master).then_some(()).ok_or("no election".into());
             self.stage.wait(WHOLE_WITHIN, LIVELY, is_replaced).await?;
         }
-        self.world.boot(master);
-        self.after_fault(broker).await
+        Ok(master)
     }
 
     /// Forces the election of a member that was down while the consumers got and committed new messages.
@@ -170,7 +176,7 @@ impl Model {
     }
 
     /// Waits until all lazy changes are saved, including misses by a retention that runs meanwhile.
-    async fn await_saves(&mut self) -> Verdict {
+    pub async fn await_saves(&mut self) -> Verdict {
         loop {
             self.world.sleep(self.saved_at.saturating_sub(self.world.now())).await;
             for queue in Vec::from_iter(self.ranges.keys().copied()) {
@@ -199,7 +205,7 @@ impl Model {
     }
 
     /// Waits until a replica group takes sends again, and enters what it has lost.
-    async fn recover(&mut self, broker: usize) -> Verdict {
+    pub async fn recover(&mut self, broker: usize) -> Verdict {
         if self.stage.plan.failover.is_some() {
             self.stage.become_whole().await?;
             self.stage.routes_name_masters().await?;

@@ -1,14 +1,15 @@
-//! A member with the habits of RocketMQ's Java and C++ clients.
+//! A member with the habits of RocketMQ's Java, Go and C++ clients.
 //!
 //! The member keeps its offsets in memory through errors and restarts of the broker. After a lost connection it goes on
 //! pulling and committing without a heartbeat. If the broker has no offset for it, it chooses the queue's end.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use metaq::proto::body::{ConsumeType, HeartbeatData, MessageModel};
 use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::remoting::{response, Command, Language};
 
 use super::model::{QueueId, TOPIC};
 use crate::checkers::Violation;
@@ -21,6 +22,7 @@ use crate::stage::Stage;
 use crate::world::NodeId;
 
 const RESPONDS: &str = "requests are answered";
+const REACHABLE: &str = "a record's store host is the master that serves it";
 const CALL_LIMIT: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const TRIES_MAX: usize = 100;
@@ -41,7 +43,10 @@ pub enum Kind {
     /// Java's concurrent push consumer. After PULL_OFFSET_MOVED it commits the new offset, and asks for it again.
     /// Otherwise its commit never falls.
     Push,
-    /// C++'s push consumer. Its pulls carry the subscription, and it keeps its old commit after PULL_OFFSET_MOVED.
+    /// Go's push consumer 2.1.2, which is like Java's, but takes any response to a send-back for a success.
+    GoPush,
+    /// C++'s push consumer. Its pulls carry the subscription, and it keeps its old commit after PULL_OFFSET_MOVED. It
+    /// sends a failed message back to its store host, and goes on whatever comes of that.
     CppPush,
     /// `DefaultLitePullConsumer` after `subscribe`. It commits only in queues from which it has got a message.
     Subscribing,
@@ -59,7 +64,15 @@ pub enum Kind {
 
 impl Kind {
     pub fn is_push(self) -> bool {
-        matches!(self, Kind::Push | Kind::CppPush)
+        matches!(self, Kind::Push | Kind::GoPush | Kind::CppPush)
+    }
+
+    fn language(self) -> Language {
+        match self {
+            Kind::GoPush => Language::Go,
+            Kind::CppPush => Language::Cpp,
+            _ => Language::Java,
+        }
     }
 
     pub fn is_broadcasting(self) -> bool {
@@ -98,6 +111,17 @@ pub struct Got {
     pub offset: u64,
     /// The record's position in the commit log.
     pub position: u64,
+    store_host: SocketAddr,
+}
+
+/// What becomes of a failed message at its send-back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SentBack {
+    Stored,
+    /// The member will try again.
+    Kept,
+    /// The member goes on without it.
+    Dropped,
 }
 
 pub struct Member {
@@ -178,7 +202,7 @@ impl Member {
         let started_ms = self.started_ms.unwrap_or_default();
         let retry_topic = format!("%RETRY%{}", self.group);
         let topics: &[&str] = match self.kind {
-            Kind::Push | Kind::CppPush => &[TOPIC, &retry_topic],
+            Kind::Push | Kind::GoPush | Kind::CppPush => &[TOPIC, &retry_topic],
             Kind::Subscribing | Kind::Broadcasting | Kind::OldBroadcasting => &[TOPIC],
             Kind::Assigning | Kind::OwnOffsets | Kind::Receiving => &[],
         };
@@ -186,7 +210,7 @@ impl Member {
         match self.kind {
             // Java 5 renews the topic's version at each rebalance, so only that of the retry topic tells its start.
             Kind::Push => consumer.subscription_data_set[0].sub_version = self.wall_ms(),
-            Kind::CppPush => {}
+            Kind::GoPush | Kind::CppPush => {}
             Kind::Broadcasting | Kind::OldBroadcasting => consumer.message_model = MessageModel::Broadcasting,
             Kind::Subscribing | Kind::Assigning | Kind::OwnOffsets | Kind::Receiving => {
                 consumer.consume_type = ConsumeType::ConsumeActively;
@@ -250,7 +274,7 @@ impl Member {
         if next < cursor.next {
             self.led_from.insert(queue, (cursor.next, self.stage.world.now()));
         }
-        if is_moved && self.kind == Kind::Push {
+        if is_moved && matches!(self.kind, Kind::Push | Kind::GoPush) {
             self.cursors.insert(queue, Cursor { next, commit: Some(next) });
             self.commit(queue).await?;
             self.cursors.remove(&queue);
@@ -258,10 +282,14 @@ impl Member {
         }
 
         let got = messages_in(&answer);
+        let master = self.stage.address(self.stage.present_master(queue.broker));
+        if let Some(stray) = got.iter().find(|got| self.kind == Kind::CppPush && got.store_host.to_string() != master) {
+            return Err(Violation::new(REACHABLE, format!("{stray:?} was pulled at {master}")));
+        }
         let is_at_end = answer.code == response::PULL_NOT_FOUND && next == cursor.next;
         cursor.next = next;
         cursor.commit = match self.kind {
-            Kind::Push => cursor.commit.max(Some(next)),
+            Kind::Push | Kind::GoPush => cursor.commit.max(Some(next)),
             Kind::CppPush if !is_moved => Some(next),
             Kind::Subscribing | Kind::Assigning if !got.is_empty() => Some(next),
             _ => cursor.commit,
@@ -303,12 +331,20 @@ impl Member {
         Ok(())
     }
 
-    /// Sends a message back for a retry, and returns whether the broker took it.
-    pub async fn send_back(&mut self, broker: usize, got: Got) -> Result<bool, Violation> {
+    /// Sends a message back for a retry.
+    pub async fn send_back(&mut self, broker: usize, got: Got) -> SentBack {
         let request = requests::send_back(&self.group, TOPIC, got.position, 0, Some(16));
-        let answer = self.call_once(broker, request).await;
-        let answer = answer.ok_or_else(|| Violation::new(RESPONDS, "a send-back got no response"))?;
-        Ok(answer.code == response::SUCCESS)
+        let answer = if self.kind == Kind::CppPush {
+            let mut store_host = Remote::new(self.stage.world.env(self.node), got.store_host.to_string());
+            store_host.call(Command { language: Language::Cpp, ..request }, CALL_LIMIT).await.ok()
+        } else {
+            self.call_once(broker, request).await
+        };
+        match (answer.map(|answer| answer.code), self.kind) {
+            (Some(response::SUCCESS), _) => SentBack::Stored,
+            (_, Kind::CppPush) | (Some(_), Kind::GoPush) => SentBack::Dropped,
+            _ => SentBack::Kept,
+        }
     }
 
     /// Repeats a request until it succeeds, or its response has one of the codes `others`.
@@ -331,6 +367,7 @@ impl Member {
 
     async fn call_once(&mut self, broker: usize, command: Command) -> Option<Command> {
         let stage = &self.stage;
+        let command = Command { language: self.kind.language(), ..command };
         let connect = || Remote::new(stage.world.env(self.node), stage.address(stage.present_master(broker)));
         let answer = self.connections.entry(broker).or_insert_with(connect).call(command, CALL_LIMIT).await.ok();
         if answer.is_none() {
@@ -347,7 +384,12 @@ impl Member {
 fn messages_in(answer: &Command) -> Vec<Got> {
     let records = iterate(&answer.body, BodyCrc::Verify).flatten();
     records
-        .map(|it| Got { queue_id: it.queue_id() as u32, offset: it.queue_offset().0, position: it.physical_offset().0 })
+        .map(|it| Got {
+            queue_id: it.queue_id() as u32,
+            offset: it.queue_offset().0,
+            position: it.physical_offset().0,
+            store_host: it.store_host(),
+        })
         .collect()
 }
 

@@ -6,6 +6,7 @@
 
 mod account;
 mod audit;
+mod failures;
 mod faults;
 mod member;
 mod model;
@@ -31,6 +32,7 @@ pub const MARKS: &[&str] = &[
     "the record of misses was compared with messages that a group has missed",
     "a consumer started before its topic",
     "a consumer began while a replica group was down",
+    "a member dropped a failed message while its master was down",
     "a forced election took messages that a consumer had got",
     "a group's position was only in the bucket",
     "the bucket's retention took messages that a group was owed",

@@ -4,14 +4,11 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metaq::env::Point;
-
 use super::account::{Cause, NO_SKIP, ONE_POSITION};
 use super::audit::column;
 use super::member::Kind;
 use super::model::{Model, QueueId, QUEUES_MAX, TOPIC};
 use crate::checkers::Violation;
-use crate::faults::{Fault, PointFault};
 use crate::kit::requests;
 use crate::plan::{Plan, BUCKET_HOURS};
 use crate::scenarios::Verdict;
@@ -135,8 +132,10 @@ impl Model {
     }
 
     pub fn any_kind(&mut self) -> Kind {
-        use Kind::{Assigning, Broadcasting, CppPush, OldBroadcasting, OwnOffsets, Push, Receiving, Subscribing};
-        let pulling = [Push, Push, Push, CppPush, Subscribing, Subscribing, Assigning, OwnOffsets];
+        use Kind::{
+            Assigning, Broadcasting, CppPush, GoPush, OldBroadcasting, OwnOffsets, Push, Receiving, Subscribing,
+        };
+        let pulling = [Push, Push, GoPush, CppPush, Subscribing, Subscribing, Assigning, OwnOffsets];
         *self.random.pick(&[&pulling[..], &[Broadcasting, OldBroadcasting, Receiving]].concat())
     }
 
@@ -226,7 +225,7 @@ impl Model {
     }
 
     /// Lets a member catch up after a heartbeat, so that the master of `queue` knows who pulls.
-    async fn catch_up_as_member(&mut self, index: usize, queue: QueueId) -> Verdict {
+    pub async fn catch_up_as_member(&mut self, index: usize, queue: QueueId) -> Verdict {
         self.start(index);
         self.groups[index].member.heartbeat(queue.broker).await?;
         self.catch_up(index).await
@@ -287,25 +286,6 @@ impl Model {
         let to = self.random.between(range.start, range.end);
         self.groups[index].member.cursors.entry(queue).and_modify(|cursor| cursor.next = to);
         self.drain(index, queue).await
-    }
-
-    /// A push consumer fails new messages while the broker refuses half of the appends, and commits past them.
-    async fn send_back(&mut self, index: usize) -> Verdict {
-        let queue = self.any_queue();
-        self.catch_up_as_member(index, queue).await?;
-        self.send(queue, 3).await?;
-        let failed = self.pull(index, queue, 32).await?.unwrap_or_default();
-        Fault::Point(PointFault::RefuseAppends { points: vec![Point::SendBack], for_us: 1_000_000 }).apply(&self.world);
-        for got in failed {
-            if !self.groups[index].member.send_back(queue.broker, got).await? {
-                self.groups[index].account(queue).refuse_send_back(got.offset);
-            }
-        }
-        self.drain(index, queue).await?;
-        self.commit(index).await?;
-        self.world.sleep(SECOND).await;
-        self.note_lazy_change();
-        Ok(())
     }
 
     /// Runs `metaq group reset`, whose plan has to show the group's positions.

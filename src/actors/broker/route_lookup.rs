@@ -1,5 +1,6 @@
 //! Asks the NameServers for the route of a topic.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use futures::future::{select, Either};
@@ -7,8 +8,9 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 
 use crate::actors::state::{NameServers, Node};
+use crate::nameserver::Sighting;
 use crate::net::Remote;
-use crate::proto::body::route::{MAY_BE_STALE, MEMBER_ADDRESSES};
+use crate::proto::body::route::{CLIENT_SIDE, MAY_BE_STALE, MEMBER_ADDRESSES, SIDE_OF};
 use crate::proto::body::{from_slice, TopicRouteData};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
@@ -18,6 +20,9 @@ use crate::proto::remoting::{request, response, Command};
 const WARM_UP: Duration = Duration::from_secs(3);
 /// After a route that may be stale, how long the lookup waits for a fresh one from another NameServer.
 const FRESH_WITHIN: Duration = Duration::from_millis(100);
+
+/// How long [`side_of`] waits for the NameServers. A pull waits meanwhile.
+const SIDE_WITHIN: Duration = Duration::from_secs(1);
 
 /// The result of a route lookup at the NameServers.
 pub(crate) enum RouteResponse {
@@ -58,6 +63,20 @@ pub(crate) async fn ask_all(node: &Node, topic: &str, last: Option<&TopicRouteDa
     }
     if lacking > remotes.len() / 2 {
         return RouteResponse::NoSuchTopic;
+    }
+    best
+}
+
+/// Asks all NameServers at which port the client at `ip` has got the route of `topic`.
+pub(crate) async fn side_of(node: &Node, topic: &str, ip: IpAddr) -> Option<Sighting> {
+    let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
+    let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with(SIDE_OF, &ip.to_string());
+    let remotes = node.nameservers.all(&node.settings().config);
+    let queries: FuturesUnordered<_> = remotes.iter().map(|it| it.call(command.clone(), NameServers::LIMIT)).collect();
+    let mut responses = queries.take_until(node.env.clock.sleep(SIDE_WITHIN));
+    let mut best = None;
+    while let Some(response) = responses.next().await {
+        best = best.max(response.ok().and_then(|response| Sighting::named(response.ext(CLIENT_SIDE)?)));
     }
     best
 }

@@ -12,7 +12,7 @@ mod shedder;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,9 +32,11 @@ use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
 use crate::config::security::SecurityConfig;
 use crate::env::{spawn, spawn_actor, Canary, ConnectionId, Env, Millis, TaskScope};
+use crate::nameserver::ClientSides;
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer, Side};
 use crate::net::tls::Expiry;
 use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle};
+use crate::proto::body::route::{CLIENT_SIDE, SIDE_OF};
 use crate::proto::body::route::{NAMESERVER_ID, SETTINGS_IN_EFFECT};
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
@@ -252,6 +254,7 @@ pub enum NameServerMessage {
 /// A remoting request, copied out of its connection's read buffer.
 pub struct Request {
     connection: ConnectionId,
+    peer: IpAddr,
     side: Side,
     code: i32,
     serialization: Serialization,
@@ -323,6 +326,7 @@ struct State {
     more_settings: String,
     expiry: Arc<Expiry>,
     has_outside_port: bool,
+    client_sides: ClientSides,
     controller: Option<ControllerHandle>,
 }
 
@@ -349,6 +353,7 @@ impl Actor for NameServerActor {
             more_settings,
             expiry,
             has_outside_port,
+            client_sides: ClientSides::default(),
             controller,
         })
     }
@@ -407,6 +412,9 @@ impl State {
                 if let Some(controller) = self.controller.as_ref().filter(|_| names_template()) {
                     self.rules.set_managed_groups(controller.managed_groups());
                 }
+                if let Some(response) = self.track_side(request, &head) {
+                    return response;
+                }
                 let now = now(&self.env);
                 let for_outside =
                     (request.side == Side::Outside).then(|| self.rules.handle_outside(now, &head)).flatten();
@@ -414,6 +422,23 @@ impl State {
             }
             Err(error) => Response::error(response::SYSTEM_ERROR, error.to_string()),
         }
+    }
+
+    /// Notes at which port a client asks for a route. Returns the response if it is a broker that asks for such a note.
+    fn track_side(&mut self, request: &Request, head: &Head<'_>) -> Option<Response> {
+        if !self.has_outside_port || head.code != request::GET_ROUTEINFO_BY_TOPIC {
+            return None;
+        }
+        let topic = head.ext.str("topic")?;
+        let now = now(&self.env);
+        let Some(client) = head.ext.str(SIDE_OF) else {
+            self.client_sides.note(&topic, request.peer, request.side, now);
+            return None;
+        };
+        Some(match self.client_sides.find(&topic, client.parse().ok()?, now) {
+            Some(sighting) => Response::success().with(CLIENT_SIDE, sighting.name()),
+            None => Response::success(),
+        })
     }
 
     /// The warnings that `metaq cluster health` shows for this NameServer.

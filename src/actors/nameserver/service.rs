@@ -161,7 +161,7 @@ impl NameServerService {
     /// Builds the actor's message for a request, and the future of its response.
     fn prepare(
         &self,
-        connection: ConnectionId,
+        connection: &NameServerConnection,
         side: Side,
         code: i32,
         frame: &RawFrame<'_>,
@@ -172,7 +172,17 @@ impl NameServerService {
         let serialization = frame.serialization;
         let header = frame.header.to_vec();
         let body = frame.body.to_vec();
-        let request = Request { connection, side, code, serialization, header, body, reply, _permit: permit };
+        let request = Request {
+            connection: connection.id,
+            peer: connection.peer.ip().to_canonical(),
+            side,
+            code,
+            serialization,
+            header,
+            body,
+            reply,
+            _permit: permit,
+        };
         (NameServerMessage::Request(request), async { answered.await.ok() })
     }
 }
@@ -245,7 +255,7 @@ impl Service for NameServerService {
                     Some((
                         Arc::clone(guard),
                         access_check,
-                        self.prepare(connection.id, Side::Inside, code, &lookup, acquire(frame.len)?),
+                        self.prepare(connection, Side::Inside, code, &lookup, acquire(frame.len)?),
                     ))
                 }
             };
@@ -259,7 +269,7 @@ impl Service for NameServerService {
                 return Ok((check, Job::Controller(response.boxed())));
             }
             if !controller_service::handles(head.code) {
-                let (request, response) = self.prepare(connection.id, self.side, head.code, frame, permit);
+                let (request, response) = self.prepare(connection, self.side, head.code, frame, permit);
                 return Ok((check, Job::Routes(request, response)));
             }
             let controller = self.controller.clone().ok_or_else(controller_service::absent)?;

@@ -17,8 +17,8 @@ use crate::proto::body::permission::{READ, WRITE};
 use crate::proto::body::{SetMessageRequestModeRequestBody, TopicConfig};
 use crate::proto::message::names::validate_topic;
 
-/// What `new` lacks of `old`, with the topics of applications read-only. The others are writable: a consumer whose broker is
-/// drained sends its failed messages to any broker of its retry topic.
+/// What `new` lacks of `old`, with the topics of applications read-only. The others are writable: a consumer whose
+/// send-back is refused sends its failed messages to any broker of its retry topic.
 pub fn missing(old: &Inventory, new: &Inventory) -> Inventory {
     // Brokers make a retry topic with a longer name, or with a `+`, when they need it.
     let topics = old

@@ -20,7 +20,7 @@ pub(crate) const ATTRIBUTE: &str = "start";
 pub(crate) const BEFORE_ALL: Millis = Millis(0);
 /// How far back a client's subscription time is trusted. A running master learns of a subscription within this time.
 /// The limit also bounds the old messages that a client with a slow clock gets.
-const LOOK_BACK_MS: i64 = 120_000;
+pub(crate) const LOOK_BACK_MS: i64 = 120_000;
 /// A time in 2001. A subscription version below this is a counter, not a timestamp.
 const TIME_MIN_MS: i64 = 1_000_000_000_000;
 const NANOS_IN_MS: i64 = 1_000_000;

@@ -283,6 +283,17 @@ impl OffsetTable {
         })
     }
 
+    /// The offsets whose send-back was refused. A merged range is left out, since most of its messages may not have failed.
+    pub(crate) fn refused_send_backs(&self, group: &str) -> Vec<(QueueKey, Range<i64>)> {
+        let is_exact = |miss: &&Miss| miss.cause == MissCause::RefusedSendBack && miss.count == miss.to - miss.from;
+        let mut refused = Vec::new();
+        for (topic, queue_id, misses) in self.misses_of(group) {
+            let queue = QueueKey::new(Arc::clone(topic), queue_id);
+            refused.extend(misses.iter().filter(is_exact).map(|miss| (queue.clone(), miss.from..miss.to)));
+        }
+        refused
+    }
+
     fn misses_of(&self, group: &str) -> impl Iterator<Item = (&Arc<str>, i32, &[Miss])> + use<'_> {
         let topics = self.groups.get(group).filter(|_| self.may_have_missed.contains(group));
         topics.into_iter().flatten().flat_map(|(topic, queues)| {

@@ -6,6 +6,7 @@
 //! | --- | --- |
 //! | above a [reused offset](super::reuse), and this log has not given that client the offset | leads it back |
 //! | beyond the queue's end | leads it back to the frontier |
+//! | above the position, on a new connection of a client that [drops failures](Visit::drops_failures) | leads it back to the position |
 //! | above the frontier, and a member's choice of its first offset | leads it back to the frontier |
 //! | above the frontier, from a push consumer | leads it back to the frontier |
 //! | above the frontier, from a consumer that may have called `seek` | serves it, and records the range as missed |
@@ -31,6 +32,8 @@ const RECONNECT_MS: u64 = 120_000;
 const REMEMBERED_MS: u64 = 86_400_000;
 /// The most clients that are remembered as led back in one queue.
 const LED_MAX: usize = 256;
+/// The most connections of clients that drop failures which one queue remembers. They overlap only in a rebalance.
+const RESUMED_MAX: usize = 8;
 
 /// The kind of client that brings an offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +54,8 @@ pub(crate) struct Visit<'a> {
     pub reader: Reader,
     pub client: Option<&'a Arc<str>>,
     pub connection: ConnectionId,
+    /// The client goes on past a failed message that it cannot send back, as happens while its connection is lost.
+    pub drops_failures: bool,
     /// The offset that a pull commits, even if it lies beyond the queue's end.
     pub finished: Option<i64>,
     /// The queue's oldest offset.
@@ -67,7 +72,7 @@ impl Visit<'_> {
     }
 
     /// Whether the sender is a consumer whose group shares its positions.
-    fn shares_offsets(&self) -> bool {
+    pub(super) fn shares_offsets(&self) -> bool {
         !matches!(self.reader, Reader::Broadcasting | Reader::Anonymous)
     }
 }
@@ -137,6 +142,8 @@ pub(super) struct Account {
     pub reuse: Option<Reuse>,
     pub misses: Misses,
     led: Vec<Led>,
+    /// The connections of clients that drop failures, once they have pulled at the group's position or below.
+    resumed: Vec<ConnectionId>,
     /// What a client has read without a heartbeat. It counts as handed to the group once a member goes on from there.
     read_aside: Option<ReadAside>,
     /// A saved part has changed since the table last looked.
@@ -149,7 +156,8 @@ pub(super) struct Account {
 struct ReadAside {
     connection: ConnectionId,
     offsets: Range<i64>,
-    last: Millis,
+    /// `None` until the next check.
+    last: Option<Millis>,
 }
 
 /// A client that was led back.
@@ -184,7 +192,7 @@ struct Target {
 
 impl Account {
     pub(super) fn is_empty(&self) -> bool {
-        !self.concerns_pulls() && self.misses.all().is_empty()
+        !self.concerns_pulls() && self.misses.all().is_empty() && self.resumed.is_empty()
     }
 
     fn concerns_pulls(&self) -> bool {
@@ -195,7 +203,7 @@ impl Account {
     pub(super) fn expire(&mut self, now: Millis, wall: Millis) {
         self.is_changed |= self.reuse.take_if(|reuse| reuse.is_over(now, wall)).is_some();
         self.led.retain(|led| now.since(led.last) <= if led.has_followed { RESET_GUARD_MS } else { REMEMBERED_MS });
-        self.read_aside.take_if(|aside| now.since(aside.last) > REMEMBERED_MS);
+        self.read_aside.take_if(|aside| now.since(*aside.last.get_or_insert(now)) > REMEMBERED_MS);
     }
 
     /// Records a miss, and returns how many of its messages were not recorded before.
@@ -283,14 +291,29 @@ impl Position {
     /// Whether a pull needs no [check](Self::check_pull). Nearly all pulls end here.
     #[inline]
     pub(super) fn is_plain(&self, from: i64, commit: Option<i64>, visit: &Visit<'_>) -> bool {
-        if self.account.as_ref().is_some_and(|account| account.concerns_pulls()) {
+        if self.account.as_ref().is_some_and(|account| account.concerns_pulls()) || self.may_have_dropped(visit) {
             return false;
         }
         if visit.reader == Reader::Anonymous && self.committed().is_none() {
-            return true;
+            // Only C++'s broadcasting consumer pulls before its heartbeat. Beyond the end, its offset is another store's.
+            return !visit.drops_failures || from <= visit.end;
         }
         let is_handed = self.frontier.handed >= Some(from.max(commit.unwrap_or(0)));
         is_handed && (visit.min..=visit.end).contains(&from) && visit.reader != Reader::Anonymous
+    }
+
+    /// Whether the sender may have dropped failed messages above the group's position since it last reached this master.
+    #[inline]
+    fn may_have_dropped(&self, visit: &Visit<'_>) -> bool {
+        visit.drops_failures
+            && visit.reader != Reader::Broadcasting
+            && !self.account.as_ref().is_some_and(|account| account.resumed.contains(&visit.connection))
+    }
+
+    /// The group's position, if `offset` lies above it and may stand for dropped messages.
+    fn dropped_from(&self, offset: i64, visit: &Visit<'_>) -> Option<i64> {
+        let position = self.committed().filter(|_| self.is_firm() && self.may_have_dropped(visit))?.max(visit.min);
+        (offset > position).then_some(position)
     }
 
     /// Judges a pull at `from`. With `None` it is served.
@@ -326,6 +349,10 @@ impl Position {
 
     /// The response to a pull that a reset sends to `target`. Some broadcasting clients ignore PULL_OFFSET_MOVED.
     pub(super) fn lead_to_reset(&mut self, from: i64, target: i64, visit: &Visit<'_>) -> Lead {
+        if visit.shares_offsets() && from > visit.end {
+            // The member may go on committing that offset of another log.
+            self.account().lead(visit, from, &Target { offset: target, is_stale: true }, Done::Below(target));
+        }
         if visit.reader != Reader::Broadcasting || from == target {
             return Lead::Moved(target);
         }
@@ -346,6 +373,9 @@ impl Position {
             led.is_stale = offset > led.to && offset < led.from;
         }
         let is_young = account.reuse.as_ref().is_some_and(|reuse| reuse.age_ms(visit.now) < RECONNECT_MS);
+        if self.dropped_from(offset, visit).is_some() {
+            return Admission::Ignored;
+        }
         let is_reused = self.reuse_limit(offset, visit, around).is_some();
         if visit.reader == Reader::Anonymous {
             return if is_reused && is_young { Admission::Refused } else { Admission::Admitted };
@@ -371,6 +401,10 @@ impl Position {
         };
         if counts {
             self.frontier.raise(read.end);
+        }
+        if reader == Reader::Anonymous && self.committed().is_some() {
+            // The group may have begun while this pull waited.
+            self.account().read_aside.get_or_insert(ReadAside { connection, offsets: read.clone(), last: None });
         }
         let Some(account) = &mut self.account else { return };
         if let Some(reuse) = &mut account.reuse {
@@ -410,10 +444,18 @@ impl Position {
         let of_broadcasters = account.reuse.as_ref().and_then(Reuse::broadcast_from);
         let own = account.read_aside.as_ref().filter(|aside| aside.connection == visit.connection);
         let read_to = own.filter(|_| self.is_out_of_range(from, visit)).map(|own| own.offsets.end);
-        let known = of_broadcasters.or(self.frontier().max(read_to)).or(self.committed());
+        // A first pull beyond the end brings an offset of another store, so it is no choice of this log's end.
+        let unchosen = self.committed().filter(|_| self.provisional().is_some_and(|it| !it.is_pulled));
+        let known = of_broadcasters.or(unchosen.or(self.frontier()).max(read_to)).or(self.committed());
         let beyond_end = (from > visit.end).then_some(known.unwrap_or(visit.min));
+        let dropped = self.dropped_from(from, visit);
         if let Some(offset) = reused.or(beyond_end) {
+            let offset = dropped.map_or(offset, |dropped| dropped.min(offset));
             return Some(Target { offset: offset.min(visit.end).max(visit.min), is_stale: true });
+        }
+        if let Some(offset) = dropped {
+            crate::sometimes!("a member that drops failed messages was moved back after a lost connection");
+            return Some(Target { offset, is_stale: false });
         }
         // A broadcasting member is told of a reset once. This one has ignored that.
         let is_repeated = |led: &&Led| led.from == from && !led.has_followed && led.is_of(visit);
@@ -480,13 +522,18 @@ impl Position {
     }
 
     fn on_served(&mut self, from: i64, visit: &Visit<'_>, around: Surroundings) {
+        let resumes = self.may_have_dropped(visit);
         let account = self.account();
+        if resumes {
+            account.resumed.insert(0, visit.connection);
+            account.resumed.truncate(RESUMED_MAX);
+        }
         account.led.iter_mut().filter(|led| led.is_of(visit)).for_each(|led| led.has_followed = true);
         account.is_changed |= account.reuse.as_mut().is_some_and(|reuse| reuse.on_served(visit, from, around.is_told));
         if visit.reader == Reader::Anonymous {
             let own = account.read_aside.take().filter(|it| (it.offsets.start..=it.offsets.end).contains(&from));
             let offsets = own.map_or(from..from, |own| own.offsets);
-            account.read_aside = Some(ReadAside { connection: visit.connection, offsets, last: visit.now });
+            account.read_aside = Some(ReadAside { connection: visit.connection, offsets, last: Some(visit.now) });
             account.is_choosing = false;
         } else if visit.shares_offsets() {
             self.frontier.raise(from);

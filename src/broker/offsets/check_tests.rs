@@ -26,11 +26,12 @@ struct Client {
     reader: Reader,
     id: Option<Arc<str>>,
     connection: ConnectionId,
+    drops_failures: bool,
 }
 
 fn client(reader: Reader, number: u64) -> Client {
     let id = (reader != Reader::Anonymous).then(|| format!("client-{number}").into());
-    Client { reader, id, connection: ConnectionId(number) }
+    Client { reader, id, connection: ConnectionId(number), drops_failures: false }
 }
 
 fn key() -> QueueKey {
@@ -50,8 +51,18 @@ impl Master {
 
     fn visit<'a>(&self, client: &'a Client, finished: Option<i64>) -> Visit<'a> {
         let Master { min, end, now, .. } = *self;
-        let Client { reader, connection, .. } = *client;
-        Visit { reader, client: client.id.as_ref(), connection, finished, min, end, now, wall: self.wall() }
+        let Client { reader, connection, drops_failures, .. } = *client;
+        Visit {
+            reader,
+            client: client.id.as_ref(),
+            connection,
+            drops_failures,
+            finished,
+            min,
+            end,
+            now,
+            wall: self.wall(),
+        }
     }
 
     /// Pulls up to ten messages, and returns their offsets.
@@ -375,6 +386,38 @@ fn inv_acc_2_a_first_pull_is_led_back_to_an_earlier_start_at_another_master() {
         master.table.begin_earlier(("g", &key()), 2..6, false, Millis(WALL), &mut Vec::new());
         assert_eq!(master.pull(&member, 10, None), led, "first pull at {first_pull}");
     }
+}
+
+#[test]
+fn a_member_that_drops_failures_resumes_at_the_groups_position_on_a_new_connection() {
+    let member = |number| Client { drops_failures: true, ..client(Reader::Push, number) };
+    let mut master = Master::with(Some(First::at(0)), 30);
+    assert_eq!(master.pull(&member(1), 0, None), Ok(0..10));
+    assert_eq!(master.pull(&member(1), 10, Some(4)), Ok(10..20));
+
+    assert_eq!(master.commit(&member(2), 20), Admission::Ignored);
+    assert_eq!(master.pull(&member(2), 20, Some(20)), Err(Lead::Moved(4)));
+    assert_eq!(master.pull(&member(2), 4, Some(4)), Ok(4..14));
+    assert_eq!(master.commit(&member(2), 14), Admission::Admitted);
+    assert_eq!(master.pull(&client(Reader::Push, 3), 20, None), Ok(20..30), "other clients keep their messages");
+    assert_eq!(master.missed(), []);
+}
+
+#[test]
+fn what_a_long_poll_from_before_the_groups_start_has_read_is_no_miss() {
+    let mut master = Master::with(None, 0);
+    assert_eq!(master.pull(&client(Reader::Anonymous, 1), 0, None), Ok(0..0));
+    master.table.begin_at("g", &key(), First::provisional_if(true, 0), &mut Vec::new());
+    master.end = 1;
+    master.table.on_handed("g", QUEUE, 0..1, (Reader::Anonymous, ConnectionId(1)));
+    assert_eq!(master.pull(&client(Reader::Pull, 1), 1, None), Ok(1..1));
+    assert_eq!(master.missed(), []);
+}
+
+#[test]
+fn a_broadcasting_member_without_a_heartbeat_is_led_from_beyond_the_end_to_the_beginning() {
+    let member = Client { drops_failures: true, ..client(Reader::Anonymous, 1) };
+    assert_eq!(Master::with(None, 3).pull(&member, 5, None), Err(Lead::Moved(0)));
 }
 
 #[test]

@@ -9,13 +9,14 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::check::Frontier;
+use super::check::{Frontier, Visit};
 use super::reuse::Reuse;
 use super::{OffsetTable, Position};
 use crate::broker::{Effect, QueueKey};
 use crate::env::{Canary, Millis};
 use crate::proto::body::accounts::Provisional;
 use crate::proto::body::misses::{Miss, MissCause};
+use crate::proto::message::names::group_of_retry_topic;
 
 /// The most messages of a queue that a pull consumer fetches ahead of its application, by default.
 const PREFETCHED_MAX: i64 = 10_000;
@@ -70,6 +71,16 @@ impl OffsetTable {
             crate::sometimes!("a group that outlived its topic began anew");
             *reuse = Some(Reuse::mark(None, 0, broadcasts, now, wall));
             self.on_marked(now);
+        }
+    }
+
+    /// Begins a group in its retry topic if a member brings an `offset` there that no master of this log has handed out,
+    /// as after the loss of a whole store. The group is owed all of its retries.
+    pub(crate) fn begin_in_retries(&mut self, group: &str, queue: &QueueKey, offset: i64, visit: &Visit<'_>) {
+        let is_foreign = offset > visit.min && visit.shares_offsets() && self.frontier(group, queue).is_none();
+        if is_foreign && group_of_retry_topic(&queue.topic) == Some(group) {
+            self.begin_anew(group, queue, false, visit.now, visit.wall);
+            self.begin_at(group, queue, First::at(visit.min), &mut Vec::new());
         }
     }
 

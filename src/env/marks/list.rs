@@ -30,6 +30,8 @@ pub const MARKS: &[&str] = &[
     "a group that outlived its topic began anew",
     "a master took over a group's start from another",
     "a member that chose its first offset was moved back",
+    "a member that drops failed messages was moved back after a lost connection",
+    "the broker made up for a refused send-back",
     "a message could not be handed back",
     "a silent member was taken out of its group",
     "a member left a group whose subscriptions stayed the same",

@@ -12,5 +12,6 @@ pub(crate) mod relay;
 pub(crate) mod responses;
 mod send;
 pub(crate) mod service;
+mod store_host;
 
 pub(super) use connections::Connections;

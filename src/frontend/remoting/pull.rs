@@ -11,8 +11,10 @@ use super::gate::{refuse, Admitted};
 use super::owed::{LongPoll, Owed};
 use super::responses::{refusal, ReplyTo};
 use super::service::{BrokerConnection, REQUEST_BYTES};
+use super::store_host::Host;
 use crate::actors::state::Lane;
 use crate::broker::pull::{self, PullRequest, ReadStatus};
+use crate::broker::send_back::Keeps;
 use crate::broker::BrokerError;
 use crate::env::Canary;
 use crate::frontend::Backend;
@@ -59,10 +61,12 @@ pub(super) fn take(
         records_max: header.max_msg_nums,
         bytes_max: header.max_msg_bytes,
         compares_tags: head.language == Language::Java,
+        keeps: Keeps::of(head.language),
     };
+    let host = Host::for_pull(backend, connection, head.language, &wanted.request);
     let BrokerConnection { topics, groups, consumed, expressions, .. } = connection;
     match Pull::begin(backend.reader(), Lookups { topics, groups, consumed, expressions }, &wanted) {
-        Ok(pull) => serve(backend, connection, pull, header.queue_offset, reply, admitted, output),
+        Ok(pull) => serve(backend, connection, (pull, host), header.queue_offset, reply, admitted, output),
         Err(error) => reply.write(&mut output.bytes, &pull_refusal(&error)),
     }
 }
@@ -71,7 +75,7 @@ pub(super) fn take(
 fn serve(
     backend: &Arc<Backend>,
     connection: &BrokerConnection,
-    mut pull: Pull,
+    (mut pull, host): (Pull, Host),
     offset: i64,
     reply: ReplyTo,
     admitted: Option<Admitted<'_>>,
@@ -86,9 +90,11 @@ fn serve(
     let answer = pull::Answer { code: response::SUCCESS, remark: ReadStatus::Found.name(), next, min, max };
     let frame = begin(out, reply, &Pulled { answer, suggested_broker_id: 0 });
     let body_at = out.len();
-    match pull.read(backend.reader(), out) {
+    let attempt = if host.is_known() { pull.read(backend.reader(), out) } else { Ok(Attempt::Cold) };
+    match attempt {
         Ok(Attempt::Done(_)) if reply.oneway => out.truncate(start),
         Ok(Attempt::Done(pulled)) => HEADER.with_borrow_mut(|header| {
+            host.write_into(&mut out[body_at..]);
             header.clear();
             let _ = begin(header, reply, &pulled);
             if header.len() == body_at - start {
@@ -101,7 +107,7 @@ fn serve(
         Ok(Attempt::Wait) => {
             out.truncate(start);
             let finished =
-                finish(Arc::clone(backend), connection.lane.unmetered(), pull, Attempt::Wait, reply, ticket());
+                finish(Arc::clone(backend), connection.lane.unmetered(), (pull, host), Attempt::Wait, reply, ticket());
             let owed = Owed { reply, long_poll: Some(LongPoll::Pull { offset }) };
             output.hold(connection.run_end.guard(Some(owed), Box::pin(finished)));
         }
@@ -109,8 +115,14 @@ fn serve(
             out.truncate(start);
             match connection.other_flow.acquire(REQUEST_BYTES) {
                 Ok(permit) => {
-                    let finished =
-                        finish(Arc::clone(backend), connection.lane.clone(), pull, Attempt::Cold, reply, ticket());
+                    let finished = finish(
+                        Arc::clone(backend),
+                        connection.lane.clone(),
+                        (pull, host),
+                        Attempt::Cold,
+                        reply,
+                        ticket(),
+                    );
                     let finished = Box::pin(finished.inspect(|_| drop(permit)));
                     output.later(connection.run_end.guard(Some(Owed::plain(reply)), finished));
                 }
@@ -127,13 +139,20 @@ fn serve(
 async fn finish(
     backend: Arc<Backend>,
     lane: Lane,
-    pull: Pull,
-    attempt: Attempt,
+    (mut pull, mut host): (Pull, Host),
+    mut attempt: Attempt,
     reply: ReplyTo,
     ticket: Option<Box<Ticket>>,
 ) -> Option<Answer> {
     let access = &backend.node.access;
     let mut records = Vec::new();
+    if !host.is_known() {
+        host = Box::pin(host.look_up(&backend.node)).await;
+        attempt = match pull.read(backend.reader(), &mut records) {
+            Ok(attempt) => attempt,
+            Err(error) => return reply.answer(pull_refusal(&error)),
+        };
+    }
     let pulled = {
         let finished = pin!(pull.finish(attempt, backend.reader(), &lane, &mut records));
         match ticket.filter(|_| !backend.node.env.canary(Canary::WaitingPullKeepsRight)) {
@@ -157,6 +176,7 @@ async fn finish(
     match pulled {
         Ok(_) if reply.oneway => None,
         Ok(pulled) => Some(Box::new(move |out: &mut Vec<u8>| {
+            host.write_into(&mut records);
             let frame = begin(out, reply, &pulled);
             out.extend_from_slice(&records);
             frame.finish(out);

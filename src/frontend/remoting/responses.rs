@@ -1,9 +1,10 @@
 //! Addresses a response to its request, and encodes broker errors as responses.
 
 use crate::broker::send::SendRules;
+use crate::broker::send_back::Keeps;
 use crate::broker::BrokerError;
 use crate::net::Answer;
-use crate::proto::remoting::{encode_response, Head, RawFrame, Response, Serialization};
+use crate::proto::remoting::{encode_response, request, Head, RawFrame, Response, Serialization};
 
 /// How a request is to be answered.
 #[derive(Clone, Copy, Debug)]
@@ -17,8 +18,16 @@ pub struct ReplyTo {
 }
 
 impl ReplyTo {
-    /// Of a request.
+    /// Of a request. A send-back whose client takes any response for a success counts as one-way, so that no refusal
+    /// reaches it. The client then times out, and keeps the message.
     pub fn new(head: &Head<'_>, frame: &RawFrame<'_>) -> Self {
+        let hides_refusal =
+            head.code == request::CONSUMER_SEND_MSG_BACK && Keeps::of(head.language) == Keeps::WithoutResponse;
+        ReplyTo { oneway: head.is_oneway() || hides_refusal, ..ReplyTo::of_success(head, frame) }
+    }
+
+    /// Of a request that has succeeded.
+    pub(super) fn of_success(head: &Head<'_>, frame: &RawFrame<'_>) -> Self {
         ReplyTo { opaque: head.opaque, serialization: frame.serialization, oneway: head.is_oneway() }
     }
 

@@ -13,6 +13,7 @@ use super::owed::{Owed, RunEnd};
 use super::paced::Paced;
 use super::relay::held::requests_in;
 use super::responses::{refusal, ReplyTo};
+use super::store_host::StoreHost;
 use super::{handlers, link_probes, pull, send};
 use crate::access::requests::is_between_servers;
 use crate::access::{Caller, Meter, Source};
@@ -81,6 +82,8 @@ pub struct BrokerConnection {
     pub(super) takes_probes: bool,
     /// Another member of the replica group relays it.
     pub(super) is_relayed: bool,
+    /// The address at which its client reaches this broker.
+    pub(super) store_host: Arc<StoreHost>,
     /// The users for which it is probed.
     probed_for: Vec<Arc<Meter>>,
 }
@@ -400,9 +403,11 @@ impl BrokerService {
                     output.hold(self.end.guard(owed, Box::pin(received)));
                     return Ok(());
                 }
+                let on_success = ReplyTo::of_success(head, frame);
                 let answer = Box::pin(async move {
                     let response = handlers::handle(call).await;
                     finish();
+                    let reply = if response.code == response::SUCCESS { on_success } else { reply };
                     reply.answer(response)
                 });
                 match head.code {
@@ -470,6 +475,7 @@ impl Service for BrokerService {
             has_named_namespace: false,
             takes_probes: false,
             is_relayed: false,
+            store_host: Arc::default(),
             probed_for: Vec::new(),
             handle,
             peer,

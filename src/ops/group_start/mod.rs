@@ -15,7 +15,7 @@ use futures::future::{join_all, select};
 use super::offsets;
 use super::pull::new_group;
 use crate::actors::state::{Lane, Log, Node, Tables};
-use crate::broker::groups::start::{is_kept_over, new_start, Moment, RequestedStart, StartPolicy, Wish};
+use crate::broker::groups::start::{is_kept_over, new_start, Moment, RequestedStart, StartPolicy, Wish, LOOK_BACK_MS};
 use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::lite::LiteGroup;
 use crate::broker::offsets::{is_accounted, First, Reader, Visit};
@@ -148,6 +148,7 @@ impl Starts<'_> {
         let Starts { tables, .. } = self;
         let topic = &*queue.topic;
         if !self.takes_start(topic) {
+            tables.offsets().begin_in_retries(group, queue, from, visit);
             return false;
         }
         if visit.reader == Reader::Broadcasting {
@@ -163,7 +164,11 @@ impl Starts<'_> {
         if self.has_outdated_start(group, topic) {
             tables.groups().forget_start(group, topic, &mut effects);
         }
-        let requested = self.requested_by(group, topic, visit.connection);
+        let mut requested = self.requested_by(group, topic, visit.connection);
+        if from > visit.end {
+            // The consumer has read another store, so it has run for longer than this master knows.
+            requested = requested.or_earlier(visit.wall.0 - LOOK_BACK_MS);
+        }
         self.record(&mut tables.groups(), group, topic, requested, &mut effects);
         tables.begin_awaited(topic, &mut effects);
         let has_just_begun = !self.unset_queues(group, topic).is_empty();

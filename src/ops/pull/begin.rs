@@ -10,12 +10,14 @@ use crate::broker::groups::GroupView;
 use crate::broker::lite::{refuse_lite_group, NEEDS_LITE_CONSUMER};
 use crate::broker::offsets::{is_accounted, Arrival, PullStep, Reader as Consumer, Visit, Who};
 use crate::broker::pull::{self, Expressions, PullRequest};
+use crate::broker::send_back::Keeps;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::config::broker::BrokerConfig;
 use crate::env::BuggifySite;
 use crate::ops::group_start::Starts;
 use crate::ops::mixed_members::hand_over_to_puller;
+use crate::ops::offsets::drops_failures;
 use crate::store::{ConsumeQueue, Portion, ReadLimits};
 
 /// The maximum long-polling time of a pull in ms, whatever the request asks for.
@@ -34,6 +36,7 @@ pub(crate) struct PullParameters<'a> {
     pub bytes_max: Option<i32>,
     /// Whether the client is known to drop messages with tags that it has not subscribed to.
     pub compares_tags: bool,
+    pub keeps: Keeps,
 }
 
 /// A connection's caches, which save repeated lookups between pulls.
@@ -109,6 +112,7 @@ impl Pull {
             reader: consumer,
             client: client.as_ref(),
             connection: request.connection,
+            drops_failures: drops_failures(node, parameters.keeps),
             finished: (request.commits() && parameters.commit_offset >= 0).then_some(parameters.commit_offset),
             min: queue.as_ref().map_or(0, |queue| log.store.oldest(queue).0 as i64),
             end: queue.as_ref().map_or(0, |queue| queue.stored_end().0 as i64),

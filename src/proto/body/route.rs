@@ -28,6 +28,11 @@ pub(crate) const MEMBER_ADDRESSES: &str = "memberAddresses";
 /// Ext field of the answers to 105 and 106, unknown to RocketMQ: another NameServer may know better.
 pub(crate) const MAY_BE_STALE: &str = "mayBeStale";
 
+/// Ext field of 105, unknown to RocketMQ: a client's IP address. In place of the route, the response has [`CLIENT_SIDE`].
+pub(crate) const SIDE_OF: &str = "sideOf";
+/// The port at which that client has asked for the topic's route. Absent if the NameServer does not know.
+pub(crate) const CLIENT_SIDE: &str = "clientSide";
+
 /// Ext field of a controller's answers, unknown to RocketMQ: it was asked at the outside port, so the addresses that it names
 /// are out of the caller's reach.
 pub(crate) const ASKED_OUTSIDE: &str = "askedOutside";

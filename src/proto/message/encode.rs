@@ -103,6 +103,21 @@ pub(crate) fn change_reconsume_times(record: &mut [u8], change: impl FnOnce(i32)
     record[at..at + 4].copy_from_slice(&changed.to_be_bytes());
 }
 
+/// Writes `host` as the store host of whole `records`. A record whose store host has the other IP version keeps it.
+pub(crate) fn set_store_hosts(mut records: &mut [u8], host: SocketAddr) {
+    let mut field = Vec::new();
+    put_host(&mut field, host);
+    while let Some(size) = records.first_chunk().map(|size| u32::from_be_bytes(*size) as usize) {
+        let (record, rest) = records.split_at_mut(size);
+        let sys_flag = i32_at(record, record::SYS_FLAG_AT);
+        if record::host_sizes(sys_flag).1 == field.len() {
+            let at = record::store_timestamp_at(sys_flag) + 8;
+            record[at..at + field.len()].copy_from_slice(&field);
+        }
+        records = rest;
+    }
+}
+
 /// Appends the whole record to `out` and returns its size, with queueOffset, physicalOffset and storeTimestamp 0.
 /// On an error `out` is as before.
 ///

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{own_request, request, response, Command, Language};
 use serde_json::{json, Value};
 
 use crate::store::support::copy_tree;
 use crate::support::{
     commit_offset, create_group, create_topic, delete_topic, eventually, heartbeat_of, machine, messages, next_offset,
-    pull_command, query_offset, send_command, update_settings, Broker, Client, Cluster, Tools,
+    pull_command, query_offset, send_command, update_settings, Broker, Client, Cluster, Message, Tools,
 };
 
 /// No queue with a message is young.
@@ -348,20 +348,89 @@ async fn a_seek_is_recorded_until_a_reset_goes_back_over_it() {
     assert_eq!((missed(&client).await, &report(&client, "cg").await["passedOver"]), (json!([]), &json!({})));
 }
 
-#[tokio::test]
-async fn a_refused_send_back_is_missed_until_the_broker_takes_the_message_back() {
-    let broker = Broker::start("").await;
+fn send_back(language: Language, message: &Message) -> Command {
+    let command = Command { language, ..Command::request(request::CONSUMER_SEND_MSG_BACK) };
+    command.with("group", "cg").with("offset", &message.position.to_string()).with("delayLevel", "0")
+}
+
+/// A member of `cg` that holds three messages, at a broker whose retries wait for a second.
+async fn holding_three(broker: &Broker) -> (Client, Vec<Message>) {
     let client = broker.client().await;
     send(&client, 0, 3).await;
     client.join_as(push(), 1).await;
-    let failed = messages(&client.get(push_pull(0)).await.body).remove(1);
-    client.get(update_settings("brokerPermission=4")).await;
-    assert_ne!(client.send_back("cg", &failed, 0, 16).await.code, response::SUCCESS);
-    assert_eq!(missed(&client).await, json!([[0, 1, 2, "refusedSendBack"]]));
+    let held = messages(&client.get(push_pull(0)).await.body);
+    (client, held)
+}
 
-    client.get(update_settings("brokerPermission=6")).await;
-    assert_eq!(client.send_back("cg", &failed, 0, 16).await.code, response::SUCCESS);
+async fn permit_retries(client: &Client, permission: i32) {
+    client.get(with(create_topic("%RETRY%cg", 1, ""), "perm", permission)).await;
+}
+
+async fn retried(client: &Client) -> Vec<Message> {
+    messages(&client.get(pull_command("cg", "%RETRY%cg", 0, Duration::from_secs(10))).await.body)
+}
+
+#[tokio::test]
+async fn a_drained_broker_retries_failed_messages() {
+    let broker = Broker::start("messageDelayLevel=1s\n").await;
+    let (client, held) = holding_three(&broker).await;
+    client.get(update_settings("brokerPermission=4")).await;
+    client.get(send_back(Language::Go, &held[1])).await;
+    assert_eq!((retried(&client).await.len(), missed(&client).await), (1, json!([])));
+}
+
+#[tokio::test]
+async fn a_refused_send_back_of_a_client_that_goes_on_is_missed_until_the_broker_has_made_up_for_it() {
+    let broker = Broker::start("messageDelayLevel=1s\n").await;
+    let (client, held) = holding_three(&broker).await;
+    permit_retries(&client, 4).await;
+    assert_ne!(client.ask(send_back(Language::Java, &held[0])).await.code, response::SUCCESS);
+    assert_ne!(client.ask(send_back(Language::Cpp, &held[1])).await.code, response::SUCCESS);
+    assert_eq!(missed(&client).await, json!([[0, 1, 2, "refusedSendBack"]]), "Java keeps its message");
+
+    let broker = broker.restarted().await;
+    let client = broker.client().await;
+    permit_retries(&client, 6).await;
+    client.join_as(push(), 1).await;
+    assert_eq!(retried(&client).await.len(), 1);
     assert_eq!(missed(&client).await, json!([]));
+}
+
+#[tokio::test]
+async fn a_client_that_takes_any_response_for_a_success_gets_none_to_a_refused_send_back() {
+    let broker = Broker::start("").await;
+    let (client, held) = holding_three(&broker).await;
+    permit_retries(&client, 4).await;
+    let refused = client.ask(send_back(Language::Go, &held[0]));
+    assert!(tokio::time::timeout(Duration::from_millis(300), refused).await.is_err());
+    assert_eq!(missed(&client).await, json!([]));
+}
+
+#[tokio::test]
+async fn a_retry_offset_from_a_lost_store_skips_no_retry() {
+    let broker = Broker::start("messageDelayLevel=1s\n").await;
+    let (client, held) = holding_three(&broker).await;
+    for failed in &held {
+        client.get(send_back(Language::Java, failed)).await;
+    }
+    let end = Command::request(request::GET_MAX_OFFSET).with("topic", "%RETRY%cg").with("queueId", "0");
+    eventually(async || client.get(end.clone()).await.ext("offset") == Some("3")).await;
+
+    client.get(with(commit_offset("cg", 2), "topic", "%RETRY%cg")).await;
+    assert_eq!(outcome(&client, with(push_pull(2), "topic", "%RETRY%cg")).await, (response::PULL_OFFSET_MOVED, 0));
+}
+
+#[tokio::test]
+async fn a_pull_consumer_with_offsets_from_a_lost_store_skips_nothing_in_any_queue() {
+    let cluster = Cluster::with_orders(1, 3).await;
+    let client = cluster.broker(0).client().await;
+    for (queue, count) in [(0, 3), (1, 4), (2, 8)] {
+        send(&client, queue, count).await;
+    }
+    for queue in 0..3 {
+        assert_eq!(outcome(&client, lite_pull(queue, 6)).await.1, 0, "queue {queue}");
+        assert_eq!(outcome(&client, lite_pull(queue, 0)).await.0, response::SUCCESS);
+    }
 }
 
 #[tokio::test]

@@ -1,17 +1,20 @@
 //! Servers as tests, containers and systemd run them: temporary stores, mapped ports, and readiness.
 
 use std::os::unix::net::UnixDatagram;
+use std::time::Duration;
 
 use metaq::client::grpc::Channel;
 use metaq::proto::body::{from_slice, TopicRouteData};
 use metaq::proto::grpc::Status;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::remoting::{request, response, Command, Language};
 use tempfile::TempDir;
 
 use crate::grpc::{plain, sending};
 use crate::support::trio::Trio;
 use crate::support::{
-    free_address, free_port, metaq, put, query_route, run, run_command, serve, Peer, Server, Tools, ANY, LIMIT,
+    free_address, free_port, metaq, pull_command, put, query_route, run, run_command, serve, Peer, Server, Tools, ANY,
+    LIMIT,
 };
 
 /// A loopback host on which no test listens, as a mapped port is none inside its container.
@@ -43,6 +46,25 @@ fn a_temporary_broker_has_small_files_and_leaves_none() {
     }
     server.stop();
     assert_eq!(stores().len(), 0);
+}
+
+#[test]
+fn a_pulled_record_has_the_store_host_of_its_consumers_route() {
+    let outside = format!("{ELSEWHERE}:7000");
+    let server = Server::with(&["--nameserver", &free_address(), "--outside-address", &outside]);
+    server.done("topic create Orders -q 1");
+    server.done("send Orders book");
+    let store_host = |language| {
+        let pull = Command { language, ..pull_command("cg", "Orders", 0, Duration::ZERO) };
+        let records = Peer::connect(server.broker()).get(&pull).body;
+        iterate(&records, BodyCrc::Verify).flatten().map(|it| it.store_host().to_string()).collect::<Vec<_>>()
+    };
+    assert_eq!(store_host(Language::Cpp), [server.broker().to_string()]);
+    assert_eq!(store_host(Language::Cpp), routed(&server, "nameserver"));
+
+    let route = routed(&server, "outside");
+    assert_eq!([store_host(Language::Cpp), store_host(Language::Go)], [route.clone(), route]);
+    assert_eq!(store_host(Language::Java), [server.broker().to_string()], "its offset ids stay those of the send");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use metaq::client::{
 };
 use metaq::env::real;
 use metaq::proto::body::{ConsumerData, MessageModel};
-use metaq::proto::remoting::Command;
+use metaq::proto::remoting::{Command, Language};
 use serde_json::Value;
 
 use crate::support::{commit_offset, heartbeat, heartbeat_of, pull_command, put, set_flags, Server, LIMIT};
@@ -428,6 +428,17 @@ async fn lo_4_a_group_that_receives_a_fifo_topic_without_order_is_named() {
     }
     assert_eq!(finding(&server, "loose", "30s", "unorderedFifo")["topic"], "Steps");
     assert_eq!(server.json("group explain strict")["state"], "ok");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_that_drops_failed_messages_is_named_and_its_group_stays_ok() {
+    let server = Server::with_http(&[]);
+    prepare(&server, "g", 1);
+    let member = server.client().await;
+    let pushed = ConsumerData { group_name: "g".into(), ..Default::default() };
+    member.get(Command { language: Language::Cpp, version: 63, ..heartbeat_of("a", pushed) }).await;
+    let explained = server.json("group explain g --check");
+    assert_eq!([&explained["state"], &explained["findings"][0]["cause"]], ["ok", "dropsFailures"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

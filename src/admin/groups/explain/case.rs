@@ -124,6 +124,8 @@ impl<'a> Case<'a> {
         };
         let summary =
             findings.first().map_or_else(|| format!("Group {group} is not behind."), |first| first.what.clone());
+        // A standing warning changes neither the state nor the summary.
+        let findings = Vec::from_iter(findings.into_iter().chain(self.drops_failures()));
         let behind_ms = queues.iter().filter_map(|queue| queue.at.oldest_ms).max();
         let silent = self.silent.to_vec();
         Explanation { group: group.to_owned(), state, summary, lag: lag_of(&queues), behind_ms, findings, silent }

@@ -75,7 +75,7 @@ record! {
     /// `missingRight`, `loginRefused`, `switchedOff`, `bucketFails`, `noMember`, `noTopic`, `subscriptions`, `sameClientId`,
     /// `mixedMembers`, `filterMatchesNothing`, `neverRead`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`, `idleMembers`,
     /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `noRetries`, `deletedUnread`, `passedOver`, `missed`,
-    /// `deadLetters`, `retries` or `unknown`.
+    /// `deadLetters`, `retries`, `dropsFailures` or `unknown`.
     cause: &'static str, "CAUSE";
     what: String, "WHAT";
     evidence: Vec<String>, "EVIDENCE";

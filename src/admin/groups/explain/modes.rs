@@ -6,7 +6,8 @@ use super::case::{Case, NAMED_MAX, UNKNOWN};
 use super::Finding;
 use crate::admin::text::{sentence, words};
 use crate::proto::body::reports::TopicProgress;
-use crate::proto::body::ConsumeType;
+use crate::proto::body::{ConsumeType, ConsumerConnection, MessageModel};
+use crate::proto::remoting::version::V4_1_0_SNAPSHOT;
 
 impl Case<'_> {
     /// Brokers know only what they refuse to such a group.
@@ -18,7 +19,10 @@ impl Case<'_> {
         found.extend(self.misses());
         if !is_refused {
             let what = sentence!("Cannot tell: the members of a broadcasting group keep their offsets themselves.");
-            found.push(Finding::new(UNKNOWN, what, [], sentence!("Look at each member's own log and metrics.")));
+            let skips = sentence!(
+                "A member skips what a new queue has when it first reads it, and what a removed queue still has."
+            );
+            found.push(Finding::new(UNKNOWN, what, [skips], sentence!("Look at each member's own log and metrics.")));
         }
         found
     }
@@ -78,6 +82,21 @@ impl Case<'_> {
         let command = self.command(&words!("group update {} --retries 0", self.group));
         let next = sentence!("Raise its maxReconsumeTimes to 1 or more. To have no retries, use {0}.", command);
         Some(Finding { client: Some(client.to_owned()), ..Finding::new("noRetries", what, [], next) })
+    }
+
+    /// A warning of a client's defect, of which no broker sees an occurrence.
+    pub(super) fn drops_failures(&self) -> Option<Finding> {
+        let is_pushed = |members: &&ConsumerConnection| {
+            members.consume_type == ConsumeType::ConsumePassively && members.message_model != MessageModel::Broadcasting
+        };
+        let mut members = self.connections().filter(is_pushed).flat_map(|members| &members.connection_set);
+        let client = &members.find(|it| it.language == "CPP" && it.version < V4_1_0_SNAPSHOT)?.client_id;
+        let what = sentence!(
+            "Member {0} uses the C++ client 1.x. Unless it is orderly, it drops a failed message that it cannot send back.",
+            client.as_str()
+        );
+        let next = sentence!("Retry within the listener, or move to another client.");
+        Some(Finding { client: Some(client.clone()), ..Finding::new("dropsFailures", what, [], next) })
     }
 
     /// A remoting POP consumer asks for order itself, so the group's setting alone does not tell.

@@ -10,6 +10,7 @@ use crate::frontend::remoting::gate::refuse;
 use crate::frontend::Backend;
 use crate::ops::groups::{self, Locks};
 use crate::ops::pop::{self, retries};
+use crate::ops::send_back;
 use crate::proto::body::small::GetConsumerListByGroupResponseBody;
 use crate::proto::body::{
     from_slice, CheckClientRequestBody, HeartbeatData, LockBatchRequestBody, LockBatchResponseBody, MessageQueue,
@@ -48,9 +49,10 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
     if matches!(protocol, Protocol::Remoting) {
         Box::pin(call.backend.starts().after_heartbeat(&call.lane, &data)).await;
     }
-    data.consumer_data_set
-        .iter()
-        .for_each(|member| retries::move_to_pullers(call.backend.pop_context(), &call.lane, &member.group_name));
+    for member in &data.consumer_data_set {
+        retries::move_to_pullers(call.backend.pop_context(), &call.lane, &member.group_name);
+        send_back::take_back_refused(node, &call.backend.log, tables, &call.lane, &member.group_name);
+    }
     Ok(Response::success()
         .with_ext(&HeartbeatResponse { is_support_heart_beat_v2: Some(true), is_sub_change: Some(reply.sub_change) }))
 }

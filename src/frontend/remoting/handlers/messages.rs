@@ -1,7 +1,7 @@
 //! Requests about one stored message: queries, send-backs and recalls.
 
 use super::{Call, Refused};
-use crate::broker::send_back::SendBackRequest;
+use crate::broker::send_back::{Keeps, SendBackRequest};
 use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::frontend::remoting::responses::refusal;
@@ -78,7 +78,8 @@ pub async fn send_back(call: &Call) -> Result<Response, Refused> {
         client_version: call.command.version,
     };
     let Backend { node, log, tables, .. } = &*call.backend;
-    ops::send_back::send_back(node, log, tables, &call.lane, &request, header.unit_mode).await?;
+    let keeps = Keeps::of(call.command.language);
+    ops::send_back::send_back(node, log, tables, &call.lane, (&request, keeps), header.unit_mode).await?;
     Ok(Response::success())
 }
 

@@ -3,6 +3,7 @@
 use super::{Call, Refused};
 use crate::broker::groups::start::{RequestedStart, Wish};
 use crate::broker::offsets::Commit;
+use crate::broker::send_back::Keeps;
 use crate::broker::QueueKey;
 use crate::env::Millis;
 use crate::frontend::Backend;
@@ -44,7 +45,11 @@ pub fn update(call: &Call) -> Result<Response, Refused> {
     let (Some(queue_id), Some(offset)) = (header.queue_id, header.commit_offset) else {
         return Err(offsets::incomplete_commit(tables, group, topic).into());
     };
-    let sender = (call.connection.id(), call.command.is_oneway());
+    let sender = offsets::Committer {
+        connection: call.connection.id(),
+        is_one_way: call.command.is_oneway(),
+        keeps: Keeps::of(call.command.language),
+    };
     let commit = offsets::commit(node, log, tables, GroupQueue { group, topic, queue_id }, offset, sender)?;
     let remark = matches!(commit, Commit::Resetting).then(|| "Offset has been previously reset".to_owned());
     Ok(Response { remark, ..Response::success() })

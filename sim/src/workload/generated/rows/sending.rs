@@ -266,8 +266,7 @@ pub async fn send_back(c: &mut Client) -> Taken {
     let is_fit = |number, sent: &Sent| sent.kind == Kind::Plain && sent.position.is_some() && !taken.contains(&number);
     let Some((number, sent)) = choose(c, is_fit) else { return Ok(()) };
     let copy = Sent { kind, broker: Some(topic.broker), queue: Some(0), ..Sent::default() };
-    let intent =
-        Intent::new().to(To::AnyMember).assumes(Fact::IsDrained(topic.broker), ABSENT..=0).sends(to, number, copy);
+    let intent = Intent::new().to(To::AnyMember).sends(to, number, copy);
     let request = requests::send_back(group, topic.name, sent.position.unwrap_or(0), level, Some(5));
     c.ask(intent, request).await.map(drop)
 }

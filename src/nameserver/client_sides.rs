@@ -1,0 +1,125 @@
+//! Remembers at which port clients ask for routes. Clients inside and outside reach the same port of a broker, so only a
+//! NameServer knows which of the broker's addresses a client has got.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use super::Side;
+use crate::env::Millis;
+use crate::proto::message::names::is_retry_topic;
+
+/// Clients ask for their routes every 30 s.
+const KEPT_MS: u64 = 120_000;
+/// The most pairs of a topic and a client that are remembered.
+const ENTRIES_MAX: usize = 100_000;
+/// Above the longest name of a retry topic.
+const TOPIC_BYTES_MAX: usize = 512;
+
+/// What a NameServer knows of a client. Of several NameServers' answers, the greatest counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Sighting {
+    /// Nobody has asked from this IP address, but a member of its group has asked outside. Behind address translation,
+    /// a NameServer and a broker may see different addresses of one client.
+    GroupOutside,
+    Inside,
+    Outside,
+}
+
+impl Sighting {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Sighting::GroupOutside => "groupOutside",
+            Sighting::Inside => "inside",
+            Sighting::Outside => "outside",
+        }
+    }
+
+    pub(crate) fn named(name: &str) -> Option<Sighting> {
+        [Sighting::GroupOutside, Sighting::Inside, Sighting::Outside].into_iter().find(|it| it.name() == name)
+    }
+}
+
+/// When a client last asked for one topic at each port.
+#[derive(Clone, Copy, Debug, Default)]
+struct Asked {
+    inside: Option<Millis>,
+    outside: Option<Millis>,
+}
+
+impl Asked {
+    fn sighting(self, now: Millis) -> Option<Sighting> {
+        let is_recent = |at: Option<Millis>| at.is_some_and(|at| now.since(at) < KEPT_MS);
+        if is_recent(self.outside) {
+            Some(Sighting::Outside)
+        } else {
+            is_recent(self.inside).then_some(Sighting::Inside)
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct ClientSides {
+    topics: BTreeMap<String, BTreeMap<IpAddr, Asked>>,
+    entries: usize,
+    swept: Option<Millis>,
+}
+
+impl ClientSides {
+    pub(crate) fn note(&mut self, topic: &str, client: IpAddr, side: Side, now: Millis) {
+        if self.swept.is_none_or(|swept| now.since(swept) > KEPT_MS) {
+            self.sweep(now);
+        }
+        let is_new = !self.topics.get(topic).is_some_and(|clients| clients.contains_key(&client));
+        // Only a retry topic's inside requests can decide against an outside one.
+        let matters = side == Side::Outside || is_retry_topic(topic);
+        if !matters || is_new && (self.entries == ENTRIES_MAX || topic.len() > TOPIC_BYTES_MAX) {
+            return;
+        }
+        self.entries += usize::from(is_new);
+        let asked = self.topics.entry(topic.to_owned()).or_default().entry(client).or_default();
+        match side {
+            Side::Inside => asked.inside = Some(now),
+            Side::Outside => asked.outside = Some(now),
+        }
+    }
+
+    pub(crate) fn find(&self, topic: &str, client: IpAddr, now: Millis) -> Option<Sighting> {
+        let clients = self.topics.get(topic)?;
+        if let Some(own) = clients.get(&client).and_then(|asked| asked.sighting(now)) {
+            return Some(own);
+        }
+        let is_outside = |asked: &Asked| asked.sighting(now) == Some(Sighting::Outside);
+        (is_retry_topic(topic) && clients.values().any(is_outside)).then_some(Sighting::GroupOutside)
+    }
+
+    fn sweep(&mut self, now: Millis) {
+        self.topics.retain(|_, clients| {
+            clients.retain(|_, asked| asked.sighting(now).is_some());
+            !clients.is_empty()
+        });
+        self.entries = self.topics.values().map(BTreeMap::len).sum();
+        self.swept = Some(now);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_is_known_by_its_address_or_else_by_its_group() {
+        let [inside, outside, unseen] = [1, 2, 3].map(|host| IpAddr::from([10, 0, 0, host]));
+        let mut sides = ClientSides::default();
+        for topic in ["Orders", "%RETRY%g"] {
+            sides.note(topic, inside, Side::Inside, Millis(0));
+            sides.note(topic, outside, Side::Outside, Millis(0));
+        }
+        let found = |topic, now| [inside, outside, unseen].map(|client| sides.find(topic, client, Millis(now)));
+        assert_eq!(found("Orders", 1), [None, Some(Sighting::Outside), None]);
+        assert_eq!(found("%RETRY%g", 1), [Sighting::Inside, Sighting::Outside, Sighting::GroupOutside].map(Some));
+        assert_eq!(found("%RETRY%g", KEPT_MS as i64), [None; 3]);
+
+        sides.note("Orders", outside, Side::Outside, Millis(KEPT_MS as i64 + 1));
+        assert_eq!(sides.entries, 1, "the others have expired");
+    }
+}
