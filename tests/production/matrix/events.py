@@ -10,7 +10,7 @@ from harness.process import wait_until
 from ..cases import FULL_PERCENT
 from ..deployment import LIMIT_SECONDS
 from .cells import ASSIGN, BROADCASTING, GO_RELEASE, JAVA_5_5_1, OWN_OFFSETS, PULL, Cell, Kind
-from .scene import COMMIT_SECONDS, ONCE, QUEUES, TAKEN, TOPIC, Scene
+from .scene import COMMIT_SECONDS, ONCE, QUEUES, TAKEN, TOPIC, Member, Scene
 from .servers import Single, Trio
 
 # Longer than a client's route queries are apart.
@@ -197,12 +197,21 @@ def outside_port(scene: Scene, _: Single) -> None:
     scene.send()
 
 
-def clone(scene: Scene, _: Single) -> None:
-    """Each group is renamed while it has a backlog, and retries that are not finished."""
+def clone(scene: Scene, servers: Single) -> None:
+    """Each group stops amid its retries. Only if the command warns of them, its member finishes them first."""
+
+    def is_warned(member: Member) -> bool:
+        return "waiting for a retry" in servers.says("group", "clone", member.group, "Trial", "--dry-run")
+
+    scene.metaq("group", "create", "Trial")
     scene.begin()
     scene.send()
     time.sleep(DOWN_SECONDS)
     scene.leave(scene.members)
+    warned = list(filter(is_warned, scene.members))
+    scene.join(warned)
+    scene.settle(members=warned)
+    scene.leave(warned)
     scene.send()
     for member in scene.members:
         member.former_groups.append(member.group)

@@ -289,13 +289,14 @@ class Scene:
 
     # The verdict
 
-    def settle(self, stall_seconds: float = STALL_SECONDS) -> None:
+    def settle(self, stall_seconds: float = STALL_SECONDS, members: Sequence[Member] | None = None) -> None:
         """Waits until each owed message has a fate, or until none has got one for so long."""
+        awaited = self.members if members is None else members
 
         def missing() -> int:
             time.sleep(3)
             self._read_dead_letters()
-            lacking = [it for it in self.members if self._ledger(it, Account(it.dead_letters)).missing(*Phase)]
+            lacking = [it for it in awaited if self._ledger(it, Account(it.dead_letters)).missing(*Phase)]
             return sum(len(self.ledger(member).missing(*Phase)) for member in lacking if not member.failure)
 
         self._wait_for_none(missing, stall_seconds)

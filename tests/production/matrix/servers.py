@@ -85,11 +85,15 @@ class Single(Servers):
         self._await_masters()
 
     def create_user(self) -> None:
-        self._run({"METAQ_NEW_SECRET": self.secret}, "user", "create", USER)
+        self.host.run(*self._argv({"METAQ_NEW_SECRET": self.secret}, "user", "create", USER))
         self.metaq("acl", "grant", USER, "Pub,Sub", "Topic:*", "Group:*")
 
     def metaq(self, *words: str) -> str:
-        return self._run({}, *words)
+        return self.host.run(*self._argv({}, *words))
+
+    def says(self, *words: str) -> str:
+        """The output of a command, with its warnings."""
+        return self.host.run("sh", "-c", '"$@" 2>&1', "sh", *self._argv({}, *words))
 
     def add_master(self) -> None:
         host = self._second_host
@@ -144,10 +148,10 @@ class Single(Servers):
         settings = {**SMALL_FILES, **SETTINGS, **users, **self.deployment.plan.settings}
         return Node(host, ["metaq", *words], settings, NODE_DISK_MIB)
 
-    def _run(self, environment: dict[str, str], *words: str) -> str:
+    def _argv(self, environment: dict[str, str], *words: str) -> list[str]:
         login = {"NAMESRV_ADDR": f"{self.host.name}:9876", "METAQ_USER": "admin", "METAQ_SECRET": self._admin_secret}
         variables = [f"{key}={value}" for key, value in (login | environment).items()]
-        return self.host.run("env", *variables, str(self.deployment.plan.binary), *words)
+        return ["env", *variables, str(self.deployment.plan.binary), *words]
 
     def _await_masters(self) -> None:
         def are_up() -> bool:
