@@ -11,14 +11,14 @@ from pathlib import Path
 from harness import toolchain
 from harness.report import Report
 
-from . import bucket, commands, cuts, figures, growth, keep, lite, matrix, procedures, soak, teams, trial
+from . import bucket, commands, cuts, figures, growth, keep, lite, procedures, soak, teams, trial
 from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
 from .cuts import rows
 from .deployment import Plan, hosts_for
 from .folder import in_folder
 from .load import Shape
-from .matrix import cells, delivery, events
+from .matrix import cells, delivery, events, new_groups
 
 # The Debian package of each program.
 FOR_HOSTS = {"ip": "iproute2", "nft": "nftables", "haproxy": "haproxy", "nsenter": "util-linux"}
@@ -142,9 +142,9 @@ def play_lite(options: argparse.Namespace, folder: Path) -> int:
 
 
 def play_matrix(options: argparse.Namespace, folder: Path) -> int:
-    extent = matrix.Extent(cells.matching(options.cells or ["*"]), options.seconds, options.rate)
+    extent = new_groups.Extent(cells.matching(options.cells or ["*"]), options.seconds, options.rate)
     report = Report()
-    matrix.play(plan(options, service_address=True, old=None), extent, report, folder)
+    new_groups.play(plan(options, service_address=True, old=None), extent, report, folder)
     code: int = report.close()
     return code
 

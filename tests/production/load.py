@@ -20,6 +20,7 @@ from harness.process import wait_until
 from harness.sdk.agent import Agent, Client, Failed
 
 from .deployment import LIMIT_SECONDS, USER, Deployment
+from .matrix.ledger import Ledger, Phase, Send
 
 JAVA_REMOTING, JAVA_GRPC, PYTHON_GRPC = "Java remoting", "Java gRPC", "Python gRPC"
 AGENTS = {JAVA_REMOTING: "remoting", JAVA_GRPC: "java", PYTHON_GRPC: "python"}
@@ -219,7 +220,11 @@ class Load(contextlib.ExitStack):
 
     def unconsumed(self) -> Counter[str]:
         """How many acknowledged messages each consumer lacks, if any."""
-        return +Counter({pair.name: len(self.owed(pair).keys() - dict(pair.deliveries())) for pair in self.pairs})
+        lacking: Counter[str] = Counter()
+        for pair in self.pairs:
+            sends = [Send(its_label, None, Phase.EVENT, at, at) for its_label, at in self.owed(pair).items()]
+            lacking[pair.name] = len(Ledger(sends, 0, 0, pair.deliveries()).missing(*Phase))
+        return +lacking
 
     def await_consumers(self) -> None:
         with contextlib.suppress(TimeoutError):

@@ -4,14 +4,16 @@ import contextlib
 import itertools
 import subprocess
 import threading
+import time
 from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 
 from harness.process import wait_until
 from harness.sdk.agent import Agent, Client, Failed
 
 from .deployment import LIMIT_SECONDS, Deployment
 from .load import AGENTS, JAVA_REMOTING, start_agents, start_client
+from .matrix.ledger import Ledger, Phase, Send
 
 ORDERED, PLAIN = "Ordered", "Plain"
 KEYS = 6
@@ -23,7 +25,7 @@ class Traffic(contextlib.ExitStack):
     def __init__(self, deployment: Deployment, libraries: Collection[str] = AGENTS, rest_seconds: float = 0.1) -> None:
         super().__init__()
         self.deployment = deployment
-        self.acknowledged: dict[str, list[str]] = {ORDERED: [], PLAIN: []}
+        self.acknowledged: dict[str, list[Send]] = {ORDERED: [], PLAIN: []}
         self.failed = 0
         self._libraries = libraries
         self._rest_seconds = rest_seconds
@@ -58,9 +60,11 @@ class Traffic(contextlib.ExitStack):
             if self._stopping.wait(self._rest_seconds):
                 return
             key = f"{producer.agent.name}-{number % KEYS}"
+            send = Send(f"{key} {number}", key if topic == ORDERED else None, Phase.EVENT, time.time())
             try:
-                producer.send(topic, f"{key} {number}", **({"group": key} if topic == ORDERED else {}))
-                self.acknowledged[topic].append(f"{key} {number}")
+                producer.send(topic, send.body, **({"group": key} if send.key else {}))
+                send.acknowledged = time.time()
+                self.acknowledged[topic].append(send)
             except (Failed, OSError, RuntimeError):
                 self.failed += 1
 
@@ -69,17 +73,18 @@ class Traffic(contextlib.ExitStack):
         marks = {topic: len(bodies) for topic, bodies in self.acknowledged.items()}
 
         def have_all_keys() -> bool:
-            keys = ({key_of(body) for body in self.acknowledged[topic][mark:]} for topic, mark in marks.items())
+            keys = ({key_of(it.body) for it in self.acknowledged[topic][mark:]} for topic, mark in marks.items())
             return all(len(each) == KEYS * len(self._libraries) for each in keys)
 
         wait_until(have_all_keys, LIMIT_SECONDS, "each key to take a send")
         self.await_consumers()
 
     def await_consumers(self) -> None:
-        owed = {topic: set(bodies) for topic, bodies in self.acknowledged.items()}
+        owed = {topic: list(sends) for topic, sends in self.acknowledged.items()}
 
         def lacking() -> dict[tuple[str, str], set[str]]:
-            missing = {(group, topic): owed[topic] - set(bodies) for group, topic, bodies in self._deliveries()}
+            time.sleep(0.25)
+            missing = {reader: {send.body for send in it.missing(*Phase)} for reader, it in self._ledgers(owed).items()}
             return {reader: bodies for reader, bodies in missing.items() if bodies}
 
         def wait() -> None:
@@ -127,19 +132,15 @@ class Traffic(contextlib.ExitStack):
             sender.join()
 
     def check_order(self) -> None:
-        """Judges the first delivery of each acknowledged message."""
-        acknowledged = set(self.acknowledged[ORDERED])
-        for group, _, bodies in self._deliveries():
-            numbers: dict[str, list[int]] = defaultdict(list)
-            for body in dict.fromkeys(bodies if group.endswith(ORDERED) else []):
-                numbers[key_of(body)] += [int(body.split()[1])] if body in acknowledged else []
-            for key, delivered in numbers.items():
-                if wrong := [pair for pair in itertools.pairwise(delivered) if pair[0] > pair[1]]:
-                    raise AssertionError(f"{group} got the messages of {key} out of order: {wrong[:5]}")
+        for (group, _), ledger in self._ledgers(self.acknowledged).items():
+            if overtaken := ledger.overtaken():
+                raise AssertionError(f"{group} got messages out of order: {overtaken[:5]}")
 
-    def _deliveries(self) -> Iterator[tuple[str, str, list[str]]]:
-        for (group, topic), consumer in self._consumers.items():
-            yield group, topic, [message["body"] for message in list(consumer.told)]
+    def _ledgers(self, sends: dict[str, list[Send]]) -> dict[tuple[str, str], Ledger]:
+        return {
+            (group, topic): Ledger(list(sends[topic]), 0, 0, [(it["body"], it["came"]) for it in list(consumer.told)])
+            for (group, topic), consumer in self._consumers.items()
+        }
 
 
 def key_of(body: str) -> str:

@@ -27,7 +27,7 @@ class Log:
         self._places: dict[str, Place] = {}
 
     def check(self) -> None:
-        acknowledged = list(self._traffic.acknowledged[ORDERED])
+        acknowledged = [send.body for send in list(self._traffic.acknowledged[ORDERED])]
         self._read()
         if lost := [body for body in acknowledged if body not in self._places]:
             raise AssertionError(f"{len(lost)} acknowledged messages are in no log: {lost[:10]}")

@@ -15,6 +15,7 @@ from harness.sdk.agent import Agent, Client, Message
 from ..deployment import LIMIT_SECONDS, Deployment
 from ..figures import clock
 from ..load import CALL_ERRORS, JAVA_GRPC, PYTHON_GRPC, in_background, start_agents, start_client
+from ..matrix.ledger import Ledger, Phase, Send
 
 PARENT = "Chat"
 NAMES = [f"room-{number}" for number in range(100)]
@@ -136,12 +137,12 @@ class Traffic(contextlib.ExitStack):
         self.await_consumers()
 
     def await_consumers(self) -> None:
-        owed = set(self.acknowledged())
+        owed = self.acknowledged()
 
         def lacking() -> dict[str, str]:
             time.sleep(0.5)
-            missing = {group: owed - self.first_deliveries(group).keys() for group in self.groups}
-            return {group: f"{len(bodies)}, such as {min(bodies)}" for group, bodies in missing.items() if bodies}
+            missing = {group: self._ledger(group, owed).missing(*Phase) for group in self.groups}
+            return {group: f"{len(sends)}, such as {sends[0].body}" for group, sends in missing.items() if sends}
 
         with contextlib.suppress(TimeoutError):
             wait_until(lambda: not lacking(), LIMIT_SECONDS, "the consumers")
@@ -149,17 +150,14 @@ class Traffic(contextlib.ExitStack):
             raise AssertionError(f"of {len(owed)} acknowledged messages, groups lack: {groups}")
 
     def check_order(self) -> None:
-        """Judges the first delivery of each acknowledged message, among those of its SDK and name."""
-        acknowledged = self.acknowledged()
         for group in self.groups:
-            newest: dict[str, int] = {}
-            for body in dict.fromkeys(message["body"] for message in self.deliveries(group)):
-                if body not in acknowledged:
-                    continue
-                stream, number = stream_of(body), int(body.split()[-1])
-                if number < newest.get(stream, 0):
-                    raise AssertionError(f"{group} got `{body}` after number {newest[stream]}")
-                newest[stream] = number
+            if overtaken := self._ledger(group, self.acknowledged()).overtaken():
+                raise AssertionError(f"{group} got messages out of order: {overtaken[:5]}")
+
+    def _ledger(self, group: str, acknowledged: dict[str, float]) -> Ledger:
+        """An SDK sends one message at a time, so its acknowledgements give the order."""
+        sends = [Send(body, stream_of(body), Phase.EVENT, at, at) for body, at in acknowledged.items()]
+        return Ledger(sends, 0, 0, [(message["body"], message["came"]) for message in self.deliveries(group)])
 
     def check_names(self) -> None:
         for group, members in self.groups.items():

@@ -20,7 +20,7 @@ class Phase(Enum):
     STEADY = "steady"
     ELECTION = "election"
     CALM_AGAIN = "calm again"
-    # Of the table of delivery.
+    # Of the runs that have no phases.
     EVENT = "event"
 
 
@@ -119,6 +119,19 @@ class Ledger:
         known = self._finished | self.reported | self.excused
         return [send for send in self.owed if send.phase in phases and send.body not in known]
 
+    def overtaken(self) -> list[str]:
+        """The acknowledged messages that first came after a later one of their key."""
+        newest: dict[str, Send] = {}
+        overtaken = []
+        for send in self._delivered():
+            if send.key is None:
+                continue
+            if send.began >= newest.get(send.key, send).began:
+                newest[send.key] = send
+            elif send.acknowledged is not None:
+                overtaken.append(f"{send.body} after {newest[send.key].body}")
+        return overtaken
+
     def delays(self, *phases: Phase) -> list[float]:
         """The seconds to each first delivery, from the acknowledgement or the consumer's start, whichever is later."""
         return [
@@ -130,18 +143,21 @@ class Ledger:
     def check(self) -> None:
         if not self.owed:
             raise AssertionError("it is owed nothing")
-        known = [self._sends[body] for body in self._first if body in self._sends]
+        known = self._delivered()
         faults = {
             "missing": [f"{send.body} ({send.phase.value})" for send in self.missing(*Phase)],
             "never sent": sorted(self._finished - self._sends.keys()),
             "falsely reported": [text for miss in self._account.misses if (text := self._falsehood(miss))],
             # A group that reads the log from its beginning would hide a late start.
             "from the old log": [send.body for send in known if send.phase is Phase.OLD and send.began < self._since],
-            "out of order": _overtaken(known),
+            "out of order": self.overtaken(),
             "late": [f"{delay:.1f} s" for delay in self.delays(*CALM_PHASES) if delay > LATE_SECONDS],
         }
         if found := [f"{len(cases)} {fault}: {', '.join(cases[:3])}" for fault, cases in faults.items() if cases]:
             raise AssertionError("; ".join(found))
+
+    def _delivered(self) -> list[Send]:
+        return [self._sends[body] for body in self._first if body in self._sends]
 
     def _may_be_owed(self, send: Send) -> bool:
         return send.began >= self._since and not send.is_lost
@@ -171,17 +187,3 @@ class Ledger:
             if queue in habits.removed_queues and runs and runs[-1][0] not in self._first:
                 excused.update(runs[-1])
         return lacking if len(lacking - excused) <= habits.dropped_send_backs else lacking & excused
-
-
-def _overtaken(delivered: Sequence[Send]) -> list[str]:
-    """The acknowledged messages that came after a later one of their key."""
-    newest: dict[str, Send] = {}
-    overtaken = []
-    for send in delivered:
-        if send.key is None:
-            continue
-        if send.began >= newest.get(send.key, send).began:
-            newest[send.key] = send
-        elif send.acknowledged is not None:
-            overtaken.append(f"{send.body} after {newest[send.key].body}")
-    return overtaken
