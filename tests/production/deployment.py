@@ -125,12 +125,12 @@ class Deployment:
         """Runs a command on the client host, as the super user."""
         return self.client.run("metaq", *words)
 
-    def restart_in_turn(self, master: Node, before_stop: Callable[[Node], object] = lambda _: None) -> None:
+    def restart_in_turn(self, master: Node, before_stop: Callable[[], object] = lambda: None) -> None:
         """As docs/upgrading.md says: one node at a time, the master last."""
         for node in sorted(self.nodes.values(), key=lambda node: node is master):
             # The command has to give its objections before it is killed.
             self.metaq("cluster", "may-stop", node.name, "--wait", f"{COMMAND_SECONDS - 10}s")
-            before_stop(node)
+            before_stop()
             if self.plan.groups > 1:
                 self.metaq("cluster", "vacate", node.name)
             node.stop()

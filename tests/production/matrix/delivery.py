@@ -17,6 +17,7 @@ from ..deployment import Deployment, Plan, hosts_for
 from ..load import in_background
 from .cells import CPP, Cell
 from .events import Event
+from .habits import warning_of
 from .scene import Member, Scene
 from .servers import Servers, Single, Trio
 
@@ -117,6 +118,10 @@ def play_event(event: Event, scene: Scene, report: Report) -> Marks:
             raise AssertionError(member.failure)
         ledger = scene.ledger(member)
         ledger.check()
+        if warning := warning_of(member.cell):
+            findings = scene.servers.rows("group", "explain", member.group)["findings"]
+            if warning not in [finding["cause"] for finding in findings]:
+                raise AssertionError(f"`group explain` does not warn with `{warning}`")
         marks[member.cell, event] = PASSED
         if ledger.excused or member.was_stuck:
             marks[member.cell, event] = EXCUSED

@@ -152,13 +152,16 @@ def full_disk(scene: Scene, servers: Single) -> None:
 
 
 def election(scene: Scene, servers: Trio) -> None:
+    """The master that has the gRPC connections dies amid failures. A second one dies with a backlog."""
     scene.begin()
     scene.send()
+    servers.cluster.kill_master("broker-a")
+    servers.deployment.heal()
+    servers.deployment.await_whole()
     with scene.paused():
         scene.send()
-        # It has the gRPC connections, and stays down.
-        with scene.outage():
-            servers.cluster.kill_master("broker-a")
+        # It stays down, so the address in its records is dead.
+        servers.cluster.kill_master("broker-a")
     scene.send()
 
 
@@ -245,11 +248,12 @@ def reset_undone(scene: Scene, _: Single) -> None:
 
 
 def upgrade(scene: Scene, servers: Trio) -> None:
-    """Only the new version has to make dead letters, so that a fault of the old one cannot fail its successor."""
-    master = servers.deployment.master()
-    scene.begin()
-    with scene.outage():
-        servers.deployment.restart_in_turn(master, before_stop=lambda node: scene.send(poison=node is master))
+    """Only the new version stops amid failures, in a second round, because a fault of the old one cannot be mended."""
+    deployment = servers.deployment
+    _begin_with_retries(scene)
+    with scene.paused():
+        deployment.restart_in_turn(deployment.master(), before_stop=scene.send)
+    deployment.restart_in_turn(deployment.master(), before_stop=scene.send)
     scene.send()
 
 

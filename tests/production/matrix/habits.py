@@ -3,7 +3,6 @@
 import itertools
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
 from pathlib import Path
 
 from .cells import BROADCASTING, CPP, JAVA_4_9_4, PUSH, Cell
@@ -16,8 +15,6 @@ class History:
 
     removed_queues: set[Queue] = field(default_factory=set)
     returned_queues: set[Queue] = field(default_factory=set)
-    # When each began and ended.
-    outages: list[tuple[float, float]] = field(default_factory=list)
 
 
 def habits_of(cell: Cell, history: History, home: Path) -> Habits:
@@ -28,19 +25,21 @@ def habits_of(cell: Cell, history: History, home: Path) -> Habits:
     if cell == Cell(CPP, PUSH):
         logs = sorted(home.glob("logs/rocketmq-cpp/*"))
         lines = [line for log in logs for line in log.read_text(errors="replace").splitlines()]
-        return Habits(dropped_send_backs=dropped_send_backs(lines, history.outages))
+        return Habits(dropped_send_backs=dropped_send_backs(lines))
     return Habits()
 
 
-def dropped_send_backs(log: Sequence[str], outages: Sequence[tuple[float, float]]) -> int:
-    """Counts the send-backs of the C++ client that failed at a lock of its own, or got no response in an outage.
+def warning_of(cell: Cell) -> str | None:
+    """The cause by which `group explain` has to warn of the cell's habits."""
+    if cell.kind is BROADCASTING:
+        return "unknown"
+    return "dropsFailures" if cell == Cell(CPP, PUSH) else None
 
-    A refusal does not count, and neither does an address that cannot be reached while the cluster is up.
-    """
+
+def dropped_send_backs(log: Sequence[str]) -> int:
+    """Counts the send-backs that never left the C++ client, because it failed to take a lock of its own."""
     errors = [line for line in log if "](error):" in line]
-    count = 0
-    for before, line in itertools.pairwise(["", *errors]):
-        if "response is null" in line and "[sendMessageBack:" in line:
-            at = datetime.strptime(line[1 : line.index("]")], "%Y-%b-%d %H:%M:%S.%f").timestamp()
-            count += "timed_mutex timeout" in before or any(began <= at <= ended for began, ended in outages)
-    return count
+    return sum(
+        "timed_mutex timeout" in before and "response is null" in line and "[sendMessageBack:" in line
+        for before, line in itertools.pairwise(errors)
+    )

@@ -81,7 +81,7 @@ class Habits:
     forgotten_queues: AbstractSet[Queue] = frozenset()
     # These queues were removed by force, and only the client knew its offsets there.
     removed_queues: AbstractSet[Queue] = frozenset()
-    # Send-backs that its own log shows to have ended without a response, by no fault of the broker.
+    # Send-backs that its own log shows never to have left it.
     dropped_send_backs: int = 0
 
 

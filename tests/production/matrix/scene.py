@@ -35,8 +35,6 @@ RETRY_POLICY = json.dumps({"type": "CUSTOMIZED", "customizedRetryPolicy": {"next
 STALL_SECONDS = 100
 # Two rounds of a client's commits. The broker records some misses only at a commit.
 COMMIT_SECONDS = 11
-# For the balancer to find a new master, and for a client to give up its call to the old one.
-RECONNECT_SECONDS = 5
 COMMANDS_AT_ONCE = 4
 
 
@@ -135,15 +133,6 @@ class Scene:
         self.note(f"for each group: metaq group {verb} GROUP {' '.join(words)}")
         with ThreadPoolExecutor(COMMANDS_AT_ONCE) as pool:
             list(pool.map(lambda member: self.metaq("group", verb, member.group, *words), self.members))
-
-    @contextlib.contextmanager
-    def outage(self) -> Iterator[None]:
-        """A master is out of reach at some time within the block."""
-        began = time.time()
-        yield
-        time.sleep(RECONNECT_SECONDS)
-        self._history.outages.append((began, time.time()))
-        self.note("the outage is over")
 
     # Consumers
 

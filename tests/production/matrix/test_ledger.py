@@ -1,6 +1,5 @@
 """What the matrix's ledger rejects, and what at-least-once delivery allows."""
 
-import time
 import unittest
 from dataclasses import replace
 
@@ -131,12 +130,10 @@ class Exemptions(unittest.TestCase):
         judge("a0 a2 a3 a4 b0", habits=habits)
         self.rejects("2 missing: a1", "a0 a3 a4 b0", habits)
 
-    def test_a_send_back_is_dropped_only_at_a_lock_or_in_an_outage(self) -> None:
-        at = time.mktime((2027, 1, 4, 12, 0, 0, 0, 0, -1))
+    def test_a_send_back_is_dropped_only_at_a_lock(self) -> None:
         stamp = "[2027-Jan-04 12:00:00.500000](error):"
         lock = f"{stamp}GetTransport of:192.0.2.1:10911 get timed_mutex timeout[CreateTransport:297]"
         silence = f"{stamp}msg: response is null,error:-1,in file <a.cpp> line:853[sendMessageBack:252]"
         refusal = f"{stamp}msg: sending message is forbidden,error:16,in file <a.cpp> line:851[sendMessageBack:252]"
-        self.assertEqual(dropped_send_backs([lock, silence, silence], []), 1)
-        self.assertEqual(dropped_send_backs([silence, silence, refusal], [(at, at + 1)]), 2)
-        self.assertEqual(dropped_send_backs([silence, lock, refusal], [(at - 2, at - 1)]), 0)
+        self.assertEqual(dropped_send_backs([lock, silence, silence]), 1)
+        self.assertEqual(dropped_send_backs([silence, lock, refusal]), 0)
