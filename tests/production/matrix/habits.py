@@ -1,12 +1,17 @@
 """Which client may lose what in the table of delivery. docs/limits.md has each of these limits."""
 
 import itertools
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from datetime import datetime, timedelta
 from pathlib import Path
 
 from .cells import BROADCASTING, CPP, JAVA_4_9_4, PUSH, Cell
 from .ledger import Habits, Queue
+
+# From a failure in the C++ client to its line in the log.
+LOG_DELAY = timedelta(milliseconds=50)
 
 
 @dataclass
@@ -37,9 +42,25 @@ def warning_of(cell: Cell) -> str | None:
 
 
 def dropped_send_backs(log: Sequence[str]) -> int:
-    """Counts the send-backs that never left the C++ client, because it failed to take a lock of its own."""
-    errors = [line for line in log if "](error):" in line]
-    return sum(
-        "timed_mutex timeout" in before and "response is null" in line and "[sendMessageBack:" in line
-        for before, line in itertools.pairwise(errors)
-    )
+    """Counts the send-backs that never left the C++ client, because another of its threads held a lock or connected.
+
+    A refusal does not count, and neither does an address that cannot be reached.
+    """
+    attempts: dict[str, datetime] = {}
+    connecting = []
+    for line in log:
+        if found := re.search(r"try to connect to fd:(\d+)", line):
+            attempts[found[1]] = _time_of(line)
+        elif (found := re.search(r"connect to fd:(\d+) successfully", line)) and found[1] in attempts:
+            connecting.append((attempts[found[1]], _time_of(line) + LOG_DELAY))
+
+    count = 0
+    for before, line in itertools.pairwise(["", *(line for line in log if "](error):" in line)]):
+        if "response is null" in line and "[sendMessageBack:" in line:
+            at = _time_of(line)
+            count += "timed_mutex timeout" in before or any(began <= at <= ended for began, ended in connecting)
+    return count
+
+
+def _time_of(line: str) -> datetime:
+    return datetime.strptime(line[1 : line.index("]")], "%Y-%b-%d %H:%M:%S.%f").astimezone()

@@ -130,10 +130,16 @@ class Exemptions(unittest.TestCase):
         judge("a0 a2 a3 a4 b0", habits=habits)
         self.rejects("2 missing: a1", "a0 a3 a4 b0", habits)
 
-    def test_a_send_back_is_dropped_only_at_a_lock(self) -> None:
+    def test_a_send_back_is_dropped_only_at_a_lock_or_while_a_connection_opens(self) -> None:
         stamp = "[2027-Jan-04 12:00:00.500000](error):"
         lock = f"{stamp}GetTransport of:192.0.2.1:10911 get timed_mutex timeout[CreateTransport:297]"
         silence = f"{stamp}msg: response is null,error:-1,in file <a.cpp> line:853[sendMessageBack:252]"
         refusal = f"{stamp}msg: sending message is forbidden,error:16,in file <a.cpp> line:851[sendMessageBack:252]"
         self.assertEqual(dropped_send_backs([lock, silence, silence]), 1)
         self.assertEqual(dropped_send_backs([silence, lock, refusal]), 0)
+
+        attempt = "[2027-Jan-04 12:00:00.400000](info):try to connect to fd:51, addr:192.0.2.1[connect:172]"
+        success = "[2027-Jan-04 12:00:00.600000](info):eventcb: connect to fd:51 successfully[eventCallback:193]"
+        self.assertEqual(dropped_send_backs([attempt, silence, silence, success]), 2)
+        self.assertEqual(dropped_send_backs([attempt, silence]), 0)
+        self.assertEqual(dropped_send_backs([attempt, success, silence.replace(":00.5", ":01.5")]), 0)
