@@ -266,6 +266,54 @@ tests:
               summary: Group billing has missed 19 of the messages in Orders (removedQueue)
               description: List them with `metaq group missed`, and add `--redeliver` or `--dismiss`.
 
+  # Each cause lasts from minute 4 to 9. The transactions outlive an election, and the losses of two members add up.
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_given_up_transactions{cluster="c",node_id="broker-a",instance="a"}', values: 0x3 2 2 stale}
+      - {series: 'metaq_given_up_transactions{cluster="c",node_id="broker-a",instance="b"}', values: _x6 2x3 0x5}
+      - {series: 'metaq_recently_lost_messages{cluster="c",node_id="broker-a",instance="a",cause="oneWaySend"}', values: 0x3 3x5 0x5}
+      - {series: 'metaq_recently_lost_messages{cluster="c",node_id="broker-a",instance="b",cause="oneWaySend"}', values: _x4 4x5 0x5}
+      - {series: 'metaq_recently_lost_messages{cluster="c",node_id="broker-a",instance="a",cause="delayed"}', values: 0x15}
+      - {series: 'metaq_corrupt_records{instance="a"}', values: 0x3 1x5 0x5}
+      - {series: 'metaq_quarantined_files{instance="a"}', values: 0x3 1x5 0x5}
+    alert_rule_test:
+      - {alertname: MetaqTransactionsGivenUp, eval_time: 2m, exp_alerts: []}
+      - {alertname: MetaqTransactionsGivenUp, eval_time: 12m, exp_alerts: []}
+      - {alertname: MetaqLostMessages, eval_time: 2m, exp_alerts: []}
+      - {alertname: MetaqLostMessages, eval_time: 12m, exp_alerts: []}
+      - {alertname: MetaqCorruptRecords, eval_time: 2m, exp_alerts: []}
+      - {alertname: MetaqCorruptRecords, eval_time: 12m, exp_alerts: []}
+      - {alertname: MetaqQuarantinedMessages, eval_time: 2m, exp_alerts: []}
+      - {alertname: MetaqQuarantinedMessages, eval_time: 12m, exp_alerts: []}
+      - alertname: MetaqTransactionsGivenUp
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a}
+            exp_annotations:
+              summary: broker-a has given up transactions, 2 of which are undecided
+              description: List them with `metaq txn list`, and decide each with `metaq txn commit` or `metaq txn rollback`.
+      - alertname: MetaqLostMessages
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, cause: oneWaySend}
+            exp_annotations:
+              summary: broker-a has lost 7 of its messages (oneWaySend)
+              description: "`metaq cluster health` names the broker, and that broker's log has a reason."
+      - alertname: MetaqCorruptRecords
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: a has corrupt records that no other broker has
+              description: Consumers skip them. Its log has their positions. Check its disk.
+      - alertname: MetaqQuarantinedMessages
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a has truncated messages that its master lacks
+              description: Read them with `metaq store parked`, send again what is needed, and remove the files.
+
   # The certificate has three weeks and ten minutes left.
   - interval: 1m
     input_series:

@@ -160,6 +160,23 @@ groups:
           summary: Group {{ $labels.consumer_group }} is over 5 minutes behind in {{ $labels.topic }}
           description: "`metaq group show` lists its members, and `metaq group lag` its queues."
 
+      - alert: MetaqCertificateExpires
+        expr: min by (instance, certificate) (metaq_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within three weeks, or has expired
+          description: Replace its files; no restart is needed. `metaq cluster health` has the date.
+
+      - alert: MetaqFailedLogins
+        expr: sum by (instance) (increase(metaq_refused_requests_total{reason="credentials"}[10m])) > 100
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses many requests for wrong credentials"
+          description: The log names users and addresses under `refused a request`.
+
+  # docs/monitoring.md lists the ways in which a message can end without delivery. A test compares that list with this group.
+  - name: metaq-undelivered
+    rules:
       # A group's series can begin with its first dead letter, which increase() does not see. The second term does.
       - alert: MetaqDeadLetters
         expr: |
@@ -183,16 +200,31 @@ groups:
           summary: Group {{ $labels.consumer_group }} has missed {{ $value | humanize }} of the messages in {{ $labels.topic }} ({{ $labels.cause }})
           description: List them with `metaq group missed`, and add `--redeliver` or `--dismiss`.
 
-      - alert: MetaqCertificateExpires
-        expr: min by (instance, certificate) (metaq_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
+      - alert: MetaqTransactionsGivenUp
+        expr: max by (cluster, node_id) (metaq_given_up_transactions) > 0
         labels: {severity: warning}
         annotations:
-          summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within three weeks, or has expired
-          description: Replace its files; no restart is needed. `metaq cluster health` has the date.
+          summary: "{{ $labels.node_id }} has given up transactions, {{ $value | humanize }} of which are undecided"
+          description: List them with `metaq txn list`, and decide each with `metaq txn commit` or `metaq txn rollback`.
 
-      - alert: MetaqFailedLogins
-        expr: sum by (instance) (increase(metaq_refused_requests_total{reason="credentials"}[10m])) > 100
+      # The metric returns to 0 an hour after the last loss. Unlike increase(), it also shows a loss at the broker's start.
+      - alert: MetaqLostMessages
+        expr: sum by (cluster, node_id, cause) (metaq_recently_lost_messages) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refuses many requests for wrong credentials"
-          description: The log names users and addresses under `refused a request`.
+          summary: "{{ $labels.node_id }} has lost {{ $value | humanize }} of its messages ({{ $labels.cause }})"
+          description: "`metaq cluster health` names the broker, and that broker's log has a reason."
+
+      - alert: MetaqCorruptRecords
+        expr: max by (instance) (metaq_corrupt_records) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has corrupt records that no other broker has"
+          description: Consumers skip them. Its log has their positions. Check its disk.
+
+      - alert: MetaqQuarantinedMessages
+        expr: max by (instance) (metaq_quarantined_files) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has truncated messages that its master lacks"
+          description: Read them with `metaq store parked`, send again what is needed, and remove the files.

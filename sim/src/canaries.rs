@@ -234,6 +234,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::ChangedQueuesIgnored, "route_changes", &[ROUTES_MATCH]),
     row(Canary::ChangedQueuesIgnored, "nameserver_model", &["a NameServer answers as its reference model"]),
     row(Canary::UnaskedCounts, "transactions_group_gone", &[AS_DECIDED]),
+    row(Canary::AnyMemberAsked, "transactions_shared_group", &["a back-check goes to its sender"]),
     row(Canary::FailOnPurpose, "calm", &["the pipeline canary"]),
     row(Canary::RealEntropy, "calm", &[REPLAY]),
     row(Canary::ClientCommitsPulled, "client_rebalance_storm", &[COMMITTED, CONSUMED]),

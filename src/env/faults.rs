@@ -181,6 +181,8 @@ pub enum Canary {
     NoGivenUpTopic,
     /// A back-check counts although no producer was connected to receive it.
     UnaskedCounts,
+    /// A back-check goes to any member of the producer group, although the sender is connected.
+    AnyMemberAsked,
     /// A delayed or timed message is delivered although its topic was deleted meanwhile.
     DueIntoDeletedTopic,
     /// A promoted slave remembers a topic's deletion at a position that its log has not reached.

@@ -7,6 +7,7 @@ use super::messages::record_at;
 use super::send::tags_code;
 use crate::access::shown;
 use crate::actors::state::{lock, store_failure, Lane, Log, Node, Tables};
+use crate::broker::admin::losses::Loss;
 use crate::broker::clients::UNIT_SUBSCRIPTION;
 use crate::broker::offsets::is_accounted;
 use crate::broker::send_back::{plan, precheck, Keeps, RetryQueues, SendBackRequest};
@@ -170,7 +171,10 @@ fn copy(
     // A slave refuses the request, and must not create the group first.
     let group = if rules.role.is_slave() { None } else { tables.groups().find_or_create(request.group, wall, effects) };
     let checked = precheck(rules, request, group.as_deref())?;
-    let (Some(RetryQueues { count }), Some(group)) = (checked, group) else { return Ok(None) };
+    let (Some(RetryQueues { count }), Some(group)) = (checked, group) else {
+        node.losses.add(Loss::NoRetryQueue, request.group, 1, node.now());
+        return Ok(None);
+    };
     let sys_flag = if unit_mode { UNIT_SUBSCRIPTION } else { 0 };
     let retry_topic = names::retry_topic(request.group);
     let retry_topic = tables.topics().ensure(&retry_topic, count, false, sys_flag, wall, effects)?;
@@ -207,7 +211,7 @@ fn copy(
     let origin = properties::find(&plan.properties, properties::RETRY_TOPIC).unwrap_or(&topic);
     node.statistics.group(origin, request.group).send_backs.add(1);
     if names::is_dlq_topic(&plan.topic) {
-        node.statistics.count_dead_letter(origin, request.group);
+        node.count_dead_letter(origin, request.group);
     }
     Ok(Some(batch))
 }

@@ -1,6 +1,6 @@
 //! Passes commits, rollbacks and operators' resumes of transactions to the `TransactionChecker`.
 
-use crate::actors::broker::transaction_checker::{TransactionHandle, TransactionRequest};
+use crate::actors::broker::transaction_checker::{HalfMessages, TransactionHandle, TransactionRequest};
 use crate::actors::state::Node;
 use crate::broker::transaction::{Decision, Place};
 use crate::broker::BrokerError;
@@ -21,11 +21,21 @@ pub(crate) struct End {
 }
 
 /// Commits or rolls back a transaction. The first decision that is stored is final.
-pub(crate) async fn end(node: &Node, checker: &TransactionHandle, end: End) -> Result<(), BrokerError> {
+pub(crate) async fn end(
+    node: &Node,
+    checker: &TransactionHandle,
+    half_messages: &HalfMessages,
+    end: End,
+) -> Result<(), BrokerError> {
     if node.role.is_slave() {
         return Err(BrokerError::TransactionOnSlave);
     }
-    let Some(decision) = end.decision else { return Ok(()) };
+    let Some(decision) = end.decision else {
+        if let (true, Ok(half)) = (end.from_check, u64::try_from(end.queue_offset)) {
+            half_messages.on_answered(QueueOffset(half));
+        }
+        return Ok(());
+    };
     let offset = u64::try_from(end.queue_offset).map_err(|_| BrokerError::HalfOffset)?;
     let position = u64::try_from(end.commit_log_offset).map_err(|_| BrokerError::NoHalfMessage)?;
     let half = Place { offset: QueueOffset(offset), position: PhysicalOffset(position) };

@@ -29,6 +29,7 @@ use crate::actors::state::tier::Tier;
 use crate::actors::state::{
     as_written, LoadedTables, Log, Node, NodeArguments, Protection, Replication, Settings, Tables,
 };
+use crate::broker::admin::losses::Loss;
 use crate::broker::groups::GroupTable;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicTable;
@@ -123,7 +124,7 @@ impl Run {
             }
             _ => opening::open(env, config, advertised, start, is_size_open).await?,
         };
-        let (mut files, Opened { store, mut writer, dispatcher, .. }) = opened;
+        let (mut files, Opened { store, mut writer, dispatcher, report }) = opened;
         let follower = tier::open_catalog(env, &settings, &mut writer, !role.is_slave()).await?;
         // The catalog has given their lengths to queues that are only in the bucket. A slave's queues lag behind its master's
         // offsets all the time. After a clean stop too: it may have been that of a slave.
@@ -196,6 +197,7 @@ impl Run {
             protection,
             failover: setup.failover.clone(),
         });
+        node.losses.add(Loss::Recovery, "", report.damage().count() as u64, node.now());
         let log = Log::new(&node, store, writer);
         let tables = Tables::new(&node, loaded);
         if let Some(bucket) = bucket {

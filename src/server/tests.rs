@@ -63,6 +63,7 @@ async fn send(backend: &Backend, body: &[u8]) -> (RequestNumber, Durability, Que
     };
     let message = Message {
         producer_group: "",
+        connection: CONNECTION,
         request,
         flag: 0,
         born_timestamp: Millis(1),

@@ -14,3 +14,4 @@ mod group_starts;
 mod silent_loss;
 mod storage;
 mod tools;
+mod undelivered;

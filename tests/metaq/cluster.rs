@@ -19,5 +19,5 @@ mod settings;
 mod slaves;
 mod threads;
 mod timers;
-mod transactions;
+pub mod transactions;
 mod wire;

@@ -101,6 +101,36 @@ pub const GROUP_GONE: Scenario = Scenario {
     },
 };
 
+/// Two services in one producer group.
+pub const SHARED_GROUP: Scenario = Scenario {
+    name: "transactions_shared_group",
+    mark: "a back-check waited for its sender",
+    story:
+        "another service shares the producer group, and rolls back what it does not know; it is never asked, although \
+            the broker crashes and the senders reconnect",
+    draft: |d| {
+        // A round is longer than a producer needs to notice a dead connection and to open a new one.
+        settings(d, SyncFlush)
+            .lan()
+            .brokers(1..=1)
+            .set("transactionCheckInterval", 15_000)
+            .set("transactionCheckMax", 9);
+        d.fault(0..=1, "crash", crash);
+        spread(d);
+        let mut random = d.random("away");
+        let cut = |seller: &str, for_us| Fault::Net(NetFault::Cut { a: seller.into(), b: "broker-0".into(), for_us });
+        // One sender misses the first round after a restart, and the other loses its connection at any time.
+        let at_us = random.between(20_000_000, 30_000_000);
+        d.push(at_us, None, cut(SELLERS[0], 18_000_000));
+        d.push(at_us, None, Fault::Process(ProcessFault::Kill { machine: "broker-0".into(), down_us: 500_000 }));
+        d.push(random.below(60_000_000), None, cut(SELLERS[1], 9_000_000));
+    },
+    play: |world, plan| {
+        let habits = Habits { count: 30, pace_ms: 2_000, never: 150, silent: 700, ..Habits::default() };
+        play(world, plan, habits, Strictness::SendersStay).boxed_local()
+    },
+};
+
 /// Whatever can go wrong together.
 pub const SWARM: Scenario = Scenario {
     name: "swarm_transactions",

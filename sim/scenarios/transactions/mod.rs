@@ -18,6 +18,7 @@ pub const SUBJECT: Subject = Subject {
         (decisions::ASYNC, 6),
         (decisions::CUT, 4),
         (decisions::GROUP_GONE, 2),
+        (decisions::SHARED_GROUP, 2),
         (decisions::LIBRARY, 3),
         (decisions::SWARM, 5),
         (guards::GUARDS, 5),

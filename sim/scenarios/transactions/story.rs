@@ -47,6 +47,8 @@ pub(crate) enum Strictness {
     Schedule,
     /// No back-check is lost, so no committed transaction is given up.
     AllHeard,
+    /// The same, and the senders are never away for long. So another service in their group gets no back-check.
+    SendersStay,
 }
 
 /// Plays a plan whose producers have these habits.
@@ -68,6 +70,11 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
         seller.immune_per_mille = if strictness == Strictness::Schedule { 150 } else { 0 };
         seller.install();
     }
+    // Its database is empty, so it rolls back whatever it is asked about.
+    let of_other_service = Database::default();
+    if strictness == Strictness::SendersStay {
+        Seller::new(&cluster, "other-service", &of_other_service, Habits::default()).install();
+    }
     let mut member = Member::start(&world, &cluster, "member", &Listening::Concurrently(0));
     begin_faults(&world, &plan);
     world.sleep(plan.faults_end()).await;
@@ -85,6 +92,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
         let account = settled(&cluster, index).await?;
         account.moves_only_from(distance)?;
         stored.extend(account.transactions.iter().map(|transaction| transaction.message));
+        senders_are_asked(&account, &of_other_service)?;
         reach_marks(&world, *broker, &account);
         judge_checks(&cluster, *broker, &account, &database, has_schedule)?;
     }
@@ -92,7 +100,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
     find_given_up(&cluster).await?;
     member.stop(&world).await;
     let history = world.history().timed();
-    let all_heard = strictness == Strictness::AllHeard;
+    let all_heard = matches!(strictness, Strictness::AllHeard | Strictness::SendersStay);
     let losses = if plan.is_sync_flush() { Vec::new() } else { losses(&cluster) };
     let at_risk = Duration::from_millis(cluster.config.flush_interval_commit_log) + FLUSH_LIMIT + plan.syncs_held_up();
     let is_lost = |(_, event): &Timed| matches!(event, Event::Prepared(message) if !stored.contains(message));
@@ -142,6 +150,16 @@ async fn settled(cluster: &Cluster, index: usize) -> Result<Account, Violation> 
             }
             None => {}
         }
+    }
+}
+
+fn senders_are_asked(account: &Account, of_other_service: &Database) -> Verdict {
+    match account.transactions.iter().find(|it| of_other_service.talk(it.message, |_| 0).asked > 0) {
+        Some(asked) => {
+            let finding = format!("another service was asked about {}, and rolled it back", asked.message);
+            Err(Violation::new("a back-check goes to its sender", finding))
+        }
+        None => Ok(()),
     }
 }
 

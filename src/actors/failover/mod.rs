@@ -16,6 +16,7 @@ use tokio::sync::Notify;
 pub(crate) use self::group_settings::GroupSettings;
 use self::links::Links;
 use crate::actors::locking::lock;
+use crate::broker::admin::losses::Losses;
 use crate::config::broker::BrokerSettings;
 use crate::env::{Env, Millis, Published, Subscriber};
 use crate::ha::member::messages::StartRefusal;
@@ -47,6 +48,8 @@ pub(crate) struct Inner {
     /// `FailoverAgent`'s last tick.
     pub(super) succession: Mutex<Succession>,
     pub(crate) group_settings: GroupSettings,
+    /// Kept here because an election can both lose messages and reopen the store.
+    pub(crate) losses: Arc<Losses>,
     /// Whether this broker's settings give weaker guarantees than those of the last master that it copied from.
     pub(super) promises_less: AtomicBool,
     /// When the master last responded on its client port.
@@ -84,6 +87,7 @@ impl Failover {
             configured_id: Some(settings.config.broker_id).filter(|id| *id > 0),
             succession: Mutex::default(),
             group_settings,
+            losses: Arc::default(),
             promises_less: AtomicBool::new(false),
             master_responded: Mutex::default(),
             start_refusal: OnceLock::new(),

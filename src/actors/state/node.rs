@@ -7,6 +7,7 @@ use super::{NameServers, Settings};
 use crate::actors::failover::{Failover, Phase};
 use crate::actors::security::AccessControl;
 use crate::broker::admin::balancer_checks::BalancerChecks;
+use crate::broker::admin::losses::Losses;
 use crate::broker::admin::statistics::Statistics;
 use crate::broker::flow::ByteBudget;
 use crate::broker::modules::Modules;
@@ -41,6 +42,7 @@ pub(crate) struct Node {
     /// heartbeats.
     pub other_flow: ByteBudget,
     pub statistics: Arc<Statistics>,
+    pub losses: Arc<Losses>,
     /// The WebAssembly modules that filter messages.
     pub modules: Arc<Modules>,
     /// Users and their rights.
@@ -97,6 +99,7 @@ impl Node {
             flow: ByteBudget::new(config.in_flight_bytes_per_broker),
             other_flow: ByteBudget::new(config.in_flight_request_bytes_per_broker),
             statistics: Arc::new(statistics.with_trace_topic(&config.msg_trace_topic_name)),
+            losses: failover.as_ref().map_or_else(Arc::default, |failover| Arc::clone(&failover.losses)),
             modules: Arc::new(modules),
             settings: RwLock::new(Arc::new(settings)),
             nameservers: NameServers::new(&env),
@@ -112,6 +115,12 @@ impl Node {
             role,
             incarnation,
         })
+    }
+
+    /// Counts a message of `topic` that goes to the group's dead-letter queue, for the metrics and for health.
+    pub(crate) fn count_dead_letter(&self, topic: &str, group: &str) {
+        self.statistics.count_dead_letter(topic, group);
+        self.losses.on_dead_letter(group, self.now());
     }
 
     /// Records a load balancer's health check of `/masterz`, the HTTP path that tells whether this broker is the

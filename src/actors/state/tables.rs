@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use super::lite_losses::LostBelow;
 use super::{lock, FlusherHandle, Ledgers, Neighbours, Node, NotApplied};
 use crate::broker::admin::last_hour::LastHour;
+use crate::broker::admin::recent::{RecentCounts, HOUR_MS};
 use crate::broker::clients::Clients;
 use crate::broker::delay::DelayScheduler;
 use crate::broker::directory::Directory;
@@ -16,7 +17,6 @@ use crate::broker::metadata_sync::Marks;
 use crate::broker::modes::ModeTable;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::pop::Ledger;
-use crate::broker::send::counts::SendCounts;
 use crate::broker::send_back::RefusedSendBacks;
 use crate::broker::table_copy::TableMarks;
 use crate::broker::topics::{TopicTable, TopicView};
@@ -53,8 +53,7 @@ pub(crate) struct Tables {
     /// Counts offset resets and deletions, which slaves must copy at once. See [`TableMarks::resets`].
     resets: AtomicU64,
     pub(super) lost_below: Mutex<LostBelow>,
-    unconfirmed_sends: Mutex<SendCounts>,
-    refused_one_way_sends: Mutex<SendCounts>,
+    unconfirmed_sends: Mutex<RecentCounts>,
     /// The samples for the console's charts.
     pub(super) last_hour: Mutex<LastHour>,
     pub(super) node: Arc<Node>,
@@ -87,8 +86,7 @@ impl Tables {
             has_unconfirmed_topics,
             resets: AtomicU64::new(0),
             lost_below: Mutex::default(),
-            unconfirmed_sends: Mutex::default(),
-            refused_one_way_sends: Mutex::default(),
+            unconfirmed_sends: Mutex::new(RecentCounts::new(HOUR_MS)),
             last_hour: Mutex::default(),
             topic_directory: Arc::clone(topics.directory()),
             group_directory: Arc::clone(groups.directory()),
@@ -297,11 +295,8 @@ impl Tables {
         self.submit(effects);
     }
 
-    pub(crate) fn refused_one_way_sends(&self) -> MutexGuard<'_, SendCounts> {
-        lock(&self.refused_one_way_sends)
-    }
-
-    pub(crate) fn unconfirmed_sends(&self) -> MutexGuard<'_, SendCounts> {
+    /// The sends that were acknowledged before their fsync or replication, by producer group.
+    pub(crate) fn unconfirmed_sends(&self) -> MutexGuard<'_, RecentCounts> {
         lock(&self.unconfirmed_sends)
     }
 

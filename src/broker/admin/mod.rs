@@ -5,6 +5,8 @@ pub(crate) mod digests;
 pub(crate) mod facts;
 pub(crate) mod health;
 pub(crate) mod last_hour;
+pub(crate) mod losses;
+pub(crate) mod recent;
 pub mod statistics;
 pub mod timers;
 

@@ -1,6 +1,7 @@
 //! Producer groups and their connections, which the broker needs for back-checks and request-reply.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use crate::broker::ConnectionId;
@@ -26,6 +27,8 @@ pub struct ProducerGroups {
     connections: BTreeMap<ConnectionId, (Arc<str>, BTreeSet<Arc<str>>)>,
     /// Each client's connections in the order of their registration. A client has several if slaves relay its requests.
     clients: BTreeMap<Arc<str>, Vec<ConnectionId>>,
+    /// By address: the connections that sent a half message before their first heartbeat, and when they last did.
+    early_senders: BTreeMap<SocketAddr, (ConnectionId, Millis)>,
     count: usize,
     limit: usize,
 }
@@ -36,6 +39,7 @@ impl ProducerGroups {
             groups: BTreeMap::new(),
             connections: BTreeMap::new(),
             clients: BTreeMap::new(),
+            early_senders: BTreeMap::new(),
             count: 0,
             limit,
         }
@@ -52,6 +56,7 @@ impl ProducerGroups {
         if self.count >= self.limit {
             return false;
         }
+        self.early_senders.remove(&connection.peer);
         let group: Arc<str> = group.into();
         let (client, groups) = self.connections.entry(id).or_insert_with(|| (client.into(), BTreeSet::new()));
         groups.insert(group.clone());
@@ -93,6 +98,7 @@ impl ProducerGroups {
     }
 
     pub(super) fn expire(&mut self, now: Millis) -> Vec<Expired> {
+        self.early_senders.retain(|_, (_, sent)| now.since(*sent) <= EXPIRY_MS);
         let mut gone = Vec::new();
         for (group, members) in &self.groups {
             for (connection, member) in members {
@@ -111,6 +117,21 @@ impl ProducerGroups {
         self.connections.contains_key(&connection)
     }
 
+    /// Returns the client id of a connection that sends a half message. If no heartbeat has told it yet, remembers the
+    /// connection for [`ProducerGroups::early_sender`].
+    pub(crate) fn on_half(&mut self, connection: ConnectionId, peer: SocketAddr, now: Millis) -> Option<Arc<str>> {
+        let client = self.connections.get(&connection).map(|(client, _)| Arc::clone(client));
+        if client.is_none() && self.early_senders.len() < self.limit {
+            self.early_senders.insert(peer, (connection, now));
+        }
+        client
+    }
+
+    /// The connection from `peer` that has sent a half message, and no heartbeat so far. It may have closed.
+    pub(crate) fn early_sender(&self, peer: SocketAddr) -> Option<ConnectionId> {
+        self.early_senders.get(&peer).map(|(connection, _)| *connection)
+    }
+
     /// The members of a group (GET_PRODUCER_CONNECTION_LIST).
     pub fn members<'a>(&'a self, group: &str) -> impl Iterator<Item = &'a Producer> + use<'a> {
         self.groups.get(group).into_iter().flat_map(BTreeMap::values)
@@ -121,7 +142,7 @@ impl ProducerGroups {
         self.groups.iter().map(|(group, members)| (group, members.values()))
     }
 
-    /// Picks a random member of a group for a back-check.
+    /// Picks a random member of a group.
     pub fn pick(&self, group: &str, random: u64) -> Option<&Producer> {
         let members = self.groups.get(group)?;
         members.values().nth((random % members.len().max(1) as u64) as usize)

@@ -5,7 +5,6 @@
 //! created, if [`super::topics`] allows), then [`SendRules::plan`] or [`SendRules::plan_batch`], and encodes the record
 //! from the plan. The property text is never rebuilt: the plan tells which names to set or drop.
 
-pub(crate) mod counts;
 mod plan;
 mod scan;
 #[cfg(test)]

@@ -302,7 +302,7 @@ impl<'a> Edits<'a> {
         edits
     }
 
-    fn push(&mut self, edit: Edit<'a>) {
+    pub(crate) fn push(&mut self, edit: Edit<'a>) {
         self.list.push(edit);
     }
 }

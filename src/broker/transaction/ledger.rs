@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use super::ended::{Decision, Ended};
+use super::sender::Attendance;
 use crate::env::{Canaries, Canary, Millis};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
@@ -163,6 +164,7 @@ struct Open {
     immunity_ms: Option<u64>,
     checks: u32,
     since: Millis,
+    attendance: Attendance,
 }
 
 impl Open {
@@ -214,7 +216,7 @@ impl HalfLedger {
         let open = known.and_then(|known| self.open.remove(&known));
         let mut open = open.unwrap_or_else(|| {
             let first = first.unwrap_or(place.offset).min(place.offset);
-            Open { id, first, halves: Vec::new(), immunity_ms, checks, since }
+            Open { id, first, halves: Vec::new(), immunity_ms, checks, since, attendance: Attendance::default() }
         });
         open.checks = open.checks.max(checks);
         self.set_current_half(open, place);
@@ -282,6 +284,11 @@ impl HalfLedger {
         if let Some(open) = self.open.get_mut(&half) {
             open.checks = open.checks.saturating_sub(1);
         }
+    }
+
+    /// How the sender has met the back-checks of the open transaction to which `half` belongs.
+    pub(crate) fn attendance(&mut self, half: QueueOffset) -> Option<&mut Attendance> {
+        Some(&mut self.open.get_mut(self.halves.get(&half)?)?.attendance)
     }
 
     /// Drops a transaction whose half message is gone or unreadable.

@@ -2,7 +2,7 @@
 //!
 //! A *half message* waits in `RMQ_SYS_TRANS_HALF_TOPIC`, invisible to consumers, until its producer commits or rolls
 //! back. An *op record* in `RMQ_SYS_TRANS_OP_HALF_TOPIC` lists the half messages of a transaction that has ended. If
-//! the producer stays silent, the broker asks its group for the outcome with a *back-check*.
+//! the producer stays silent, the broker asks it for the outcome with a *back-check*.
 //!
 //! | event | appended to the commit log | the transaction is then |
 //! | --- | --- | --- |
@@ -25,6 +25,7 @@ mod ended;
 mod exploration;
 mod ledger;
 mod records;
+pub(crate) mod sender;
 #[cfg(test)]
 mod tests;
 

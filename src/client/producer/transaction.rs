@@ -55,8 +55,8 @@ pub struct Transacted {
 /// clone; created by [`ProducerBuilder::transactional`].
 ///
 /// The broker stores a half message, which consumers cannot see, until it receives the commit or rollback. If neither
-/// arrives, because this process crashed or a request was lost, it sends a back-check to any live producer of the
-/// group. Each producer must therefore be able to look up the outcome from the message alone.
+/// arrives, because this process crashed or a request was lost, it sends a back-check to the sender or, if that is
+/// gone, to another producer of the group. Each producer must therefore be able to look up the outcome from the message alone.
 ///
 /// ```
 /// # use metaq::client::{LocalTransaction, Message};

@@ -319,6 +319,7 @@ pub const MARKS: &[&str] = &[
     "recorded changes were written again after retention",
     // docs/transactions.md
     "nobody was there to be asked about a transaction",
+    "a back-check waited for its sender",
     "a producer could not end a transaction",
     "a producer is asked about a transaction",
     "a commit is about to be appended",

@@ -25,6 +25,7 @@ use crate::broker::directory::Cache;
 use crate::broker::flow::SessionFlow;
 use crate::broker::send::SendRequest;
 use crate::broker::topics::TopicView;
+use crate::broker::transaction::sender::can_record;
 use crate::broker::BrokerError;
 use crate::frontend::callers::{pace, SEND_WAIT_MAX};
 use crate::ops::send::{Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
@@ -32,7 +33,7 @@ use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::inbound::{self, Checked, Limits};
 use crate::proto::grpc::kinds::message_type;
 use crate::proto::grpc::{code, frame, Resource, SendMessageRequest, SendMessageResponse, SendResultEntry, Status};
-use crate::proto::message::ids;
+use crate::proto::message::{ids, properties};
 use crate::proto::remoting::requests::{SendHeader, SendNames, SendResponse};
 use crate::proto::remoting::{request, response, version, Command, Text};
 
@@ -210,7 +211,11 @@ fn check(call: &mut Call, topic: &str, request: &SendMessageRequest) -> Result<V
     let mut messages = Vec::with_capacity(request.messages.len());
     let mut bytes = 0;
     for message in &request.messages {
-        let checked = inbound::message(topic, message, &limits)?;
+        let mut checked = inbound::message(topic, message, &limits)?;
+        // The master may not know this client by the connection of the send, if its Telemetry stream ends elsewhere.
+        if checked.kind == message_type::TRANSACTION && can_record(&call.client.name, &checked.properties) {
+            properties::append(&mut checked.properties, properties::TRANSACTION_SENDER, &call.client.name);
+        }
         bytes += checked.body.len();
         if bytes > frame::MESSAGE_BYTES_MAX {
             return Err(Status::refusal(
@@ -253,6 +258,7 @@ fn store(call: &Call, topic: &str, queue_id: i32, checked: &Checked) -> BoxFutur
     let message = Message {
         request,
         producer_group: "",
+        connection: call.client.id,
         flag: 0,
         born_timestamp: checked.born,
         batch: false,

@@ -37,7 +37,7 @@ pub(super) async fn end(mut call: Call, request: EndTransactionRequest) -> Resul
     };
     // Go's SDK names no source, also when it answers a back-check.
     let from_check = request.source != transaction_source::CLIENT;
-    let Backend { node, log, transactions: checker, .. } = call.backend();
+    let Backend { node, log, transactions: checker, half_messages, .. } = call.backend();
     match places::place(call.backend(), topic, broker_name).await? {
         Place::Here => {
             if let Some(ticket) = &call.ticket {
@@ -49,7 +49,7 @@ pub(super) async fn end(mut call: Call, request: EndTransactionRequest) -> Resul
             let producer_group = topic.to_owned();
             let id = Some(id.to_owned());
             let end = End { producer_group, id, queue_offset, commit_log_offset: position, decision, from_check };
-            transactions::end(node, checker, end).await?;
+            transactions::end(node, checker, half_messages, end).await?;
         }
         Place::There(master) => {
             let header = EndTransaction {

@@ -44,7 +44,7 @@ fn flag(value: bool) -> &'static str {
     }
 }
 
-/// As in RocketMQ, retry and dead-letter topics are no traffic.
+/// As in RocketMQ, retry and dead-letter topics are no traffic. But a dead letter whose own topic is unknown counts there.
 fn traffic(report: &mut Report, Backend { node, tables, .. }: &Backend) {
     let statistics = &node.statistics;
     let is_traffic = |topic: &str| !names::is_retry_topic(topic) && !names::is_dlq_topic(topic);
@@ -56,9 +56,13 @@ fn traffic(report: &mut Report, Backend { node, tables, .. }: &Backend) {
         report.counter(MESSAGES_IN, &labels, counters.puts.sum() as f64);
         report.counter(BYTES_IN, &labels, counters.put_bytes.sum() as f64);
     }
-    for totals in statistics.all_groups().iter().filter(|totals| is_traffic(&totals.topic)) {
+    for totals in statistics.all_groups().iter().filter(|it| is_traffic(&it.topic) || it.dead_letters > 0) {
         let is_system = statistics.is_system(&totals.topic) || system::is_system_group(&totals.group);
         let labels = [("topic", &*totals.topic), ("consumer_group", &totals.group), ("is_system", flag(is_system))];
+        report.counter(DEAD_LETTERS, &labels, totals.dead_letters as f64);
+        if !is_traffic(&totals.topic) {
+            continue;
+        }
         for (is_retry, volume) in [(false, totals.first), (true, totals.retried)] {
             if !is_retry || volume.messages > 0 {
                 let labels = [&labels[..], &[("is_retry", flag(is_retry))]].concat();
@@ -66,7 +70,6 @@ fn traffic(report: &mut Report, Backend { node, tables, .. }: &Backend) {
                 report.counter(BYTES_OUT, &labels, volume.bytes as f64);
             }
         }
-        report.counter(DEAD_LETTERS, &labels, totals.dead_letters as f64);
         report.counter(FAILURES, &labels, totals.failures as f64);
     }
 }

@@ -3,6 +3,7 @@
 mod broker;
 mod clients;
 mod failover;
+mod losses;
 mod report;
 mod security;
 mod stopwatch;
@@ -25,6 +26,7 @@ pub(crate) fn add_broker(report: &mut Report, backend: &Backend) {
     ]);
     clients::add(report, backend);
     broker::add(report, backend);
+    losses::add(report, backend);
     users::add(report, backend);
     if let Some(entrance) = &backend.node.entrance {
         add_security(report, entrance, Some(&backend.node.access.audit));

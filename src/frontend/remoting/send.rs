@@ -13,13 +13,13 @@ use crate::actors::log_writer::Durability;
 use crate::actors::state::{Node, Settings};
 use crate::broker::send::SendRequest;
 use crate::broker::BrokerError;
-use crate::env::Millis;
+use crate::env::{ConnectionId, Millis};
 use crate::frontend::Backend;
 use crate::net::{Answer, Output};
 use crate::ops::send::{note_refused_one_way, Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
 use crate::proto::message::ids;
 use crate::proto::remoting::requests::SendHeader;
-use crate::proto::remoting::{response, ExtSink, Head, RawFrame, Response, ResponseFrame};
+use crate::proto::remoting::{request, response, ExtSink, Head, RawFrame, Response, ResponseFrame};
 
 thread_local! {
     /// The properties of the send at hand, their JSON escapes undone.
@@ -51,18 +51,19 @@ pub(super) fn take(
     let reply = ReplyTo::new(head, frame);
     let header = match SendHeader::decode(head.code, &head.ext) {
         Ok(header) => header,
-        Err(error) => return reply.write(&mut output.bytes, &Response::from(error)),
+        Err(error) => return refuse(&backend.node, head, frame, &Response::from(error), output),
     };
-    let BrokerConnection { topics, queues, flow, sends, peer, .. } = connection;
+    let BrokerConnection { topics, queues, flow, sends, peer, handle, .. } = connection;
     let taken = UNESCAPED.with_borrow_mut(|unescaped| {
-        let message = message(&header, header.properties.str_in(unescaped), frame.body, head.version, *peer);
+        let message =
+            message(&header, header.properties.str_in(unescaped), frame.body, head.version, (handle.id(), *peer));
         sends.take(&backend.writer(), Session { topics, queues, flow, caller }, &message, reply)
     });
     match taken {
         Ok(Taken::Batched) => {}
         Ok(Taken::Alone(finished)) => {
             let node = Arc::clone(&backend.node);
-            let one_way = reply.oneway.then(|| (Arc::clone(&backend.tables), header.producer_group.to_string()));
+            let one_way = reply.oneway.then(|| header.producer_group.to_string());
             let answer = Box::pin(async move {
                 match finished.await {
                     Ok(finished) => Some(Box::new(move |out: &mut Vec<u8>| {
@@ -70,18 +71,41 @@ pub(super) fn take(
                         finished.respond(&node, |reply, settings, sent| write(out, ids, &node, settings, reply, sent));
                     }) as Answer),
                     Err(error) => {
-                        one_way.iter().for_each(|(tables, group)| note_refused_one_way(&node, tables, group, &error));
+                        one_way.iter().for_each(|group| note_refused_one_way(&node, group, &error));
                         reply.answer(send_refusal(&node.settings().send, &error))
                     }
                 }
             });
             output.later(connection.run_end.guard(Some(Owed::plain(reply)), answer));
         }
-        Err(error) if reply.oneway => {
-            note_refused_one_way(&backend.node, &backend.tables, &header.producer_group, &error)
-        }
+        Err(error) if reply.oneway => note_refused_one_way(&backend.node, &header.producer_group, &error),
         Err(error) => reply.write(&mut output.bytes, &send_refusal(&backend.node.settings().send, &error)),
     }
+}
+
+/// Whether a request brings messages whose producer would not learn of a refusal.
+pub(super) fn is_one_way_send(head: &Head<'_>) -> bool {
+    head.is_oneway()
+        && matches!(head.code, request::SEND_MESSAGE | request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE)
+}
+
+/// Refuses any request. A one-way send gets no response, so it is counted as lost.
+#[cold]
+pub(super) fn refuse(node: &Node, head: &Head<'_>, frame: &RawFrame<'_>, refusal: &Response, output: &mut Output) {
+    note_refusal(node, head, refusal);
+    ReplyTo::new(head, frame).write(&mut output.bytes, refusal);
+}
+
+/// Counts a refused request as lost for its producer group, if it is a one-way send.
+pub(super) fn note_refusal(node: &Node, head: &Head<'_>, refusal: &Response) {
+    if is_one_way_send(head) {
+        let group = SendHeader::decode(head.code, &head.ext).map(|header| header.producer_group).unwrap_or_default();
+        note_refused_one_way(node, &group, &reason_of(refusal));
+    }
+}
+
+pub(super) fn reason_of(refusal: &Response) -> &str {
+    refusal.remark.as_deref().unwrap_or_default()
 }
 
 /// The send that a header describes.
@@ -91,7 +115,7 @@ pub(super) fn message<'a>(
     properties: &'a str,
     body: &'a [u8],
     client_version: i32,
-    peer: std::net::SocketAddr,
+    (connection, peer): (ConnectionId, std::net::SocketAddr),
 ) -> Message<'a> {
     Message {
         request: SendRequest {
@@ -106,6 +130,7 @@ pub(super) fn message<'a>(
             peer,
         },
         producer_group: &header.producer_group,
+        connection,
         flag: header.flag,
         born_timestamp: Millis(header.born_timestamp),
         batch: header.batch,

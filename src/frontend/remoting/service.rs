@@ -31,7 +31,7 @@ use crate::frontend::Backend;
 use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
 use crate::ops;
 use crate::ops::pull::ConsumedCache;
-use crate::ops::send::Sends;
+use crate::ops::send::{note_refused_one_way, Sends};
 use crate::proto::message::names;
 use crate::proto::remoting::requests::{SendHeader, LITE_TOPIC};
 use crate::proto::remoting::{request, response, Command, Head, RawFrame, Response, Text};
@@ -244,7 +244,7 @@ impl BrokerService {
                     &entered
                 }
                 Err(error) => {
-                    ReplyTo::new(head, frame).write(&mut output.bytes, &refusal(&error));
+                    send::refuse(&self.backend.node, head, frame, &refusal(&error), output);
                     if connection.callers.is_empty() {
                         connection.handle.close();
                     }
@@ -275,7 +275,7 @@ impl BrokerService {
             Ok(Duration::ZERO) if !connection.paced.has_sends_of(meter) => true,
             wait => {
                 let turn = wait.map(|wait| (Arc::clone(meter), wait));
-                self.put_off(connection, ReplyTo::new(head, frame), frame, turn, output);
+                self.put_off(connection, head, frame, turn, output);
                 false
             }
         }
@@ -285,7 +285,7 @@ impl BrokerService {
     fn put_off(
         &self,
         connection: &mut BrokerConnection,
-        reply: ReplyTo,
+        head: &Head<'_>,
         frame: &RawFrame<'_>,
         turn: Result<(Arc<Meter>, Duration), BrokerError>,
         output: &mut Output,
@@ -298,6 +298,8 @@ impl BrokerService {
                 output.outstanding += 1;
             }
             Err(error) => {
+                send::note_refusal(&self.backend.node, head, &refusal(&error));
+                let reply = ReplyTo::new(head, frame);
                 let delay = clock.sleep(REFUSAL_DELAY);
                 output.later(Box::pin(delay.map(move |()| reply.answer(refusal(&error)))));
             }
@@ -310,7 +312,7 @@ impl BrokerService {
         for (head, frame) in requests_in(bytes) {
             if self.end.is_reached() {
                 let changed = Response::error(response::SYSTEM_ERROR, "the broker changed its role; try again");
-                ReplyTo::new(&head, &frame).write(&mut output.bytes, &changed);
+                send::refuse(&self.backend.node, &head, &frame, &changed, output);
             } else if self.take(connection, &head, &frame, output, false).is_err() {
                 connection.handle.close();
             }
@@ -338,7 +340,7 @@ impl BrokerService {
                 }
             }
             Err(refusal) => {
-                ReplyTo::new(head, frame).write(&mut output.bytes, &refusal);
+                self.deny(connection.peer, head, frame, &refusal, output);
                 Ok(())
             }
         };
@@ -347,6 +349,19 @@ impl BrokerService {
         }
         connection.gate = gate;
         served
+    }
+
+    /// Refuses a request that has not passed the gate. Health names the producer group of a one-way send only if its
+    /// signature is valid, so that a stranger cannot put words there.
+    #[cold]
+    fn deny(&self, peer: SocketAddr, head: &Head<'_>, frame: &RawFrame<'_>, refusal: &Response, output: &mut Output) {
+        let node = &self.backend.node;
+        let is_stranger = || Gate::new(&node.access).and_then(|gate| gate.identify(peer, head, frame.body)).is_none();
+        if send::is_one_way_send(head) && is_stranger() {
+            note_refused_one_way(node, "", &send::reason_of(refusal));
+        } else {
+            send::refuse(node, head, frame, refusal, output);
+        }
     }
 
     /// Serves a request that has passed the gate, if there is one.

@@ -102,6 +102,8 @@ export const SENTENCES = [
   // Warnings and errors
   ["consumer groups have missed messages: {}; see {}", "有消费组漏收消息：{0}；请用 {1} 查看"],
   ["retention has deleted unread messages: {}; see {}", "有未消费的消息已过期删除：{0}；请用 {1} 查看"],
+  ["transactions were given up, and are undecided: {}; see {}", "有事务已放弃回查且尚未决定：{0}；请用 {1} 查看"],
+  ["messages became dead letters: {}, of the consumer groups {}; see {}", "新增死信：{0}，属于消费组 {1}；请用 {2} 查看"],
   ["cannot redeliver to group `{}`: {+}", "无法向消费组 `{0}` 补投：{1}"],
   ["no member is connected, so its filter and its kind of consumer are unknown", "没有在线成员，无法得知其过滤条件和消费者类型"],
   ["its members broadcast, and read no retry topic", "其成员为广播消费，不读取重试主题"],

@@ -120,15 +120,22 @@ impl Status<'_> {
                 let room = half_messages.check_room(halves.max(), settings.config.half_messages_max);
                 health.warnings.extend(room.err().map(|full| full.to_string()));
             }
+            health.warnings.extend(half_messages.given_up.warning());
             health.warnings.extend(crate::ops::misses::warnings(self.tables));
             if !settings.extra.allow_unconfirmed_sends {
-                health.warnings.extend(self.tables.unconfirmed_sends().unconfirmed_warning(node.now()));
+                let sends = self.tables.unconfirmed_sends().summary("producer", node.now());
+                health.warnings.extend(sends.map(|sends| {
+                    format!(
+                        "sends with WAIT=false were acknowledged before their fsync or replication, and a fault can \
+                         lose them: {sends}; remove the property, or set allowUnconfirmedSends"
+                    )
+                }));
             }
         }
         if let Some(fitness) = node.member().map(|member| member.fitness()).filter(|fitness| fitness.is_unfit()) {
             health.warnings.push(format!("{fitness}, so it is the master only while no other member can take over"));
         }
-        health.warnings.extend(self.tables.refused_one_way_sends().refused_warning(node.now()));
+        health.warnings.extend(node.losses.warnings(node.now()));
         if let corrupt @ 1.. = log.store.lost_records() {
             health.warnings.push(format!(
                 "corrupt records that no other broker has: {corrupt}; consumers pass over them, see its log"

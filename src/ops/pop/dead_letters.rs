@@ -133,7 +133,7 @@ impl Mover {
             }
         }
         result.await.map_err(|_| Stopping)??;
-        node.statistics.count_dead_letter(Origin::consumed(group, &queue.topic), group);
+        node.count_dead_letter(Origin::consumed(group, &queue.topic), group);
         Ok(())
     }
 

@@ -11,6 +11,7 @@ use tokio::sync::oneshot;
 use super::sources::Sources;
 use super::PopContext;
 use crate::actors::state::{lock, store_failure, Lane, Log, Node, Tables};
+use crate::broker::admin::losses::Loss;
 use crate::broker::pop::BATCH_MAX;
 use crate::broker::send_back::fitted;
 use crate::broker::{BrokerError, Effect, QueueKey};
@@ -171,6 +172,8 @@ impl Mover {
         let offsets = unconsumed(&self.log.store, &self.tables.offsets(), &self.group, queue);
         let store = Arc::clone(&self.log.store);
         let queue = Arc::clone(queue);
+        let node = Arc::clone(&self.node);
+        let group = Arc::clone(&self.group);
         let read = move || {
             let mut records = Vec::new();
             let mut end = offsets.start;
@@ -185,6 +188,7 @@ impl Mover {
                 // Verify the CRC, so that a corrupt body is not copied under a new, valid checksum.
                 if !matches!(parse(&records[before..], BodyCrc::Verify), Ok(Parsed::Record(_))) {
                     tracing::warn!(topic = %queue.topic(), offset, "a retry is lost: expired or corrupt");
+                    node.losses.add(Loss::Unacknowledged, &group, 1, node.now());
                     records.truncate(before);
                 }
                 if records.len() >= ROUND_BYTES {
@@ -209,6 +213,7 @@ impl Mover {
         } else if origin != pulled && tables.topic_directory.get(origin).is_some() {
             Origin::RetryV2.topic(group, origin).into_owned()
         } else {
+            node.count_dead_letter(&from, group);
             names::dlq_topic(group)
         };
         tables.topics().ensure(&topic, 1, false, 0, node.wall(), effects)?;

@@ -11,8 +11,10 @@ use crate::broker::flow::Permit;
 use crate::broker::send::{check_immunity, RetryFacts, SendPlan, SendRequest, Target};
 use crate::broker::timer::DueSecond;
 use crate::broker::topics::TopicView;
+use crate::broker::transaction::sender::can_record;
 use crate::broker::BrokerError;
 use crate::env::Canary;
+use crate::proto::message::properties::Edit;
 use crate::proto::message::{batch, encode_record, names, properties, NewRecord, RecallHandle};
 use crate::store::{key_hashes, AppendBatch, AppendResult, KeyHasher, KeyHashes, UniqueSend};
 
@@ -164,9 +166,15 @@ impl<R: ReplyToken> SendBatch<R> {
         let (target, queue_id) = plan.target.place();
         let QueueHandles { queue, counters } =
             queues.handles(writer.log, target, queue_id as u32).map_err(|error| store_failure(&error))?;
+        let mut sender = None;
         if plan.target == Target::Half {
             check_immunity(request.properties, settings.config.file_reserved_time)?;
             writer.half_messages.check_room(queue.max(), settings.config.half_messages_max)?;
+            sender = sender_of_half(writer, message);
+        }
+        let mut edits = plan.edits(&settings.send, made);
+        if let Some(sender) = &sender {
+            edits.push(Edit::Set(properties::TRANSACTION_SENDER, sender));
         }
         let record = NewRecord {
             topic: target,
@@ -180,7 +188,7 @@ impl<R: ReplyToken> SendBatch<R> {
             prepared_transaction_offset: 0,
             body: request.body,
             properties: request.properties,
-            edits: &plan.edits(&settings.send, made),
+            edits: &edits,
         };
         let start = self.records.bytes.len();
         let size = encode_record(&mut self.records.bytes, &record).map_err(|_| settings.send.illegal())?;
@@ -199,6 +207,11 @@ impl<R: ReplyToken> SendBatch<R> {
             Target::Timed { due, recalls: false } => recall_handle(settings, request.topic, due, made),
             _ => None,
         };
+        if let Some(group) = names::group_of_dlq_topic(target) {
+            let origin = properties::find(request.properties, properties::RETRY_TOPIC);
+            let origin = origin.filter(|origin| writer.tables.topic_directory.get(origin).is_some());
+            node.count_dead_letter(origin.unwrap_or(request.topic), group);
+        }
         Ok(Added { queue_id: plan.reply_queue_id, unique_key, counters, recall_handle })
     }
 
@@ -324,4 +337,11 @@ fn recall_handle(settings: &Settings, topic: &str, due: DueSecond, unique_key: &
         unique_key: unique_key.to_owned(),
     };
     (!names::is_retry_topic(topic)).then(|| handle.encode().into())
+}
+
+/// The client id that a half message records, so that its sender gets the back-checks also after it has reconnected.
+fn sender_of_half(writer: &Writer<'_>, message: &Message<'_>) -> Option<Arc<str>> {
+    let request = &message.request;
+    let client = writer.tables.clients().producers.on_half(message.connection, request.peer, writer.node.now());
+    client.filter(|client| can_record(client, request.properties))
 }

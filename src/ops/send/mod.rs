@@ -9,6 +9,7 @@ mod new_topic;
 mod outcome;
 
 use std::cell::RefCell;
+use std::fmt::Display;
 use std::sync::Arc;
 use std::task::Context;
 use std::thread::LocalKey;
@@ -27,6 +28,7 @@ use crate::actors::broker::timed::TimerStatus;
 use crate::actors::broker::transaction_checker::HalfMessages;
 use crate::actors::log_writer::{Appended, Inbox, Quorum, Ticket};
 use crate::actors::state::{Log, Node, QueueCache, Settings, Tables};
+use crate::broker::admin::losses::{Loss, Losses};
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::directory::Cache;
 use crate::broker::flow::SessionFlow;
@@ -34,7 +36,7 @@ use crate::broker::send::{EntryCode, SendRequest};
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
 use crate::config::retirement;
-use crate::env::{Canary, Millis};
+use crate::env::{Canary, ConnectionId, Millis};
 use crate::proto::message::{names, properties};
 use crate::store::{FlushMode, TagsCode};
 
@@ -62,6 +64,8 @@ pub(crate) struct Message<'a> {
     pub request: SendRequest<'a>,
     /// The producer group's name; empty for gRPC clients.
     pub producer_group: &'a str,
+    /// The connection whose heartbeats name the producer.
+    pub connection: ConnectionId,
     /// RocketMQ's message flag, an integer that only the application interprets.
     pub flag: i32,
     pub born_timestamp: Millis,
@@ -245,7 +249,7 @@ fn skips_wait(
         return false;
     }
     let group = message.producer_group;
-    if tables.unconfirmed_sends().add(group, node.now()) {
+    if tables.unconfirmed_sends().add(group, 1, node.now()) {
         tracing::warn!(
             group = format!("{group:.255}"),
             "a producer sends with WAIT=false, so its messages are acknowledged before their fsync or replication"
@@ -254,12 +258,19 @@ fn skips_wait(
     true
 }
 
-/// Records a refused one-way send in the log and the health report, because its producer gets no response.
+/// Records a refused one-way send in the log, the metrics and the health report, because its producer gets no response.
+/// `group` is empty if the producer is unknown, or has not proved its name.
 #[cold]
-pub(crate) fn note_refused_one_way(node: &Node, tables: &Tables, group: &str, error: &BrokerError) {
+pub(crate) fn note_refused_one_way(node: &Node, group: &str, reason: &dyn Display) {
     node.statistics.broker.failed_puts.add(1);
-    if tables.refused_one_way_sends().add(group, node.now()) {
-        let reason = format!("{:.300}", error.to_string());
+    note_lost_one_way(&node.losses, group, reason, node.now());
+}
+
+/// The part of [`note_refused_one_way`] that needs no open store.
+#[cold]
+pub(crate) fn note_lost_one_way(losses: &Losses, group: &str, reason: &dyn Display, now: Millis) {
+    if losses.add(Loss::OneWaySend, group, 1, now) {
+        let reason = format!("{:.300}", reason.to_string());
         tracing::warn!(group = format!("{group:.255}"), reason, "a one-way send was refused, and is lost");
     }
 }

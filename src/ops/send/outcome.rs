@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::batch::{PendingResponse, SendBatch};
-use super::ReplyToken;
+use super::{note_lost_one_way, ReplyToken};
 use crate::actors::log_writer::{Appended, Durability};
 use crate::actors::state::{store_failure, Node, Settings};
 use crate::broker::admin::statistics::BatchSizes;
@@ -79,6 +79,10 @@ impl<R: ReplyToken> Submitted<R> {
             if response.reply.wants_response() {
                 let unique_key = &unique_keys[response.unique_key.clone()];
                 respond(response.reply, &self.settings, sent(node, response, results, durability, unique_key));
+            } else if let Some(error) = results.iter().find_map(|result| result.as_ref().err()) {
+                note_lost_one_way(&node.losses, "", error, node.now());
+            } else if appended.is_none() {
+                note_lost_one_way(&node.losses, "", &"the log writer has stopped", node.now());
             }
         }
         node.statistics.sizes.add(&sizes);

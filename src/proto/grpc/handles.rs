@@ -64,13 +64,12 @@ impl fmt::Display for TransactionHandle<'_> {
 /// The properties for a copy of a half message. A gRPC producer's get the transaction id of its receipt, which names the
 /// place of the first half, so that consumers see that id.
 pub(crate) fn with_receipt<'a>(half: &RecordView<'a>, broker_name: &str) -> Cow<'a, str> {
-    use properties::{Edit, BORN_TIMESTAMP, PRODUCER_GROUP, REAL_TOPIC, TRANSACTION_RECEIPT, UNIQ_KEY};
+    use properties::{Edit, TRANSACTION_RECEIPT, UNIQ_KEY};
     /// For the id, and for what else a copy gets.
     const SPARE_BYTES: usize = 2 << 10;
     let text = half.properties();
     let find = |name| properties::find(&text, name);
-    let is_grpc = find(BORN_TIMESTAMP).is_some() && find(PRODUCER_GROUP) == find(REAL_TOPIC);
-    if !is_grpc || text.len() + SPARE_BYTES > PROPERTIES_MAX {
+    if !is_grpc_half(&text) || text.len() + SPARE_BYTES > PROPERTIES_MAX {
         return text;
     }
     let queue_offset = half.queue_offset().0 as i64;
@@ -78,4 +77,10 @@ pub(crate) fn with_receipt<'a>(half: &RecordView<'a>, broker_name: &str) -> Cow<
     let id = find(UNIQ_KEY).filter(|id| id.len() < SPARE_BYTES / 2).unwrap_or_default();
     let handle = TransactionHandle { broker_name, queue_offset, position, id }.to_string();
     properties::edited(&text, &[Edit::SetIfAbsent(TRANSACTION_RECEIPT, &handle)]).into()
+}
+
+/// Whether the half message with these properties came from a gRPC producer.
+pub(crate) fn is_grpc_half(text: &str) -> bool {
+    let find = |name| properties::find(text, name);
+    find(properties::BORN_TIMESTAMP).is_some() && find(properties::PRODUCER_GROUP) == find(properties::REAL_TOPIC)
 }

@@ -55,6 +55,8 @@ pub const TRANSACTION_PREPARED: &str = "TRAN_MSG";
 pub const TRANSACTION_ID: &str = "__transactionId__";
 /// The transaction id that a gRPC producer got with its receipt. metaq only.
 pub(crate) const TRANSACTION_RECEIPT: &str = "TRAN_RECEIPT";
+/// The client id of a half message's sender, which gets its back-checks. The commit removes it. metaq only.
+pub(crate) const TRANSACTION_SENDER: &str = "TRAN_SENDER";
 /// How often the producer was asked about a half message.
 pub const TRANSACTION_CHECK_TIMES: &str = "TRANSACTION_CHECK_TIMES";
 /// Age in seconds below which a half message is not asked about.

@@ -16,6 +16,7 @@ const OP: &str = "RMQ_SYS_TRANS_OP_HALF_TOPIC";
 const GIVEN_UP: &str = "TRANS_CHECK_MAX_TIME_TOPIC";
 /// Producers are asked at once and often.
 const EAGER: &str = "transactionTimeOut=0\ntransactionCheckInterval=100\n";
+pub const UNKNOWN: i32 = 0;
 pub const COMMIT: i32 = 8;
 pub const ROLLBACK: i32 = 12;
 
@@ -40,6 +41,25 @@ fn end_command(place: (i64, i64), decision: i32, group: &str, id: Option<&str>) 
         transaction_id: id.map(Into::into),
     };
     Command::request(request::END_TRANSACTION).with_ext(&header)
+}
+
+/// Responds to back-check number `count`, as a producer does.
+pub async fn answer_back_check(client: &Client, count: usize, decision: i32) {
+    let (place, _) = back_check(client, count).await;
+    let mut answer = end_command(place, decision, "pg", None);
+    answer.ext.set("fromTransactionCheck", "true");
+    client.get(answer).await;
+}
+
+pub fn back_checks(client: &Client) -> usize {
+    client.asked(request::CHECK_TRANSACTION_STATE).len()
+}
+
+/// A new connection of the client `name`, as a member of the producer group.
+pub async fn member(address: impl ToString, name: &str) -> Client {
+    let client = Client::connect(address).await;
+    client.produce_as(name, "pg").await;
+    client
 }
 
 pub async fn end(client: &Client, half: &Sent, decision: i32) -> (i32, String) {
@@ -176,7 +196,7 @@ async fn a_producer_that_does_not_decide_is_asked_and_its_answer_counts() {
     let client = broker.client().await;
     let producer = broker.client().await;
     producer.produce_as("p", "pg").await;
-    send_half(&client, "a", "K1").await;
+    send_half(&producer, "a", "K1").await;
     let ((first, _), message) = back_check(&producer, 1).await;
     assert_eq!((message.topic.as_str(), message.body.as_str()), ("Orders", "a"));
     assert_eq!(message.property("TRANSACTION_CHECK_TIMES"), Some("1"));
@@ -185,6 +205,65 @@ async fn a_producer_that_does_not_decide_is_asked_and_its_answer_counts() {
     assert!(place.0 > first, "each question is about a half message of its own");
     assert_eq!(producer.ask(end_command(place, COMMIT, "pg", None)).await.code, 0);
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["a"]);
+}
+
+#[tokio::test]
+async fn the_sender_gets_every_back_check_while_it_answers() {
+    let broker = Broker::start("transactionTimeOut=0\ntransactionCheckInterval=200\n").await;
+    let other = member(broker.address(), "other service").await;
+    let sender = member(broker.address(), "shop").await;
+    send_half(&sender, "a", "K1").await;
+    for count in 1..=5 {
+        answer_back_check(&sender, count, UNKNOWN).await;
+    }
+    answer_back_check(&sender, 6, COMMIT).await;
+    assert_eq!(back_checks(&other), 0);
+    let committed = other.wait_messages("cg", "Orders", 0).await;
+    assert_eq!(committed[0].property("TRAN_SENDER"), None, "consumers do not see who sent it");
+}
+
+#[tokio::test]
+async fn another_member_is_asked_if_the_sender_does_not_answer_or_is_gone() {
+    let broker = Broker::start(EAGER).await;
+    let other = member(broker.address(), "other service").await;
+    let sender = member(broker.address(), "shop").await;
+    send_half(&sender, "a", "K1").await;
+    assert_eq!(back_check(&other, 1).await.1.property("TRANSACTION_CHECK_TIMES"), Some("4"));
+    let leaves = Command::request(request::UNREGISTER_CLIENT).with("clientID", "shop").with("producerGroup", "pg");
+    sender.get(leaves).await;
+    let (before, own) = (back_checks(&other), back_checks(&sender));
+    answer_back_check(&other, before + 3, COMMIT).await;
+    assert!(back_checks(&sender) <= own + 1, "only one can have been on its way");
+}
+
+#[tokio::test]
+async fn back_checks_wait_for_the_first_heartbeat_of_a_connected_sender() {
+    let broker = Broker::start(EAGER).await;
+    let other = member(broker.address(), "other service").await;
+    let sender = broker.client().await;
+    send_half(&sender, "early", "K1").await;
+    // The other member's own transaction shows that three rounds have passed.
+    send_half(&other, "own", "K2").await;
+    for count in 1..=3 {
+        assert_eq!(back_check(&other, count).await.1.body, "own");
+    }
+    sender.produce_as("shop", "pg").await;
+    assert_eq!(back_check(&sender, 1).await.1.body, "early");
+}
+
+#[tokio::test]
+async fn the_sender_is_known_after_a_restart_and_gets_a_round_to_return() {
+    let broker = Broker::start("").await;
+    let sender = member(broker.address(), "shop").await;
+    for number in 0..20 {
+        send_half(&sender, "a", &format!("K{number}")).await;
+    }
+    let broker = broker.restarted_with("transactionTimeOut=0\ntransactionCheckInterval=1000\n").await;
+    let other = member(broker.address(), "other service").await;
+    send_half(&other, "own", "own").await;
+    assert_eq!(back_check(&other, 1).await.1.body, "own", "the first round has passed");
+    let sender = member(broker.address(), "shop").await;
+    assert_eq!(back_check(&sender, 20).await.1.property("TRANSACTION_CHECK_TIMES"), Some("1"));
 }
 
 /// T1: the producer decides about its half message while it is asked about a later one; then the answer comes too.

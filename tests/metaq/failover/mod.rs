@@ -16,4 +16,5 @@ mod service_address;
 mod secure_init;
 mod settings;
 mod unconfirmed;
+mod undelivered;
 mod wrong;

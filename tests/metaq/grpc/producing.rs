@@ -143,8 +143,28 @@ async fn the_first_decision_about_a_transaction_stands() {
     }
 }
 
+/// An SDK may stay silent while it does not know the outcome.
 #[tokio::test]
-async fn any_producer_of_the_topic_gets_the_back_check() {
+async fn a_connected_sender_gets_all_back_checks_also_on_a_new_connection() {
+    let run = |topics| async move {
+        let scene = Scene::start(topics, "transactionTimeOut=500\ntransactionCheckInterval=100").await;
+        let (mut other, _) = introduce(&scene.grpc.named("other service"), producer()).await;
+        let (mut telemetry, _) = introduce(&scene.grpc, producer()).await;
+        let second = Channel::connect(&scene.cluster.env, &scene.address, "c1").await.unwrap();
+        second.call(&sending(half("own")), LIMIT).await.unwrap();
+        drop(second);
+
+        for _ in 0..6 {
+            let check = telemetry.next(LIMIT).await.unwrap().unwrap().recover_orphaned_transaction.unwrap();
+            assert!(!check.message.unwrap().user_properties.contains_key("TRAN_SENDER"));
+        }
+        assert!(!matches!(other.next(ms(50)).await, Ok(Some(_))));
+    };
+    futures::future::join_all(BOTH_WAYS.map(run)).await;
+}
+
+#[tokio::test]
+async fn another_producer_of_the_topic_gets_the_back_check_if_its_sender_is_gone() {
     let run = |topics| async move {
         let scene = Scene::start(topics, "transactionTimeOut=100\ntransactionCheckInterval=100").await;
         let (mut telemetry, _) = introduce(&scene.grpc.named("another producer"), producer()).await;

@@ -160,6 +160,29 @@ async fn gr_14_a_sender_above_its_rate_waits_and_others_on_its_connection_do_not
 }
 
 #[tokio::test]
+async fn one_way_sends_that_rights_or_limits_refuse_are_reported() {
+    let (broker, admin) = protected("").await;
+    let flood = admin.creates(&broker, "flood", &["Allow Pub Topic:Orders"]).await;
+    admin.get(create_topic("Orders", 1, "")).await;
+    admin.get(limits("flood", json!({ "sendRate": 1_000 }))).await;
+    let send = |topic, group, bytes| {
+        let mut send = send_command(topic, &"x".repeat(bytes), &[]);
+        send.ext.set("a", group);
+        send
+    };
+    flood.client.tell(send("Bills", "no-right", 1).signed(&flood.credentials));
+    flood.client.tell(send("Orders", "unproved", 1).signed(&Credentials::new("flood", "an old secret")));
+    flood.get(send("Orders", "stored", 100_000)).await;
+    flood.client.tell(send("Orders", "too-fast", 1).signed(&flood.credentials));
+
+    let warning = "one-way sends were refused, and are lost: 3, of the producer groups `no-right`, `too-fast`, others;";
+    let info = Command::request(request::GET_BROKER_RUNTIME_INFO);
+    eventually(async || String::from_utf8_lossy(&admin.get(info.clone()).await.body).contains(warning)).await;
+    let metrics = broker.handle().metrics();
+    assert!(metrics.lines().any(|line| line.starts_with("metaq_failed_messages_total") && line.ends_with(" 3")));
+}
+
+#[tokio::test]
 async fn mo_10_a_user_above_its_rate_can_give_a_message_back() {
     let (broker, admin) = protected("").await;
     let flood = admin.creates(&broker, "flood", &["Allow All Topic:*", "Allow All Group:g"]).await;

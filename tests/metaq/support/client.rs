@@ -71,6 +71,11 @@ impl Client {
         self.handle.call(&*self.env.clock, command, LIMIT).await.unwrap()
     }
 
+    /// Sends a request one-way.
+    pub fn tell(&self, command: Command) {
+        self.handle.send_one_way(command.oneway()).unwrap();
+    }
+
     /// The answer has to be a success.
     pub async fn get(&self, command: Command) -> Command {
         let code = command.code;

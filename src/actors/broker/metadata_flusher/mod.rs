@@ -258,6 +258,7 @@ impl State {
             }
             Effect::Close(connection) => self.arguments.peers.close(*connection),
             Effect::Report(report) => {
+                node.losses.on_report(report, node.now());
                 if let Some(Pass { held_back }) = self.reported.pass(report.subject(), node.now()) {
                     tracing::warn!(held_back, "{report}");
                 }

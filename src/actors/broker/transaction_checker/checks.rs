@@ -3,22 +3,20 @@
 //! As in RocketMQ, each back-check first rewrites the half message at the end of its queue, with the new count of
 //! checks. So the count survives a restart.
 
+use std::sync::atomic::Ordering;
+
 use ractor::{ActorRef, MessagingErr};
 
 use super::{Outcomes, State, TransactionMessage};
-use crate::access::{Actions, Need};
 use crate::actors::broker::restore::{self, Unmoved};
-use crate::actors::state::BackCheck;
-use crate::broker::delay::real_destination;
+use crate::broker::transaction::sender::Recipients;
 use crate::broker::transaction::{
     put_again_edits, CheckRules, Decision, Due, DueKind, Place, TransactionId, ROLL_DISTANCE,
 };
 use crate::broker::{Effect, Report};
-use crate::env::{debug_invariant, Canary, ConnectionId, Threshold};
+use crate::env::{debug_invariant, Canary, Threshold};
 use crate::proto::grpc::handles::with_receipt;
-use crate::proto::message::encode::patch_offsets;
-use crate::proto::message::{encode_record, hash, parse, properties, system, BodyCrc, NewRecord, Parsed, RecordView};
-use crate::proto::remoting::request;
+use crate::proto::message::{hash, parse, properties, system, BodyCrc, NewRecord, Parsed, RecordView};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::AppendBatch;
 
@@ -42,8 +40,7 @@ struct Step {
     id: TransactionId,
     /// The index in the batch of the rewritten half message, or of the op record.
     item: usize,
-    /// The producers that could receive the back-check. One of them gets it.
-    recipients: Vec<ConnectionId>,
+    recipients: Recipients,
 }
 
 impl State {
@@ -55,6 +52,7 @@ impl State {
         let loaded = self.load().await;
         self.reading.note("read transactions", &loaded);
         self.follow();
+        self.count_given_up();
         if let Some(ledger) = &self.ledger {
             self.pass = Some(Pass { from: QueueOffset(0), to: ledger.next() });
             // The cast fails only if the actor is stopping.
@@ -70,6 +68,7 @@ impl State {
     ) -> Result<(), MessagingErr<TransactionMessage>> {
         let Some(mut pass) = self.pass.take().filter(|_| !self.is_slave()) else { return Ok(()) };
         self.store_missing_ops().await;
+        self.take_answers();
         let rules = self.check_rules();
         let Some(ledger) = &self.ledger else { return Ok(()) };
         let mut due = ledger.due(pass.from..pass.to, self.step_max(), &rules, self.node.now());
@@ -169,7 +168,7 @@ impl State {
         let mut bytes = Vec::new();
         let record = restore::read(&self.log, due.position, &mut bytes)?;
         let item = self.push_again(due.half, &record, false, batch)?;
-        Ok(item.map(|item| Step { due, id, item, recipients: Vec::new() }))
+        Ok(item.map(|item| Step { due, id, item, recipients: Recipients::Later }))
     }
 
     fn check_rules(&self) -> CheckRules {
@@ -212,22 +211,23 @@ impl State {
     fn prepare_step(&mut self, due: Due, batch: &mut AppendBatch) -> Result<Option<Step>, Unmoved> {
         let Some(ledger) = &self.ledger else { return Ok(None) };
         let Some(id) = ledger.id_of(due.half).cloned() else { return Ok(None) };
+        let distance = ledger.next().0 - due.half.0;
         let mut bytes = Vec::new();
         let record = restore::read(&self.log, due.position, &mut bytes)?;
         if due.kind == DueKind::GiveUp {
             let item = self.push_given_up(due.half, &record, batch)?;
-            return Ok(Some(Step { due, id, item, recipients: Vec::new() }));
+            return Ok(Some(Step { due, id, item, recipients: Recipients::Later }));
         }
-        let recipients = self.producers(&id);
+        let recipients = self.recipients(&record, &id);
         let counts = self.counts_as_check(&recipients);
-        crate::sometimes!(!recipients.is_empty(), "a producer is asked about a transaction");
-        if recipients.is_empty() {
+        crate::sometimes!(!recipients.connections().is_empty(), "a producer is asked about a transaction");
+        if recipients == Recipients::AnyOf(Vec::new()) {
             // TXN-6: without a connected producer no back-check is counted. The group may reconnect, and decide then.
             crate::sometimes!("nobody was there to be asked about a transaction");
             self.tables.submit(vec![Effect::Report(Report::NobodyToAsk { group: id.group.clone() })]);
         }
         let roll_distance = self.node.env.threshold(Threshold::HalfDistance, ROLL_DISTANCE as usize) as u64;
-        if !counts && ledger.next().0 - due.half.0 < roll_distance {
+        if !counts && distance < roll_distance {
             return Ok(None);
         }
         crate::sometimes!(!counts, "an unchecked half message was copied to the end of its queue");
@@ -297,6 +297,7 @@ impl State {
                 debug_invariant!(ledger.id_of(half).is_some(), "INV-TXN-1: an ended transaction is given up");
                 let checks = ledger.checks_of(half);
                 ledger.on_ended(half, Decision::GivenUp, place);
+                self.half_messages.given_up.total.fetch_add(1, Ordering::Relaxed);
                 self.tables.submit(vec![Effect::Report(Report::TransactionGivenUp { id: step.id.clone(), checks })]);
                 continue;
             }
@@ -305,68 +306,25 @@ impl State {
             ledger.on_put_again(half, place, counts);
             let record = outcomes.record(step.item);
             let was_sent = record.is_some_and(|record| self.send_back_check(&step.recipients, &record, &step.id));
-            if let Some(ledger) = self.ledger.as_mut().filter(|_| counts && !was_sent && !step.recipients.is_empty()) {
+            let is_undone = counts && !was_sent && !step.recipients.connections().is_empty();
+            if let Some(ledger) = self.ledger.as_mut().filter(|_| is_undone) {
                 ledger.on_not_asked(place.offset);
             }
         }
         if let Some(ledger) = &self.ledger {
             self.half_messages.publish(ledger);
         }
+        self.count_given_up();
         self.writing.note("rewrite half messages for back-checks", &outcome);
     }
 
     /// A back-check counts only if a producer is connected to receive it.
-    fn counts_as_check(&self, producers: &[ConnectionId]) -> bool {
+    fn counts_as_check(&self, recipients: &Recipients) -> bool {
         if self.node.env.canary(Canary::UnaskedCounts) {
             return true;
         }
-        !producers.is_empty()
+        !recipients.connections().is_empty()
     }
-
-    /// The connected producers of a transaction's group that may publish to its topic. The permission matters because
-    /// any user can join a producer group, and a back-check contains the message.
-    fn producers(&self, id: &TransactionId) -> Vec<ConnectionId> {
-        let clients = self.tables.clients();
-        let members = clients.producers.members(&id.group).map(|member| member.connection.id);
-        members
-            .filter(|connection| self.peers.is_open(*connection) && self.may_publish(*connection, id.real_topic()))
-            .collect()
-    }
-
-    fn may_publish(&self, connection: ConnectionId, topic: &str) -> bool {
-        if !self.node.access.is_on() {
-            return true;
-        }
-        let rules = self.node.access.snapshot().rules;
-        let need = Need::topic(topic, Actions::PUB);
-        let caller = self.peers.caller(connection).and_then(|caller| rules.renew(&caller).ok());
-        caller.is_some_and(|caller| rules.permit(&caller, request::END_TRANSACTION, &need).is_ok())
-    }
-
-    /// Sends a back-check to a random producer, or to the next if its connection takes no more requests (TXN-6).
-    /// Returns whether one took it.
-    fn send_back_check(&self, producers: &[ConnectionId], half: &RecordView<'_>, id: &TransactionId) -> bool {
-        let Some(message) = as_sent(half).filter(|_| !producers.is_empty()) else { return false };
-        if self.node.env.canary(Canary::BackCheckNotSent) && self.node.env.rng.next_u64() & 1 == 0 {
-            return true;
-        }
-        let settings = self.node.settings();
-        let check = BackCheck { id: &id.key, half, message, broker_name: &settings.config.broker_name };
-        let first = (self.node.env.rng.next_u64() % producers.len() as u64) as usize;
-        let mut in_turn = producers[first..].iter().chain(&producers[..first]);
-        in_turn.any(|producer| self.peers.check_transaction(*producer, &check).is_ok())
-    }
-}
-
-/// The record of a half message with the topic and queue that its producer chose.
-fn as_sent(half: &RecordView<'_>) -> Option<Vec<u8>> {
-    let text = half.properties();
-    let to = real_destination(&text).ok()?;
-    let message = NewRecord { queue_id: to.queue_id, ..NewRecord::copy_of(half, &to.topic, &text) };
-    let mut record = Vec::new();
-    encode_record(&mut record, &message).ok()?;
-    patch_offsets(&mut record, half.queue_offset(), half.physical_offset(), half.store_timestamp());
-    Some(record)
 }
 
 impl Outcomes {

@@ -239,6 +239,7 @@ impl State {
             queue_id: restore::queue_for(&self.node, &self.tables, &topic, queue_id),
             sys_flag: sys_flag::with_transaction_type(record.sys_flag(), sys_flag::TRANSACTION_COMMIT),
             prepared_transaction_offset: position.0 as i64,
+            edits: &[Edit::Remove(properties::TRANSACTION_SENDER)],
             ..NewRecord::copy_of(&record, &topic, &text)
         };
         let group = writes.batch.next_group();
@@ -286,6 +287,9 @@ impl State {
         }
         crate::sometimes!(ends.iter().any(|write| write.committed.is_some()), "a commit is about to be appended");
         let outcomes = self.append(batch).await;
+        if ends.iter().any(|write| write.ends.is_none()) {
+            self.count_given_up();
+        }
         let mut outcome = Ok(());
         for (write, done) in ends.iter().zip(responders) {
             let stored = outcomes.stored(write.item);

@@ -60,6 +60,7 @@ impl State {
         self.half_messages.publish(&ledger);
         self.followed = self.node.now();
         self.ledger = Some(ledger);
+        self.count_given_up();
         Ok(())
     }
 

@@ -7,13 +7,16 @@
 //! One actor does all of this, and the first decision that it stores is final. Requests that arrive during an append
 //! wait in the mailbox, and share the next append.
 
+mod asking;
 mod checks;
 mod ends;
 mod follow;
+mod given_up;
 pub(crate) mod resumed;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
@@ -24,7 +27,7 @@ use super::restore::{self, Unmoved};
 use crate::actors::address::{Address, Stopping};
 use crate::actors::log_writer::{Appended, Durability};
 use crate::actors::offloaded::Offloaded;
-use crate::actors::state::{store_failure, Log, Node, Peers, QueueCache, Tables};
+use crate::actors::state::{lock, store_failure, Log, Node, Peers, QueueCache, Tables};
 use crate::broker::offsets::Who;
 use crate::broker::transaction::{op_body, Decision, HalfLedger, Place, Progress, OP_PROPERTIES, OP_TAG};
 use crate::broker::BrokerError;
@@ -34,6 +37,7 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
 
 use checks::Pass;
+use given_up::{Extents, GivenUp};
 
 /// How often a slave that is being promoted checks whether it has become the master. Only then can it write the op
 /// records that ended transactions lack.
@@ -95,12 +99,16 @@ pub enum TransactionMessage {
     },
 }
 
-/// Counts the open half messages, so that the send path can enforce `halfMessagesMax` without asking the actor.
+/// What sessions share with the actor without asking it. Above all the number of open half messages, with which the
+/// send path enforces `halfMessagesMax`.
 #[derive(Debug, Default)]
 pub struct HalfMessages {
     open: AtomicUsize,
     /// The actor's next offset to read in the half queue. All half messages from there on count as open.
     next: AtomicU64,
+    /// The half messages whose back-checks got the response "unknown" since the actor last looked.
+    answered: Mutex<BTreeSet<QueueOffset>>,
+    pub(crate) given_up: GivenUp,
 }
 
 impl HalfMessages {
@@ -119,6 +127,18 @@ impl HalfMessages {
             return Err(BrokerError::TableFull { what: "half messages", setting: "halfMessagesMax", limit });
         }
         Ok(())
+    }
+
+    /// Records that a producer has responded to the back-check of `half`, and does not know the outcome yet.
+    pub(crate) fn on_answered(&self, half: QueueOffset) {
+        let mut answered = lock(&self.answered);
+        if answered.len() <= self.open.load(Ordering::Relaxed) {
+            answered.insert(half);
+        }
+    }
+
+    fn take_answered(&self) -> BTreeSet<QueueOffset> {
+        std::mem::take(&mut lock(&self.answered))
     }
 
     fn publish(&self, ledger: &HalfLedger) {
@@ -179,6 +199,8 @@ pub struct State {
     progress: FlushedProgress<Progress>,
     /// The half and op queue offsets that were last committed to the consumer offset table.
     saved: Option<Progress>,
+    /// What the number of undecided given-up transactions was last counted from.
+    counted: Option<Extents>,
     save_armed: bool,
     stopped: bool,
     reading: Trouble,
@@ -208,6 +230,7 @@ impl Actor for TransactionChecker {
             pass: None,
             progress: FlushedProgress::new(),
             saved: None,
+            counted: None,
             save_armed: false,
             stopped: false,
             reading: Trouble::default(),

@@ -79,8 +79,9 @@ impl TrackedGroup {
 }
 
 impl Statistics {
-    /// Counts a message of `topic` that goes to the group's dead-letter queue, if [`Statistics::group`] tracks the pair.
+    /// Counts a message of `topic` that goes to the group's dead-letter queue, if there is room to track the pair.
     pub(crate) fn count_dead_letter(&self, topic: &str, group: &str) {
+        self.group(topic, group);
         if let Some(tracked) = self.tables().groups.get_mut(&(topic.into(), group.into())) {
             tracked.dead_letters += 1;
         }

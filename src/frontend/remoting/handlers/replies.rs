@@ -68,7 +68,8 @@ fn encode(
     effects: &mut Vec<Effect>,
 ) -> Result<(AppendBatch, i32), BrokerError> {
     let backend = &call.backend;
-    let request = message(header, text, &call.command.body, call.command.version, call.peer).request;
+    let from = (call.connection.id(), call.peer);
+    let request = message(header, text, &call.command.body, call.command.version, from).request;
     settings.send.precheck(&request, || backend.node.wall())?;
     let first_send = FirstSend {
         topic: request.topic,

@@ -25,7 +25,7 @@ pub async fn end(call: &Call) -> Result<Response, Refused> {
         },
         from_check: header.from_transaction_check,
     };
-    transactions::end(&call.backend.node, &call.backend.transactions, end).await?;
+    transactions::end(&call.backend.node, &call.backend.transactions, &call.backend.half_messages, end).await?;
     Ok(Response::success())
 }
 

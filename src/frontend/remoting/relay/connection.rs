@@ -178,7 +178,7 @@ impl MemberConnection {
             return Ok(());
         }
         if self.sends_client_on && matches!(kind, Kind::Master | Kind::Pull) && !self.is_from_relay() {
-            ReplyTo::new(head, frame).write(&mut output.bytes, &Response::error(response::SYSTEM_ERROR, CUT_OFF));
+            member.refuse(head, frame, &Response::error(response::SYSTEM_ERROR, CUT_OFF), &mut output.bytes);
             self.handle.close();
             return Ok(());
         }
@@ -192,13 +192,13 @@ impl MemberConnection {
             let service = self.local.service().filter(|_| self.callers.is_empty());
             match service.map(|service| service.identify(&mut self.callers, self.peer, head, frame.body)) {
                 Some(Err(error)) => {
-                    ReplyTo::new(head, frame).write(&mut output.bytes, &refusal(&error));
+                    member.refuse(head, frame, &refusal(&error), &mut output.bytes);
                     self.handle.close();
                 }
                 _ => self.divert(member, head, frame, &mut output.bytes),
             }
         } else if self.local.service().is_none() {
-            ReplyTo::new(head, frame).write(&mut output.bytes, &Response::error(response::SYSTEM_ERROR, REOPENING));
+            member.refuse(head, frame, &Response::error(response::SYSTEM_ERROR, REOPENING), &mut output.bytes);
         } else {
             self.has_needed_master |= kind == Kind::Master;
             return self.local.request((&self.handle, self.peer), head, frame, output);
@@ -241,7 +241,7 @@ impl MemberConnection {
         } else if self.is_sent_away(member, head) {
             reply.write(out, &Response::error(response::GO_AWAY, STOPPING));
         } else if self.requests.gauge().is_full() {
-            reply.write(out, &refusal(&BrokerError::Overload));
+            member.refuse(head, frame, &refusal(&BrokerError::Overload), out);
         } else {
             match self.upstream.usable().filter(|_| self.held.is_empty()) {
                 Some(link) => link.send(frame, Owed::of(head, frame), now),
@@ -330,12 +330,18 @@ impl MemberConnection {
                 member.log_failure(&error);
                 true
             });
-        while let Some(late) = self.held.first_until().filter(|until| *until <= now).and_then(|_| self.held.pop()) {
-            let remark = self.upstream.failure.as_deref().unwrap_or("this broker's group has no master now");
-            late.owed.reply.write(&mut output.bytes, &Response::error(response::SYSTEM_ERROR, remark));
-        }
+        self.refuse_held(member, now, &mut output.bytes);
         let times = [self.held.first_until(), opens_from, self.upstream.link().and_then(Link::deadline)];
         progress | self.poll_timer(member, times.into_iter().flatten().min(), cx) | (self.held.len() != held_before)
+    }
+
+    /// Refuses the held requests whose wait for a master ends at `now` or before.
+    pub(super) fn refuse_held(&mut self, member: &MemberService, now: Duration, out: &mut Vec<u8>) {
+        while let Some(late) = self.held.first_until().filter(|until| *until <= now).and_then(|_| self.held.pop()) {
+            let remark = self.upstream.failure.as_deref().unwrap_or("this broker's group has no master now");
+            let refusal = Response::error(response::SYSTEM_ERROR, remark);
+            requests_in(&late.frame).for_each(|(head, frame)| member.refuse(&head, &frame, &refusal, out));
+        }
     }
 
     /// Has the present run serve the client's last heartbeat.

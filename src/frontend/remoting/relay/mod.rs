@@ -23,13 +23,17 @@ use tokio::sync::mpsc;
 use self::connection::MemberConnection;
 pub(crate) use self::handling::{Handling, HOLD};
 use self::local::Run;
+use super::responses::ReplyTo;
+use super::send::{is_one_way_send, reason_of};
 use super::service::{has_short_response, BrokerService};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::state::lock;
+use crate::broker::admin::losses::Losses;
 use crate::env::{spawn, ConnectionId, Env, LogLimit, Pass, Retry, Subscriber};
 use crate::frontend::Backend;
 use crate::net::{Budget, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
-use crate::proto::remoting::{Head, RawFrame};
+use crate::ops::send::note_lost_one_way;
+use crate::proto::remoting::{Head, RawFrame, Response};
 
 /// Memory for the last heartbeats of all clients.
 const INTRODUCTION_BYTES_MAX: usize = 64 << 20;
@@ -59,6 +63,7 @@ pub(crate) struct MemberService {
     threads: Arc<SessionThreads>,
     entrance: Option<Arc<Entrance>>,
     logged: Mutex<LogLimit<()>>,
+    losses: Arc<Losses>,
 }
 
 impl MemberService {
@@ -80,6 +85,7 @@ impl MemberService {
             threads,
             entrance: node.entrance.clone(),
             logged: Mutex::new(LogLimit::new(LOG_EVERY)),
+            losses: Arc::clone(&failover.losses),
         });
         service.attach(backend);
         spawn(wake_at_changes(Arc::downgrade(&service), failover.watch()));
@@ -145,6 +151,15 @@ impl MemberService {
         self.env.clock.monotonic()
     }
 
+    /// Refuses a request that this member can neither serve nor relay. A one-way send is counted as lost, without its
+    /// producer group, since nobody has checked its signature.
+    fn refuse(&self, head: &Head<'_>, frame: &RawFrame<'_>, refusal: &Response, out: &mut Vec<u8>) {
+        if is_one_way_send(head) {
+            note_lost_one_way(&self.losses, "", &reason_of(refusal), self.env.clock.monotonic_ms());
+        }
+        ReplyTo::new(head, frame).write(out, refusal);
+    }
+
     fn log_failure(&self, error: &std::io::Error) {
         if let Some(Pass { held_back }) = lock(&self.logged).pass((), self.env.clock.monotonic_ms()) {
             tracing::warn!(error = error.to_string(), held_back, "cannot relay a client to the master");
@@ -208,7 +223,8 @@ impl Service for MemberService {
         connection.answer(self, cx, output)
     }
 
-    fn disconnected(&self, connection: MemberConnection) {
+    fn disconnected(&self, mut connection: MemberConnection) {
+        connection.refuse_held(self, Duration::MAX, &mut Vec::new());
         lock(&self.connections).remove(&connection.handle.id());
         self.relays.fetch_sub(usize::from(connection.is_from_relay()), Ordering::Relaxed);
         connection.local.disconnected();
