@@ -226,6 +226,7 @@ pub async fn handle(Call { shared, connection, peer, command }: Call) -> Respons
     // The program that calls this is trusted.
     handlers::handle(handlers::Call {
         is_relayed: false,
+        is_first_send_back: false,
         backend: Arc::clone(&shared.backend),
         connection,
         lane,

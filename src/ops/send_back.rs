@@ -12,7 +12,7 @@ use crate::broker::clients::UNIT_SUBSCRIPTION;
 use crate::broker::offsets::is_accounted;
 use crate::broker::send_back::{plan, precheck, Keeps, RetryQueues, SendBackRequest};
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::{pause_point, spawn, Canary, Pass, Point};
+use crate::env::{pause_point, spawn, Canary, ConnectionId, Pass, Point};
 use crate::proto::body::misses::{Miss, MissCause};
 use crate::proto::message::{encode_record, ids, names, parse, properties, BodyCrc, NewRecord, Parsed};
 use crate::proto::QueueOffset;
@@ -52,6 +52,15 @@ pub(crate) async fn send_back(
     drop(offsets);
     tables.submit(effects);
     outcome
+}
+
+/// Call it at the first send-back over a connection of a client that drops failures. If that client has had to open the
+/// connection for it, its other listeners' send-backs have failed meanwhile.
+pub(crate) fn on_first(tables: &Tables, group: &str, connection: ConnectionId) {
+    let is_members = tables.clients().consumers.member_over(group, connection).is_some();
+    if !is_members {
+        tables.offsets().expect_drops(group);
+    }
 }
 
 fn log_refusal(node: &Node, tables: &Tables, group: &str, error: &BrokerError) {

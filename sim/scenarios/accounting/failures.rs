@@ -36,7 +36,11 @@ impl Model {
     async fn fail_while_drained(&mut self, index: usize, queue: QueueId) -> Verdict {
         let permit =
             |bits| Command::request(request::UPDATE_BROKER_CONFIG).with_body(format!("brokerPermission={bits}"));
-        let failed = self.pull(index, queue, 32).await?.unwrap_or_default();
+        let mut failed = self.pull(index, queue, 32).await?.unwrap_or_default();
+        if self.groups[index].member.kind == Kind::CppPush && failed.len() > 1 {
+            // A listener's send-back does not leave the client while another listener connects to the store host.
+            self.groups[index].account(queue).drop_failure(failed.remove(0).offset);
+        }
         let expected = self.retries(queue.broker).await? + failed.len() as u64;
         self.stage.insist(queue.broker, permit(4)).await?;
         for got in failed {
@@ -44,7 +48,8 @@ impl Model {
         }
         self.stage.insist(queue.broker, permit(6)).await?;
         self.note_lazy_change();
-        self.await_retries(index, queue, expected).await
+        self.await_retries(index, queue, expected).await?;
+        self.drain(index, queue).await
     }
 
     async fn fail_while_refused(&mut self, index: usize, queue: QueueId) -> Verdict {

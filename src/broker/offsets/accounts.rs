@@ -130,6 +130,14 @@ impl OffsetTable {
         });
     }
 
+    /// Has the group's members that drop failures resume at its positions, as if they came over new connections.
+    pub(crate) fn expect_drops(&mut self, group: &str) {
+        let queues = self.groups.get_mut(group).into_iter().flat_map(BTreeMap::values_mut);
+        for account in queues.flat_map(BTreeMap::values_mut).filter_map(|position| position.account.as_mut()) {
+            account.resumed.clear();
+        }
+    }
+
     /// Records that this master has told a connection an offset of its log, as a queue's end or for a time.
     pub(crate) fn on_told(&mut self, connection: ConnectionId, (topic, queue_id): (&str, i32), offset: i64) {
         if self.marks.until.is_some() && offset > 0 {

@@ -143,7 +143,7 @@ pub(super) struct Account {
     pub misses: Misses,
     led: Vec<Led>,
     /// The connections of clients that drop failures, once they have pulled at the group's position or below.
-    resumed: Vec<ConnectionId>,
+    pub resumed: Vec<ConnectionId>,
     /// What a client has read without a heartbeat. It counts as handed to the group once a member goes on from there.
     read_aside: Option<ReadAside>,
     /// A saved part has changed since the table last looked.

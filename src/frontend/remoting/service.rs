@@ -82,6 +82,7 @@ pub struct BrokerConnection {
     pub(super) takes_probes: bool,
     /// Another member of the replica group relays it.
     pub(super) is_relayed: bool,
+    has_sent_back: bool,
     /// The address at which its client reaches this broker.
     pub(super) store_host: Arc<StoreHost>,
     /// The users for which it is probed.
@@ -404,6 +405,8 @@ impl BrokerService {
                     lane: connection.lane.clone(),
                     peer: connection.peer,
                     is_relayed: connection.is_relayed,
+                    is_first_send_back: head.code == request::CONSUMER_SEND_MSG_BACK
+                        && !std::mem::replace(&mut connection.has_sent_back, true),
                     command,
                     ticket: admitted.map(Admitted::ticket),
                 };
@@ -490,6 +493,7 @@ impl Service for BrokerService {
             has_named_namespace: false,
             takes_probes: false,
             is_relayed: false,
+            has_sent_back: false,
             store_host: Arc::default(),
             probed_for: Vec::new(),
             handle,

@@ -407,6 +407,21 @@ async fn a_client_that_takes_any_response_for_a_success_gets_none_to_a_refused_s
 }
 
 #[tokio::test]
+async fn a_member_that_drops_failures_while_it_connects_for_a_send_back_is_led_back_once() {
+    let broker = Broker::start("").await;
+    let (client, held) = holding_three(&broker).await;
+    let pull = |offset| Command { language: Language::Cpp, ..push_pull(offset) };
+    assert_eq!(outcome(&client, pull(0)).await, (response::SUCCESS, 3));
+
+    let second = broker.client().await;
+    second.get(send_back(Language::Cpp, &held[2])).await;
+    assert_eq!(outcome(&client, pull(3)).await, (response::PULL_OFFSET_MOVED, 0));
+    assert_eq!(outcome(&client, pull(0)).await, (response::SUCCESS, 3));
+    second.get(send_back(Language::Cpp, &held[1])).await;
+    assert_eq!(outcome(&client, pull(3)).await, (response::PULL_NOT_FOUND, 3));
+}
+
+#[tokio::test]
 async fn a_retry_offset_from_a_lost_store_skips_no_retry() {
     let broker = Broker::start("messageDelayLevel=1s\n").await;
     let (client, held) = holding_three(&broker).await;

@@ -79,6 +79,9 @@ pub async fn send_back(call: &Call) -> Result<Response, Refused> {
     };
     let Backend { node, log, tables, .. } = &*call.backend;
     let keeps = Keeps::of(call.command.language);
+    if call.is_first_send_back && keeps == Keeps::Never {
+        ops::send_back::on_first(tables, request.group, call.connection.id());
+    }
     ops::send_back::send_back(node, log, tables, &call.lane, (&request, keeps), header.unit_mode).await?;
     Ok(Response::success())
 }

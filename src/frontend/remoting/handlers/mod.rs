@@ -56,6 +56,8 @@ pub(crate) struct Call {
     pub peer: SocketAddr,
     /// Another member of the replica group has relayed it.
     pub is_relayed: bool,
+    /// It is the first send-back over its connection.
+    pub is_first_send_back: bool,
     /// The request.
     pub command: Command,
     /// What the request was let in with; `None` if access control is off.
