@@ -1,11 +1,11 @@
 //! The rules of CONSUMER_SEND_MSG_BACK: a failed message goes to its group's retry topic after a delay, or to the
 //! dead-letter queue.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::env::LogLimit;
+use crate::env::{LogLimit, Millis};
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::record::PROPERTIES_MAX;
@@ -42,8 +42,9 @@ pub(crate) enum Keeps {
     Always,
     /// Go's client up to 2.1.2 takes any response for a success.
     WithoutResponse,
-    /// C++'s client 1.x goes on even if it cannot reach the broker. Unknown clients are treated alike.
+    /// C++'s client 1.x goes on even if it cannot reach the broker.
     Never,
+    Unknown,
 }
 
 impl Keeps {
@@ -52,22 +53,42 @@ impl Keeps {
         match language {
             Language::Java => Keeps::Always,
             Language::Go => Keeps::WithoutResponse,
-            _ => Keeps::Never,
+            Language::Cpp => Keeps::Never,
+            _ => Keeps::Unknown,
         }
     }
 }
 
-/// What a master keeps in memory about refused send-backs. The messages themselves are in the groups' misses.
-pub(crate) struct RefusedSendBacks {
+/// What a master keeps in memory about send-backs. The refused messages themselves are in the groups' misses.
+pub(crate) struct SendBacks {
     /// The groups whose refused messages a task is storing now.
     pub in_progress: BTreeSet<Arc<str>>,
     /// By group.
     pub log_limit: LogLimit<String>,
+    /// The latest messages that clients which drop failures have sent back: the record's position, the group, the time.
+    taken: VecDeque<(i64, Box<str>, Millis)>,
 }
 
-impl Default for RefusedSendBacks {
+impl Default for SendBacks {
     fn default() -> Self {
-        RefusedSendBacks { in_progress: BTreeSet::new(), log_limit: LogLimit::new(Duration::from_secs(60)) }
+        let log_limit = LogLimit::new(Duration::from_secs(60));
+        SendBacks { in_progress: BTreeSet::new(), log_limit, taken: VecDeque::new() }
+    }
+}
+
+impl SendBacks {
+    const TAKEN_MAX: usize = 1_024;
+    const TAKEN_KEPT_MS: u64 = 60_000;
+
+    pub(crate) fn note_taken(&mut self, request: &SendBackRequest<'_>, now: Millis) {
+        self.taken.truncate(Self::TAKEN_MAX - 1);
+        self.taken.push_front((request.offset, request.group.into(), now));
+    }
+
+    /// Whether the message has its retry already. A client that is led back fails such a message once more.
+    pub(crate) fn is_taken(&self, request: &SendBackRequest<'_>, now: Millis) -> bool {
+        let mut recent = self.taken.iter().take_while(|(.., at)| now.since(*at) < Self::TAKEN_KEPT_MS);
+        recent.any(|(offset, group, _)| *offset == request.offset && **group == *request.group)
     }
 }
 
@@ -244,7 +265,6 @@ mod tests {
     use super::*;
     use crate::broker::groups::{GroupRules, GroupTable};
     use crate::broker::role::Role;
-    use crate::env::Millis;
     use crate::proto::body::{SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfig};
     use crate::proto::message::properties::find;
     use crate::proto::message::{parse, BodyCrc, Parsed};

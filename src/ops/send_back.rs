@@ -32,21 +32,28 @@ pub(crate) async fn send_back(
     unit_mode: bool,
 ) -> Result<(), BrokerError> {
     let group = request.group;
+    if keeps == Keeps::Never && tables.is_master() && lock(&tables.send_backs).is_taken(request, node.now()) {
+        return Ok(());
+    }
     let record =
         record_at(log, &lane.unmetered(), request.offset, BrokerError::NoRecord { offset: request.offset }).await;
     let origin = record.as_deref().ok().and_then(origin_of);
-    let outcome = store_copy(node, log, tables, request, record, unit_mode).await;
-    if let Err(error) = &outcome {
-        log_refusal(node, tables, group, error);
+    let stored = store_copy(node, log, tables, request, record, unit_mode).await;
+    let is_in_log = stored.is_ok();
+    match &stored {
+        Ok(_) if keeps == Keeps::Never => lock(&tables.send_backs).note_taken(request, node.now()),
+        Ok(_) => {}
+        Err(error) => log_refusal(node, tables, group, error),
     }
+    let outcome = stored.and_then(|shortfall| shortfall.map_or(Ok(()), Err));
 
     let Some((queue, offset)) = origin.filter(|_| tables.is_master() && is_accounted(group)) else { return outcome };
     let miss = Miss::new(offset..offset + 1, MissCause::RefusedSendBack, node.wall());
     let mut effects = Vec::new();
     let mut offsets = tables.offsets();
-    if outcome.is_ok() {
+    if is_in_log {
         offsets.end_miss(group, &queue, &miss, &mut effects);
-    } else if keeps == Keeps::Never && offsets.has_entry(group, &queue) {
+    } else if matches!(keeps, Keeps::Never | Keeps::Unknown) && offsets.has_entry(group, &queue) {
         offsets.add_miss(group, &queue, miss, &mut effects);
     }
     drop(offsets);
@@ -64,7 +71,7 @@ pub(crate) fn on_first(tables: &Tables, group: &str, connection: ConnectionId) {
 }
 
 fn log_refusal(node: &Node, tables: &Tables, group: &str, error: &BrokerError) {
-    let passed = lock(&tables.refused_send_backs).log_limit.pass(shown(group).to_string(), node.now());
+    let passed = lock(&tables.send_backs).log_limit.pass(shown(group).to_string(), node.now());
     if let Some(Pass { held_back }) = passed {
         tracing::warn!(group = shown(group), %error, held_back, "cannot take back a failed message for its retry");
     }
@@ -73,7 +80,7 @@ fn log_refusal(node: &Node, tables: &Tables, group: &str, error: &BrokerError) {
 /// Starts a task that stores the retries of the group's refused send-backs. Call it at each of the group's heartbeats.
 pub(crate) fn take_back_refused(node: &Arc<Node>, log: &Arc<Log>, tables: &Arc<Tables>, lane: &Lane, group: &str) {
     let refused = tables.offsets().refused_send_backs(group);
-    if refused.is_empty() || !tables.is_master() || !lock(&tables.refused_send_backs).in_progress.insert(group.into()) {
+    if refused.is_empty() || !tables.is_master() || !lock(&tables.send_backs).in_progress.insert(group.into()) {
         return;
     }
     let node = Arc::clone(node);
@@ -85,7 +92,7 @@ pub(crate) fn take_back_refused(node: &Arc<Node>, log: &Arc<Log>, tables: &Arc<T
         if let Err(error) = take_back(&node, &log, &tables, &lane, &group, refused).await {
             log_refusal(&node, &tables, &group, &error);
         }
-        lock(&tables.refused_send_backs).in_progress.remove(&*group);
+        lock(&tables.send_backs).in_progress.remove(&*group);
     });
 }
 
@@ -143,6 +150,7 @@ fn origin_of(bytes: &[u8]) -> Option<(QueueKey, i64)> {
     Some((QueueKey::new(&*record.topic(), record.queue_id()), record.queue_offset().0 as i64))
 }
 
+/// With `Ok`, the copy is in the log. The value then says why it is not yet as durable as promised.
 async fn store_copy(
     node: &Node,
     log: &Log,
@@ -150,18 +158,31 @@ async fn store_copy(
     request: &SendBackRequest<'_>,
     record: Result<Vec<u8>, BrokerError>,
     unit_mode: bool,
-) -> Result<(), BrokerError> {
+) -> Result<Option<BrokerError>, BrokerError> {
     let mut effects = Vec::new();
     let copied = copy(node, log, tables, request, record, unit_mode, &mut effects);
     // Save the group and its topics even if building the copy failed, and before the copy is stored under their names.
     tables.apply(effects).await?;
-    let Some(batch) = copied? else { return Ok(()) };
+    let Some(Copied { batch, origin, is_dead_letter }) = copied? else { return Ok(None) };
     pause_point!(node.env, SendBack);
-    let stored = log.append_one(Point::SendBack, batch).await;
-    if node.env.canary(Canary::HandBackErrorIgnored) {
-        return Ok(());
+    let stored = log.put_one(Point::SendBack, batch).await;
+    if stored.is_ok() {
+        node.statistics.group(&origin, request.group).send_backs.add(1);
+        if is_dead_letter {
+            node.count_dead_letter(&origin, request.group);
+        }
     }
-    stored.map(drop)
+    if node.env.canary(Canary::HandBackErrorIgnored) {
+        return Ok(None);
+    }
+    Ok(stored?.shortfall)
+}
+
+struct Copied {
+    batch: AppendBatch,
+    /// The topic from which the group has got the message.
+    origin: String,
+    is_dead_letter: bool,
 }
 
 /// Builds the retry or dead-letter copy of a message. Returns `None` if the group has no retry queues.
@@ -173,7 +194,7 @@ fn copy(
     record: Result<Vec<u8>, BrokerError>,
     unit_mode: bool,
     effects: &mut Vec<Effect>,
-) -> Result<Option<AppendBatch>, BrokerError> {
+) -> Result<Option<Copied>, BrokerError> {
     let settings = node.settings();
     let rules = &settings.send;
     let wall = node.wall();
@@ -218,9 +239,5 @@ fn copy(
     batch.push(0, queue, tags_code(plan.entry_code));
     let topic = record.topic();
     let origin = properties::find(&plan.properties, properties::RETRY_TOPIC).unwrap_or(&topic);
-    node.statistics.group(origin, request.group).send_backs.add(1);
-    if names::is_dlq_topic(&plan.topic) {
-        node.count_dead_letter(origin, request.group);
-    }
-    Ok(Some(batch))
+    Ok(Some(Copied { batch, origin: origin.to_owned(), is_dead_letter: names::is_dlq_topic(&plan.topic) }))
 }

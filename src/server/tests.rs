@@ -15,13 +15,14 @@ use crate::actors::log_writer::Durability;
 use crate::broker::flow::SessionFlow;
 use crate::broker::pull::{flag, PullRequest};
 use crate::broker::send::SendRequest;
+use crate::broker::send_back::Keeps;
 use crate::broker::timer::DueSecond;
 use crate::broker::BrokerError;
 use crate::config::broker::BrokerSettings;
 use crate::env::{real, ConnectionId, Millis};
 use crate::frontend::Backend;
 use crate::ops::admin::changes;
-use crate::ops::offsets::{self, GroupQueue};
+use crate::ops::offsets::{self, Committer, GroupQueue};
 use crate::ops::pull::{Attempt, Lookups, Pull, PullParameters};
 use crate::ops::recall::{recall, Recall};
 use crate::ops::send::{Message, ReplyToken, Sends, Session, Spare, Taken};
@@ -109,7 +110,7 @@ fn begin_pull(backend: &Backend) -> Pull {
         records_max: 32,
         bytes_max: None,
         compares_tags: false,
-        keeps: crate::broker::send_back::Keeps::Always,
+        keeps: Keeps::Always,
     };
     let mut topics = Default::default();
     let mut groups = Default::default();
@@ -152,7 +153,8 @@ async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket()
     assert_eq!((pulled.answer.next, long_polls.waiting()), (1, 0));
 
     let queue = GroupQueue { group: "billing", topic: "Orders", queue_id: 0 };
-    offsets::commit(node, log, tables, queue, pulled.answer.next, (CONNECTION, false)).unwrap();
+    let sender = Committer { connection: CONNECTION, is_one_way: false, keeps: Keeps::Always };
+    offsets::commit(node, log, tables, queue, pulled.answer.next, sender).unwrap();
     assert_eq!(tables.offsets().committed_offset("billing", "Orders", 0), Some(1));
     broker.stop(Duration::from_secs(30)).await.unwrap();
 }

@@ -31,6 +31,13 @@ pub(crate) struct Log {
     pub(super) node: Arc<Node>,
 }
 
+/// A record that is in the log.
+pub(crate) struct InLog {
+    pub stored: Stored,
+    /// Why it is not yet as durable as promised.
+    pub shortfall: Option<BrokerError>,
+}
+
 impl Log {
     pub(crate) fn new(node: &Arc<Node>, store: Arc<Store>, writer: LogWriterHandle) -> Arc<Log> {
         Arc::new(Log {
@@ -56,20 +63,25 @@ impl Log {
     /// [`BrokerError::Overload`] if too many bytes are in flight. After any other error, the record may or may not be
     /// stored.
     pub(crate) async fn append_one(&self, point: Point, batch: AppendBatch) -> Result<Stored, BrokerError> {
+        let InLog { stored, shortfall } = self.put_one(point, batch).await?;
+        shortfall.map_or(Ok(stored), Err)
+    }
+
+    /// Like [`Log::append_one`], but also returns `Ok` for a record that is in the log and not yet as durable as promised.
+    pub(crate) async fn put_one(&self, point: Point, batch: AppendBatch) -> Result<InLog, BrokerError> {
         let _permit = SessionFlow::new(usize::MAX, self.node.flow.clone()).acquire(batch.bytes.len())?;
         let failed =
             |what: &str| BrokerError::StoreFailed { what: format!("{what}: the message may or may not be stored") };
         let appended = self.writer.append_at(point, batch).await.map_err(|_| failed("the log writer has stopped"))?;
         let stored = appended.results.into_iter().next().ok_or_else(|| failed("the log writer gave no result"))?;
         let stored = stored.map_err(|error| store_failure(&error))?;
-        match appended.durability {
-            Durability::AsPromised => Ok(stored),
-            Durability::ReplicationTimedOut | Durability::NotReplicated => {
-                Err(failed("too few slaves acknowledged it"))
-            }
-            Durability::SyncTimedOut => Err(failed("the fsync of the commit log timed out")),
-            Durability::SyncFailed => Err(failed("the fsync of the commit log failed")),
-        }
+        let shortfall = match appended.durability {
+            Durability::AsPromised => None,
+            Durability::ReplicationTimedOut | Durability::NotReplicated => Some("too few slaves acknowledged it"),
+            Durability::SyncTimedOut => Some("the fsync of the commit log timed out"),
+            Durability::SyncFailed => return Err(failed("the fsync of the commit log failed")),
+        };
+        Ok(InLog { stored, shortfall: shortfall.map(failed) })
     }
 
     /// Removes the queues of deleted topics and wakes their long polls. The error names what could not be removed.

@@ -17,7 +17,7 @@ use crate::broker::metadata_sync::Marks;
 use crate::broker::modes::ModeTable;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::pop::Ledger;
-use crate::broker::send_back::RefusedSendBacks;
+use crate::broker::send_back::SendBacks;
 use crate::broker::table_copy::TableMarks;
 use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::BrokerError;
@@ -41,7 +41,7 @@ pub(crate) struct Tables {
     pub group_directory: Arc<Directory<GroupView>>,
     /// The state of POP consumers.
     pub ledgers: Ledgers,
-    pub refused_send_backs: Mutex<RefusedSendBacks>,
+    pub send_backs: Mutex<SendBacks>,
     /// Carries out what a change of any table requires, such as saving its file or notifying consumers.
     pub flusher: FlusherHandle,
     /// Reaches the actor that keeps these tables consistent with the other replica groups.
@@ -98,7 +98,7 @@ impl Tables {
             delays: Mutex::new(delays),
             modes: Mutex::new(modes),
             ledgers: Ledgers::default(),
-            refused_send_backs: Mutex::default(),
+            send_backs: Mutex::default(),
             flusher: FlusherHandle::default(),
             neighbours: Neighbours::default(),
             node: Arc::clone(node),

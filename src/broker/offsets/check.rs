@@ -306,7 +306,7 @@ impl Position {
     #[inline]
     fn may_have_dropped(&self, visit: &Visit<'_>) -> bool {
         visit.drops_failures
-            && visit.reader != Reader::Broadcasting
+            && matches!((visit.reader, visit.client), (Reader::Push, _) | (Reader::Pull | Reader::Anonymous, None))
             && !self.account.as_ref().is_some_and(|account| account.resumed.contains(&visit.connection))
     }
 
@@ -448,7 +448,7 @@ impl Position {
         let unchosen = self.committed().filter(|_| self.provisional().is_some_and(|it| !it.is_pulled));
         let known = of_broadcasters.or(unchosen.or(self.frontier()).max(read_to)).or(self.committed());
         let beyond_end = (from > visit.end).then_some(known.unwrap_or(visit.min));
-        let dropped = self.dropped_from(from, visit);
+        let dropped = self.dropped_from(from, visit).filter(|_| visit.shares_offsets());
         if let Some(offset) = reused.or(beyond_end) {
             let offset = dropped.map_or(offset, |dropped| dropped.min(offset));
             return Some(Target { offset: offset.min(visit.end).max(visit.min), is_stale: true });
@@ -522,7 +522,7 @@ impl Position {
     }
 
     fn on_served(&mut self, from: i64, visit: &Visit<'_>, around: Surroundings) {
-        let resumes = self.may_have_dropped(visit);
+        let resumes = self.may_have_dropped(visit) && visit.shares_offsets();
         let account = self.account();
         if resumes {
             account.resumed.insert(0, visit.connection);

@@ -174,14 +174,14 @@ impl SendRules {
                 return Err(BrokerError::Unstorable { what: "a transactional message cannot have a delivery time" });
             }
             plan.drop_level = found.level > 0;
-            if plan.drop_level && !was_delivered(request) {
+            if plan.drop_level && !was_delivered(request.topic, request.properties) {
                 return Err(BrokerError::Unstorable { what: "a transactional message cannot have a delay level" });
             }
             plan.target = Target::Half;
             let real_topic = request.topic;
             let real_queue_id = queue_id.to_string();
             plan.half = Some(Half { real_topic, real_queue_id });
-        } else if found.level > 0 && !(found.timer.is_timed() && was_delivered(request)) {
+        } else if found.level > 0 && !(found.timer.is_timed() && was_delivered(request.topic, request.properties)) {
             self.delay(&mut plan, request.topic, queue_id, &found);
         } else if found.timer.is_timed() {
             plan.drop_level = found.level > 0;
@@ -342,8 +342,8 @@ impl SendRules {
 /// Whether a consumer is sending on a message that has waited before, so that its delay level may be left from then. In
 /// a send to a retry topic, the client has just set the level.
 #[cold]
-fn was_delivered(request: &SendRequest<'_>) -> bool {
-    properties::find(request.properties, properties::REAL_TOPIC).is_some() && !names::is_retry_topic(request.topic)
+fn was_delivered(topic: &str, text: &str) -> bool {
+    properties::find(text, properties::REAL_TOPIC).is_some() && !names::is_retry_topic(topic)
 }
 
 /// Whether a consumer is forwarding a committed transactional message. It still has its transaction's properties, but

@@ -10,7 +10,7 @@ use crate::proto::message::record::PROPERTIES_MAX;
 use crate::proto::message::{lite, names, system};
 
 use super::scan::{Found, NO_DELAYED_BATCH, OF_A_RETRY, RESERVED, TIMERS};
-use super::SendRules;
+use super::{was_delivered, SendRules};
 
 /// The tag code field of a consume queue entry: a tag hash, or a delivery time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -207,10 +207,16 @@ impl BatchPlan<'_> {
     ) -> Result<BatchItem<'e>, BrokerError> {
         let found = Found::scan_for(&self.shared, item_properties);
         found.check_served()?;
-        if found.asks_for_delay() {
+        if !found.asks_for_delay() {
+            return Ok(self.item_of(rules, &found, unique_key));
+        }
+        // A consumer that sends on what it has got may pass the level of an earlier wait.
+        if found.has_bad_level || found.timer.is_timed() || !was_delivered(self.topic, item_properties) {
             return Err(BrokerError::Unstorable { what: NO_DELAYED_BATCH });
         }
-        Ok(self.item_of(rules, &found, unique_key))
+        let mut item = self.item_of(rules, &found, unique_key);
+        item.edits.push(Edit::Remove(properties::DELAY));
+        Ok(item)
     }
 
     #[inline(always)]

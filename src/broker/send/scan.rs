@@ -69,7 +69,7 @@ pub(super) struct Found<'a> {
     pub(super) unique_key: Option<&'a str>,
     pub(super) tags_code: i64,
     pub(super) level: i32,
-    has_bad_level: bool,
+    pub(super) has_bad_level: bool,
     pub(super) wait_store: bool,
     pub(super) transaction: bool,
     /// Whether the message names a producer group, which a half message needs for back-checks.

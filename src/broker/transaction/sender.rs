@@ -59,7 +59,7 @@ impl Recipients {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Attendance {
     unanswered: u32,
-    /// The time of the first round in which the sender was no member of its group.
+    /// The time of the first round in which its group had members, and the sender was none.
     absent_since: Option<Millis>,
 }
 
@@ -95,9 +95,12 @@ impl Attendance {
 
     /// An absent sender gets one round to reconnect, as it has to after a restart or an election.
     fn choose_without(&mut self, sender: Sender<'_>, members: &[Producer], now: Millis) -> Recipients {
+        if members.is_empty() {
+            return Recipients::AnyOf(Vec::new());
+        }
         let is_first_round = self.absent_since.is_none();
         let absent_ms = now.since(*self.absent_since.get_or_insert(now));
-        if !members.is_empty() && (is_first_round || sender.owes_heartbeat && absent_ms < HEARTBEAT_WAIT_MS) {
+        if is_first_round || sender.owes_heartbeat && absent_ms < HEARTBEAT_WAIT_MS {
             return Recipients::Later;
         }
         // Without a client id, a member on the sender's host is the best guess, unless those are silent too.
@@ -169,6 +172,14 @@ mod tests {
         assert_eq!(rounds(sender(None), &[other(), own()]), [2, 2, 2, 1, 2]);
         assert_eq!(rounds(sender(None), &[other(), reconnected()]), [0, 3, 3, 3, 1]);
         assert_eq!(rounds(Sender { owes_heartbeat: true, ..sender(None) }, &[other()]), [0, 0, 0, 0, 1]);
+    }
+
+    #[test]
+    fn the_senders_round_to_reconnect_begins_when_its_group_has_a_member() {
+        let mut attendance = Attendance::default();
+        attendance.choose(sender(Some("shop")), &[], false, Millis(0));
+        let members = [member(1, "other", "10.0.0.2:1")];
+        assert_eq!(attendance.choose(sender(Some("shop")), &members, false, Millis(1)), Recipients::Later);
     }
 
     #[test]

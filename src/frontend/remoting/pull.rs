@@ -90,7 +90,7 @@ fn serve(
     let answer = pull::Answer { code: response::SUCCESS, remark: ReadStatus::Found.name(), next, min, max };
     let frame = begin(out, reply, &Pulled { answer, suggested_broker_id: 0 });
     let body_at = out.len();
-    let attempt = if host.is_known() { pull.read(backend.reader(), out) } else { Ok(Attempt::Cold) };
+    let attempt = if host.is_known() { pull.read(backend.reader(), out) } else { Ok(Attempt::Wait) };
     match attempt {
         Ok(Attempt::Done(_)) if reply.oneway => out.truncate(start),
         Ok(Attempt::Done(pulled)) => HEADER.with_borrow_mut(|header| {

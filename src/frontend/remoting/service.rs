@@ -23,6 +23,7 @@ use crate::broker::directory::Cache;
 use crate::broker::flow::SessionFlow;
 use crate::broker::groups::GroupView;
 use crate::broker::pull::Expressions;
+use crate::broker::send_back::Keeps;
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
 use crate::frontend::callers::{one_way_patience, pace, Callers, SEND_WAIT_MAX};
@@ -394,6 +395,11 @@ impl BrokerService {
                 let permit = match connection.other_flow.acquire(frame.len + REQUEST_BYTES) {
                     Ok(permit) => permit,
                     Err(error) => {
+                        let drops =
+                            head.code == request::CONSUMER_SEND_MSG_BACK && Keeps::of(head.language) == Keeps::Never;
+                        if let Some(group) = head.ext.str("group").filter(|_| drops) {
+                            self.backend.tables.offsets().expect_drops(&group);
+                        }
                         reply.write(&mut output.bytes, &refusal(&error));
                         return Ok(());
                     }

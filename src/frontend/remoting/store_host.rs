@@ -19,7 +19,7 @@ use crate::env::Millis;
 use crate::frontend::Backend;
 use crate::nameserver::Sighting;
 use crate::proto::message::encode::set_store_hosts;
-use crate::proto::message::names::retry_topic;
+use crate::proto::message::names::{is_retry_topic, retry_topic};
 use crate::proto::remoting::Language;
 
 /// How long a guess is used before the next look-up. A NameServer that has just started hears of a client within 30 s.
@@ -56,7 +56,8 @@ impl Host {
         language: Language,
         pull: &PullRequest<'_>,
     ) -> Host {
-        if language == Language::Java {
+        // A slave takes no send-backs.
+        if language == Language::Java || !backend.tables.is_master() {
             return Host::AsStored;
         }
         if let Some(known) = connection.store_host.certain.get() {
@@ -118,7 +119,8 @@ impl LookUp {
             Some(Sighting::Inside) | None => &extra.service_address,
         };
         let address = if routed.is_empty() { Some(node.advertised) } else { resolve(node, routed).await };
-        let is_certain = address.is_some() && sighting > Some(Sighting::GroupOutside);
+        // Without a retry topic nothing is sent back, and NameServers note only the requests from outside.
+        let is_certain = address.is_some() && (sighting > Some(Sighting::GroupOutside) || !is_retry_topic(&self.topic));
         (address.unwrap_or(node.advertised), is_certain)
     }
 }

@@ -417,8 +417,12 @@ async fn a_member_that_drops_failures_while_it_connects_for_a_send_back_is_led_b
     second.get(send_back(Language::Cpp, &held[2])).await;
     assert_eq!(outcome(&client, pull(3)).await, (response::PULL_OFFSET_MOVED, 0));
     assert_eq!(outcome(&client, pull(0)).await, (response::SUCCESS, 3));
-    second.get(send_back(Language::Cpp, &held[1])).await;
+    for failed in &held[1..] {
+        second.get(send_back(Language::Cpp, failed)).await;
+    }
     assert_eq!(outcome(&client, pull(3)).await, (response::PULL_NOT_FOUND, 3));
+    let waiting = Command::request(request::GET_MAX_OFFSET).with("topic", "SCHEDULE_TOPIC_XXXX").with("queueId", "2");
+    assert_eq!(client.get(waiting).await.ext("offset"), Some("2"), "the repeated failure has no second retry");
 }
 
 #[tokio::test]

@@ -288,5 +288,7 @@ async fn a_delay_that_cannot_be_kept_is_refused() {
         assert!(answer.remark.as_ref().is_some_and(|remark| remark.contains(why)), "{answer:?}");
     }
     client.get(batch("DELAY\u{1}0\u{2}")).await;
-    assert_eq!(client.wait_messages("cg", "Orders", 0).await.len(), 2, "no item of a refused batch is stored");
+    // A retry that a consumer sends on still has the level of its wait.
+    client.get(batch("DELAY\u{1}3\u{2}REAL_TOPIC\u{1}%RETRY%g\u{2}")).await;
+    assert_eq!(client.wait_messages("cg", "Orders", 0).await.len(), 4, "no item of a refused batch is stored");
 }
