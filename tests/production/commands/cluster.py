@@ -147,4 +147,4 @@ class Cluster(ReplicaGroups):
         if not self._lost_host:
             return False
         lacks_spare = finding.kind == "controller" or "1 of 2 slaves in sync" in finding.what
-        return lacks_spare or finding.address.startswith(f"{self._lost_host}:")
+        return lacks_spare or finding.address.partition(":")[0] == self._lost_host
