@@ -118,7 +118,7 @@ def play_event(event: Event, scene: Scene, report: Report) -> Marks:
             raise AssertionError(member.failure)
         ledger = scene.ledger(member)
         ledger.check()
-        if warning := warning_of(member.cell):
+        if warning := warning_of(member.cell, has_lost=bool(ledger.excused)):
             findings = scene.servers.rows("group", "explain", member.group)["findings"]
             if warning not in [finding["cause"] for finding in findings]:
                 raise AssertionError(f"`group explain` does not warn with `{warning}`")

@@ -34,9 +34,10 @@ def habits_of(cell: Cell, history: History, home: Path) -> Habits:
     return Habits()
 
 
-def warning_of(cell: Cell) -> str | None:
+def warning_of(cell: Cell, has_lost: bool) -> str | None:
     """The cause by which `group explain` has to warn of the cell's habits."""
-    if cell.kind is BROADCASTING:
+    # A recent refusal takes the place of this finding.
+    if cell.kind is BROADCASTING and has_lost:
         return "unknown"
     return "dropsFailures" if cell == Cell(CPP, PUSH) else None
 
