@@ -44,8 +44,7 @@ public class RemotingAgent extends Agent {
     Object perform(Request request) throws Exception {
         switch (request.op) {
             case "producer" -> producer(request);
-            case "push" -> push(request);
-            case "lite" -> lite(request);
+            case "push", "lite" -> consumer(request);
             case "send" -> {
                 return send(producers.get(request.client), request.message);
             }
@@ -90,6 +89,20 @@ public class RemotingAgent extends Agent {
         closers.put(request.client, producer::shutdown);
     }
 
+    /** A start that fails late leaves the consumer running, as a member of its group. */
+    private void consumer(Request request) throws Exception {
+        try {
+            if (request.op.equals("push")) {
+                push(request);
+            } else {
+                lite(request);
+            }
+        } catch (Exception problem) {
+            closers.getOrDefault(request.client, () -> {}).run();
+            throw problem;
+        }
+    }
+
     private void push(Request request) throws Exception {
         DefaultMQPushConsumer consumer =
             new DefaultMQPushConsumer(request.group, signing(request), new AllocateMessageQueueAveragely());
@@ -121,8 +134,8 @@ public class RemotingAgent extends Agent {
                     ? ConsumeConcurrentlyStatus.CONSUME_SUCCESS
                     : ConsumeConcurrentlyStatus.RECONSUME_LATER);
         }
-        consumer.start();
         closers.put(request.client, consumer::shutdown);
+        consumer.start();
     }
 
     /** The client has no setting for the seconds between its retries in POP mode, which add up to hours. */
@@ -162,6 +175,7 @@ public class RemotingAgent extends Agent {
         DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(request.group, signing(request));
         configure(consumer, request);
         consumer.setAutoCommit(!request.ownOffsets);
+        closers.put(request.client, consumer::shutdown);
         if (request.allQueues) {
             consumer.start();
             consumer.assign(consumer.fetchMessageQueues(request.topic));
@@ -174,7 +188,6 @@ public class RemotingAgent extends Agent {
             consumer.subscribe(request.topic, request.filter);
             consumer.start();
         }
-        closers.put(request.client, consumer::shutdown);
         new Thread(() -> {
             while (consumer.isRunning()) {
                 consumer.poll().forEach(message -> tell(request, letter(message)));
