@@ -2,7 +2,7 @@
 //! its producer group may belong to another service, and roll back what it does not know.
 
 use std::cmp::Reverse;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 
 use crate::broker::clients::Producer;
 use crate::env::{ConnectionId, Millis};
@@ -29,6 +29,8 @@ pub(crate) fn can_record(client: &str, properties: &str) -> bool {
 pub(crate) struct Sender<'a> {
     /// The client id in the half message. There is none if the send came before the connection's first heartbeat.
     pub client: Option<&'a str>,
+    /// The half message's UNIQ_KEY.
+    pub unique_key: &'a str,
     /// The half message's born host.
     pub address: SocketAddr,
     /// The connection of the send is open, and has had no heartbeat yet.
@@ -103,12 +105,16 @@ impl Attendance {
         if is_first_round || sender.owes_heartbeat && absent_ms < HEARTBEAT_WAIT_MS {
             return Recipients::Later;
         }
-        // Without a client id, a member on the sender's host is the best guess, unless those are silent too.
+        // Without a client id, the best guess is the process that has made the message's id, and else a member on the
+        // sender's host, unless those are silent too. Behind a load balancer all members have one host.
         let guesses = sender.client.is_none() && self.unanswered < UNANSWERED_MAX;
-        let on_host = Vec::from_iter(members.iter().filter(|it| it.connection.peer.ip() == sender.address.ip()));
-        if guesses && !on_host.is_empty() {
+        let mut likely = Vec::from_iter(members.iter().filter(|it| has_made(&it.client, sender.unique_key)));
+        if likely.is_empty() {
+            likely.extend(members.iter().filter(|it| it.connection.peer.ip() == sender.address.ip()));
+        }
+        if guesses && !likely.is_empty() {
             self.unanswered += 1;
-            return Recipients::AnyOf(connections(on_host));
+            return Recipients::AnyOf(connections(likely));
         }
         Recipients::AnyOf(connections(members))
     }
@@ -122,6 +128,16 @@ impl Attendance {
     pub(crate) fn on_answered(&mut self) {
         self.unanswered = 0;
     }
+}
+
+/// Whether `unique_key` may come from the client with this id. Java and Go begin such a key with their IPv4 address and
+/// the low 16 bits of their process id. Their client id is `ADDRESS@PID#…`, unless the application has named the instance.
+fn has_made(client: &str, unique_key: &str) -> bool {
+    let Some((address, instance)) = client.split_once('@') else { return false };
+    let Ok(address) = address.parse::<Ipv4Addr>() else { return false };
+    let process = instance.split('#').next().and_then(|id| id.parse::<u32>().ok());
+    let process = process.map_or_else(String::new, |id| format!("{:04X}", id & 0xFFFF));
+    unique_key.starts_with(&format!("{:08X}{process}", address.to_bits()))
 }
 
 fn connections<'a>(members: impl IntoIterator<Item = &'a Producer>) -> Vec<ConnectionId> {
@@ -142,7 +158,7 @@ mod tests {
     }
 
     fn sender(client: Option<&str>) -> Sender<'_> {
-        Sender { client, address: "10.0.0.1:1".parse().unwrap(), owes_heartbeat: false }
+        Sender { client, unique_key: "0A0100070009ABCD", address: "10.0.0.1:1".parse().unwrap(), owes_heartbeat: false }
     }
 
     /// The first recipient in each of five rounds, 10 s apart, in which nobody responds. 0 stands for nobody.
@@ -180,6 +196,15 @@ mod tests {
         attendance.choose(sender(Some("shop")), &[], false, Millis(0));
         let members = [member(1, "other", "10.0.0.2:1")];
         assert_eq!(attendance.choose(sender(Some("shop")), &members, false, Millis(1)), Recipients::Later);
+    }
+
+    #[test]
+    fn behind_a_load_balancer_a_sender_without_a_recorded_id_is_known_by_its_messages_id() {
+        let others = || [member(1, "10.1.0.8@9#1", "10.0.0.1:2"), member(2, "10.1.0.7@10#1", "10.0.0.1:3")];
+        for id in ["10.1.0.7@65545#1", "10.1.0.7@9", "10.1.0.7@shop"] {
+            let members = Vec::from_iter(others().into_iter().chain([member(3, id, "10.0.0.1:4")]));
+            assert_eq!(rounds(sender(None), &members), [0, 3, 3, 3, 1], "{id}");
+        }
     }
 
     #[test]

@@ -36,7 +36,8 @@ impl State {
         let address = half.born_host();
         let early = self.tables.clients().producers.early_sender(address);
         let owes_heartbeat = client.is_none() && early.is_some_and(|connection| self.peers.is_open(connection));
-        let sender = Sender { client, address, owes_heartbeat };
+        let unique_key = properties::find(&text, properties::UNIQ_KEY).unwrap_or_default();
+        let sender = Sender { client, unique_key, address, owes_heartbeat };
 
         let Some(ledger) = &mut self.ledger else { return Recipients::Later };
         let checks = ledger.checks_of(half.queue_offset());
