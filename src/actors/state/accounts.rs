@@ -49,6 +49,7 @@ impl Tables {
         let has_marks = offsets.take_over(TakeOver {
             may_reuse,
             slaves_serve: self.node.settings().pull.slave_read,
+            is_log_empty: store.end().0 == 0,
             end_of: &|topic, id| store.stored_end(topic, id),
             broadcasts: &|group, topic| broadcasting.contains(&(group.to_owned(), topic.to_owned())),
             now: self.node.now(),

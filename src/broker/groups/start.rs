@@ -116,6 +116,11 @@ impl RequestedStart {
         RequestedStart { subscribed: self.subscribed.into_iter().chain(other).min(), ..self }
     }
 
+    /// Whether the member is known to have subscribed before `time`.
+    pub(crate) fn is_before(self, time: Millis) -> bool {
+        self.subscribed.is_some_and(|subscribed| subscribed < time)
+    }
+
     /// The time of the subscription: at most [`LOOK_BACK_MS`] ago, and not in the future.
     fn time(self, wall: Millis) -> Millis {
         self.subscribed.map_or(wall, |time| time.clamp(wall.plus(-LOOK_BACK_MS), wall))

@@ -38,6 +38,7 @@ pub(crate) struct TakeOver<'a> {
     pub may_reuse: bool,
     /// Consumers may go on reading at a slave until their routes list this master.
     pub slaves_serve: bool,
+    pub is_log_empty: bool,
     /// The end of a topic's queue.
     pub end_of: &'a dyn Fn(&str, i32) -> i64,
     /// Whether a group broadcasts in a topic.
@@ -159,7 +160,8 @@ impl OffsetTable {
     /// Sets each frontier to its queue's end, and marks that end as reused if it may be. Returns whether the table has
     /// changed.
     pub(crate) fn take_over(&mut self, take_over: TakeOver<'_>) -> bool {
-        let TakeOver { may_reuse, slaves_serve, end_of, broadcasts, now, wall } = take_over;
+        let TakeOver { may_reuse, slaves_serve, is_log_empty, end_of, broadcasts, now, wall } = take_over;
+        self.log_began = is_log_empty.then_some(wall);
         let mut has_marks = false;
         for (group, topics) in self.groups.iter_mut().filter(|(group, _)| is_accounted(group)) {
             for (topic, queues) in topics {
@@ -185,6 +187,11 @@ impl OffsetTable {
             self.on_marked(now);
         }
         has_marks
+    }
+
+    /// When this master began to serve, if its log was empty then.
+    pub(crate) fn log_began(&self) -> Option<Millis> {
+        self.log_began
     }
 
     pub(super) fn on_marked(&mut self, now: Millis) {

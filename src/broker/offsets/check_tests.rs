@@ -108,6 +108,7 @@ impl Master {
         self.table.take_over(TakeOver {
             may_reuse,
             slaves_serve: false,
+            is_log_empty: false,
             end_of: &|_, _| end,
             broadcasts: &|_, _| broadcasts,
             now: self.now,

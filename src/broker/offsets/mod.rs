@@ -63,6 +63,7 @@ pub struct OffsetTable {
     /// Whether any queue has switched from POP to pulling. Until then, pulls skip the lookup of a [`HandOver`].
     has_handed_over: bool,
     marks: Marks,
+    log_began: Option<Millis>,
     /// The groups with recorded misses, and some whose misses have ended.
     may_have_missed: BTreeSet<Arc<str>>,
     role: Role,
@@ -135,6 +136,7 @@ impl OffsetTable {
             last_rewind: 0,
             has_handed_over: false,
             marks: Marks::default(),
+            log_began: None,
             may_have_missed: BTreeSet::new(),
             role: Role::master(),
             following: Following::default(),

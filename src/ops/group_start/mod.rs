@@ -153,6 +153,12 @@ impl Starts<'_> {
         }
         if visit.reader == Reader::Broadcasting {
             self.begin_broadcasting(group, topic);
+            let requested = self.requested_by(group, topic, visit.connection);
+            let mut offsets = tables.offsets();
+            // A member that is older than the log is owed all of it, and may bring an offset of another store.
+            if from > visit.min && offsets.log_began().is_some_and(|began| requested.is_before(began)) {
+                offsets.begin_anew(group, queue, true, visit.now, visit.wall);
+            }
             return false;
         }
         if visit.client.is_none() && self.stored(group, topic).is_some_and(|it| it.readers == Readers::Broadcasting) {

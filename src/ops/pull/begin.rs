@@ -177,10 +177,11 @@ impl Pull {
 
 impl PullParameters<'_> {
     /// The kind of consumer that has sent this pull over a connection without a heartbeat. Tools neither commit with a
-    /// pull nor say that they are a lite pull consumer.
+    /// pull nor say that they are a lite pull consumer. C++'s client has no tools, and its pull consumer sends its first
+    /// heartbeat after 30 s.
     fn consumer_before_heartbeat(&self) -> Consumer {
         let is_lite = self.request.lite || self.request.sys_flag & pull::flag::LITE_PULL != 0;
-        if is_lite || self.request.commits() {
+        if is_lite || self.request.commits() || self.keeps == Keeps::Never {
             Consumer::Pull
         } else {
             Consumer::Anonymous

@@ -176,6 +176,21 @@ async fn a_consumer_that_outlives_its_brokers_volume_gets_all_of_the_new_store()
 }
 
 #[tokio::test]
+async fn a_broadcasting_member_that_outlives_its_brokers_volume_gets_all_of_the_new_store() {
+    for (pulls_first, age_ms, expected) in [(false, HOUR_MS, 0), (true, HOUR_MS, 0), (false, 0, 4)] {
+        let broker = Broker::start("").await;
+        let client = broker.client().await;
+        send(&client, 0, 4).await;
+        let pull = || Command { language: Language::Cpp, ..with(lite_pull(0, 4), "sysFlag", 4) };
+        if pulls_first {
+            client.ask(pull()).await;
+        }
+        client.join_as(broadcasting(), machine().0.clock.now().0 - age_ms).await;
+        assert_eq!(outcome(&client, pull()).await.1, expected, "{pulls_first} {age_ms}");
+    }
+}
+
+#[tokio::test]
 async fn a_stopped_group_is_owed_a_topic_that_was_created_again_however_late_it_returns() {
     let (env, ahead_ms) = machine();
     let broker = Broker::start_in(env, OLD_LOG).await;
@@ -306,6 +321,19 @@ async fn a_reset_and_its_undo_read_the_position_that_the_lag_counts_from() {
     assert_eq!(tools.run_async("group reset cg Orders --to end --yes").await.code, Some(0));
     assert_eq!(tools.run_async("group reset cg Orders --undo --yes").await.code, Some(0));
     assert_eq!(positions(&client, "cg").await, [0, 0]);
+}
+
+#[tokio::test]
+async fn a_removed_queue_is_missed_by_a_cpp_pull_consumer_that_has_sent_no_heartbeat_yet() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.get(create_topic("Orders", 2, "")).await;
+    send(&client, 1, 1).await;
+    let pull = Command { language: Language::Cpp, ..with(lite_pull(1, 0), "sysFlag", 4) };
+    assert_eq!(outcome(&client, pull).await, (response::SUCCESS, 1));
+    send(&client, 1, 3).await;
+    client.get(create_topic("Orders", 1, "")).await;
+    assert_eq!(missed(&client).await, json!([[1, 1, 4, "removedQueue"]]));
 }
 
 #[tokio::test]

@@ -113,6 +113,8 @@ def reads_forbidden(scene: Scene, _: Single) -> None:
 
     # This client does not resume a topic that has had no readable queue.
     stuck = [member for member in scene.members if member.cell == Cell(JAVA_5_5_1, PULL)]
+    for member in stuck:
+        scene.await_warning(member, {"stuckMember", "unownedQueues"})
     scene.leave(stuck)
     scene.join(stuck)
     for member in stuck:
@@ -149,6 +151,8 @@ def full_disk(scene: Scene, servers: Single) -> None:
     servers.node.free_disk()
     scene.note("the disk has room")
     scene.send(poison=False)
+    # The broker makes up for refused send-backs at the group's next heartbeat.
+    time.sleep(ROUND_SECONDS)
 
 
 def election(scene: Scene, servers: Trio) -> None:

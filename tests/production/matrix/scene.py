@@ -291,6 +291,19 @@ class Scene:
         self._wait_for_none(missing, stall_seconds)
         self.note("settled")
 
+    def await_warning(self, member: Member, causes: set[str]) -> None:
+        """Fails the member's cell unless `group explain` comes to name one of the causes."""
+
+        def is_silent() -> bool:
+            time.sleep(3)
+            findings = self.servers.rows("group", "explain", member.group)["findings"]
+            self.note(f"`group explain` finds for {member.cell.name}: {[finding['what'] for finding in findings]}")
+            return not causes & {finding["cause"] for finding in findings}
+
+        self._wait_for_none(is_silent, STALL_SECONDS)
+        if is_silent():
+            member.failure = "it is stuck, and `group explain` does not warn"
+
     def finish(self) -> None:
         self.settle()
         time.sleep(COMMIT_SECONDS)
