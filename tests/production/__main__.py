@@ -11,7 +11,7 @@ from pathlib import Path
 from harness import toolchain
 from harness.report import Report
 
-from . import bucket, commands, cuts, figures, growth, keep, lite, procedures, soak, teams, trial
+from . import bucket, commands, cuts, figures, keep, lite, procedures, soak, teams, trial
 from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
 from .cuts import rows
@@ -41,8 +41,6 @@ def main() -> int:
             options, action, programs = soak_parser().parse_args(words), play_soak, FOR_SOAK
         case ["bucket", *words]:
             options, action, programs = bucket_parser().parse_args(words), play_bucket, FOR_BUCKET
-        case ["growth", *words]:
-            options, action, programs = growth_parser().parse_args(words), play_growth, FOR_HOSTS | FOR_CLIENTS
         case ["commands", *words]:
             options, action, programs = parse_for_commands(words), play_commands, FOR_HOSTS | FOR_CLIENTS
         case ["cuts", *words]:
@@ -55,7 +53,7 @@ def main() -> int:
         case ["matrix", *words]:
             options, action, programs = parse_for_matrix(words), play_matrix, FOR_MATRIX
         case ["procedures", *words]:
-            options, action, programs = parse_for_procedures(words), play_procedures, FOR_HOSTS
+            options, action, programs = parse_for_procedures(words), play_procedures, FOR_BUCKET
         case ["teams", *words]:
             parser = common_parser("tests/production/run teams", "One user floods and leaks, and another team goes on.")
             options, action, programs = parser.parse_args(words), play_teams, FOR_HOSTS | FOR_CLIENTS
@@ -100,15 +98,6 @@ def play_bucket(options: argparse.Namespace, folder: Path) -> int:
     servers.install(options.server)
     report = Report()
     bucket.play(plan(options, options.service_address, None), options.server, options.times, report, folder)
-    code: int = report.close()
-    return code
-
-
-def play_growth(options: argparse.Namespace, folder: Path) -> int:
-    toolchain.java_sdk()
-    toolchain.python_sdk()
-    report = Report()
-    growth.play(plan(options, service_address=True, old=options.old), report, folder)
     code: int = report.close()
     return code
 
@@ -159,8 +148,14 @@ def play_delivery(options: argparse.Namespace, folder: Path) -> int:
 
 
 def play_procedures(options: argparse.Namespace, folder: Path) -> int:
-    report = Report()
-    procedures.play(options.names or list(procedures.PROCEDURES), plan(options, False, None), report, folder)
+    toolchain.java_sdk()
+    report, runs = Report(), []
+    for run in procedures.matching(options.names or (procedures.SHORT if options.short else ["*"])):
+        if run.needs_last_release and not options.old:
+            report.skip(trial.TARGET, run.name, "all", "needs --from OLD_BINARY")
+        else:
+            runs.append(run)
+    procedures.play(runs, plan(options, service_address=True, old=options.old), options.old_commit, report, folder)
     code: int = report.close()
     return code
 
@@ -244,10 +239,6 @@ def bucket_parser() -> argparse.ArgumentParser:
     return parser
 
 
-def growth_parser() -> argparse.ArgumentParser:
-    return common_parser("tests/production/run growth", "Upgrade, grow and shrink a cluster under ordered traffic.")
-
-
 def parse_for_commands(words: list[str]) -> argparse.Namespace:
     parser = common_parser("tests/production/run commands", "Commands that are killed, or run with a host down.")
     parser.add_argument("cases", nargs="*", metavar="CASE", help="such as pause-killed or '*-host-down' (default: all)")
@@ -297,11 +288,15 @@ def parse_for_delivery(words: list[str]) -> argparse.Namespace:
 
 
 def parse_for_procedures(words: list[str]) -> argparse.Namespace:
-    parser = common_parser("tests/production/run procedures", "The manual's procedures on the secure set-up.")
-    parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: all of {', '.join(procedures.PROCEDURES)}")
+    parser = common_parser("tests/production/run procedures", "The manual's procedures, with the lines of its pages.")
+    add = parser.add_argument
+    add("names", nargs="*", metavar="NAME", help="such as new-ca, or a pattern such as '*-slow-a' (default: all)")
+    add("--short", action="store_true", help=f"for CI: {' and '.join(procedures.SHORT)}")
+    add("--from-commit", dest="old_commit", default="HEAD", metavar="REV", help="has the `deploy` folder of OLD_BINARY")
     options = parser.parse_intermixed_args(words)
-    if unknown := [name for name in options.names if name not in procedures.PROCEDURES]:
-        parser.error(f"no such procedure: {', '.join(unknown)}")
+    if unknown := [pattern for pattern in options.names if not procedures.matching([pattern])]:
+        names = ", ".join(procedure.name for procedure in procedures.PROCEDURES)
+        parser.error(f"no such procedure: {', '.join(unknown)}; there are {names}")
     return options
 
 

@@ -55,6 +55,8 @@ class Deployment:
         self.nodes: dict[str, Node] = {}
         self.ca = directory / "secure/ca.pem"
         self.secret = ""  # of USER
+        # Whether clients that start from now on use TLS and that user.
+        self.has_secure_clients = True
         self.nameservers = f"{SERVICE}:9876" if plan.service_address else ";".join(f"{name}:9876" for name in NODES)
         self.grpc_endpoints = [f"{name}:8081" for name in ([SERVICE] if plan.service_address else GRPC_NAMES)]
         self._balancer: Child | None = None

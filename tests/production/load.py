@@ -86,8 +86,9 @@ def start_agents(
 def start_agent(deployment: Deployment, name: str) -> Agent:
     """On the client host, with default settings and the cluster's CA."""
     host = deployment.client
+    environment = trusting(deployment.ca) if deployment.has_secure_clients else {}
     # Linux shares busy cores among sessions, and each server has one of its own.
-    return Agent(name, host.home, True, ["setsid", *host.prefix], trusting(deployment.ca))
+    return Agent(name, host.home, True, ["setsid", *host.prefix], environment)
 
 
 def trusting(ca: Path) -> dict[str, str]:
@@ -98,7 +99,8 @@ def trusting(ca: Path) -> dict[str, str]:
 
 def start_client(deployment: Deployment, agent: Agent, kind: str, **arguments: object) -> Client:
     """On a busy machine, a cold JVM can miss its library's timeout of 3 s."""
-    arguments |= {"user": USER, "secret": deployment.secret, "tls": True}
+    if deployment.has_secure_clients:
+        arguments |= {"user": USER, "secret": deployment.secret, "tls": True}
     for _ in range(START_ATTEMPTS - 1):
         try:
             return agent.start(kind, **arguments)

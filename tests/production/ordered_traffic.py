@@ -6,7 +6,7 @@ import subprocess
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 
 from harness.process import wait_until
 from harness.sdk.agent import Agent, Client, Failed
@@ -29,7 +29,10 @@ class Traffic(contextlib.ExitStack):
         self.failed = 0
         self._libraries = libraries
         self._rest_seconds = rest_seconds
-        self._consumers: dict[tuple[str, str], Client] = {}
+        # Of each group and topic, the running consumer last.
+        self._consumers: dict[tuple[str, str], list[Client]] = defaultdict(list)
+        self._agents = self.enter_context(contextlib.ExitStack())
+        self._numbers: dict[tuple[str, str], Iterator[int]] = defaultdict(itertools.count)
         self._senders: list[threading.Thread] = []
         self._stopping = threading.Event()
         self.callback(self._stopping.set)
@@ -40,7 +43,19 @@ class Traffic(contextlib.ExitStack):
         for name, topic in itertools.product((AGENTS[library] for library in self._libraries), self.acknowledged):
             metaq("group", "create", f"{name}-{topic}", "--orderly", str(topic == ORDERED).lower())
             metaq("group", "reset", f"{name}-{topic}", topic, "--to", "begin", "--yes")
-        agents = start_agents(self, self.deployment, self._libraries)
+        self._start_agents()
+
+    def restart_clients(self) -> None:
+        """As applications do to take a new CA or secret. The consumers shut down in order."""
+        self.stop_sending()
+        for closing in [consumers[-1].close() for consumers in self._consumers.values()]:
+            closing.result(LIMIT_SECONDS)
+        self._agents.close()
+        self._stopping.clear()
+        self._start_agents()
+
+    def _start_agents(self) -> None:
+        agents = start_agents(self._agents, self.deployment, self._libraries)
         for (library, agent), topic in itertools.product(agents.items(), (ORDERED, PLAIN)):
             self._start_clients(library, agent, topic)
 
@@ -48,15 +63,16 @@ class Traffic(contextlib.ExitStack):
         deployment = self.deployment
         endpoint = deployment.nameservers if library == JAVA_REMOTING else deployment.grpc_endpoints[0]
         group = f"{agent.name}-{topic}"
-        self._consumers[group, topic] = start_client(
+        consumer = start_client(
             deployment, agent, "push", endpoint=endpoint, topic=topic, group=group, filter="*", orderly=topic == ORDERED
         )
+        self._consumers[group, topic].append(consumer)
         producer = start_client(deployment, agent, "producer", endpoint=endpoint, topic=topic)
         self._senders.append(threading.Thread(target=self._send, args=(producer, topic), daemon=True))
         self._senders[-1].start()
 
     def _send(self, producer: Client, topic: str) -> None:
-        for number in itertools.count():
+        for number in self._numbers[producer.agent.name, topic]:
             if self._stopping.wait(self._rest_seconds):
                 return
             key = f"{producer.agent.name}-{number % KEYS}"
@@ -70,6 +86,11 @@ class Traffic(contextlib.ExitStack):
 
     def await_working(self) -> None:
         """Waits until every key has a new message in each topic, and all consumers have got them."""
+        self.await_sends()
+        self.await_consumers()
+
+    def await_sends(self) -> None:
+        """Waits until every key has a new message in each topic."""
         marks = {topic: len(bodies) for topic, bodies in self.acknowledged.items()}
 
         def have_all_keys() -> bool:
@@ -77,7 +98,6 @@ class Traffic(contextlib.ExitStack):
             return all(len(each) == KEYS * len(self._libraries) for each in keys)
 
         wait_until(have_all_keys, LIMIT_SECONDS, "each key to take a send")
-        self.await_consumers()
 
     def await_consumers(self) -> None:
         owed = {topic: list(sends) for topic, sends in self.acknowledged.items()}
@@ -136,11 +156,29 @@ class Traffic(contextlib.ExitStack):
             if overtaken := ledger.overtaken():
                 raise AssertionError(f"{group} got messages out of order: {overtaken[:5]}")
 
+    def check_log(self) -> None:
+        if lost := [send.body for send in self._not_in_log()]:
+            raise AssertionError(f"{len(lost)} acknowledged messages are lost: {lost[:10]}")
+
+    def excuse_losses(self, since: float, until: float) -> None:
+        """The log may lack what was under way or sent in this time. No consumer is owed what it lacks."""
+        for send in self._not_in_log():
+            send.is_lost = send.began <= until and (send.acknowledged or 0) >= since
+
+    def _not_in_log(self) -> list[Send]:
+        lacking = []
+        for topic, acknowledged in self.acknowledged.items():
+            sends = list(acknowledged)
+            bodies = self.deployment.metaq("tail", topic, "--from", "begin", "--format", "{body}").splitlines()
+            lacking += Ledger(sends, 0, 0, [(body, 0) for body in bodies]).missing(*Phase)
+        return lacking
+
     def _ledgers(self, sends: dict[str, list[Send]]) -> dict[tuple[str, str], Ledger]:
-        return {
-            (group, topic): Ledger(list(sends[topic]), 0, 0, [(it["body"], it["came"]) for it in list(consumer.told)])
-            for (group, topic), consumer in self._consumers.items()
-        }
+        ledgers = {}
+        for (group, topic), consumers in self._consumers.items():
+            deliveries = [(it["body"], it["came"]) for consumer in consumers for it in list(consumer.told)]
+            ledgers[group, topic] = Ledger(list(sends[topic]), 0, 0, deliveries)
+        return ledgers
 
 
 def key_of(body: str) -> str:

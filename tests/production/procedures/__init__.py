@@ -1,29 +1,113 @@
-"""The manual's procedures on the secure set-up, each step as its page gives it."""
+"""The manual's procedures on the production set-up, with the lines of their pages, while foreign clients run."""
 
-from collections.abc import Callable
+import contextlib
+import fnmatch
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 
 from harness.report import Report
 
 from ..deployment import Plan, hosts_for
-from . import recovery, secrets
+from ..load import JAVA_GRPC, JAVA_REMOTING
+from ..ordered_traffic import Traffic
+from ..trial import TARGET
+from . import failover, growing, guide, recovery, security, upgrading
 from .operator import Operator
+from .procedure import Procedure, State
 
-PROCEDURES: dict[str, Callable[[Operator], None]] = {
-    "one-survivor": recovery.from_one_survivor,
-    "no-survivor": recovery.from_a_backup,
-    "new-disk": recovery.replace_a_disk,
-    "new-machine": recovery.move_a_node,
-    "security-on": secrets.turn_security_on,
-    "new-ca": secrets.rotate_the_ca,
-    "new-secrets": secrets.rotate_secrets,
-}
+# In an order in which most find the cluster that they need.
+PROCEDURES = [it for page in (guide, security, recovery, failover, upgrading, growing) for it in page.PROCEDURES]
+SHORT = ["new-ca", "survivor"]
+# Between two sends of each of the four producers.
+REST_SECONDS = 0.25
 
 
-def play(names: list[str], plan: Plan, report: Report, directory: Path) -> None:
-    for name in names:
-        with hosts_for(plan, directory / name) as deployment:
-            operator = Operator(deployment)
-            if report.run("production", name, "steps", deployment.start_names, lambda: PROCEDURES[name](operator)):  # noqa: B023
-                report.run("production", name, "survives-an-election", operator.restart_master)
-                report.run("production", name, "nothing-lost", operator.read_back)
+@dataclass(frozen=True)
+class Run:
+    procedure: Procedure
+    slow_host: str | None = None
+
+    @property
+    def name(self) -> str:
+        return f"{self.procedure.name}-slow-{self.slow_host}" if self.slow_host else self.procedure.name
+
+    @property
+    def needs_last_release(self) -> bool:
+        return State.LAST_RELEASE in (self.procedure.finds, self.procedure.leaves)
+
+
+_SLOW_HOSTS = sorted({host for it in PROCEDURES for host in it.slowed})
+RUNS = [Run(it) for it in PROCEDURES] + [
+    Run(it, host) for host in _SLOW_HOSTS for it in PROCEDURES if host in it.slowed
+]
+
+
+def matching(patterns: Sequence[str]) -> list[Run]:
+    """In the order of the patterns."""
+    found = {run.name: run for pattern in patterns for run in RUNS if fnmatch.fnmatchcase(run.name, pattern)}
+    return list(found.values())
+
+
+def play(runs: Sequence[Run], plan: Plan, old_commit: str, report: Report, directory: Path) -> None:
+    """A run takes over the cluster of the one before, if that has passed and has left the right state."""
+    waiting = list(runs)
+    while waiting:
+        first = waiting[0]
+        with _hosts(plan, old_commit, directory / first.name) as operator:
+            state = _set_up(operator, first, report)
+            if not state:
+                waiting.pop(0)
+            while waiting and waiting[0].procedure.finds is state:
+                state = _play(operator, waiting.pop(0), report)
+
+
+@contextlib.contextmanager
+def _hosts(plan: Plan, old_commit: str, directory: Path) -> Iterator[Operator]:
+    with (
+        hosts_for(plan, directory) as deployment,
+        Traffic(deployment, [JAVA_REMOTING, JAVA_GRPC], REST_SECONDS) as traffic,
+    ):
+        yield Operator(deployment, traffic, old_commit)
+
+
+def _set_up(operator: Operator, run: Run, report: Report) -> State | None:
+    state = run.procedure.finds
+    return state if _timed(report, run, "set-up", lambda: guide.set_up(operator, state)) else None
+
+
+def _play(operator: Operator, run: Run, report: Report) -> State | None:
+    traffic = operator.traffic
+    checks: dict[str, list[Callable[[], object]]] = {
+        "steps": [lambda: _take_steps(operator, run)],
+        "ends-clean": [operator.await_clean_health],
+        "survives-an-election": [lambda: _kill_a_master(operator), operator.await_clean_health],
+        "nothing-lost": [traffic.check_log, traffic.await_working, traffic.check_order],
+    }
+    has_passed = all(_timed(report, run, check, *actions) for check, actions in checks.items())
+    return run.procedure.leaves if has_passed else None
+
+
+def _take_steps(operator: Operator, run: Run) -> None:
+    operator.followed.clear()
+    with operator.machines[run.slow_host].slowed() if run.slow_host else contextlib.nullcontext():
+        run.procedure.action(operator)
+        operator.traffic.await_sends()
+    if skipped := [str(step) for step in run.procedure.steps if step not in operator.followed]:
+        raise AssertionError(f"these lines were not run: {'; '.join(skipped)}")
+
+
+def _kill_a_master(operator: Operator) -> None:
+    host = operator.host_of_master()
+    operator.machines[host].kill()
+    operator.wait(lambda: not {None, host} & set(operator.masters().values()), "new masters")
+    operator.traffic.await_sends()
+    operator.machines[host].start()
+
+
+def _timed(report: Report, run: Run, check: str, *actions: Callable[[], object]) -> bool:
+    began = time.monotonic()
+    has_passed: bool = report.run(TARGET, run.name, check, *actions)
+    print(f"  {time.monotonic() - began:.0f} s")
+    return has_passed

@@ -1,107 +1,192 @@
-"""What all procedures do: sends between their steps, restarts, and the check of health."""
+"""Runs the manual's lines on the right hosts, and waits for the cluster."""
 
 import contextlib
 import json
+import os
+import pty
+import re
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable
+from pathlib import Path
 
-from harness.process import wait_until
+from harness.process import Child, wait_until
 
-from ..deployment import LIMIT_SECONDS, Deployment
-from ..node import Node
+from ..bucket.servers import Server
+from ..deployment import LIMIT_SECONDS, NODES, SERVICE, Deployment
+from ..network import Host, address
+from ..ordered_traffic import Traffic
+from .machine import Machine
+from .pages import Step
 
-TOPIC = "Orders"
+SPARE_HOSTS = {"d": 4, "e": 5, "f": 6}
+GROUPS = ("broker-a", "broker-b", "broker-c")
+STAND_INS = Path(__file__).with_name("stand-ins.sh")
+# The longest lines wait for a pause of ordered topics.
+LINE_SECONDS = 3 * LIMIT_SECONDS
+SERVERS = ("metaq up ", "metaq broker --failover ")
 
 
 class Operator:
-    def __init__(self, deployment: Deployment) -> None:
+    """The client host is also the operator's own machine."""
+
+    def __init__(self, deployment: Deployment, traffic: Traffic, old_commit: str) -> None:
         self.deployment = deployment
+        self.traffic = traffic
+        # The commit that has the last release's `deploy` folder.
+        self.old_commit = old_commit
         self.metaq = deployment.metaq
-        self.secure = deployment.ca.parent
-        self.sent: list[str] = []
+        self.home = deployment.client.home
+        for name, number in SPARE_HOSTS.items():
+            deployment.network.add(name, address(number))
+        hosts = deployment.network.hosts
+        names = (*NODES, *SPARE_HOSTS, SERVICE)
+        self.machines = {name: Machine(hosts[name], deployment.plan.disk_mib) for name in names}
+        # The hosts that the cluster has now.
+        self.nodes = list(NODES)
+        # What `cargo install` gives.
+        self.release = deployment.plan.binary
+        self.bucket: Server | None = None
+        self.followed: set[Step] = set()
+        self._log = deployment.directory / "steps.log"
 
-    def begin(self) -> None:
-        self.deployment.start_cluster({})
-        self.fill()
+    # The manual's lines
 
-    def fill(self) -> None:
-        self.metaq("topic", "create", TOPIC)
-        self.send()
+    def follow(self, step: Step, host: str = "", *, desk: Host | None = None, **words: str) -> str:
+        """Runs the lines with `sudo` on the host, and the others at the desk. Returns the output of the last line.
 
-    def send(self) -> None:
-        body = f"message-{len(self.sent)}"
-        self.insist("send", TOPIC, body)
-        self.sent.append(body)
+        `HOST` stands for the host, and each key of `words` for its value.
+        """
+        umask, output = "", ""
+        for line in step.lines():
+            for word, value in {"HOST": host, **words}.items():
+                line = re.sub(rf"(?<![\w-]){word}\b", value, line)
+            if line.startswith("umask "):
+                umask = f"{line}\n"
+            elif line.startswith("sudo systemctl "):
+                self._note(host, line)
+                self.machines[host].systemctl(line.split()[2:])
+            elif line.startswith(SERVERS):
+                self.serve(desk or self.deployment.client, line)
+            elif "sudo " in line:
+                output = self._run(self.machines[host].host, umask + line)
+            else:
+                output = self._run(desk or self.deployment.client, umask + line)
+        self.followed.add(step)
+        return output
 
-    def insist(self, *words: str) -> None:
-        self.wait(lambda: self.metaq(*words) is not None, f"`metaq {' '.join(words)}` to succeed")
+    def follow_at_each(self, step: Step, hosts: Iterable[str] | None = None) -> None:
+        for host in hosts or self.nodes:
+            self.follow(step, host)
 
-    def wait(self, holds: Callable[[], bool], what: str) -> None:
-        problem = "none"
+    def read(self, step: Step) -> str:
+        """The text of a block that goes into a file, in one line."""
+        self.followed.add(step)
+        return " ".join(step.lines())
 
-        def attempt() -> bool:
-            nonlocal problem
-            for node in self.deployment.nodes.values():
-                node.expect_no_exit()
-            try:
-                return holds()
-            except RuntimeError as error:
-                problem = str(error)
-                time.sleep(0.5)
-                return False
+    def edit(self, file: str, pattern: str, replacement: str) -> None:
+        """Changes a file on the operator's machine, where a page says so in prose."""
+        text, count = re.subn(pattern, replacement, (self.home / file).read_text())
+        if not count:
+            raise AssertionError(f"{file} has no `{pattern}`")
+        (self.home / file).write_text(text)
 
+    def serve(self, host: Host, line: str) -> Child:
+        """Starts a line that does not end, as the host's service."""
+        self._note(host.name, line)
+        server = self.machines[host.name].service = host.start("metaq", ["bash", "-c", line], {"NO_COLOR": "1"})
+        server.wait_for("\nready", LIMIT_SECONDS)
+        return server
+
+    def _run(self, host: Host, line: str) -> str:
+        """At a terminal, where the answer to each question is yes."""
+        self._note(host.name, line)
+        environment = {"HOMES": str(self.deployment.directory), "RELEASE": str(self.release)}
+        keyboard, terminal = pty.openpty()
+        os.write(keyboard, b"y\n" * 10)
+        script = f"exec < {os.ttyname(terminal)}; source {STAND_INS}\n{line}"
+        shell = host.start("lines", ["bash", "-e", "-o", "pipefail", "-c", script], environment)
         try:
-            wait_until(attempt, LIMIT_SECONDS, what)
-        except TimeoutError as late:
-            raise TimeoutError(f"{late}; the last error: {problem}") from None
+            wait_until(lambda: self._has_ended(shell), LINE_SECONDS, f"`{line}` on {host.name}")
+        finally:
+            shell.kill()
+            os.close(keyboard)
+            os.close(terminal)
+            output: str = shell.output()
+            with self._log.open("a") as log:
+                log.write(output)
+        if code := shell.wait(0):
+            raise RuntimeError(f"`{line}` ended with {code} on {host.name}: {shell.tail()}")
+        return output
+
+    def _has_ended(self, shell: Child) -> bool:
+        self._expect_no_exit()
+        return not shell.alive()
+
+    def _note(self, host: str, line: str) -> None:
+        with self._log.open("a") as log:
+            print(f"{time.strftime('%H:%M:%S')} {host}$ {line}", file=log)
+
+    # The cluster
+
+    def masters(self) -> dict[str, str | None]:
+        """The host of each replica group's master."""
+        return {row["broker"]: row["master"] for row in json.loads(self.metaq("cluster", "groups", "--json"))}
+
+    def host_of_master(self, group: str = GROUPS[0]) -> str:
+        self.wait(lambda: self.masters().get(group) is not None, f"a master of {group}")
+        return str(self.masters()[group])
+
+    def other_than(self, host: str) -> str:
+        return next(name for name in self.nodes if name != host)
 
     def health(self) -> str:
         """Its output, also if it fails."""
         return self.deployment.client.run("sh", "-c", "metaq cluster health 2>&1 || true")
 
-    def await_health(self, says: str = "") -> None:
-        """Without `says`, until the group is whole and health passes."""
-
-        def is_so() -> bool:
-            if says and says not in (health := self.health()):
+    def await_health_saying(self, text: str) -> None:
+        def says_it() -> bool:
+            if text not in (health := self.health()):
                 raise RuntimeError(health)
-            return bool(says) or "2 of 2 slaves in sync" in self.metaq("cluster", "health")
+            return True
 
-        self.wait(is_so, f"health to say {says or 'healthy'}")
+        self.wait(says_it, f"health to say `{text}`")
 
-    def await_voters(self) -> None:
-        """Until health has no warning, as of a controller that does not vote yet."""
-        states = ("cluster", "health", "--format", "{state}")
-        self.wait(lambda: set(self.metaq(*states).split()) == {"ok"}, "health without a warning")
+    def await_clean_health(self) -> None:
+        def is_clean() -> bool:
+            rows = json.loads(self.metaq("cluster", "health", "--json"))
+            if findings := [row for row in rows if row["state"] != "ok"]:
+                raise RuntimeError(findings)
+            return True
 
-    def start(self, node: Node) -> None:
-        node.start(self.deployment.plan.binary)
-
-    def restart_in_turn(self, line: Callable[[Node], Sequence[str]]) -> None:
-        """The master last."""
-        master = self.deployment.master()
-        for node in sorted(self.deployment.nodes.values(), key=lambda node: node is master):
-            node.stop()
-            node.line = line(node)
-            self.start(node)
-            self.await_health()
-            self.send()
-
-    def restart_master(self) -> None:
-        self.await_voters()
-        master = self.deployment.master()
-        master.kill()
-        self.send()
-        self.start(master)
-        self.await_health()
-
-    def read_back(self) -> None:
-        lines = self.metaq("tail", TOPIC, "--from", "begin", "--json").splitlines()
-        if lost := set(self.sent) - {json.loads(line)["body"] for line in lines}:
-            raise AssertionError(f"acknowledged messages are lost: {sorted(lost)}")
+        self.wait(is_clean, "health without a warning")
 
     def is_refused(self, *words: str) -> bool:
         with contextlib.suppress(RuntimeError):
             self.metaq(*words)
             return False
         return True
+
+    def wait(self, holds: Callable[[], bool], what: str) -> None:
+        """A command that fails meanwhile is tried again."""
+        problem = "none"
+
+        def attempt() -> bool:
+            nonlocal problem
+            self._expect_no_exit()
+            try:
+                if holds():
+                    return True
+            except RuntimeError as error:
+                problem = str(error)
+            time.sleep(1)
+            return False
+
+        try:
+            wait_until(attempt, LIMIT_SECONDS, what)
+        except TimeoutError as late:
+            self._note(self.deployment.client.name, f"metaq cluster health\n{self.health()}")
+            raise TimeoutError(f"{late}; the last error: {problem}") from None
+
+    def _expect_no_exit(self) -> None:
+        for machine in self.machines.values():
+            machine.expect_no_exit()

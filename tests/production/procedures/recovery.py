@@ -1,92 +1,203 @@
-"""docs/operations.md, "With automatic failover", and docs/failover.md, "Replacing a disk or a node"."""
+"""docs/recovery.md, the backup of docs/operations.md, and the reference's recovery by hand."""
 
-import json
 import shutil
 import time
+from collections.abc import Sequence
+from pathlib import Path
 
-from ..deployment import SMALL_FILES, USER
-from ..network import address
-from ..node import Node
-from .operator import Operator
+from ..deployment import LIMIT_SECONDS, NODES, SERVICE, USER
+from ..ordered_traffic import PLAIN
+from . import guide
+from .guide import CHANGE_BALANCER, CONNECT, HAPROXY_CFG, NODE_ENV
+from .machine import DATA
+from .operator import GROUPS, Operator
+from .pages import steps
+from .procedure import Procedure
 
-PROMOTE = ("broker", "promote", "broker-a", "--force", "--yes")
+PAGE = "recovery.md"
+UNPACK, RECOVER, START_EMPTY, CHECK = steps(
+    PAGE, "From a node's folder", "sudo mkdir", "sudo systemctl stop", "sudo systemctl start", "metaq cluster health"
+)
+(ALONE,) = steps(PAGE, "Serving from one node", "sudo systemctl stop")
+RESTORE, APPLY_USERS = steps(PAGE, "From the bucket", "sudo", "metaq cluster apply")
+(MOVE_ASIDE,) = steps(PAGE, "A node from before the recovery", "sudo mv")
+(REHEARSE,) = steps(PAGE, "A rehearsal", "metaq store recover")
+(ARCHIVE,) = steps("operations.md", "An archive of a node", "umask")
+BY_HAND = DELETE_CONTROLLER, PROMOTE = steps(
+    "reference/failover.md", "A recovery by hand", "sudo systemctl stop", "metaq broker promote"
+)
+(ADD_HOST,) = steps("security.md", "A further host", "metaq secure add")
+
+FIRST, *OTHERS = NODES
+# A setting of the replica groups, which each recovery has to keep.
+SETTING, VALUE = "fileReservedTime", "168"
 
 
-def from_one_survivor(operator: Operator) -> None:
+def from_a_survivor(operator: Operator) -> None:
     """GR-3."""
-    operator.begin()
-    survivor, *lost = operator.deployment.nodes.values()
-    for node in lost:
-        node.kill()
-        node.wipe()
-    survivor.stop()
-    shutil.rmtree(survivor.host.outside(survivor.data / "controller"))
-    _start_and_promote(operator, [survivor, *lost])
+    _change_a_setting(operator)
+    _lose(operator, OTHERS)
+    operator.follow(RECOVER, FIRST)
+    _complete(operator, OTHERS)
 
 
-def from_a_backup(operator: Operator) -> None:
-    operator.begin()
-    nodes = list(operator.deployment.nodes.values())
-    archive = str(operator.deployment.directory / "broker-a.tgz")
-    slave = operator.deployment.slave()
-    slave.stop()
-    slave.host.run("tar", "-C", str(slave.data), "-cSzf", archive, ".")
-    for node in nodes:
-        node.kill()
-        node.wipe()
-    first = nodes[0]
-    first.host.run("mkdir", "--mode=700", str(first.data))
-    first.host.run("tar", "-C", str(first.data), "-xzf", archive)
-    first.host.run("sh", "-c", f"cd {first.data} && rm -rf controller */config/member.json* config/member.json*")
-    _start_and_promote(operator, nodes)
+def from_an_archive(operator: Operator) -> None:
+    """Of one host, and unpacked on another. The empty nodes start first."""
+    _change_a_setting(operator)
+    copied = time.time()
+    archive = _make_archive(operator, OTHERS[0])
+    operator.traffic.await_working()
+    _lose(operator, NODES)
+    lost = time.time()
+
+    operator.follow_at_each(START_EMPTY, OTHERS)
+    shutil.copy(archive, operator.machines[FIRST].host.home)
+    operator.follow(UNPACK, FIRST)
+    operator.follow(RECOVER, FIRST)
+    _complete(operator, [])
+    operator.traffic.excuse_losses(copied, lost)
 
 
-def _start_and_promote(operator: Operator, nodes: list[Node]) -> None:
-    for node in nodes:
-        operator.start(node)
-        time.sleep(2)
-    operator.wait(
-        lambda: "wait" in operator.health() or not operator.is_refused("cluster", "health"), "the controllers"
-    )
-    if "wait" in operator.health():
-        secret = str(operator.deployment.directory / f"{USER}.secret")
-        if not operator.is_refused(*PROMOTE, "--user", USER, "--secret-file", secret):
-            raise AssertionError("an ordinary user has promoted a member")
-        operator.metaq(*PROMOTE)
-    operator.await_health()
-    if USER not in operator.metaq("user", "list", "--format", "{user}").split():
-        raise AssertionError("the users are lost")
+def from_a_snapshot(operator: Operator) -> None:
+    """Of a running machine, which starts its node when it boots."""
+    _change_a_setting(operator)
+    machine = operator.machines[FIRST]
+    snapshot = str(machine.host.home / "snapshot")
+    copied = time.time()
+    with machine.frozen():
+        machine.host.run("cp", "--archive", str(DATA.parent), snapshot)
+    operator.traffic.await_working()
+    _lose(operator, NODES)
+    lost = time.time()
+
+    machine.host.run("mv", snapshot, str(DATA.parent))
+    machine.start()
+    operator.follow(RECOVER, FIRST)
+    _complete(operator, OTHERS)
+    operator.traffic.excuse_losses(copied, lost)
 
 
-def replace_a_disk(operator: Operator) -> None:
-    operator.begin()
-    master = operator.deployment.master()
-    master.kill()
-    master.wipe()
-    operator.start(master)
-    operator.await_health()
+def with_other_peers(operator: Operator) -> None:
+    _change_a_setting(operator)
+    _lose(operator, OTHERS)
+    successors = dict(zip(OTHERS, ("d", "e"), strict=True))
+    for old, new in successors.items():
+        operator.follow(ADD_HOST, d=new)
+        operator.edit(NODE_ENV, rf"\b{old}:9876", f"{new}:9876")
+        operator.edit(
+            HAPROXY_CFG, rf"server {old}(\S*) {old} verifyhost {old}", rf"server {new}\1 {new} verifyhost {new}"
+        )
+    operator.nodes = [FIRST, *successors.values()]
+    operator.follow(CHANGE_BALANCER, SERVICE)
+    shutil.copy(operator.home / NODE_ENV, operator.machines[FIRST].file(Path("/etc/metaq/node.env")))
+
+    operator.follow(RECOVER, FIRST)
+    for name in successors.values():
+        guide.install_node(operator, name)
+    operator.metaq("context", "delete", "prod")
+    operator.follow(CONNECT, b="d", c="e")
+    _complete(operator, [])
 
 
-def move_a_node(operator: Operator) -> None:
-    operator.begin()
-    deployment, metaq = operator.deployment, operator.metaq
-    peers = "a:9876;b:9876;d:9876"
+def alone(operator: Operator) -> None:
+    _change_a_setting(operator)
+    _lose(operator, OTHERS)
+    operator.follow(ALONE, FIRST)
+    operator.traffic.await_working()
+    operator.await_health_saying("one copy")
+    _complete(operator, OTHERS)
 
-    def with_new_peers(line: list[str]) -> list[str]:
-        line[line.index("--peers") + 1] = peers
-        return line
 
-    host = deployment.network.add("d", address(4))
-    deployment.publish_names()
-    line = json.loads(metaq("secure", "add", "d", str(operator.secure), "--json"))["command"]
-    new = Node(host, with_new_peers(line), SMALL_FILES, deployment.plan.disk_mib)
-    operator.start(new)
-    operator.insist("cluster", "controllers", "--add", "d:9876", "--yes")
-    operator.await_health("3 of 3 slaves in sync")
-    members = dict(row.split() for row in metaq("cluster", "list", "--format", "{address} {memberId}").splitlines())
-    deployment.nodes.pop("c").stop()
-    deployment.nodes["d"] = new
-    operator.insist("cluster", "controllers", "--remove", "c:9876", "--yes")
-    operator.insist("broker", "forget", "broker-a", "--id", members["c:10911"], "--yes")
-    deployment.connect(peers)
-    operator.restart_in_turn(lambda node: with_new_peers(list(node.line)))
+def from_the_bucket(operator: Operator) -> None:
+    _change_a_setting(operator)
+    copied = time.time()
+    guide.back_up_to_a_bucket(operator)
+    operator.traffic.await_working()
+    _lose(operator, NODES)
+    lost = time.time()
+
+    operator.follow(RESTORE, FIRST)
+    _complete(operator, OTHERS)
+    operator.follow(APPLY_USERS)
+    operator.traffic.excuse_losses(copied, lost)
+
+
+def with_a_node_from_before(operator: Operator) -> None:
+    _change_a_setting(operator)
+    gone, old = OTHERS
+    operator.machines[old].kill()
+    _lose(operator, [gone])
+    operator.follow(RECOVER, FIRST)
+    _complete(operator, [gone])
+
+    node = operator.machines[old].launch()
+    if not node.wait(LIMIT_SECONDS) or "recover" not in node.tail():
+        raise AssertionError(f"the old node has not exited with the reason: {node.tail()}")
+    operator.machines[old].kill()
+    operator.follow(MOVE_ASIDE, old)
+
+
+def rehearse(operator: Operator) -> None:
+    """The copy can reach the cluster, and must not disturb it."""
+    owed = {send.body for send in operator.traffic.acknowledged[PLAIN]}
+    archive = _make_archive(operator, FIRST)
+    machine = operator.machines["f"]
+    machine.host.run("mkdir", "copy")
+    machine.host.run("tar", "-C", "copy", "--no-same-owner", "-xzf", str(archive))
+    shutil.copytree(operator.home / "secure", machine.host.home / "secure")
+    operator.follow(REHEARSE, desk=machine.host)
+
+    login = ["--user", "admin", "--secret-file", "secure/admin.secret", "--tls-ca", "secure/ca.pem"]
+    tail = ["metaq", "tail", PLAIN, "--from", "begin", "--format", "{body}", "-n", "localhost:9876", *login]
+    operator.wait(lambda: owed <= set(machine.host.run(*tail).splitlines()), "the copy to serve its messages")
+    machine.stop()
+
+
+def by_hand(operator: Operator) -> None:
+    _change_a_setting(operator)
+    _lose(operator, OTHERS)
+    operator.follow(DELETE_CONTROLLER, FIRST)
+    operator.follow_at_each(START_EMPTY, OTHERS)
+    operator.await_health_saying("wait")
+    as_user = ["--user", USER, "--secret-file", f"secrets/{USER}"]
+    if not operator.is_refused("broker", "promote", GROUPS[0], "--force", "--yes", *as_user):
+        raise AssertionError("an ordinary user has promoted a member")
+    for group in GROUPS:
+        operator.follow(PROMOTE, GROUP=group)
+    _complete(operator, [])
+
+
+def _make_archive(operator: Operator, host: str) -> Path:
+    operator.follow(ARCHIVE, host)
+    return operator.machines[host].host.home / "node.tgz"
+
+
+def _change_a_setting(operator: Operator) -> None:
+    operator.metaq("cluster", "config", "set", "all", f"{SETTING}={VALUE}")
+
+
+def _lose(operator: Operator, hosts: Sequence[str]) -> None:
+    for host in hosts:
+        operator.machines[host].lose_disk()
+
+
+def _complete(operator: Operator, empty_hosts: Sequence[str]) -> None:
+    for host in empty_hosts:
+        operator.follow(START_EMPTY, host)
+    operator.follow(CHECK)
+    for group in GROUPS:
+        if VALUE not in (shown := operator.metaq("cluster", "config", group, "--key", SETTING)).split():
+            raise AssertionError(f"{group} has lost its setting: {shown}")
+
+
+PROCEDURES = [
+    Procedure("survivor", from_a_survivor, [RECOVER, START_EMPTY, CHECK], slowed=NODES),
+    Procedure("archive", from_an_archive, [ARCHIVE, UNPACK, RECOVER, START_EMPTY, CHECK], slowed=NODES),
+    Procedure("snapshot", from_a_snapshot, [RECOVER, START_EMPTY, CHECK], slowed=NODES),
+    Procedure("alone", alone, [ALONE, START_EMPTY, CHECK], slowed=NODES),
+    Procedure("from-bucket", from_the_bucket, [RESTORE, START_EMPTY, CHECK, APPLY_USERS], slowed=NODES),
+    Procedure("node-from-before", with_a_node_from_before, [RECOVER, MOVE_ASIDE], slowed=NODES),
+    Procedure("by-hand", by_hand, BY_HAND, slowed=NODES),
+    Procedure("rehearsal", rehearse, [ARCHIVE, REHEARSE]),
+    Procedure("other-peers", with_other_peers, [ADD_HOST, RECOVER, CHECK], leaves=None, slowed=[FIRST, "d", "e"]),
+]

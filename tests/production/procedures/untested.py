@@ -1,0 +1,39 @@
+"""The sections that look like procedures, and are not run on the production set-up."""
+
+WITHOUT_FAILOVER = "The production set-up has automatic failover."
+WITH_APACHE = "It needs Apache's broker, and so runs in tests/interop."
+ANOTHER_START = "It starts another set-up. That of production.md is run."
+
+# The reason for each page and heading.
+UNTESTED = {
+    ("failover.md", "Start three nodes"): ANOTHER_START,
+    ("failover.md", "One address for a group"): ANOTHER_START,
+    ("failover.md", "Separate masters and slaves"): "The production set-up has no separate NameServers and brokers.",
+    ("monitoring.md", "Monitoring"): "The hosts have no Prometheus. `.ci/monitoring` tests the metrics and the rules.",
+    ("security.md", "Try it"): ANOTHER_START,
+    ("security.md", "A secure cluster"): ANOTHER_START,
+    ("security.md", "Settings for production"): ANOTHER_START,
+    ("upgrading.md", "Upgrading"): "It is an overview. The backup and the upgrade that it leads to are run.",
+    (
+        "upgrading.md",
+        "Going back",
+    ): "It has no lines of its own. `going-back` runs those that it links to, in its order.",
+    ("upgrading.md", "Without automatic failover"): WITHOUT_FAILOVER,
+    ("operations.md", "Backup"): WITHOUT_FAILOVER,
+    ("operations.md", "Restore"): WITHOUT_FAILOVER,
+    ("replication.md", "A master with a slave"): WITHOUT_FAILOVER,
+    ("replication.md", "Promoting a slave"): WITHOUT_FAILOVER,
+    ("migrate.md", "A metaq slave takes over from an Apache master"): WITH_APACHE,
+    ("migrate.md", "An Apache slave takes over from a metaq master"): WITH_APACHE,
+    ("operations.md", "With automatic failover"): "The reference has these steps as lines, which `by-hand` runs.",
+    ("object-storage.md", "A whole cluster"): "recovery.md has these steps as lines, which `from-bucket` runs.",
+}
+
+# Their numbered lists are no steps for an operator.
+NO_PROCEDURES = {
+    ("access-control.md", "How a request is decided"),
+    ("compatibility.md", "Promises"),
+    ("configuration.md", "Sources"),
+    ("definition.md", "Secrets"),
+    ("transactions.md", "Guarantees"),
+}
