@@ -23,6 +23,7 @@ GROUPS = ("broker-a", "broker-b", "broker-c")
 STAND_INS = Path(__file__).with_name("stand-ins.sh")
 # The longest lines wait for a pause of ordered topics.
 LINE_SECONDS = 3 * LIMIT_SECONDS
+PROBE, PROBE_ATTEMPTS = "metaq cluster health --probe", 3
 SERVERS = ("metaq up ", "metaq broker --failover ")
 
 
@@ -69,6 +70,8 @@ class Operator:
                 self.serve(desk or self.deployment.client, line)
             elif "sudo " in line:
                 output = self._run(self.machines[host].host, umask + line)
+            elif line == PROBE:
+                output = self._probe()
             else:
                 output = self._run(desk or self.deployment.client, umask + line)
         self.followed.add(step)
@@ -96,6 +99,16 @@ class Operator:
         server = self.machines[host.name].service = host.start("metaq", ["bash", "-c", line], {"NO_COLOR": "1"})
         server.wait_for("\nready", LIMIT_SECONDS)
         return server
+
+    def _probe(self) -> str:
+        """A probe fails if it meets the move of a master. A wrong step fails each attempt."""
+        for _ in range(PROBE_ATTEMPTS - 1):
+            try:
+                return self._run(self.deployment.client, PROBE)
+            except RuntimeError as problem:
+                print(f"note: the probe is repeated after {' '.join(str(problem).split())}")
+                time.sleep(3)
+        return self._run(self.deployment.client, PROBE)
 
     def _run(self, host: Host, line: str) -> str:
         """At a terminal, where the answer to each question is yes."""
