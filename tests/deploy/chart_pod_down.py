@@ -1,13 +1,16 @@
 """SH-1: upgrades and rollbacks beside a pod that is down. The release has the values for a small cluster (SH-11)."""
 
 import contextlib
+import time
+from collections.abc import Callable
+from datetime import datetime
 from pathlib import Path
 
 from production.load import in_background
 
 from .checks import DEPLOY, INPUTS, Checks, eventually, expect, refused
 from .kubernetes.cluster import Cluster
-from .kubernetes.control_plane import CHART
+from .kubernetes.control_plane import CHART, MAX_UNAVAILABLE
 
 VALUES = [
     f"--values={DEPLOY / 'helm/small.yaml'}",
@@ -31,12 +34,20 @@ class Run:
         expect("the pods that serve", kept, pods)
         eventually(lambda: self.cluster.send_as("shop"))
 
+    def is_last_pod_available(self) -> bool:
+        """By the pod's own condition, as the controller decides it. The StatefulSet's status lags."""
+        needed = int(self.api.kubectl("get", "statefulset/metaq", "--output=jsonpath={.spec.minReadySeconds}"))
+        (ready,) = self.api.request("GET", "pods/metaq-2")["status"]["conditions"]
+        since = datetime.strptime(ready["lastTransitionTime"], "%Y-%m-%dT%H:%M:%S%z")
+        return bool(ready["status"] == "True") and time.time() - since.timestamp() >= needed
+
     def repair_installation(self) -> None:
-        """With no pod ready, an upgrade passes. No pod becomes ready alone, so the update needs the two deletions."""
+        """With no pod ready, an upgrade passes. No pod becomes ready alone, so the update needs the deletions."""
 
         def delete_others() -> None:
-            eventually(lambda: expect("new pods", len(set(self.cluster.nodes()) - set(broken)), 1))
-            self.api.kubectl("delete", "pod", "metaq-0", "metaq-1")
+            self.api.kubectl("wait", "statefulset/metaq", "--for=jsonpath={.status.observedGeneration}=2")
+            not_replaced = broken if MAX_UNAVAILABLE else broken[:2]
+            self.api.kubectl("delete", "pod", *(pod.name for pod in not_replaced))
 
         self.upgrade(BAD, "--no-hooks")
         eventually(lambda: expect("running pods", [pod.is_alive() for pod in self.cluster.nodes()], [False] * 3))
@@ -45,11 +56,31 @@ class Run:
         self.upgrade()
         self.cluster.await_update()
 
-    def roll_back_broken_upgrade(self) -> None:
+    def refuse_young_pods_beside_last_pod(self) -> None:
+        self.cluster.nodes()[2].kill()
+        self.api.kubectl("wait", "pod/metaq-2", "--for=condition=Ready=false")
+        refused("has only just become ready", self.upgrade, CHANGE)
+
+    def wait_for_young_pod(self) -> None:
+        """Kubernetes 1.37 would stop at once each pod that is not available when the StatefulSet changes."""
+        self.api.kubectl("delete", "pod", "metaq-2")
+        self.api.kubectl("wait", "pod/metaq-2", "--for=create")
+        self.api.kubectl("wait", "pod", "metaq-0", "metaq-1", "metaq-2", "--for=condition=Ready", "--timeout=4m")
+        expect("metaq-2 is available before the upgrade", self.is_last_pod_available(), False)
+        self.upgrade()
+        expect("metaq-2 is available after the upgrade", self.is_last_pod_available(), True)
+
+    def repair_last_pod(self, repair: Callable[[], object]) -> None:
+        """With the lines of deploy/kubernetes.md."""
         others = self.cluster.nodes()[:2]
+        self.api.kubectl("wait", "statefulset/metaq", "--for=jsonpath={.status.availableReplicas}=3", "--timeout=4m")
         refused("metaq", self.upgrade, BAD, "--wait", "--timeout=40s")
         eventually(lambda: expect("the last pod runs", self.cluster.nodes()[2].is_alive(), False))
-        self.api.helm("rollback", "metaq")
+        broken = self.cluster.nodes()[2]
+        repair()
+        if MAX_UNAVAILABLE:
+            expect("the controller has deleted the broken pod", broken.deleted.is_set(), False)
+            self.api.kubectl("delete", "pod", "metaq-2")
         self.cluster.await_update()
         self.expect_untouched([*others, self.cluster.nodes()[2]])
 
@@ -81,7 +112,10 @@ def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
     run = Run(stack, binary, directory)
     return [
         ("upgrade-repairs-an-installation", run.repair_installation),
-        ("rollback-repairs-the-last-pod", run.roll_back_broken_upgrade),
+        ("no-young-pod-stops-beside-the-last", run.refuse_young_pods_beside_last_pod),
+        ("upgrade-waits-until-pods-are-available", run.wait_for_young_pod),
+        ("rollback-repairs-the-last-pod", lambda: run.repair_last_pod(lambda: run.api.helm("rollback", "metaq"))),
+        ("upgrade-repairs-the-last-pod", lambda: run.repair_last_pod(run.upgrade)),
         ("no-second-pod-stops", run.refuse_beside_first_pod),
         ("upgrade-repairs-the-first-pod", run.repair_first_pod),
     ]

@@ -135,13 +135,38 @@ def roll_back_secrets(api: ControlPlane, directory: Path, helm: str) -> None:
         expect(f"keys that the rollback to {revision} changes", changed, set())
 
 
-def hold_pods(api: ControlPlane, directory: Path) -> None:
-    """With the flags of older-releases.md. The StatefulSet of 0.5.0 has a partition that no apply has set."""
-    api.helm("install", "held", released_chart(directory, "1754328c"))
-    for strategy, flags in (("OnDelete", ["--server-side=false"]), ("RollingUpdate", [])):
-        api.helm("upgrade", "held", CHART, f"--set=updateStrategy={strategy}", *flags)
-        found = api.kubectl("get", "statefulset/held", "--output=jsonpath={.spec.updateStrategy.type}")
-        expect("the strategy", found, strategy)
+def expect_strategy(api: ControlPlane, release: str, strategy: str) -> None:
+    found = api.kubectl("get", f"statefulset/{release}", "--output=jsonpath={.spec.updateStrategy.type}")
+    expect("the strategy", found, strategy)
+
+
+def switch_strategy(api: ControlPlane, helm: str) -> None:
+    """The API server fills in fields of `rollingUpdate`, and refuses them beside `OnDelete`."""
+    release = "switched-old" if helm == OLD_HELM else "switched-new"
+    api.helm("install", release, CHART, package=helm)
+    for strategy in ("OnDelete", "RollingUpdate"):
+        api.helm("upgrade", release, CHART, f"--set=updateStrategy={strategy}", package=helm)
+        expect_strategy(api, release, strategy)
+    for revision, strategy in (("2", "OnDelete"), ("1", "RollingUpdate")):
+        api.helm("rollback", release, revision, "--no-hooks", package=helm)
+        expect_strategy(api, release, strategy)
+
+
+def hold_pods(api: ControlPlane, directory: Path, commit: str) -> None:
+    """With the flag of the upgrade's checks. The StatefulSets of 0.5.0 and 0.6.0 have fields that no apply has set."""
+    release = f"held-{commit}"
+    api.helm("install", release, released_chart(directory, commit))
+    for strategy, flags in (("OnDelete", ["--server-side=false"]), ("RollingUpdate", []), ("OnDelete", [])):
+        api.helm("upgrade", release, CHART, f"--set=updateStrategy={strategy}", *flags)
+        expect_strategy(api, release, strategy)
+
+
+def hold_upgraded_pods(api: ControlPlane, directory: Path) -> None:
+    """After one upgrade to this chart, the flag is not needed."""
+    api.helm("install", "upgraded", released_chart(directory))
+    for strategy in ("RollingUpdate", "OnDelete"):
+        api.helm("upgrade", "upgraded", CHART, f"--set=updateStrategy={strategy}")
+        expect_strategy(api, "upgraded", strategy)
 
 
 def keep_secrets(api: ControlPlane) -> None:
@@ -175,5 +200,9 @@ def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
         ("secrets-are-kept", partial(keep_secrets, api)),
         ("rollbacks-keep-secrets", partial(roll_back_secrets, api, directory, HELM)),
         ("rollbacks-keep-secrets-with-helm-3", partial(roll_back_secrets, api, directory, OLD_HELM)),
-        ("released-chart-goes-to-on-delete", partial(hold_pods, api, directory)),
+        ("strategy-switches", partial(switch_strategy, api, HELM)),
+        ("strategy-switches-with-helm-3", partial(switch_strategy, api, OLD_HELM)),
+        ("chart-of-0.5.0-goes-to-on-delete", partial(hold_pods, api, directory, "1754328c")),
+        ("chart-of-0.6.0-goes-to-on-delete", partial(hold_pods, api, directory, "27b8d268")),
+        ("upgraded-chart-goes-to-on-delete", partial(hold_upgraded_pods, api, directory)),
     ]

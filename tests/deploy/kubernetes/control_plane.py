@@ -27,6 +27,9 @@ NAMESPACE = "queues"
 # As in inputs/cluster.yaml.
 KUBELET_PORT = 10250
 CONTROLLERS = "statefulset,job,disruption,garbagecollector,serviceaccount,pvc-protection"
+# The feature gate changes the defaults of a StatefulSet, and how its pods are updated.
+MAX_UNAVAILABLE = os.environ.get("MAX_UNAVAILABLE") == "1"
+GATES = f"--feature-gates=MaxUnavailableStatefulSet={MAX_UNAVAILABLE}"
 
 
 def released_chart(directory: Path, commit: str = LAST_RELEASE) -> str:
@@ -51,7 +54,7 @@ class ControlPlane:
         self._kubectl = [str(toolchain.conda(CLIENT) / "kubectl"), self._config]
         self._start_api_server()
         manager = [str(toolchain.conda(SERVER) / "kube-controller-manager"), self._config, "--secure-port=0"]
-        manager += ["--leader-elect=false", f"--controllers={CONTROLLERS}"]
+        manager += ["--leader-elect=false", f"--controllers={CONTROLLERS}", GATES]
         self._host.start("controllers", manager)
         self._host.start("logs", [sys.executable, logs.__file__, str(directory), str(KUBELET_PORT)])
         proxy = self._host.start("proxy", [*self._kubectl, "proxy", "--unix-socket=api.socket"])
@@ -103,7 +106,7 @@ class ControlPlane:
         host.run("openssl", "genrsa", "-out", "accounts.key", "2048")
         host.start("etcd", [str(toolchain.conda(ETCD) / "etcd"), "--unsafe-no-fsync"])
         server = [str(toolchain.conda(SERVER) / "kube-apiserver"), "--etcd-servers=http://127.0.0.1:2379"]
-        server += ["--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--cert-dir=."]
+        server += ["--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--cert-dir=.", GATES]
         server += ["--token-auth-file=tokens.csv", f"--service-cluster-ip-range={VIRTUAL_ADDRESSES}"]
         server += ["--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key"]
         host.start("api-server", [*server, "--service-account-issuer=https://localhost"])

@@ -14,6 +14,16 @@
 {{- end }}
 {{- end }}
 
+{{/* Not empty if a pod is ready, but not yet for `minReadySeconds`. Kubernetes 1.34 may notice the end of that time 35 s late. */}}
+{{- define "metaq.hasYoungPod" -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $ready := 0 }}
+{{- range until 3 }}
+  {{- if include "metaq.isReady" (dict "root" $ "number" .) }}{{ $ready = add1 $ready }}{{ end }}
+{{- end }}
+{{- if gt $ready (dig "status" "availableReplicas" 0 $set | int) }}yes{{ end }}
+{{- end }}
+
 {{/* The `groups` and the `secret` of the first pod, as YAML. It changes last, so a failed upgrade has not reached it. */}}
 {{- define "metaq.running" -}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}

@@ -20,7 +20,18 @@ pod only when the previous one is ready. So these Jobs let Helm go on only if th
       {{- fail (printf "the pod %s-%d is not ready, and this upgrade would stop another one first. Wait for it. %s" $.Release.Name . $repair) }}
     {{- end }}
   {{- end }}
+
+  {{- /* Kubernetes 1.37 stops all old pods at once that have been ready for less than `minReadySeconds`, so the Job outwaits that time. */}}
+  {{- $wait := list }}
+  {{- if and $restarts (include "metaq.hasYoungPod" .) }}
+    {{- /* Health fails beside a broken pod. */}}
+    {{- if not (include "metaq.isReady" (dict "root" . "number" 2)) }}
+      {{- fail (printf "%s-2 is not ready, and another pod has only just become ready, so this upgrade could stop that one too. Repeat it in a minute" .Release.Name) }}
+    {{- end }}
+    {{- $wait = list "cluster" "health" "--watch" "--timeout=35s" }}
+  {{- end }}
+
   {{- if or $restarts (lt (int .Values.groups) (int $running.groups)) }}
-    {{- include "metaq.check" (dict "root" . "name" "upgrade" "hook" "pre-upgrade" "args" $mayStop "secret" $running.secret) }}
+    {{- include "metaq.check" (dict "root" . "name" "upgrade" "hook" "pre-upgrade" "first" $wait "args" $mayStop "secret" $running.secret) }}
   {{- end }}
 {{- end }}

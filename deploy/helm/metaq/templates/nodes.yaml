@@ -12,12 +12,13 @@ spec:
   # No pod becomes ready alone. Updates still go one pod at a time.
   podManagementPolicy: Parallel
   # A pod's previous IP address stays in DNS caches for 30 s. An update waits that long before it stops the next pod.
+  # may-stop.yaml has the same time.
   minReadySeconds: 35
   {{- if eq (print .Values.updateStrategy) "OnDelete" }}
   updateStrategy: {type: OnDelete, rollingUpdate: null}
   {{- else }}
-  # A server-side apply removes the partition, as `OnDelete` needs, only if the chart has set it.
-  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
+  # Both values are the defaults. A server-side apply removes them, as `OnDelete` needs, only if the chart has set them.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0, maxUnavailable: 1}}
   {{- end }}
   selector:
     matchLabels: {{- include "metaq.selector" . | nindent 6 }}
