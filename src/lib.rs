@@ -94,3 +94,9 @@ pub use server::Embedded;
 pub use server::HealthProbe;
 #[doc(hidden)]
 pub use server::PopProbe;
+#[cfg(feature = "sim")]
+#[doc(hidden)]
+pub use server::{
+    node::{start_nameserver, StoresOpening},
+    recovery::{FoundStore, Recovery},
+};

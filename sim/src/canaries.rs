@@ -284,6 +284,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::TablesBeforeHistory, "slave_foreign", &[UNTOUCHED]),
     row(Canary::AdoptedBeforeCatchUp, "failover_grow", &[scenarios::failover::growing::SERVES]),
     row(Canary::OpeningNotAwaited, "failover_grow", &[failover::TRUSTED, "a broker keeps running"]),
+    row(Canary::EmptyMemberElected, "failover_recover_by_hand", &[scenarios::failover::recovery::ELECTS_SURVIVOR]),
     row(Canary::LookUpEndsWithAttempt, "failover_slow_names", &[failover::LIVELY]),
     row(Canary::MisledControllerStays, "failover_stale_names", &[scenarios::failover::names::MESHED]),
     row(Canary::MisledBrokerStays, "failover_stale_names", &[scenarios::failover::names::MESHED]),

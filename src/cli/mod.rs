@@ -157,7 +157,7 @@ enum Command {
     Bench(bench::BenchArgs),
     /// Object storage in a bucket: status, flush, check, shorten, take-over
     Tier(tier::TierArgs),
-    /// A stopped broker's files: check, parked, restore
+    /// A stopped broker's files: check, parked, recover, restore
     Store(store::StoreArgs),
     Mqadmin(mqadmin::MqadminArgs),
     Completions(generate::CompletionsArgs),

@@ -10,9 +10,9 @@ use crate::store::epoch::Epochs;
 /// The error for a broker that ran without automatic failover, and cannot join the replica group of its broker name
 /// because its log is unrelated to the group's. The text gives the two remedies.
 pub(crate) const OTHER_HISTORY: &str =
-    "this store has another history than the group of its brokerName, which was formed without it. To keep the group, start \
-     this member on an empty folder. To keep this store instead, stop the group's members and all NameServers, delete every \
-     controller/ folder, and start this member first and the others on empty folders";
+    "this store has another history than the group of its brokerName, which was formed without it. To go on from this store, \
+     stop all nodes, and run `metaq store recover` on its folder. To join the group instead, keep the folder under another \
+     name, and start the node again";
 
 /// When the controllers take over a replica group that they do not know, its version starts this far above the highest
 /// version that a member remembers. The gap is needed because members save the version only when the membership
@@ -63,8 +63,8 @@ impl<'a> Adoption<'a> {
             }
             if earlier.past.was_master && new.past.was_master && earlier.past.state_version == new.past.state_version {
                 return because(format!(
-                    "{address} was also a master of this brokerName, with another log; start one of the two with an \
-                     empty folder, or under another brokerName"
+                    "{address} was also a master of this brokerName, with another log; start one of the two under \
+                     another brokerName"
                 ));
             }
         }
@@ -172,10 +172,7 @@ impl<'a> Adoption<'a> {
             }
         }
         let epochs = pasts().map(|past| past.epoch).chain(before.map(|group| group.epoch));
-        let epoch = match epochs.chain(i32::try_from(state_version).ok()).max().unwrap_or(0) {
-            0 => (drawn % FIRST_EPOCH_LIMIT) as i32,
-            epoch => epoch,
-        };
+        let epoch = or_drawn(epochs.chain(i32::try_from(state_version).ok()).max().unwrap_or(0), drawn);
         let versions = pasts().map(|past| past.version).chain(before.map(|group| group.version));
         crate::sometimes!(
             pasts().any(|past| past.version > 0) && before.is_none(),
@@ -202,6 +199,14 @@ impl<'a> Adoption<'a> {
     }
 }
 
+/// Returns `epoch`, or a first epoch from the random number `drawn` if no log has one yet.
+pub(super) fn or_drawn(epoch: i32, drawn: u64) -> i32 {
+    match epoch {
+        0 => (drawn % FIRST_EPOCH_LIMIT) as i32,
+        epoch => epoch,
+    }
+}
+
 /// Whether the log of a broker that applies to join may share its epoch history with a log in `epoch`. A former member
 /// of a replica group always passes, because its group's id is checked instead.
 pub(super) fn has_history_of(application: &Application, epoch: i32) -> bool {
@@ -212,6 +217,6 @@ pub(super) fn has_history_of(application: &Application, epoch: i32) -> bool {
 pub(super) fn copy_of(address: &str) -> Refusal {
     crate::sometimes!("a second broker ran on a copy of a store");
     Refusal::Because(format!(
-        "the broker at {address} runs on a copy of this store; start a new member with an empty folder"
+        "the broker at {address} runs on a copy of this store; a new member needs a folder of its own"
     ))
 }

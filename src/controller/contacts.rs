@@ -111,6 +111,14 @@ impl Contacts {
         self.living_of(name, now).find_map(|it| it.heartbeat.opening.as_deref())
     }
 
+    /// Returns the address of a broker of this name that has a log, and whose start `group` does not list yet.
+    pub(super) fn arriving(&self, name: &str, group: &Group, now: Millis) -> Option<&str> {
+        let is_listed = |start: u64| group.members.values().any(|member| member.start == start);
+        let unlisted = self.living_of(name, now).map(|it| &it.heartbeat).filter(|it| !is_listed(it.start));
+        let mut with_log = unlisted.filter(|it| it.report.end > 0).filter_map(|it| it.application.as_ref());
+        self.opening(name, now).or_else(|| with_log.next().map(|it| it.member.address.as_str()))
+    }
+
     /// Returns the applications of live brokers that wait to be admitted to the group, oldest first, each with the time
     /// of the broker's first heartbeat.
     pub(super) fn applicants(&self, name: &str, now: Millis) -> Vec<(&Application, Millis)> {

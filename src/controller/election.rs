@@ -15,6 +15,8 @@ use crate::store::epoch::{Epochs, Lineage};
 pub(super) struct Ballot<'a> {
     pub group: &'a Group,
     pub living: BTreeMap<u64, &'a Report>,
+    /// The address of a broker of this name that has a log, and is still opening it or waiting to be admitted.
+    pub arriving: Option<&'a str>,
     pub canaries: &'a Canaries,
 }
 
@@ -73,6 +75,30 @@ impl Ballot<'_> {
             .or_else(|| newest(&mut ready()))
     }
 
+    /// If the log of member `id` is empty: the address of a running broker that has one (INV-FO-13).
+    pub(super) fn outranks_empty(&self, id: u64) -> Option<&str> {
+        if self.living.get(&id)?.end > 0 || self.canaries.has(Canary::EmptyMemberElected) {
+            return None;
+        }
+        self.with_longer_log(id).next().map(|other| self.group.members[&other].address.as_str()).or(self.arriving)
+    }
+
+    /// The address of a running broker that may have a longer log than member `id`, and will be ready for an election
+    /// soon.
+    pub(super) fn still_starting(&self, id: u64) -> Option<&str> {
+        let is_starting = |other: &u64| {
+            self.group.master != Some(*other) && !self.group.members[other].learner && !self.is_ready(*other)
+        };
+        let starting = self.with_longer_log(id).find(is_starting);
+        let starting = starting.map(|other| self.group.members[&other].address.as_str()).or(self.arriving);
+        starting.filter(|_| !self.canaries.has(Canary::EmptyMemberElected))
+    }
+
+    fn with_longer_log(&self, id: u64) -> impl Iterator<Item = u64> + '_ {
+        let end = self.living.get(&id).map_or(0, |report| report.end);
+        self.living.iter().filter(move |(_, report)| report.end > end).map(|(other, _)| *other)
+    }
+
     /// Returns the best candidate for master. In order of priority, it prefers a member:
     ///
     /// - with better fitness (the ability to store messages);
@@ -107,15 +133,16 @@ impl Ballot<'_> {
     /// crashed.
     ///
     /// Under SYNC_FLUSH, every member still has all confirmed messages after a crash. A second log is required in case
-    /// one disk lost data despite the fsync.
+    /// one disk lost data despite the fsync. But the set of a group that was just adopted also has members that never
+    /// had those messages.
     fn logs_needed(&self) -> usize {
         let set = &self.group.set;
         let all_sync = set.iter().all(|id| self.group.members.get(id).is_some_and(|member| member.sync_flush));
         match all_sync {
             _ if self.canaries.has(Canary::FirstBackWins) => 1,
             _ if self.canaries.has(Canary::TwoLogsSuffice) => set.len().min(2),
-            true => set.len().min(2),
-            false => set.len(),
+            true if self.group.elected != 0 || self.canaries.has(Canary::EmptyMemberElected) => set.len().min(2),
+            _ => set.len(),
         }
     }
 
@@ -147,7 +174,8 @@ impl Ballot<'_> {
             (self.logs_needed()..set.len()).contains(&logs.len()),
             "two logs sufficed for an election under SYNC_FLUSH"
         );
-        best_log(logs.iter().cloned()).filter(|_| logs.len() >= self.logs_needed()).map(elect)
+        let best = best_log(logs.iter().cloned()).filter(|_| logs.len() >= self.logs_needed());
+        best.filter(|id| self.outranks_empty(*id).is_none()).map(elect)
     }
 
     /// Describes, for an operator, the absent members that an election waits for. Returns `None` if the master is alive

@@ -296,7 +296,7 @@ pub(super) fn admit(group: &Group, application: &Application) -> Result<u64, Ref
     if application.group.is_some_and(|id| id != group.id) {
         return because(
             "this store belongs to a group of the same brokerName in another cluster; check --peers or namesrvAddr, \
-             and --data. To join this cluster, start with an empty folder",
+             and --data. To join this cluster, keep the folder under another name, and start the node again",
         );
     }
     if application.cluster != group.cluster {
@@ -368,6 +368,7 @@ fn alter_set(group: &mut Group, epoch: i32, alter: &Alter, canaries: &Canaries) 
     group.set = alter.set.clone();
     group.doubted = alter.doubted.clone();
     group.min_in_sync = alter.min_in_sync.max(1);
+    group.serves_alone &= group.members.get(&master).is_some_and(|master| group.min_in_sync < master.min_in_sync);
     Ok(())
 }
 
@@ -399,7 +400,9 @@ fn elect(group: &mut Group, id: u64, forced: bool) -> Result<(), Refusal> {
             group.forced_epoch = epoch;
         }
     }
-    group.min_in_sync = min_in_sync;
+    if !group.serves_alone {
+        group.min_in_sync = min_in_sync;
+    }
     if let Some(old) = group.master.filter(|old| *old != id && may_leave(group, *old)) {
         group.set.remove(&old);
     }

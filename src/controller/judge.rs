@@ -7,6 +7,7 @@ use super::adoption::{copy_of, has_history_of, Adoption, OTHER_HISTORY};
 use super::contacts::Contacts;
 use super::election::Ballot;
 use super::groups::{admit, because, Change, Groups, Refusal, Step};
+use super::recovery::{self, BEFORE_RECOVERY};
 use super::spread::Load;
 use crate::env::{Canaries, Canary, Millis};
 use crate::maps::CollectMap;
@@ -202,7 +203,8 @@ impl Judge {
     }
 
     fn ballot<'a>(&'a self, name: &str, group: &'a Group, now: Millis) -> Ballot<'a> {
-        Ballot { group, living: self.contacts.living(name, group, now), canaries: &self.canaries }
+        let living = self.contacts.living(name, group, now);
+        Ballot { group, living, arriving: self.contacts.arriving(name, group, now), canaries: &self.canaries }
     }
 
     /// Returns the change that the Raft leader should propose for this broker name, if any. `drawn` is any random
@@ -213,8 +215,11 @@ impl Judge {
     /// an entry of its own term.
     pub(crate) fn decide(&self, groups: &Groups, name: &str, now: Millis, drawn: u64) -> Option<Change> {
         let step = match groups.managed(name) {
+            Some(group) if self.yields_to_founder(name, group, now) => {
+                Some(Step::Retire { id: group.id, forced: true })
+            }
             Some(group) => self.start(name, group, now).or_else(|| self.election(groups, name, group, now)),
-            None => self.adoption_step(groups, name, now, drawn),
+            None => self.founding(groups, name, now, drawn).or_else(|| self.adoption_step(groups, name, now, drawn)),
         };
         step.map(|step| Change { name: name.to_owned(), step })
     }
@@ -284,6 +289,23 @@ impl Judge {
         applicants
     }
 
+    /// Whether a store that was recovered from `group` applies, while no member of that group runs.
+    fn yields_to_founder(&self, name: &str, group: &Group, now: Millis) -> bool {
+        let has_waited = |since: Millis| now.since(since) >= self.timeout_ms;
+        let applicants = self.contacts.applicants(name, now);
+        applicants.iter().any(|(it, since)| recovery::replaces(it, group) && has_waited(*since))
+            && applicants.iter().all(|(it, _)| it.group != Some(group.id))
+            && self.has_run_for_a_timeout(now)
+            && self.contacts.opening(name, now).is_none()
+            && self.contacts.living(name, group, now).is_empty()
+    }
+
+    fn founding(&self, groups: &Groups, name: &str, now: Millis, drawn: u64) -> Option<Step> {
+        let applicants = self.contacts.applicants(name, now);
+        let group = applicants.iter().find_map(|(it, _)| recovery::found(it, groups.get(name), drawn))?;
+        Some(Step::Adopt(Box::new(group)))
+    }
+
     fn adoption_step(&self, groups: &Groups, name: &str, now: Millis, drawn: u64) -> Option<Step> {
         let (adoption, complete_since) = self.adoption(groups, name, now);
         let is_due = self.has_run_for_a_timeout(now) && now.since(complete_since?) >= self.timeout_ms;
@@ -301,10 +323,11 @@ impl Judge {
     pub(crate) fn answer(&self, groups: &Groups, heartbeat: &Heartbeat, leads: bool, now: Millis) -> HeartbeatAnswer {
         let mut answer =
             HeartbeatAnswer { group: newer_group(groups, heartbeat).cloned(), leads, ..Default::default() };
-        if !leads {
-            return answer;
-        }
         let name = &heartbeat.name;
+        // The controllers from before a recovery must not refuse the members that have taken over from them.
+        if !leads || groups.get(name).is_some_and(|group| heartbeat.former_group == Some(group.id)) {
+            return HeartbeatAnswer { leads: false, ..answer };
+        }
         if groups.get(name).is_some_and(|group| group.retired && group.id_of(heartbeat.store).is_some()) {
             crate::sometimes!("a member of a retired replica group was refused");
             let way_back =
@@ -322,6 +345,8 @@ impl Judge {
         let since = self.contacts.get(name, heartbeat.start).map_or(now, |contact| contact.since);
         let has_lasted = now.since(since) >= CONFLICT_TIMEOUTS * self.timeout_ms;
         let refusal = match group {
+            Some(group) if recovery::replaces(application, group) && !has_lasted => None,
+            None if application.past.recovery.is_some() => recovery::check_founder(application).err(),
             Some(group) => admit_store(group, application)
                 .err()
                 .or_else(|| self.check_start(name, group, application, now).err().filter(|_| has_lasted)),
@@ -389,8 +414,10 @@ impl Judge {
         let Some(group) = groups.managed(name) else {
             let (adoption, _) = self.adoption(groups, name, now);
             let group = adoption.group(groups.get(name), drawn).ok_or(Refusal::Unknown)?;
-            return match order {
-                Order::Promote { force: true, .. } => Ok(Ordered::First(change(Step::Adopt(Box::new(group))))),
+            let opening = self.contacts.opening(name, now).filter(|_| !self.canaries.has(Canary::EmptyMemberElected));
+            return match (order, opening) {
+                (_, Some(address)) => because(format!("the broker at {address} is still opening its store; try again")),
+                (Order::Promote { force: true, .. }, _) => Ok(Ordered::First(change(Step::Adopt(Box::new(group))))),
                 _ => because(format!(
                     "the group is not adopted yet: it waits for {}; `metaq broker promote --force` elects a master \
                      without waiting",
@@ -422,7 +449,10 @@ impl Judge {
                 Ok(id) => Step::Elect { version, id, forced: force },
                 Err(refusal) => {
                     match id.or_else(|| ballot.forced_choice()).filter(|id| force && ballot.is_ready(*id)) {
-                        Some(id) => Step::Elect { version, id, forced: true },
+                        Some(chosen) => {
+                            check_forced(&ballot, chosen, id.is_some())?;
+                            Step::Elect { version, id: chosen, forced: true }
+                        }
                         None => return Err(refusal),
                     }
                 }
@@ -459,7 +489,17 @@ impl Judge {
 fn admit_store(group: &Group, application: &Application) -> Result<u64, Refusal> {
     if group.forgotten.contains(&application.member.store) {
         crate::sometimes!("the store of a forgotten member was refused");
-        return because("this store was forgotten by its group; start it on an empty folder to join as a new member");
+        return because(
+            "this store was forgotten by its group; to join as a new member, keep its folder under another name, and \
+             start the node again",
+        );
+    }
+    if application.group.is_some() && application.group == group.former_id {
+        crate::sometimes!("a store from before a recovery was refused");
+        return because(BEFORE_RECOVERY);
+    }
+    if application.past.recovery.is_some() && group.id_of(application.member.store).is_none() {
+        return Err(recovery::comes_late(application, group));
     }
     if group.id_of(application.member.store).is_none() && !has_history_of(application, group.epoch) {
         return because(OTHER_HISTORY);
@@ -497,6 +537,23 @@ fn successor(ballot: &Ballot<'_>, requested: Option<u64>, load: &Load<'_>) -> Re
             (None, Some(id)) => successor(ballot, Some(id), load),
             (None, None) => because("no other member runs"),
         },
+    }
+}
+
+/// Refuses even a forced election of an empty member while another has a log. Unless the operator has named the member,
+/// it also waits for one that may have a longer log.
+fn check_forced(ballot: &Ballot<'_>, id: u64, is_named: bool) -> Result<(), Refusal> {
+    if let Some(address) = ballot.still_starting(id).filter(|_| !is_named) {
+        return because(format!(
+            "the broker at {address} may have the longest log, and is not ready; try again, or name a member with --id"
+        ));
+    }
+    match ballot.outranks_empty(id) {
+        Some(address) => because(format!(
+            "member {id} has no messages, and the broker at {address} has some. Promote that one, or stop it and run \
+             `metaq store recover` on its folder"
+        )),
+        None => Ok(()),
     }
 }
 

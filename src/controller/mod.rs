@@ -10,6 +10,7 @@ mod election;
 mod groups;
 mod judge;
 mod marks;
+mod recovery;
 mod spread;
 #[cfg(test)]
 mod tests;

@@ -381,6 +381,8 @@ pub enum Canary {
     AdoptedBeforeCatchUp,
     /// Empty members form a group while a store with a log is still being opened.
     OpeningNotAwaited,
+    /// An election goes ahead although a member with a longer log is still starting.
+    EmptyMemberElected,
     /// A renewal extends a lease whose consumer has changed its invisible time.
     PopRenewalUndoesChange,
     /// A gRPC client's leases end with any connection that it has used.

@@ -337,7 +337,10 @@ impl InSyncSet {
             set.insert(*id);
             doubted.remove(id);
         }
-        let min_in_sync = own.min_in_sync.max(1);
+        let mut min_in_sync = own.min_in_sync.max(1);
+        if group.serves_alone {
+            min_in_sync = min_in_sync.min(set.difference(&doubted).count().max(group.min_in_sync));
+        }
         let least = if self.canaries.has(Canary::ShrinkBelowMin) { 1 } else { min_in_sync };
         let leaving: BTreeSet<u64> = group.set.iter().copied().filter(|id| self.must_leave(*id, own, now)).collect();
         for id in leaving {

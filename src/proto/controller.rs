@@ -64,6 +64,12 @@ pub struct Group {
     /// The members that should not be the master, each for as long as it reports this [`Report::process`].
     #[serde(skip_serializing_if = "is_default")]
     pub vacated: BTreeMap<u64, u64>,
+    /// The id of the group that this one was recovered from.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) former_id: Option<u64>,
+    /// After a recovery, [`Group::min_in_sync`] grows with the set until it reaches the master's setting.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) serves_alone: bool,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -147,6 +153,9 @@ pub struct Heartbeat {
     /// The broker's address, while it opens a store that has run before. No group of its name is adopted meanwhile.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub opening: Option<String>,
+    /// Of a member whose group was recovered: the id of the group before that.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) former_group: Option<u64>,
 }
 
 /// How a member stands.
@@ -271,6 +280,19 @@ pub struct Past {
     pub was_master: bool,
     /// It takes sends.
     pub is_master: bool,
+    /// The store is to found its group anew.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) recovery: Option<Recovery>,
+}
+
+/// What an operator has decided with `metaq store recover`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Recovery {
+    /// The [`Group::id`] that the store belonged to, if any.
+    pub former_group: Option<u64>,
+    /// See [`Group::serves_alone`].
+    pub serves_alone: bool,
 }
 
 /// The response to a [`Heartbeat`].

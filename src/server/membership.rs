@@ -27,7 +27,8 @@ pub(super) fn is_member(stage: Option<Stage>) -> bool {
 
 /// Whether the store has run before, and the controllers may have to adopt its group.
 pub(super) fn has_past(file: Option<&MemberFile>, stage: Option<Stage>) -> bool {
-    stage == Some(Stage::MovingIn) || is_member(stage) && file.is_some_and(|file| file.record().group.is_some())
+    let has_group = file.map(MemberFile::record).is_some_and(|it| it.group.is_some() || it.recovery.is_some());
+    stage == Some(Stage::MovingIn) || is_member(stage) && has_group
 }
 
 /// Refuses a store of another history as the broker's start would. `up` asks before its controller writes to the same folder.

@@ -7,8 +7,12 @@ mod front;
 mod identity;
 mod membership;
 mod modules;
+#[cfg(feature = "operations")]
+pub(crate) mod node;
 mod opening;
 mod probe;
+#[cfg(feature = "operations")]
+pub(crate) mod recovery;
 pub(crate) mod replication;
 #[cfg(feature = "operations")]
 pub(crate) mod restore;

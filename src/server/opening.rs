@@ -53,8 +53,7 @@ pub(super) enum Start {
 }
 
 /// Such a store lacks a part of its log or its tables.
-pub(super) fn refuse_unfinished_restore(env: &Env, config: &BrokerConfig) -> Result<()> {
-    let root = Path::new(&config.store_path_root_dir);
+pub(super) fn refuse_unfinished_restore(env: &Env, root: &Path) -> Result<()> {
     // The stores of further replica groups lie in that of the first.
     let of_groups = root.ancestors().take(2).map(|folder| folder.join(paths::RESTORING_GROUPS));
     let is_unfinished = of_groups.chain([paths::restoring(root)]).any(|marker| env.disk.exists(&marker));
@@ -64,6 +63,16 @@ pub(super) fn refuse_unfinished_restore(env: &Env, config: &BrokerConfig) -> Res
         root.display()
     );
     Ok(())
+}
+
+/// Such a node may have stores from before and from after the recovery.
+pub(super) fn refuse_unfinished_recovery(env: &Env, root: &Path) -> Result<()> {
+    match root.ancestors().take(2).find(|folder| env.disk.exists(&folder.join(paths::RECOVERING))) {
+        Some(data) => {
+            anyhow::bail!("the recovery of {} was not finished: run `metaq store recover` again", data.display())
+        }
+        None => Ok(()),
+    }
 }
 
 /// A backup has no users, so its store would serve everybody.

@@ -7,10 +7,14 @@ use anyhow::{bail, ensure, Context, Result};
 use bytes::Bytes;
 
 use super::tier::open_objects;
+use crate::actors::failover::GroupSettings;
 use crate::actors::state::options::store_options;
 use crate::broker::tier::RESTORE_PAUSE_MS;
 use crate::config::broker::BrokerSettings;
 use crate::env::{Env, Millis};
+use crate::ha::member::record::MemberRecord;
+use crate::proto::body::config_files::ConfigFile;
+use crate::proto::controller::Recovery;
 use crate::proto::tier::{Change, Name, Object};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::{Epochs, Parting};
@@ -163,8 +167,16 @@ impl Backups {
         let skips_corrupt = purpose == Purpose::Salvage;
         let env = &self.env;
         let objects = self.objects.of(found.id).with_retry_timeout(BUCKET_RETRY_TIMEOUT);
-        let backup = read(&objects, found.object).await?;
-        let mut options = store_options(&self.settings.config, env);
+        let mut backup = read(&objects, found.object).await?;
+        let mut settings = self.settings.clone();
+        // Consume queues hold delivery times, so they have to be built with the group's delay levels.
+        GroupSettings::take_from(&backup.tables, &mut settings)?;
+        if let Some(group) = backup.origin().group.filter(|_| takes_over) {
+            let recovery = Recovery { former_group: Some(group), serves_alone: false };
+            let founder = MemberRecord::of_founder(env.rng.next_u64() >> 11, recovery);
+            backup.tables.insert(MemberRecord::NAME.to_owned(), founder.print());
+        }
+        let mut options = store_options(&settings.config, env);
         if self.settings.leaves_segment_size_open() {
             options.segment_size = backup.segment_size;
         }

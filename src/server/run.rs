@@ -80,7 +80,9 @@ impl Run {
         let advertised = *advertised;
         let modules = modules::load(&*env.disk, &settings.config.filter_modules_dir)?;
         let protection = setup.protection.clone();
-        opening::refuse_unfinished_restore(env, &settings.config)?;
+        let store_root = std::path::Path::new(&settings.config.store_path_root_dir);
+        opening::refuse_unfinished_restore(env, store_root)?;
+        opening::refuse_unfinished_recovery(env, store_root)?;
         opening::refuse_open_copy(env, &settings)?;
         let is_size_open = setup.is_segment_size_open;
         if is_size_open {

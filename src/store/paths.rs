@@ -19,6 +19,9 @@ pub fn file_base(name: &str) -> Option<u64> {
 /// groups.
 pub(crate) const RESTORING_GROUPS: &str = "restoringGroups";
 
+/// A marker file in a node's data directory. It exists while `metaq store recover` changes the node.
+pub(crate) const RECOVERING: &str = "recovering";
+
 /// The consume queues' directory.
 pub fn consume_queue_dir(root: &Path) -> PathBuf {
     root.join("consumequeue")

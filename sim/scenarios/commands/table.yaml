@@ -273,4 +273,4 @@ excused:
 - reason: It starts a server, or changes only local files.
   commands: [
     up, nameserver, console, secure init, secure add, context list, context create, context use, context delete,
-    store check, store parked, store restore, completions, man]
+    store check, store parked, store recover, store restore, completions, man]

@@ -23,6 +23,7 @@ pub(crate) mod names;
 mod operations;
 pub(crate) mod order;
 pub(crate) mod owed;
+pub(crate) mod recovery;
 pub(crate) mod service_address;
 mod sets;
 mod settings;
@@ -87,6 +88,8 @@ pub const SUBJECT: Subject = Subject {
         (growing::GROW, 4),
         (growing::WRONG_ORDER, 3),
         (operations::FORCED, 2),
+        (recovery::RECOVER, 18),
+        (recovery::BY_HAND, 18),
         (sets::LATECOMER, 2),
         (lost_data::DAMAGED, 4),
         (lost_data::SEGMENT_SIZE, 3),
@@ -148,4 +151,7 @@ pub const MARKS: &[&str] = &[
     "a single broker served while a slow copy made it a group",
     "a store of another history was refused",
     "a group was adopted after the loss of all controllers",
+    "a recovered cluster outlived its survivor",
+    "a recovered node served alone",
+    "a node refused to start after an interrupted recovery",
 ];

@@ -21,7 +21,9 @@ use self::actor::{Arguments, ControllerActor, Message};
 #[cfg(feature = "tokio")]
 pub(crate) use self::raft::fuzzing;
 use self::raft::Consensus;
-pub(crate) use self::raft::{address_in_cluster, Setup};
+pub(crate) use self::raft::{address_in_cluster, folder_in, Setup};
+#[cfg(feature = "operations")]
+pub(crate) use self::raft::{has_state, set_state_aside};
 use super::address::{Address, Stopping};
 use crate::controller::{check_size, Change, Ordered, Refusal, Step};
 use crate::env::{spawn_actor, Canaries, Canary, Clock, ConnectionId, Retry};

@@ -59,6 +59,25 @@ impl GroupSettings {
         Ok(())
     }
 
+    /// The name and the content of the file, for a backup.
+    pub(crate) fn file(&self) -> (String, Vec<u8>) {
+        (Content::NAME.to_owned(), Content { settings: self.values() }.print())
+    }
+
+    /// Overrides `own` with the values in a backup's `files`.
+    #[cfg(feature = "operations")]
+    pub(crate) fn take_from(
+        files: &std::collections::BTreeMap<String, Vec<u8>>,
+        own: &mut crate::config::broker::BrokerSettings,
+    ) -> Result<()> {
+        let Some(file) = files.get(Content::NAME) else { return Ok(()) };
+        let content: Content = serde_json::from_slice(file).context("the backup's settings are malformed")?;
+        for (key, value) in promises::to_take(&own.config, &promises::of(own), &content.settings) {
+            own.set(&key, &value).context("cannot take a setting of the backup")?;
+        }
+        Ok(())
+    }
+
     pub(crate) fn values(&self) -> Values {
         lock(&self.values).clone()
     }

@@ -3,6 +3,8 @@
 //!
 //! [`Failover`] lives as long as the broker, while a *run* lasts from one opening of the store to the next.
 
+#[cfg(feature = "operations")]
+mod announcement;
 mod group_settings;
 mod links;
 
@@ -13,6 +15,8 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
+#[cfg(feature = "operations")]
+pub(crate) use self::announcement::Announcement;
 pub(crate) use self::group_settings::GroupSettings;
 use self::links::Links;
 use crate::actors::locking::lock;

@@ -73,8 +73,8 @@ impl Following {
     fn foreign(&self) -> End {
         let way_out = match self.ha.member() {
             Some(_) => {
-                "start this member on an empty folder, or keep its store as \"A store of another history\" in \
-                 docs/failover.md says"
+                "to go on from this store, stop all nodes and run `metaq store recover` on its folder. To copy the master \
+                 instead, keep the folder under another name, and start the node again"
             }
             None => {
                 "check brokerName and --data. If the master lost its disk, promote this slave; otherwise move this store \

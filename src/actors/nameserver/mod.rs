@@ -55,6 +55,14 @@ pub struct NameServerHandle {
     _lock: Lock,
 }
 
+/// What else runs in a NameServer's process, as far as its controller has to know.
+#[derive(Default)]
+pub(crate) struct Beside {
+    /// See [`Setup::founders`].
+    pub founders: std::collections::BTreeSet<String>,
+    pub observer: Option<Observer>,
+}
+
 impl NameServerHandle {
     /// Starts a NameServer that listens on `address` and keeps its KV config below `data`.
     ///
@@ -92,8 +100,7 @@ impl NameServerHandle {
         address: SocketAddr,
         data: &Path,
     ) -> Result<Self> {
-        let launch = Box::pin(NameServerHandle::launch(env, settings, security, controller, address, data, None));
-        TaskScope::nested().run(&*env.clock, launch).await?
+        NameServerHandle::start_beside(env, settings, security, controller, address, data, Beside::default()).await
     }
 
     /// [`NameServerHandle::start_with_controller`] for the simulator's checkers.
@@ -107,8 +114,20 @@ impl NameServerHandle {
         data: &Path,
         observer: Observer,
     ) -> Result<Self> {
-        let launch =
-            Box::pin(NameServerHandle::launch(env, settings, security, controller, address, data, Some(observer)));
+        let beside = Beside { observer: Some(observer), ..Beside::default() };
+        NameServerHandle::start_beside(env, settings, security, controller, address, data, beside).await
+    }
+
+    pub(crate) async fn start_beside(
+        env: &Env,
+        settings: NameServerSettings,
+        security: &SecurityConfig,
+        controller: &ControllerConfig,
+        address: SocketAddr,
+        data: &Path,
+        beside: Beside,
+    ) -> Result<Self> {
+        let launch = Box::pin(NameServerHandle::launch(env, settings, security, controller, address, data, beside));
         TaskScope::nested().run(&*env.clock, launch).await?
     }
 
@@ -119,7 +138,7 @@ impl NameServerHandle {
         config: &ControllerConfig,
         address: SocketAddr,
         data: &Path,
-        observer: Option<Observer>,
+        Beside { founders, observer }: Beside,
     ) -> Result<Self> {
         config.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
         let (settings, warnings) = settings.in_effect();
@@ -144,7 +163,8 @@ impl NameServerHandle {
         if !peers.is_empty() {
             let setup = Setup {
                 env: security.env.clone(),
-                folder: data.join("controller"),
+                folder: super::controller::folder_in(data),
+                founders,
                 peers,
                 listens_on: bound,
                 observer,

@@ -130,8 +130,11 @@ pub(super) fn leader<'a>(cluster: &Cluster, all: &'a Controllers) -> Result<&'a 
     if all.have_majority() {
         return Ok(&all.asked);
     }
-    let hint =
-        format!("an election takes up to 3 s; {} shows which NameServers respond", cluster.command("cluster health"));
+    let hint = format!(
+        "an election takes up to 3 s; {} shows which NameServers respond. If most nodes are gone for good, stop one that \
+         is left, and run `metaq store recover` on its folder; docs/recovery.md has the steps",
+        cluster.command("cluster health")
+    );
     Err(Failure::unreachable(no_majority(all).to_string()).hint(hint))
 }
 

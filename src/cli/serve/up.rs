@@ -28,7 +28,6 @@ use super::{
     announce_ready, enforced, exit_code, first_failure, notify_systemd, print_broker, print_nameserver, run,
     stop_members, store_of,
 };
-use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::with_tls_file;
 use crate::admin::address::{reachable, resolve};
 use crate::admin::failure::UsageError;
@@ -37,6 +36,7 @@ use crate::cli::support::output::{say, tell, write_talk};
 use crate::config::broker::BrokerSettings;
 use crate::env::{real, Env, Listener};
 use crate::http::{Host, Http, HttpArgs};
+use crate::server::node::start_nameserver;
 use crate::server::{check_history, share_with_nameserver, BrokerHandle};
 
 /// The options of `up` beside its released [`UpArgs`].
@@ -123,16 +123,10 @@ pub fn up(
         if controller.outside_port == 0 && !configs[0].extra.outside_address.is_empty() {
             controller.outside_port = default_outside_port(nameserver_address)?;
         }
-        let nameserver = NameServerHandle::start_with_controller(
-            &env,
-            settings,
-            &security,
-            &controller,
-            nameserver_address,
-            &args.data,
-        )
-        .await
-        .context("the NameServer did not start")?;
+        let (nameserver, opening) =
+            start_nameserver(&env, settings, &controller, nameserver_address, &args.data, &configs)
+                .await
+                .context("the NameServer did not start")?;
         let nameservers = peers::nameservers(&controller, reachable(nameserver.address()));
         configs.iter_mut().for_each(|settings| settings.config.namesrv_addr = nameservers.clone());
 
@@ -151,6 +145,7 @@ pub fn up(
                 return Err(error);
             }
         };
+        drop(opening);
         print_nameserver(&nameserver);
         peers::announce(&controller);
         let broker = &brokers.first[0];

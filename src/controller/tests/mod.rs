@@ -6,6 +6,7 @@ mod heartbeats;
 mod leaving;
 mod members;
 mod orders;
+mod recovery;
 mod spread;
 mod steps;
 

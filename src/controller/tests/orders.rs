@@ -95,7 +95,7 @@ fn force_elects_the_newest_final_log_and_prefers_the_set_while_no_log_is_final()
         bench.crash(2);
         bench.crash(3);
         bench.start(4);
-        for (store, end, ready) in [(2, 900, false), (3, 100, true), (4, 500, true)] {
+        for (store, end, ready) in [(2, 50, false), (3, 100, true), (4, 500, true)] {
             bench.report(store).end = end;
             bench.report(store).ready = ready;
         }

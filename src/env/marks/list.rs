@@ -113,6 +113,8 @@ pub const MARKS: &[&str] = &[
     "a second broker ran on a copy of a store",
     "an adoption waited for a member to catch up",
     "a store of another history was refused at its start",
+    "a recovered store founded its replica group",
+    "a store from before a recovery was refused",
     "a member went back to promotion by hand",
     "a deposed master's late registration was left out",
     "two replica groups had the same service address",

@@ -49,6 +49,15 @@ fn desired_set(set: &mut InSyncSet, now: i64) -> Option<Vec<u64>> {
 }
 
 #[test]
+fn a_master_that_serves_alone_asks_for_its_usual_minimum_once_a_slave_has_caught_up() {
+    let alone = Group { min_in_sync: 1, serves_alone: true, ..group(1, &[1]) };
+    let mut set = InSyncSet::new(1, Arc::new(alone), 50, LAG_MS_MAX as u64, Canaries::default());
+    assert_eq!((desired_set(&mut set, 0), set.replicated(100)), (None, 100));
+    report(&mut set, 2, 100);
+    assert_eq!(set.desired_change(LOG, Millis(0)).map(|alter| alter.min_in_sync), Some(2));
+}
+
+#[test]
 fn the_slowest_member_of_the_set_decides_what_is_replicated() {
     let mut set = master_of(&[1, 2, 3]);
     report(&mut set, 2, 100);

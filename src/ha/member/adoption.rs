@@ -34,7 +34,7 @@ impl Member {
     }
 
     pub(super) fn prepare_adoption(&mut self, facts: &Facts, now: Millis, out: &mut Vec<Command>) {
-        if self.record.group.is_some() || self.record.is_released() {
+        if self.record.group.is_some() || self.record.is_released() || self.record.recovery.is_some() {
             return;
         }
         self.catch_up(facts, now, out);

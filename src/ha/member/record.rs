@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::broker::{BrokerRole, BrokerSettings};
 use crate::proto::body::config_files::ConfigFile;
-use crate::proto::controller::Group;
+use crate::proto::controller::{Group, Recovery};
 
 /// The layout of the file that this release writes.
 pub(crate) const FORMAT: u32 = 1;
@@ -29,6 +29,12 @@ pub(crate) struct MemberRecord {
     pub oldest: u64,
     /// The broker's last clean shutdown, if any.
     pub clean: Option<CleanStop>,
+    /// Set by `metaq store recover`, until this store has founded its new group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<Recovery>,
+    /// The id of the group that this member's group was recovered from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_group: Option<u64>,
 }
 
 /// How far the broker has got in switching to automatic failover, or back to manual promotion.
@@ -58,6 +64,12 @@ impl ConfigFile for MemberRecord {
 }
 
 impl MemberRecord {
+    /// The record of a store that is to found its group anew, under the identity `store`.
+    #[cfg(feature = "operations")]
+    pub(crate) fn of_founder(store: u64, recovery: Recovery) -> MemberRecord {
+        MemberRecord { format: FORMAT, store, recovery: Some(recovery), ..MemberRecord::default() }
+    }
+
     pub(crate) fn is_released(&self) -> bool {
         matches!(self.stage, Stage::ReleasedMaster | Stage::ReleasedSlave)
     }
@@ -75,6 +87,8 @@ impl MemberRecord {
             record.id = Some(id);
             record.version = group.version;
             record.members = members;
+            record.recovery = None;
+            record.former_group = group.former_id;
         }
         record
     }

@@ -94,6 +94,22 @@ impl LogReader {
         Ok(())
     }
 
+    /// Returns the end and the store time of the last valid record, or 0 and `None`.
+    #[cfg(feature = "operations")]
+    pub(super) fn last_record(&mut self, report: &mut CheckReport) -> io::Result<(u64, Option<crate::env::Millis>)> {
+        let mut last = (0, None);
+        for number in (0..self.segments.len()).rev() {
+            self.walk_segment(number, false, report, &mut |view, _| {
+                last = (view.physical_offset().0 + u64::from(view.total_size()), Some(view.store_timestamp()));
+                Ok(())
+            })?;
+            if last.1.is_some() {
+                break;
+            }
+        }
+        Ok(last)
+    }
+
     /// Verifies the records of one segment. Returns `false` if the log ends in it.
     fn walk_segment(
         &mut self,

@@ -54,6 +54,13 @@ impl CheckOptions {
     }
 }
 
+/// Returns where the log in `directory` ends, and when its last record was stored. Reads only the last segments.
+#[cfg(feature = "operations")]
+pub(crate) fn last_record(disk: &Arc<dyn Disk>, directory: &Path) -> io::Result<(u64, Option<crate::env::Millis>)> {
+    let mut report = CheckReport::new(0);
+    LogReader::open(disk.clone(), directory, &mut report)?.last_record(&mut report)
+}
+
 /// Checks the store in `root`. Nobody may write to it meanwhile. Errors are those of the disk; everything that is
 /// wrong with the content is in the report.
 pub fn check_store(disk: &Arc<dyn Disk>, root: &Path, options: &CheckOptions) -> io::Result<CheckReport> {

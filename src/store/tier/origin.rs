@@ -19,6 +19,9 @@ pub(crate) struct Origin {
     pub has_access_control: bool,
     /// Whether the restore skipped missing or corrupt objects, so that queues may be shorter than in the bucket.
     pub lacks_objects: bool,
+    /// With automatic failover: the id of the broker's replica group.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group: Option<u64>,
 }
 
 impl Origin {

@@ -86,10 +86,7 @@ fn cu_3_a_store_that_meets_a_foreign_group_is_refused_unchanged_and_the_way_out_
     trio.nodes[0].data = form_without_it(&mut trio);
     let before = files(&trio.nodes[0].data);
     let ended = trio.up(0, &["--peers", &trio.nameservers]).ended();
-    assert!(
-        ended.code == Some(1) && ended.says("another history") && ended.says("start this member first"),
-        "{ended:?}"
-    );
+    assert!(ended.code == Some(1) && ended.says("another history") && ended.says("`metaq store recover`"), "{ended:?}");
     assert!(files(&trio.nodes[0].data) == before, "a file has changed");
 
     for n in 1..3 {
@@ -117,7 +114,7 @@ fn cu_3_members_of_two_histories_keep_their_tables_through_a_forced_election() {
     std::fs::write(old.join("epochFileCheckpoint"), "1\n0\n1000-0\n").unwrap();
     trio.nodes[0].data = old;
     trio.start_node(0);
-    trio.until(&["cluster", "health"], |ran| ran.out.contains("nothing in common") && ran.out.contains("empty folder"));
+    trio.until(&["cluster", "health"], |ran| ran.out.contains("nothing in common") && ran.out.contains("another name"));
 
     trio.exits(&["broker", "promote", NAME, "--id", &id, "--yes"], 1, "not known to have every acknowledged message");
     assert_ne!(trio.master(), 0);

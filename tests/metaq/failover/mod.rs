@@ -10,6 +10,7 @@ mod large_tables;
 mod operating;
 mod retiring;
 mod moving;
+mod recovering;
 mod released;
 mod secure;
 mod service_address;

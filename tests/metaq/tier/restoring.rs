@@ -1,6 +1,7 @@
 //! `metaq store restore`.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 
 use metaq::proto::remoting::request;
 
@@ -195,6 +196,7 @@ fn three_nodes_come_back_after_all_their_disks_are_lost() {
     let send = |trio: &Trio, from: usize| (from..from + 6).for_each(|number| trio.send(&format!("{number:04000}")));
     send(&trio, 0);
     let first = trio.master();
+    trio.done("cluster config set all fileReservedTime=168");
     trio.kill(first);
     send(&trio, 6);
     trio.until("tier flush", |ran| ran.code == Some(0));
@@ -204,10 +206,10 @@ fn three_nodes_come_back_after_all_their_disks_are_lost() {
     (0..3).filter(|n| *n != first).for_each(|n| trio.kill(n));
     trio.nodes.iter().for_each(|node| fs::remove_dir_all(&node.data).unwrap());
     assert_eq!(site.restore(&trio.nodes[1].data, &["--take-over"]).code, Some(0));
-    trio.start_node(1);
-    trio.start_node(0);
-    trio.start_node(2);
+    assert_eq!(fs::metadata(&trio.nodes[1].data).unwrap().permissions().mode() & 0o777, 0o700);
+    [0, 2, 1].into_iter().for_each(|n| trio.start_node(n));
     trio.whole();
+    trio.until("cluster config broker-a", |ran| ran.says("168"));
     trio.until("tail Orders --from begin --format {body}", |ran| sent.iter().all(|body| ran.says(body)));
     trio.send("afterwards");
     trio.until("tier flush", |ran| ran.code == Some(0));

@@ -262,7 +262,7 @@ pub const UNDRAWN: &[(&str, &str)] = &[
     (
         "it takes routes or voters away, or needs a client that responds; a scripted scenario has it",
         "WIPE_WRITE_PERM_OF_BROKER, ADD_WRITE_PERM_OF_BROKER, UPDATE_NAMESRV_CONFIG, CHANGE_CONTROLLERS, \
-         RESUME_CHECK_HALF_MESSAGE, SEND_REPLY_MESSAGE*, store restore",
+         RESUME_CHECK_HALF_MESSAGE, SEND_REPLY_MESSAGE*, store recover, store restore",
     ),
     (
         "it only passes on a client's response, or is another form of a request that is drawn",

@@ -38,6 +38,15 @@ impl MemberFile {
         Ok(file)
     }
 
+    /// Makes the store at `root` the founder of a new replica group, under a new identity.
+    #[cfg(feature = "operations")]
+    pub(crate) async fn recover(env: &Env, root: &Path, serves_alone: bool) -> Result<()> {
+        let (mut saved, old) = Saved::open::<MemberRecord>(env, root)?;
+        let former_group = old.group.or(old.recovery.and_then(|recovery| recovery.former_group));
+        let recovery = crate::proto::controller::Recovery { former_group, serves_alone };
+        saved.save(&MemberRecord::of_founder(env.rng.next_u64() >> 11, recovery)).await.map_err(anyhow::Error::msg)
+    }
+
     /// Deletes the member file, so that the store runs without automatic failover.
     pub(crate) async fn remove(env: &Env, root: &Path) -> Result<()> {
         for path in files(root).iter().rev().filter(|path| env.disk.exists(path)) {

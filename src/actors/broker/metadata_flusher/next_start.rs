@@ -55,7 +55,7 @@ fn check_membership(node: &Node, next: &BrokerSettings, key: &str) -> Result<(),
             Err(format!("the controllers have this replica group in the cluster {cluster}, and refuse another name"))
         }
         "brokerName" if next.config.broker_name != running.config.broker_name => {
-            Err("a member's store belongs to its replica group; start another group on an empty folder".to_owned())
+            Err("a member's store belongs to its replica group; another group needs a folder of its own".to_owned())
         }
         _ => Ok(()),
     }

@@ -59,6 +59,8 @@ struct Moment {
     start: u64,
     end: u64,
     marks: Marks,
+    /// A checksum of the replica group's settings.
+    settings: u32,
     flushes: u64,
 }
 
@@ -279,7 +281,12 @@ impl Worker {
     }
 
     fn is_backed_up(&self, log: &LogFacts) -> bool {
-        self.made.is_some_and(|made| log.payload_end <= made.end && made.marks == self.parts.tables.marks())
+        let tables = (self.parts.tables.marks(), self.settings_checksum());
+        self.made.is_some_and(|made| log.payload_end <= made.end && (made.marks, made.settings) == tables)
+    }
+
+    fn settings_checksum(&self) -> u32 {
+        self.parts.node.member().map_or(0, |member| crc32fast::hash(&member.group_settings.file().1))
     }
 
     /// Prepares a backup, if one is due. Consumer offsets and delay progress are read before the log's end is, so that
@@ -307,15 +314,18 @@ impl Worker {
         let groups = tables.groups().snapshot();
         let modes = tables.modes().snapshot();
         backup.tables.extend([file(&topics.into_table()), file(&groups), file(&modes)]);
+        let settings = self.settings_checksum();
+        backup.tables.extend(node.member().map(|member| member.group_settings.file()));
         let origin = Origin {
             address: node.route_address(),
             has_access_control: node.settings().access.is_on(),
             lacks_objects: false,
+            group: node.member().and_then(|member| member.group()).map(|group| group.id),
         };
         backup.tables.insert(Origin::FILE.to_owned(), origin.encode());
         backup.epochs = replication.ha.epochs().encode();
         backup.add_queues(&local.store).await;
-        self.making = Some(Moment { now: node.now(), wall, start, end: backup.end, marks, flushes });
+        self.making = Some(Moment { now: node.now(), wall, start, end: backup.end, marks, settings, flushes });
         self.staged = Some(backup);
     }
 

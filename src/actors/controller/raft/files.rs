@@ -123,6 +123,31 @@ impl Files {
     }
 }
 
+/// The controller's folder in a NameServer's data directory.
+pub(crate) fn folder_in(data: &Path) -> PathBuf {
+    data.join("controller")
+}
+
+/// Whether a controller has run in this data directory, and its state is still there.
+#[cfg(feature = "operations")]
+pub(crate) fn has_state(disk: &dyn Disk, data: &Path) -> bool {
+    disk.exists(&folder_in(data).join(STATE))
+}
+
+/// Moves the state of the stopped controller in this data directory aside, so that it starts empty.
+#[cfg(feature = "operations")]
+pub(crate) async fn set_state_aside(disk: &dyn Disk, data: &Path) -> io::Result<()> {
+    let folder = folder_in(data);
+    if has_state(disk, data) {
+        disk.rename(&folder.join(STATE), &folder.join(DISCARDED))?;
+    }
+    // An earlier attempt may have renamed the file, and not synced that.
+    if disk.exists(&folder) {
+        disk.sync_dir(&folder).await?;
+    }
+    Ok(())
+}
+
 fn encode(kind: Kind, saved: &Saved) -> io::Result<Vec<u8>> {
     snapshot::encode(kind, &serde_json::to_string(saved)?).map_err(io::Error::other)
 }

@@ -250,6 +250,9 @@ pub(super) struct Hello {
     /// Whether the controller can read [`Step::MarkShared`], which release 0.4 lacks.
     #[serde(default)]
     pub knows_shared_marks: bool,
+    /// Whether the controller's node was recovered, and has still to found its replica groups.
+    #[serde(default)]
+    pub is_recovered: bool,
 }
 
 impl Hello {

@@ -3,6 +3,7 @@
 mod channels;
 mod files;
 mod formats;
+mod founding;
 #[cfg(any(test, fuzzing))]
 #[cfg(feature = "tokio")]
 pub(crate) mod fuzzing;
@@ -18,6 +19,7 @@ mod survey;
 mod upkeep;
 mod voter;
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -32,7 +34,10 @@ use openraft::ReadPolicy;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 
+pub(crate) use self::files::folder_in;
 use self::files::Files;
+#[cfg(feature = "operations")]
+pub(crate) use self::files::{has_state, set_state_aside};
 pub(crate) use self::links::address_in_cluster;
 use self::runtime::{scoped, EnvRuntime};
 use self::site::Site;
@@ -82,6 +87,8 @@ pub(crate) struct Setup {
     pub peers: Vec<String>,
     pub listens_on: SocketAddr,
     pub observer: Option<Observer>,
+    /// The broker names of this node's recovered stores that have not founded their groups yet.
+    pub founders: BTreeSet<String>,
 }
 
 /// Runs this process's Raft node, and restarts it after a disk failure or when it must draw a new voter id.

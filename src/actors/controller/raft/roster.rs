@@ -129,10 +129,12 @@ impl Voter {
         match self.site.links.hello(home).await {
             Ok(original) if original.voter == hello.voter && original.run != hello.run => Ok(()),
             _ if may_be_stale => Err(misled(address, home)),
-            Ok(original) if original.run == hello.run => Err(format!("{address} and the controller {home} are one process")),
+            Ok(original) if original.run == hello.run => {
+                Err(format!("{address} and the controller {home} are one process"))
+            }
             _ => Err(format!(
-                "{address} has the folder controller/ of {home}. Start it with its own --data, or remove that folder to \
-                 let it rejoin empty"
+                "{address} has the folder controller/ of {home}. Start it with its own --data, or remove only \
+                 controller/ there"
             )),
         }
     }
@@ -154,7 +156,7 @@ impl Voter {
         Ok(())
     }
 
-    async fn change(&self, change: ChangeMembers<u64, String>) -> Result<(), String> {
+    pub(super) async fn change(&self, change: ChangeMembers<u64, String>) -> Result<(), String> {
         let changed = self.within(self.raft.change_membership(change, false)).await?;
         changed.map(drop).map_err(|error| {
             tracing::debug!(%error, "the controllers were not changed");

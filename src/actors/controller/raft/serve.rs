@@ -40,6 +40,7 @@ impl Voter {
             led,
             knows_marks: true,
             knows_shared_marks: true,
+            is_recovered: self.site.is_founding(),
         }
     }
 

@@ -1,5 +1,6 @@
 //! [`Site`]: a controller's settings and connections, which outlive a restart of its Raft node within the process.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -23,6 +24,7 @@ pub(super) struct Site {
     pub on_applied: Box<dyn Fn() + Send + Sync>,
     listens_on: SocketAddr,
     observer: Option<Observer>,
+    founders: Mutex<BTreeSet<String>>,
     trouble: Mutex<Trouble>,
 }
 
@@ -34,12 +36,23 @@ struct Trouble {
 
 impl Site {
     pub(super) fn new(setup: Setup, on_applied: Box<dyn Fn() + Send + Sync>) -> Site {
-        let Setup { env, folder, peers, listens_on, observer } = setup;
+        let Setup { env, folder, peers, listens_on, observer, founders } = setup;
         let env = Arc::new(env);
         let run = draw_id(&env);
         let links = Arc::new(Links::new(&env));
         let trouble = Mutex::default();
-        Site { env, folder, peers, run, links, on_applied, listens_on, observer, trouble }
+        Site {
+            env,
+            folder,
+            peers,
+            run,
+            links,
+            on_applied,
+            listens_on,
+            observer,
+            founders: Mutex::new(founders),
+            trouble,
+        }
     }
 
     pub(super) fn new_voter_id(&self) -> u64 {
@@ -53,6 +66,15 @@ impl Site {
         if let Some(observer) = &self.observer {
             observer(observation());
         }
+    }
+
+    /// See [`Setup::founders`].
+    pub(super) fn founders(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.founders.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn is_founding(&self) -> bool {
+        !self.founders().is_empty()
     }
 
     fn troubles(&self) -> MutexGuard<'_, Trouble> {

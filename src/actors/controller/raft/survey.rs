@@ -28,7 +28,7 @@ pub(super) fn list(addresses: &[String]) -> String {
 pub(super) fn other_cluster(address: &str, theirs: u64, ours: u64) -> String {
     format!(
         "two clusters are mixed up: {address} is a controller of cluster {}, and this is cluster {}. {}Correct --peers or \
-         --data; or stop the controller that is in the wrong place, remove its folder controller/ and start it again",
+         --data. After `metaq store recover`, the nodes from before it have to start on new folders",
         Id(theirs),
         Id(ours),
         unless_stale(address)
@@ -108,6 +108,9 @@ fn first_start(own: &Hello, responded: &[(&String, &Hello)], silent: &str) -> Fi
             list(&other.peers)
         ));
     }
+    if let Some((address, _)) = responded.iter().find(|(_, other)| other.is_recovered) {
+        return Finding::Waiting(format!("waiting for the recovered node {address} to bootstrap the cluster"));
+    }
     let mut voters = BTreeMap::new();
     for (address, hello) in responded {
         if let Some(first) = voters.insert(hello.voter, (*address).clone()) {
@@ -132,7 +135,7 @@ fn first_start(own: &Hello, responded: &[(&String, &Hello)], silent: &str) -> Fi
     }
 }
 
-fn not_listed(own: &Hello) -> String {
+pub(super) fn not_listed(own: &Hello) -> String {
     format!("no address in --peers `{}` leads to this NameServer. Add its own address to the list", list(&own.peers))
 }
 
@@ -172,8 +175,8 @@ fn without_leader(own: &Hello, responses: &Responses, silent: &str) -> Finding {
     if processes.len() * 2 >= voters.len().max(1) {
         let lost: Vec<String> = strangers.iter().map(|(address, _)| (*address).clone()).collect();
         return Finding::Wrong(format!(
-            "no controller majority can form: `{}` do not have their folders controller/. Restore those folders; or stop all \
-             controllers, remove that folder at each and start them again, and the brokers' groups are adopted anew",
+            "no controller majority can form: `{}` have lost their files. Stop the surviving node, and run \
+             `metaq store recover` on its folder; docs/recovery.md has the steps",
             list(&lost)
         ));
     }
@@ -184,13 +187,13 @@ fn without_leader(own: &Hello, responses: &Responses, silent: &str) -> Finding {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::super::formats::Roster;
     use super::*;
 
     const PEERS: [&str; 3] = ["a:1", "b:1", "c:1"];
 
-    fn empty(voter: u64) -> Hello {
+    pub fn empty(voter: u64) -> Hello {
         let peers = PEERS.map(str::to_owned).to_vec();
         Hello {
             voter,
@@ -201,10 +204,11 @@ mod tests {
             led: false,
             knows_marks: true,
             knows_shared_marks: true,
+            is_recovered: false,
         }
     }
 
-    fn member(voter: u64) -> Hello {
+    pub fn member(voter: u64) -> Hello {
         let addresses = (1..).zip(PEERS.map(str::to_owned)).collect();
         Hello { cluster: Some(7), roster: Roster { voters: vec![[1, 2, 3].into()], addresses }, ..empty(voter) }
     }
@@ -212,8 +216,11 @@ mod tests {
     /// What the first of three controllers concludes about the cluster, as text, given the `Hello` response of each.
     fn finding(hellos: [Option<Hello>; 3]) -> String {
         let own = hellos[0].clone().unwrap();
-        let responses = PEERS.iter().zip(hellos).map(|(at, hello)| ((*at).to_owned(), hello.ok_or("down".to_owned())));
-        format!("{:?}", judge(&own, &responses.collect()))
+        format!("{:?}", judge(&own, &responses(hellos)))
+    }
+
+    pub fn responses(hellos: [Option<Hello>; 3]) -> Responses {
+        PEERS.iter().zip(hellos).map(|(at, hello)| ((*at).to_owned(), hello.ok_or("down".to_owned()))).collect()
     }
 
     #[test]
@@ -221,6 +228,8 @@ mod tests {
         assert!(finding([empty(1), empty(2), empty(3)].map(Some)).starts_with("Found"));
         assert!(finding([Some(empty(1)), Some(empty(2)), None]).contains("waiting for c:1 (down)"));
         assert!(finding([empty(4), empty(5), member(3)].map(Some)).starts_with("Waiting"));
+        let recovered = Hello { is_recovered: true, ..empty(3) };
+        assert!(finding([empty(1), empty(2), recovered].map(Some)).contains("the recovered node c:1"));
         let responses = (1..).zip(PEERS).map(|(voter, at)| (at.to_owned(), Ok(empty(voter)))).collect();
         assert!(matches!(judge(&empty(2), &responses), Finding::Waiting(_)));
         assert!(matches!(judge(&empty(4), &responses), Finding::Wrong(why) if why.contains("Add its own address")));

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 
+use super::founding;
 use super::site::draw_id;
 use super::survey::{is_unverified, judge, list, Finding, Responses};
 use super::voter::Voter;
@@ -19,6 +20,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 const EMPTY_SURVEY_EVERY: Duration = Duration::from_millis(100);
 const TROUBLED_SURVEY_EVERY: Duration = Duration::from_millis(500);
 const CALM_SURVEY_EVERY: Duration = Duration::from_secs(10);
+/// How long a recovered node waits for silent peers before it founds a cluster without them.
+const FOUND_AFTER: Duration = Duration::from_secs(3);
 
 /// The state that was last logged, so that only changes are logged.
 #[derive(Default)]
@@ -34,7 +37,9 @@ impl Voter {
         let clock = &self.site.env.clock;
         let mut logged = Logged::default();
         let mut surveyed: Option<Duration> = None;
+        let began = clock.monotonic();
         loop {
+            self.go_on_founding().await;
             let roster = self.roster();
             let leads = self.leads();
             let leader = self.leader().and_then(|id| roster.addresses.get(&id));
@@ -57,7 +62,7 @@ impl Voter {
                 CALM_SURVEY_EVERY
             };
             if surveyed.is_none_or(|at| clock.monotonic() >= at + every) {
-                self.survey(&mut logged.absent).await;
+                self.survey(&mut logged.absent, clock.monotonic() >= began + FOUND_AFTER).await;
                 surveyed = Some(clock.monotonic());
             }
             if let Some(_changing) = self.changing.try_lock().ok().filter(|_| self.leads()) {
@@ -80,12 +85,12 @@ impl Voter {
         }
     }
 
-    async fn survey(&self, absent: &mut BTreeSet<String>) {
+    async fn survey(&self, absent: &mut BTreeSet<String>, has_waited: bool) {
         let addresses: BTreeSet<String> = self.site.peers.iter().cloned().chain(self.roster().listed()).collect();
         self.site.links.keep(|address| addresses.contains(address));
         let hellos = join_all(addresses.iter().map(|address| self.site.links.hello(address))).await;
         let responses: Responses = addresses.into_iter().zip(hellos).collect_map();
-        let refusal = if self.leads() {
+        let refusal = if self.leads() && !self.site.is_founding() {
             self.look_after(&responses, absent).await
         } else {
             absent.clear();
@@ -98,7 +103,8 @@ impl Voter {
                 self.site.links.redial(address);
             }
         }
-        match refusal.map_or_else(|| judge(&own, &responses), Finding::Wrong) {
+        let finding = refusal.map(Finding::Wrong).or_else(|| founding::judge(&own, &responses, has_waited));
+        match finding.unwrap_or_else(|| judge(&own, &responses)) {
             Finding::Fine => self.site.clear_trouble(),
             Finding::Found(voters) => self.found(voters).await,
             Finding::Waiting(text) => self.site.report(text, false),

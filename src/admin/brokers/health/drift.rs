@@ -29,7 +29,7 @@ pub fn find(both: [&Settings; 2], is_shared: fn(&str) -> bool, set: &str) -> Vec
         (Remedy::Restart, sentence!("no request can change that: start both with the same value")),
         (
             Remedy::NewStore,
-            sentence!("a store keeps its file sizes: start this slave on an empty folder, with the master's value"),
+            sentence!("a store keeps its file sizes: give this slave a new folder and the master's value, and keep the old folder until it has caught up"),
         ),
     ];
     let differing = |wanted: Remedy| compare::settings(both, |key| is_shared(key) && remedy(key) == wanted);

@@ -22,7 +22,9 @@ pub fn of_voters(all: &Controllers) -> Option<Sentence> {
             host
         ));
     }
+    let awaited = Vec::from_iter(all.overview.controllers.iter().filter(|it| !it.votes).map(|it| it.address.as_str()));
     let step = match missed.is_empty() {
+        true if !awaited.is_empty() => sentence!("start {0}", any_of(awaited)),
         true => sentence!("start another NameServer with --peers, and run `metaq cluster controllers --add HOST:PORT`"),
         false => sentence!("bring back {0}", any_of(missed)),
     };
@@ -59,6 +61,11 @@ pub fn of_set(group: &Group, report: &GroupReport) -> Option<Sentence> {
     let (ready, others): (Vec<_>, Vec<_>) =
         candidates.partition(|(id, _)| group.trusts(**id) && report.living.contains_key(*id));
     let needed = group.min_in_sync.max(1);
+    if group.serves_alone && ready.len() == 1 {
+        return Some(sentence!(
+            "it serves alone after a recovery, so each message has one copy: start the other nodes"
+        ));
+    }
     if ready.len() > needed {
         let addresses: Vec<&str> = ready.iter().map(|(_, member)| member.address.as_str()).collect();
         let (host, members) = vital_host(&addresses, needed)?;

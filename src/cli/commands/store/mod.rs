@@ -1,6 +1,7 @@
 //! `metaq store`: offline tools. `check` verifies every byte of a stopped broker's store, metaq's or Apache's.
 
 mod parked;
+mod recover;
 mod restore;
 mod unfinished_groups;
 mod settings;
@@ -15,6 +16,7 @@ use serde_json::json;
 use self::settings::StoreSettings;
 use crate::cli::support::output::{say, tell};
 use crate::cli::support::EXIT_REFUSED;
+use crate::env::real::process::owner;
 use crate::env::{real, Disk};
 use crate::proto::message::DelayLevels;
 use crate::store::check::{check_store, CheckOptions, CheckReport, Severity};
@@ -54,6 +56,7 @@ enum StoreCommand {
     #[command(verbatim_doc_comment)]
     Check(CheckArgs),
     Parked(parked::ParkedArgs),
+    Recover(recover::RecoverArgs),
     Restore(restore::RestoreArgs),
 }
 
@@ -87,6 +90,7 @@ pub fn run(args: StoreArgs) -> Result<ExitCode> {
     match args.command {
         StoreCommand::Check(args) => check(args),
         StoreCommand::Parked(args) => parked::run(&args),
+        StoreCommand::Recover(args) => recover::run(args),
         StoreCommand::Restore(args) => restore::run(args),
     }
 }
@@ -160,6 +164,19 @@ fn lock(disk: &dyn Disk, directory: &Path) -> Result<Option<Box<dyn crate::env::
             bail!("a broker is running on {}: stop it first", directory.display())
         }
         other => Ok(other.ok()),
+    }
+}
+
+/// After `sudo`, the files belong to root, and their folder or the one above it to the broker's user.
+fn warn_of_owner(directory: &Path) {
+    let around = directory.ancestors().take(2).filter_map(owner).find(|uid| *uid != 0);
+    if let Some(uid) =
+        around.filter(|_| ["config", "config/member.json"].iter().any(|it| owner(&directory.join(it)) == Some(0)))
+    {
+        tell!(
+            "warning: files there belong to root; if the broker runs as user {uid}, run `chown -R {uid} {}`",
+            directory.display()
+        );
     }
 }
 

@@ -7,6 +7,7 @@ use anyhow::{bail, ensure, Context, Result};
 use clap::Args;
 
 use super::unfinished_groups::UnfinishedGroups;
+use super::warn_of_owner;
 use crate::admin::group_layout::{self, GROUPS_MAX};
 use crate::admin::text::{size, zoned_text, When, Zone};
 use crate::admin::{record, Failure};
@@ -15,15 +16,15 @@ use crate::cli::support::layers::Layers;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::{ListArgs, Progress};
 use crate::config::broker::BrokerSettings;
-use crate::env::real::process::owner;
 use crate::env::{real, Env, Millis};
 use crate::server::restore::{Backups, FoundBackup, Purpose};
 use crate::store::paths::RESTORING_GROUPS;
+use crate::store::tier::restore::NO_DATA;
 
 /// Make a store from a backup in the bucket
 ///
 /// The settings are the broker's: tieredStoreUrl with its credentials, brokerClusterName, brokerName and the file sizes. The
-/// store gets the local log, topics, groups, offsets, timers and open transactions, but no users. Older messages stay in the
+/// store gets the local log, topics, groups, offsets, timers, open transactions and the replica group's settings, but no users. Older messages stay in the
 /// bucket, where the broker reads them.
 #[derive(Debug, Args)]
 pub(super) struct RestoreArgs {
@@ -187,6 +188,11 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
         _ => Purpose::Copy,
     };
     let directory = &groups[0].store;
+    if env.disk.read_dir(directory).unwrap_or_default().iter().all(|entry| NO_DATA.contains(&&*entry.name)) {
+        if let Err(error) = env.disk.create_private_dir(directory) {
+            tell!("warning: cannot make {} a private folder: {error}", directory.display());
+        }
+    }
     let mut unfinished = None;
     if groups.len() > 1 || env.disk.exists(&directory.join(RESTORING_GROUPS)) {
         let flags = format!("{} {} {:?} {:?}", groups.len(), args.take_over, args.at, args.id);
@@ -211,27 +217,25 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
     if chosen.iter().any(|backup| backup.origin.has_access_control) {
         tell!("the broker had access control, and a backup has no users: start the store with --secure, or as before");
     }
-    tell!("note: a backup has no settings; start with the former ones, also those from `metaq cluster config set`");
+    let is_of_members = chosen.iter().all(|backup| backup.origin.group.is_some());
+    match is_of_members {
+        true => {
+            tell!("note: of the settings, a backup has only those of the replica group; start with the former others")
+        }
+        false => tell!(
+            "note: a backup has no settings; start with the former ones, also those from `metaq cluster config set`"
+        ),
+    }
     warn_of_owner(directory);
     if !rows.is_empty() {
         args.output.print(rows)?;
     }
     match args.take_over {
-        true => tell!("the store is ready; start it as the master, before any slave"),
+        true if is_of_members => tell!("{}", super::recover::WHAT_NOW),
+        true => tell!("the store is ready; start it as the master, before any slave. For failover, first run `metaq store recover`"),
         false => tell!("the store is ready; it only reads the bucket, since --take-over was not given"),
     }
     Ok(())
-}
-
-/// After `sudo`, the files belong to root, and their folder or the one above it to the broker's user.
-fn warn_of_owner(directory: &Path) {
-    let around = directory.ancestors().take(2).filter_map(owner).find(|uid| *uid != 0);
-    if let Some(uid) = around.filter(|_| owner(&directory.join("config")) == Some(0)) {
-        tell!(
-            "warning: the files belong to root; if the broker runs as user {uid}, run `chown -R {uid} {}`",
-            directory.display()
-        );
-    }
 }
 
 fn settings(args: &RestoreArgs) -> Result<BrokerSettings> {

@@ -48,8 +48,8 @@ pub(super) fn check_segment_size(store: &Store, failover: &Failover, news: &Tabl
         return Ok(());
     }
     let reason = format!(
-        "this member has mappedFileSizeCommitLog={own}, but its master has {of_master}: set that size, and start it on \
-         an empty folder"
+        "this member has mappedFileSizeCommitLog={own}, but its master has {of_master}: set that size, keep its \
+         folder under another name, and start it again"
     );
     failover.fail_as_refused(StartRefusal::WrongSetup, reason.clone());
     bail!("{reason}")

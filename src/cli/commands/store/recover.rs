@@ -1,0 +1,102 @@
+//! `metaq store recover`: turns a stopped node's folder into the beginning of a cluster.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::settings::StoreSettings;
+use super::warn_of_owner;
+use crate::admin::group_layout::{self, GROUPS_MAX};
+use crate::admin::text::size;
+use crate::admin::{record, Plan};
+use crate::cli::support::environment;
+use crate::cli::support::output::{start_logging, tell};
+use crate::cli::support::show::ConfirmArgs;
+use crate::env::{real, Env, Millis};
+use crate::server::recovery::{FoundStore, Recovery};
+
+pub(super) const WHAT_NOW: &str =
+    "the folder is ready: start this node with --peers, and the others on empty folders, in any order";
+
+/// Turn a stopped node's folder into the beginning of a cluster, after the other nodes are lost
+///
+/// The folder is that of a surviving node, a machine's snapshot, or an unpacked archive. Afterwards, start the node with its
+/// usual line, also with other --peers, and the others on empty folders, in any order. Nodes from before the recovery cannot
+/// join. No message, user or setting in the folder changes.
+#[derive(Debug, Args)]
+pub(super) struct RecoverArgs {
+    /// The node's data directory, with the stores of all its replica groups
+    #[arg(value_name = "DIR")]
+    directory: PathBuf,
+    /// Take sends with one copy until another node has caught up
+    #[arg(long)]
+    alone: bool,
+    /// Commit log directory of the first replica group, if it is not in DIR (storePathCommitLog)
+    #[arg(long, value_name = "DIR")]
+    commit_log: Option<PathBuf>,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+}
+
+record! {
+    StoreRow, "there is no store";
+    /// Counted from 1, as `--groups` counts.
+    group: u64, "REPLICA GROUP";
+    folder: String, "FOLDER";
+    /// Absent if the log is empty.
+    last_message: Option<Millis>, "LAST MESSAGE";
+    log_end: u64, "";
+    log: String, "LOG END";
+}
+
+pub(super) fn run(args: RecoverArgs) -> Result<ExitCode> {
+    start_logging("warn");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(recover(&real::env(), args))?;
+    Ok(ExitCode::SUCCESS)
+}
+
+async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
+    let RecoverArgs { directory, alone, commit_log, confirm } = args;
+    let first_log = commit_log.map_or_else(|| first_log(env, &directory), Ok)?;
+    let further = (2..=GROUPS_MAX).map(|group| group_layout::folder(&directory, group));
+    let mut stores = vec![(directory.clone(), first_log)];
+    stores.extend(further.map(|root| (root.clone(), root.join("commitlog"))));
+    let roots = Vec::from_iter(stores.iter().map(|(root, _)| root.clone()));
+    let recovery = Recovery::plan(env, &directory, stores)?;
+
+    let found = recovery.stores.clone();
+    let rows = move || Vec::from_iter(found.iter().map(|store| row(store, &roots)));
+    let copies = if alone { "with one copy" } else { "once a second node has copied it" };
+    let what = format!(
+        "begin a new cluster from {}, which takes sends {copies}, and refuses the former nodes",
+        directory.display()
+    );
+    let plan = Plan::new(what, rows(), async move { recovery.apply(alone).await.map(|()| rows()) });
+    confirm.apply_and_list(plan).await?;
+    if !confirm.dry_run {
+        warn_of_owner(&directory);
+        tell!("{WHAT_NOW}");
+    }
+    Ok(())
+}
+
+/// Where the first replica group has its log, by the settings in the environment and in its store.
+fn first_log(env: &Env, directory: &Path) -> Result<PathBuf> {
+    let mut saved = StoreSettings::default();
+    saved.add_saved(env, directory, false)?;
+    let of_environment = environment::of_broker()?.last("storePathCommitLog").map(PathBuf::from);
+    Ok(of_environment.or(saved.commit_log()).unwrap_or_else(|| directory.join("commitlog")))
+}
+
+fn row(store: &FoundStore, roots: &[PathBuf]) -> StoreRow {
+    StoreRow {
+        group: roots.iter().position(|root| *root == store.root).unwrap_or(0) as u64 + 1,
+        folder: store.root.display().to_string(),
+        last_message: store.last_stored,
+        log_end: store.log_end,
+        log: size(store.log_end as i64),
+    }
+}

@@ -1,0 +1,64 @@
+//! How a store that `metaq store recover` has prepared, the *founder*, begins its replica group anew.
+//!
+//! The new group has another id than the former one, so no store from before the recovery can join it (INV-FO-14).
+
+use super::groups::{because, Refusal};
+use crate::proto::controller::{Application, Group};
+
+/// The refusal of a store whose group has been recovered from another store.
+pub(super) const BEFORE_RECOVERY: &str =
+    "this store is from before the recovery of its replica group, and may have messages that the group lacks. Keep its \
+     folder under another name, and start the node again: it then joins as a new member";
+
+/// Builds the group of a founder, which is its only member. `before` is a retired group of this name, and `drawn` a
+/// random number.
+pub(super) fn found(founder: &Application, before: Option<&Group>, drawn: u64) -> Option<Group> {
+    let recovery = founder.past.recovery.filter(|_| !founder.member.learner)?;
+    let id = founder.id.unwrap_or(1);
+    let version = before.map_or(0, |group| group.version).saturating_add(1);
+    let state_version = i32::try_from(founder.past.state_version).unwrap_or(0);
+    let epoch = founder.past.epoch.max(state_version).max(before.map_or(0, |group| group.epoch));
+    crate::sometimes!("a recovered store founded its replica group");
+    Some(Group {
+        id: drawn >> 11,
+        cluster: founder.cluster.clone(),
+        version,
+        epoch: super::adoption::or_drawn(epoch, drawn),
+        members: [(id, founder.member.clone())].into(),
+        set: [id].into(),
+        min_in_sync: if recovery.serves_alone { 1 } else { founder.member.min_in_sync.max(1) },
+        masterless_since: version,
+        unsure_epoch: epoch.saturating_add(1),
+        next_id: id + 1,
+        former_id: recovery.former_group,
+        serves_alone: recovery.serves_alone,
+        ..Group::default()
+    })
+}
+
+/// Whether `application` is that of a founder which was recovered from `group`.
+pub(super) fn replaces(application: &Application, group: &Group) -> bool {
+    let former = application.past.recovery.and_then(|recovery| recovery.former_group);
+    former == Some(group.id) && !application.member.learner
+}
+
+/// Refuses a founder that cannot begin a group, whatever the controllers know.
+pub(super) fn check_founder(application: &Application) -> Result<(), Refusal> {
+    if application.past.recovery.is_some() && application.member.learner {
+        return because("a recovered store has to become the master; start it without asyncLearner");
+    }
+    Ok(())
+}
+
+/// The refusal of a founder whose broker name has a group already.
+pub(super) fn comes_late(application: &Application, group: &Group) -> Refusal {
+    let addresses = Vec::from_iter(group.members.values().map(|member| member.address.as_str())).join(", ");
+    let what = match replaces(application, group) {
+        true => "its replica group still runs",
+        false => "its replica group has been formed without it",
+    };
+    Refusal::Because(format!(
+        "this store was recovered, but {what}, with members at {addresses}. To go on from this store, stop all other \
+         nodes, and run `metaq store recover` here again. To join them instead, keep this folder under another name"
+    ))
+}

@@ -1,0 +1,65 @@
+//! `metaq store recover`, as docs/recovery.md uses it.
+
+use std::fs;
+
+use crate::support::trio::{Trio, NAME};
+
+/// Returns a cluster that has one message and a changed setting, and whose nodes are all killed.
+fn lost_cluster() -> Trio {
+    let mut trio = Trio::start(&[]);
+    trio.send("before");
+    trio.done(&["cluster", "config", "set", "all", "fileReservedTime=168"]);
+    let data = trio.nodes[2].data.display().to_string();
+    trio.exits(&["store", "recover", &data, "--yes"], 1, "stop it first");
+    (0..3).for_each(|n| trio.kill(n));
+    trio
+}
+
+#[test]
+fn a_recovered_node_serves_alone_and_refuses_a_node_from_before_until_that_is_new() {
+    let mut trio = lost_cluster();
+    let data = trio.nodes[2].data.display().to_string();
+    let record = || fs::read(format!("{data}/config/member.json")).unwrap();
+    let before = record();
+    trio.until(&["store", "recover", &data, "--dry-run"], |ran| {
+        ran.says("LAST MESSAGE") && ran.says("nothing was changed")
+    });
+    trio.exits(&["store", "recover", &data], 2, "--yes");
+    assert_eq!(record(), before);
+
+    trio.done(&["store", "recover", &data, "--alone", "--yes"]);
+    trio.start_node(2);
+    trio.send("alone");
+    trio.until(&["cluster", "health"], |ran| ran.code == Some(0) && ran.says("each message has one copy"));
+
+    let ended = trio.up(0, &["--peers", &trio.nameservers]).ended();
+    assert!(ended.code == Some(1) && ended.says("from before the recovery"), "{ended:?}");
+    for n in 0..2 {
+        fs::rename(&trio.nodes[n].data, trio.directory.path().join(format!("before-{n}"))).unwrap();
+        trio.start_node(n);
+    }
+    assert_eq!(trio.whole().min_in_sync, 2);
+    trio.kill(2);
+    trio.send("after");
+    assert_eq!(trio.bodies(), ["before", "alone", "after"].map(str::to_owned).into());
+    trio.until(&["cluster", "config", NAME], |ran| ran.says("168"));
+}
+
+#[test]
+#[ignore = "long tier"]
+fn a_node_that_was_recovered_by_mistake_leaves_its_running_cluster_alone() {
+    let mut trio = Trio::start(&[]);
+    trio.stop(2);
+    trio.done(&["store", "recover", &trio.nodes[2].data.display().to_string(), "--yes"]);
+    trio.send("meanwhile");
+    let ended = trio.up(2, &["--peers", &trio.nameservers]).ended();
+    assert!(ended.code == Some(1) && ended.says("its replica group still runs"), "{ended:?}");
+    trio.send("afterwards");
+    assert_eq!(trio.bodies().len(), 2);
+}
+
+#[test]
+fn a_folder_without_a_store_is_not_recovered() {
+    let trio = Trio::new(&[]);
+    trio.exits(&["store", "recover", &trio.directory.path().display().to_string(), "--yes"], 1, "there is no store");
+}
