@@ -268,6 +268,9 @@ pub const ALL: &[Planted] = &[
     row(Canary::SettingsNotCopied, "failover_settings", &[failover::TABLES]),
     row(Canary::LeaseFromAnswer, "failover_order", &[scenarios::failover::order::LEASED]),
     row(Canary::EmptyVoterKeepsId, "failover_voter", &[failover::VOTERS]),
+    row(Canary::RevertedVoterKeepsId, "failover_snapshot", &[scenarios::failover::copies::RENEWED]),
+    row(Canary::TwinAdmitted, "failover_twin", &[scenarios::failover::copies::KEPT_OUT]),
+    row(Canary::OnlyLeaderAsked, "failover_relayed", &[failover::LIVELY]),
     row(Canary::SlaveLossElects, "failover_slave", &[failover::STAYS]),
     row(Canary::CutOffMasterPassesProbe, "failover_following", &[scenarios::failover::service_address::PROBED]),
     row(

@@ -58,6 +58,9 @@ impl<'a> Adoption<'a> {
             if earlier.member.store == new.member.store {
                 return Err(copy_of(address));
             }
+            if *address == new.member.address {
+                return because(format!("another broker runs with the address {address}; give each its own"));
+            }
             if new.id.is_some() && earlier.id == new.id {
                 return because(format!("{address} has the same brokerId; give each member its own, or none"));
             }

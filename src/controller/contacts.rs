@@ -24,6 +24,8 @@ pub(super) struct Contact {
     pub heartbeat: Heartbeat,
     /// When the first heartbeat of this broker start arrived.
     pub since: Millis,
+    /// The start that the same process had before it opened its store again.
+    earlier: Option<u64>,
     last_heartbeat: Millis,
     connection: u64,
     closed: bool,
@@ -44,16 +46,19 @@ impl Contacts {
 
     pub(super) fn on_heartbeat(&mut self, connection: u64, heartbeat: &Heartbeat, now: Millis) -> Result<(), String> {
         check(heartbeat)?;
-        let since = self.get(&heartbeat.name, heartbeat.start).map(|known| known.since);
-        if since.is_none() {
+        let known = self.get(&heartbeat.name, heartbeat.start).map(|known| (known.since, known.earlier));
+        if known.is_none() {
             if self.count >= CONTACTS_MAX {
                 return Err(format!("this controller is at its limit of {CONTACTS_MAX} brokers"));
             }
             self.count += 1;
         }
-        let since = since.unwrap_or(now);
-        let contact = Contact { heartbeat: heartbeat.clone(), since, last_heartbeat: now, connection, closed: false };
         let of_name = self.all.entry(heartbeat.name.clone()).or_default();
+        let (since, earlier) = known.unwrap_or_else(|| {
+            (now, of_name.values().find(|it| it.connection == connection && !it.closed).map(|it| it.heartbeat.start))
+        });
+        let contact =
+            Contact { heartbeat: heartbeat.clone(), since, earlier, last_heartbeat: now, connection, closed: false };
         // A broker that reopens its store keeps its connection but gets a new start number, so its earlier start has
         // ended.
         of_name.values_mut().filter(|it| it.connection == connection).for_each(|earlier| earlier.closed = true);
@@ -102,7 +107,12 @@ impl Contacts {
         of_store.all(|it| it.last_heartbeat <= own.last_heartbeat || !self.lives(it, now))
     }
 
-    fn living_of(&self, name: &str, now: Millis) -> impl Iterator<Item = &Contact> {
+    /// The living process that runs as `start`, or did until it opened its store again.
+    pub(super) fn process_of(&self, name: &str, start: u64, now: Millis) -> Option<&Contact> {
+        self.living_of(name, now).find(|it| it.heartbeat.start == start || it.earlier == Some(start))
+    }
+
+    pub(super) fn living_of(&self, name: &str, now: Millis) -> impl Iterator<Item = &Contact> {
         self.all.get(name).into_iter().flat_map(BTreeMap::values).filter(move |it| self.lives(it, now))
     }
 

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use super::adoption::{copy_of, has_history_of, Adoption, OTHER_HISTORY};
-use super::contacts::Contacts;
+use super::adoption::{has_history_of, Adoption, OTHER_HISTORY};
+use super::contacts::{Contact, Contacts};
 use super::election::Ballot;
 use super::groups::{admit, because, Change, Groups, Refusal, Step};
 use super::recovery::{self, BEFORE_RECOVERY};
 use super::spread::Load;
+use super::twins::{Rival, Twins};
 use crate::env::{Canaries, Canary, Millis};
 use crate::maps::CollectMap;
 use crate::proto::controller::{
@@ -39,6 +40,7 @@ pub(crate) struct Judge {
     timeout_ms: u64,
     canaries: Canaries,
     contacts: Contacts,
+    twins: Twins,
     /// Since when this process has run without a pause.
     awake_since: Millis,
     ticked: Millis,
@@ -90,6 +92,7 @@ impl Judge {
             timeout_ms,
             canaries,
             contacts,
+            twins: Twins::default(),
             awake_since: now,
             ticked: now,
             watches,
@@ -123,6 +126,7 @@ impl Judge {
         }
         self.ticked = now;
         self.contacts.sweep(now);
+        self.note_twins(groups, now);
         for (name, group) in groups.iter() {
             let ballot = self.ballot(name, group, now);
             let promoting = ballot.master_is_promoting();
@@ -142,6 +146,22 @@ impl Judge {
                 }
                 Some(watch) => *watch = new(if watch.promoting { watch.interrupted_promotions + 1 } else { 0 }),
                 None => drop(self.watches.insert(name.to_owned(), new(0))),
+            }
+        }
+    }
+
+    fn note_twins(&mut self, groups: &Groups, now: Millis) {
+        self.twins.sweep(now);
+        for (name, group) in groups.all_managed() {
+            let is_applying = |it: &&Contact| group.members.values().all(|member| member.start != it.heartbeat.start);
+            for Contact { heartbeat, since, .. } in self.contacts.living_of(name, now).filter(is_applying) {
+                // A time-out before its refusal, after which it exits.
+                let has_lasted = now.since(*since) >= (CONFLICT_TIMEOUTS - 1) * self.timeout_ms;
+                self.twins.note(
+                    heartbeat,
+                    Rival::of(heartbeat, group, &self.contacts, now).filter(|_| has_lasted),
+                    now,
+                );
             }
         }
     }
@@ -233,17 +253,14 @@ impl Judge {
         let mut applicants = self.contacts.applicants(name, now).into_iter().map(|(application, _)| application);
         let is_new = |it: &&Application| group.members.values().all(|member| member.start != it.member.start);
         let is_last = |it: &&Application| self.contacts.is_latest_start(name, it.member.start, now);
-        let next = applicants.find(|it| is_new(it) && is_last(it) && self.check_start(name, group, it, now).is_ok());
+        let is_twin = |it: &&Application| {
+            let contact = self.contacts.get(name, it.member.start).filter(|_| !self.canaries.has(Canary::TwinAdmitted));
+            contact.is_some_and(|Contact { heartbeat, .. }| {
+                Rival::of(heartbeat, group, &self.contacts, now).is_some() || self.twins.holds_back(heartbeat, group)
+            })
+        };
+        let next = applicants.find(|it| is_new(it) && is_last(it) && !is_twin(it) && admit_store(group, it).is_ok());
         next.map(|application| Step::Start(Box::new(application.clone())))
-    }
-
-    fn check_start(&self, name: &str, group: &Group, application: &Application, now: Millis) -> Result<(), Refusal> {
-        let id = admit_store(group, application)?;
-        let elsewhere = group.members.get(&id).filter(|member| member.address != application.member.address);
-        match elsewhere.filter(|_| self.contacts.living(name, group, now).contains_key(&id)) {
-            Some(running) => Err(copy_of(&running.address)),
-            None => Ok(()),
-        }
     }
 
     fn election(&self, groups: &Groups, name: &str, group: &Group, now: Millis) -> Option<Step> {
@@ -347,9 +364,13 @@ impl Judge {
         let refusal = match group {
             Some(group) if recovery::replaces(application, group) && !has_lasted => None,
             None if application.past.recovery.is_some() => recovery::check_founder(application).err(),
-            Some(group) => admit_store(group, application)
-                .err()
-                .or_else(|| self.check_start(name, group, application, now).err().filter(|_| has_lasted)),
+            Some(group) => {
+                let address = &application.member.address;
+                answer.awaited = (self.twins.holds_back(heartbeat, group))
+                    .then(|| format!("the member {address}, which has lately run on another machine, to stay away"));
+                let rival = Rival::of(heartbeat, group, &self.contacts, now).filter(|_| has_lasted);
+                admit_store(group, application).err().or_else(|| Some(rival?.refusal(&application.member)))
+            }
             None => {
                 let mut adoption = Adoption::default();
                 let all = self.applicants(groups, name, now).into_iter();
@@ -472,6 +493,7 @@ impl Judge {
             if let Some(group) = groups.managed(name) {
                 let ballot = self.ballot(name, group, now);
                 report.awaited = ballot.awaited();
+                report.twins = self.twins.shown(name, now);
                 report.living = ballot.living.into_iter().map(|(id, report)| (id, report.clone())).collect_map();
             } else if !report.applicants.is_empty() {
                 report.awaited = self.adoption(groups, name, now).0.awaited();

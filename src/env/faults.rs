@@ -347,6 +347,12 @@ pub enum Canary {
     JoinBeforeEpochStart,
     /// A controller that has lost its files votes under its old id.
     EmptyVoterKeepsId,
+    /// The leader does not notice that a voter has lost entries.
+    RevertedVoterKeepsId,
+    /// A broker is admitted although a living member has its address or its store.
+    TwinAdmitted,
+    /// A broker that cannot reach the controllers' leader does not ask through another controller.
+    OnlyLeaderAsked,
     /// A change of a table is acknowledged before the slaves have saved it.
     TablesNotAwaited,
     /// A master's lease counts from the response to its probe.

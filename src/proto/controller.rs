@@ -4,6 +4,7 @@
 //! so that every JSON reader keeps them exact.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +14,10 @@ use super::remoting::Reason;
 
 /// Begins the refusal of a member whose group was retired. Brokers of 0.4.0 look for these words.
 pub(crate) const RETIRED: &str = "its group was retired";
+
+/// A field of CONTROLLER_HEARTBEAT and CHANGE_GROUP: the broker does not hear the leader, so a follower should pass the
+/// request on.
+pub(crate) const RELAY: &str = "relay";
 
 /// The brokers of one name, as the controllers have committed it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,6 +161,9 @@ pub struct Heartbeat {
     /// Of a member whose group was recovered: the id of the group before that.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) former_group: Option<u64>,
+    /// Where it came from. The controller that receives it from the broker fills this in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) from: Option<IpAddr>,
 }
 
 /// How a member stands.
@@ -325,6 +333,9 @@ pub struct HeartbeatAnswer {
     /// The wall-clock time at this controller, in ms. Followers tell it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time: Option<i64>,
+    /// A follower responds with what the leader has told it, `leads` included.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_relayed: bool,
 }
 
 impl HeartbeatAnswer {
@@ -496,8 +507,11 @@ pub struct ControllerReport {
     pub address: String,
     /// It votes; else it still learns.
     pub votes: bool,
-    /// Whether the leader reaches it; `None` if the controller that responds cannot tell.
+    /// Whether the leader reaches it, and it stores new entries; `None` if the controller that responds cannot tell.
     pub reached: Option<bool>,
+    /// Why it stores no new entries although it responds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) defect: Option<String>,
 }
 
 /// One group and its members' heartbeats.
@@ -513,4 +527,16 @@ pub struct GroupReport {
     pub applicants: Vec<String>,
     /// Whom an election or the adoption waits for, in words.
     pub awaited: Option<String>,
+    /// The processes that were lately refused for having a member's address.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) twins: Vec<Twin>,
+}
+
+/// A second process under a member's address.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Twin {
+    /// The address that it claims.
+    pub address: String,
+    /// Where its heartbeats come from.
+    pub from: IpAddr,
 }

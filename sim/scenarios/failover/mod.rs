@@ -9,9 +9,11 @@ mod caller;
 mod drafts;
 mod proxied;
 mod sticky;
+mod tools;
 
 pub(crate) mod full_disks;
 pub(crate) mod consumers;
+pub(crate) mod copies;
 pub(crate) mod cut_off;
 pub(crate) mod growing;
 mod administered;
@@ -54,6 +56,10 @@ pub const SUBJECT: Subject = Subject {
         (lost_masters::CHAIN, 6),
         (lost_data::DISK, 4),
         (voter::VOTER, 1),
+        (voter::UNWRITABLE, 2),
+        (voter::RELAYED, 2),
+        (copies::SNAPSHOT, 4),
+        (copies::TWIN, 2),
         (sets::HEADLESS, 4),
         (operations::ROLLING, 4),
         (stale_routes::STALE_ROUTES, 2),
@@ -123,6 +129,11 @@ pub const MARKS: &[&str] = &[
     "faults of several members took confirmed messages",
     "a member lost synced data",
     "a controller was replaced, one added and one removed",
+    "a host returned from a snapshot",
+    "a host could be lost after a return from snapshots",
+    "a twin stayed out while its original restarted",
+    "health named a controller that could not write",
+    "a member that was cut from the leader rejoined, and served as the master",
     "a longer retention outlasted its master",
     "a returning member synced as its group promises",
     "a drain was found at the next master",

@@ -65,6 +65,7 @@ fn swarm(draft: &mut Draft) {
     draft.failover().learner = random.chance(400);
     load(draft, 5).swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess, Harm::Time]);
     draft.faults(1..=3, &["kill", "power_cut", "pause", "isolate", "restart", "promote", "disk_emptied"]);
+    draft.faults(0..=1, &["snapshot_restored"]);
     // `restart` takes the place of `clean_stop`, for which a run waits a minute.
     shorten(draft, 6_000).retain_faults(|fault| !matches!(fault, Fault::Process(ProcessFault::CleanStop { .. })));
 }

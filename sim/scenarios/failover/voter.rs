@@ -1,4 +1,4 @@
-//! The set of controllers changes: one loses its files, one is added, one is removed.
+//! Faults of one controller: it loses its files, cannot write, or is cut from a broker. And changes of the set.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,10 +11,12 @@ use metaq::proto::controller::{ControllerChange, Order, Overview};
 use metaq::proto::remoting::{own_request, response, Command};
 use serde_json::{from_slice, to_vec};
 
-use super::drafts::{cluster, load};
+use super::drafts::{cluster, cut, load};
+use super::tools::{await_healthy, await_warning, may_stop};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::NAMESERVER_PORT;
+use crate::disk::DriveSettings;
 use crate::draft::Draft;
 use crate::plan::{broker_name, Plan};
 use crate::replicas::disk_of;
@@ -24,6 +26,7 @@ use crate::stage::failover::checkers::{LIVELY, VOTERS};
 use crate::stage::failover::machines::NAMESERVER_DATA;
 use crate::stage::failover::WHOLE_WITHIN;
 use crate::stage::Stage;
+use crate::workload::generated::HEALTH_IS_TRUE;
 use crate::world::{NodeId, World};
 
 /// More entries than a log keeps, so that whoever joins gets a snapshot.
@@ -115,6 +118,84 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     stage.judge(&workload).await
 }
 
+pub const UNWRITABLE: Scenario = Scenario {
+    play: |world, plan| unwritable(world, plan).boxed_local(),
+    ..Scenario::new(
+        "failover_unwritable",
+        "an idle controller's disk is full or hangs; health and may-stop notice",
+        draft,
+    )
+}
+.reaches("health named a controller that could not write");
+
+async fn unwritable(world: World, plan: Arc<Plan>) -> Verdict {
+    let stage = Stage::start(&world, &plan).await?;
+    let workload = stage.begin();
+    stage.heal(&workload).await?;
+    await_healthy(&stage).await?;
+    let mut controllers = stage.controllers.clone();
+    controllers.rotate_left(world.random("story").below(3) as usize);
+    let disk = world.disk(controllers[0]);
+    match plan.seed % 2 {
+        0 => disk.leave_free(0),
+        _ => disk.stall(Duration::from_secs(14)),
+    }
+    await_warning(&stage, &address(&stage, controllers[0]), "cannot write").await?;
+    if may_stop(&stage, controllers[1]).await || !may_stop(&stage, controllers[0]).await {
+        return Err(Violation::new(HEALTH_IS_TRUE, "`may-stop` counts a controller that cannot write"));
+    }
+    sometimes!("health named a controller that could not write");
+    disk.set_capacity(DriveSettings::SSD.capacity);
+    await_healthy(&stage).await?;
+    stage.judge(&workload).await
+}
+
+pub const RELAYED: Scenario = Scenario {
+    play: |world, plan| relayed(world, plan).boxed_local(),
+    ..Scenario::new(
+        "failover_relayed",
+        "a member is cut from the controllers' leader, restarts, and is promoted",
+        |draft| {
+            load(cluster(draft), 4);
+        },
+    )
+}
+.reaches("a member that was cut from the leader rejoined, and served as the master");
+
+async fn relayed(world: World, plan: Arc<Plan>) -> Verdict {
+    let stage = Stage::start(&world, &plan).await?;
+    let workload = stage.begin();
+    let (leader, _) = settled(&stage, &stage.controllers).await?;
+    let others = Vec::from_iter(stage.members[0].iter().copied().filter(|node| *node != leader));
+    let (member, master) = (others[0], others[1]);
+    let is_master = |node| match stage.master(0) == Some(node) {
+        true => Ok(()),
+        false => Err(format!("{} is not the master", world.name(node))),
+    };
+    let promote = async |node| {
+        if is_master(node).is_err() {
+            stage.promote(node, false).await;
+        }
+        stage.wait(WHOLE_WITHIN, LIVELY, || is_master(node)).await
+    };
+    promote(master).await?;
+    stage.become_whole().await?;
+
+    cut(&world.name(member), &world.name(leader), 1_000_000).apply(&world);
+    world.kill(member);
+    world.sleep(Duration::from_millis(world.random("story").below(3_000))).await;
+    world.boot(member);
+    stage.become_whole().await?;
+    promote(member).await?;
+    // Only the master asks for the old master's return to the set.
+    let is_back = || stage.is_well(master).then_some(()).ok_or("the old master is not in the set".to_owned());
+    world.sleep(Duration::from_secs(1)).await;
+    stage.wait(WHOLE_WITHIN, LIVELY, is_back).await?;
+    sometimes!(is_master(member).is_ok(), "a member that was cut from the leader rejoined, and served as the master");
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
+}
+
 /// As the peer lists spell it.
 fn address(stage: &Stage, node: NodeId) -> String {
     let listed = stage.controllers.iter().zip(stage.nameservers()).find(|(first, _)| **first == node);
@@ -145,7 +226,10 @@ async fn change(stage: &Stage, controllers: &[NodeId], change: ControllerChange)
 }
 
 /// Waits until exactly these machines are the voters, and agree. Returns the leader and their ids.
-async fn settled(stage: &Stage, controllers: &[NodeId]) -> Result<(NodeId, BTreeMap<NodeId, u64>), Violation> {
+pub(super) async fn settled(
+    stage: &Stage,
+    controllers: &[NodeId],
+) -> Result<(NodeId, BTreeMap<NodeId, u64>), Violation> {
     let world = &stage.world;
     let deadline = stage.world.now() + WHOLE_WITHIN;
     loop {

@@ -262,6 +262,9 @@ fn faults(d: &mut Draft, random: &mut Stream) {
     if random.chance(100) {
         d.faults(1..=1, &["rolling_restart", "disk_emptied"]);
     }
+    if d.random("snapshot").chance(250) {
+        d.faults(1..=1, &["snapshot_restored"]);
+    }
     let moments = [
         Moment::Acknowledged,
         Moment::Consumed,

@@ -17,6 +17,12 @@ use super::pages::SECTOR;
 use super::tree::{lock, Tree};
 use crate::marks;
 
+/// A copy of a disk at one moment.
+pub(crate) struct Snapshot {
+    tree: Tree,
+    log: crate::ledger::Present,
+}
+
 /// The state in which a failed fsync leaves the page cache. The device may have some of the sectors.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -302,6 +308,24 @@ impl Drive {
         state.tree = Tree::new();
         state.tree.has_lied = state.faults.lies;
         state.locks.clear();
+    }
+
+    /// Takes an atomic snapshot of the whole disk.
+    pub(crate) fn snapshot(&self) -> Snapshot {
+        let tree = self.lock().tree.snapshot();
+        Snapshot { tree, log: self.ledger().present() }
+    }
+
+    /// Replaces the disk with a snapshot. No process may run on the machine.
+    pub(crate) fn restore(&self, snapshot: Snapshot) {
+        self.wipe();
+        self.lock().tree = snapshot.tree;
+        self.ledger().on_restored(snapshot.log, self.agenda.now());
+    }
+
+    /// Makes this disk, which no process has used, a clone of `other`.
+    pub(crate) fn clone_from_disk(&self, other: &Drive) {
+        self.lock().tree = other.snapshot().tree;
     }
 
     /// Swaps the disks of two machines. No process may run on either.

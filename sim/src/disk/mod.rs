@@ -38,3 +38,4 @@ pub use crash::{Choose, Odometer, Style};
 pub use door::SimDisk;
 pub use drive::{Drive, DriveSettings};
 pub use faults::FailedPages;
+pub(crate) use faults::Snapshot;

@@ -135,6 +135,22 @@ impl Tree {
         }
     }
 
+    /// A copy of what processes see now, with all of it durable.
+    pub(super) fn snapshot(&self) -> Tree {
+        let directory = |(id, Directory { names, .. }): (&u64, &Directory)| {
+            (*id, Directory { names: names.clone(), durable: names.clone(), ..Directory::default() })
+        };
+        let file = |(id, file): (&u64, &FileRef)| {
+            let file = lock(file);
+            let mut copy = Inode::new(*id, file.modified);
+            copy.cache = file.cache.clone();
+            copy.durable = file.cache.clone();
+            (*id, Arc::new(Mutex::new(copy)))
+        };
+        let directories = self.directories.iter().map(directory).collect();
+        Tree { directories, files: self.files.iter().map(file).collect(), ..*self }
+    }
+
     /// Resolves a path to a file or a directory. An empty path is the root.
     pub(super) fn find(&self, path: &Path) -> io::Result<Entry> {
         let mut entry = Entry::Directory(0);

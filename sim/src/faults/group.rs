@@ -34,6 +34,9 @@ pub enum GroupFault {
     Promote { machine: String, force: bool },
     /// The machine returns with an empty disk. Only one machine of a run can lose synced data.
     DiskEmptied { machine: String, down_us: u64 },
+    /// A snapshot of the machine's whole disk is taken. After `for_us` the machine is killed, and returns from that
+    /// snapshot. It counts as the run's one loss of synced data.
+    SnapshotRestored { machine: String, for_us: u64, down_us: u64 },
     /// The process is killed, and a bit of the first record of its log flips.
     FirstRecordRots { machine: String, down_us: u64 },
     /// The broker is killed, and the oldest of its commit log segments is deleted. An operator wipes the disk 2 s after
@@ -58,6 +61,11 @@ pub(super) const KINDS: &[Kind] = &[
     kind("rolling_restart", |d| Fault::Group(GroupFault::RollingRestart { down_us: d.us_up_to(1_000) })),
     kind("promote", |d| Fault::Group(GroupFault::Promote { machine: d.member(), force: false })),
     kind("disk_emptied", |d| Fault::Group(GroupFault::DiskEmptied { machine: d.member(), down_us: d.us_up_to(3_000) })),
+    kind("snapshot_restored", |d| {
+        let machine = if d.random.chance(700) { d.member() } else { d.server() };
+        let for_us = d.random.between(1_000, 5_000_000);
+        Fault::Group(GroupFault::SnapshotRestored { machine, for_us, down_us: d.us_up_to(3_000) })
+    }),
     kind("first_record_rots", |d| {
         Fault::Group(GroupFault::FirstRecordRots { machine: d.broker(), down_us: d.us_up_to(3_000) })
     }),
@@ -77,6 +85,7 @@ impl GroupFault {
             GroupFault::DiskEmptied { down_us, .. }
             | GroupFault::FirstRecordRots { down_us, .. }
             | GroupFault::OldestSegmentLost { down_us, .. } => *down_us,
+            GroupFault::SnapshotRestored { for_us, down_us, .. } => for_us + down_us,
             _ => 0,
         }
     }

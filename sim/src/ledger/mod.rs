@@ -139,6 +139,9 @@ pub(crate) struct Process {
 /// The fields that a record shares with its copies: body checksum, born time, reconsume times and UNIQ_KEY.
 type Identity = (u32, Millis, i32, String);
 
+/// The records of a log at one moment, as a map from log position to index in [`Ledger::records`].
+pub(crate) type Present = BTreeMap<u64, usize>;
+
 /// The commit log of one machine over a whole run.
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
@@ -148,8 +151,8 @@ pub(crate) struct Ledger {
     pub topics: topics::SavedTopics,
     /// Whether the disk has ever faked an fsync or corrupted data. The disk may have been replaced since.
     pub is_doubted: bool,
-    /// The records that the log holds now, as a map from log position to index in `records`.
-    present: BTreeMap<u64, usize>,
+    /// The records that the log holds now.
+    present: Present,
     /// The log positions of the records that are not yet durable.
     unsynced: BTreeSet<u64>,
     waiting: BTreeMap<Identity, Vec<usize>>,
@@ -173,6 +176,19 @@ impl Ledger {
     /// but that broker may die before its recovery has removed them from the disk.
     pub fn is_behind_hole(&self, position: u64, drive: &Drive) -> bool {
         !self.present.contains_key(&position) || self.has_hole_before(position, drive)
+    }
+
+    pub fn present(&self) -> Present {
+        self.present.clone()
+    }
+
+    /// Records that the disk has returned from a snapshot, in which all of `log` is durable.
+    pub fn on_restored(&mut self, log: Present, now: Duration) {
+        for index in log.values() {
+            self.records[*index].durable_at.get_or_insert(now);
+        }
+        self.present = log;
+        self.unsynced.clear();
     }
 
     /// Records that a fault has removed this file.

@@ -62,7 +62,7 @@ pub(crate) struct Progress {
 fn empties_disk(fault: &Fault) -> bool {
     matches!(
         fault,
-        Fault::Group(GroupFault::DiskEmptied { .. })
+        Fault::Group(GroupFault::DiskEmptied { .. } | GroupFault::SnapshotRestored { .. })
             | Fault::Outage(OutageFault::Outage { disk: DiskFate::Emptied, .. })
     )
 }

@@ -24,6 +24,8 @@ type Reply<T> = oneshot::Sender<Result<T, Declined>>;
 pub(super) enum Message {
     /// A broker's heartbeat. It is a long poll: the response waits for a change that concerns the broker, or for `Due`.
     Heartbeat(ConnectionId, Box<Heartbeat>, Reply<HeartbeatAnswer>),
+    /// A heartbeat that another controller has passed on. It gets its response at once.
+    RelayedHeartbeat(ConnectionId, Box<Heartbeat>, Reply<HeartbeatAnswer>),
     /// The long poll on this connection has timed out, and gets its response now.
     Due(ConnectionId),
     /// A connection that carried heartbeats was closed.
@@ -130,6 +132,10 @@ impl State {
                 if has_newer_group {
                     self.respond(connection, turn);
                 }
+            }
+            Message::RelayedHeartbeat(connection, heartbeat, reply) => {
+                self.on_message(Message::Heartbeat(connection, heartbeat, reply), turn, leading);
+                self.respond(connection, turn);
             }
             Message::Due(connection) => self.respond(connection, turn),
             Message::Closed(connection) => {

@@ -7,6 +7,7 @@
 mod actor;
 pub(crate) mod apache;
 mod raft;
+mod relay;
 pub(crate) mod service;
 
 use std::pin::pin;

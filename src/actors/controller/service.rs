@@ -1,12 +1,17 @@
 //! Decodes and serves the requests to the controller that arrive on the NameServer's port.
 
+use std::net::IpAddr;
+
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
+use super::raft::Served;
+use super::relay::Relayed;
 use super::{ControllerHandle, Declined};
 use crate::config::keys::shown;
 use crate::controller::Refusal;
 use crate::env::ConnectionId;
+use crate::proto::controller::Heartbeat;
 use crate::proto::remoting::own_request::{
     CHANGE_CONTROLLERS, CHANGE_GROUP, CONTROLLER_HEARTBEAT, CONTROLLER_RAFT, GET_CONTROLLERS, MARK_CHANGE, ORDER_GROUP,
 };
@@ -31,10 +36,19 @@ pub(crate) fn absent() -> Response {
     Response::error(response::REQUEST_CODE_NOT_SUPPORTED, "this NameServer runs no controller: start it with --peers")
 }
 
+/// Where a request comes from.
+#[derive(Clone, Copy)]
+pub(crate) struct Caller {
+    pub connection: ConnectionId,
+    pub ip: IpAddr,
+    /// Whether the request has the field [`RELAY`](crate::proto::controller::RELAY).
+    pub wants_relay: bool,
+}
+
 impl ControllerHandle {
     /// Serves a request whose code [`handles`] accepts.
-    pub(crate) async fn serve(&self, connection: ConnectionId, code: i32, body: &[u8]) -> Response {
-        match self.answer(connection, code, body).await {
+    pub(crate) async fn serve(&self, caller: Caller, code: i32, body: &[u8]) -> Response {
+        match self.answer(caller, code, body).await {
             Ok(response) => response,
             Err(declined @ Declined::NotLeader { .. }) => {
                 Response::error(response::CONTROLLER_NOT_LEADER, declined.to_string())
@@ -44,12 +58,21 @@ impl ControllerHandle {
         }
     }
 
-    async fn answer(&self, connection: ConnectionId, code: i32, body: &[u8]) -> Result<Response, Declined> {
+    async fn answer(&self, caller: Caller, code: i32, body: &[u8]) -> Result<Response, Declined> {
         Ok(match code {
-            CONTROLLER_RAFT => {
-                Response::success().with_body(self.consensus.serve(body).await.map_err(Refusal::Because)?)
+            CONTROLLER_RAFT => match self.consensus.serve(body).await.map_err(Refusal::Because)? {
+                Served::Reply(body) => Response::success().with_body(body),
+                Served::Relayed(Relayed::Heartbeat(heartbeat)) => json(&self.relayed_heartbeat(heartbeat).await?),
+                Served::Relayed(Relayed::Request(request)) => json(&self.change_group(request).await?),
+            },
+            CONTROLLER_HEARTBEAT => {
+                let heartbeat = Heartbeat { from: Some(caller.ip), ..parse(body)? };
+                json(&match caller.wants_relay {
+                    true => self.relay_heartbeat(caller.connection, heartbeat).await?,
+                    false => self.heartbeat(caller.connection, heartbeat).await?,
+                })
             }
-            CONTROLLER_HEARTBEAT => json(&self.heartbeat(connection, parse(body)?).await?),
+            CHANGE_GROUP if caller.wants_relay => json(&self.relay_request(parse(body)?).await?),
             CHANGE_GROUP => json(&self.change_group(parse(body)?).await?),
             ORDER_GROUP => json(&self.order(parse(body)?).await?),
             MARK_CHANGE => self.defer_change(parse(body)?).await.map(|()| Response::success())?,

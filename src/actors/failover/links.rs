@@ -12,9 +12,9 @@ use serde::Serialize;
 
 use crate::actors::by_name;
 use crate::actors::locking::lock;
-use crate::env::{spawn, Env, Millis, Published, Retry, SKEW_MS_MAX};
+use crate::env::{spawn, Canary, Env, Millis, Published, Retry, SKEW_MS_MAX};
 use crate::net::{ConnectionHandle, NoRequests, OwnedConnection};
-use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest};
+use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, RELAY};
 use crate::proto::remoting::{own_request, response, Command};
 
 /// How long a connection attempt may take, and how late the response to a heartbeat may be.
@@ -57,9 +57,11 @@ pub(crate) struct Links {
     env: Env,
     interval: Duration,
     links: Mutex<Vec<Arc<Link>>>,
-    /// The address of the controller that last reported being the leader.
+    /// The address of the controller that last reported being the leader, or passed on its response.
     leader: Mutex<String>,
     leader_heard: Mutex<Option<Millis>>,
+    /// When the leader itself last responded, or else when the heartbeats began.
+    leader_reached: Mutex<Millis>,
     /// The random id (`start`) of this process's first opening of its store. Later openings get new ids, so this one
     /// identifies the process to the controllers.
     process: OnceLock<u64>,
@@ -76,6 +78,7 @@ impl Links {
             links: Mutex::new(controllers.into_iter().map(Link::new).collect()),
             leader: Mutex::default(),
             leader_heard: Mutex::default(),
+            leader_reached: Mutex::default(),
             process: OnceLock::new(),
             heartbeat: Published::default(),
             view: Published::default(),
@@ -92,6 +95,7 @@ impl Links {
             is_urgent
         });
         if is_first {
+            *lock(&self.leader_reached) = self.env.clock.monotonic_ms();
             self.all().into_iter().for_each(|link| self.start(link));
         }
     }
@@ -123,7 +127,13 @@ impl Links {
         }
     }
 
-    /// When a controller last reported being the leader.
+    /// Whether the leader has missed a heartbeat, so that the other controllers should pass requests on to it.
+    fn wants_relay(&self) -> bool {
+        let silence = Duration::from_millis(self.env.clock.monotonic_ms().since(*lock(&self.leader_reached)));
+        silence >= 2 * self.interval && !self.env.canary(Canary::OnlyLeaderAsked)
+    }
+
+    /// When the leader last responded, directly or through another controller.
     pub(crate) fn leader_heard(&self) -> Option<Millis> {
         *lock(&self.leader_heard)
     }
@@ -180,6 +190,9 @@ impl Links {
             // know.
             self.learn(&answer.controllers);
             if answer.leads {
+                if !answer.is_relayed {
+                    *lock(&self.leader_reached) = self.env.clock.monotonic_ms();
+                }
                 lock(&self.leader).clone_from(&link.address);
                 *lock(&self.leader_heard) = Some(self.env.clock.monotonic_ms());
                 let response = Some((heartbeat.start, answer));
@@ -247,6 +260,7 @@ impl Links {
         limit: Duration,
     ) -> Result<T, String> {
         let command = Command::request(code).with_body(serde_json::to_vec(body).map_err(|error| error.to_string())?);
+        let command = if self.wants_relay() { command.with(RELAY, "true") } else { command };
         let answer = connection.call(&*self.env.clock, command, limit).await.map_err(|error| error.to_string())?;
         match answer.code {
             response::SUCCESS => serde_json::from_slice(&answer.body).map_err(|error| error.to_string()),

@@ -22,6 +22,7 @@ use crate::env::{BoxFuture, ConnectionId, ConnectionSlot, Party, Stream};
 use crate::nameserver::{Freshness, Side, GROUP_ID};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
 use crate::proto::body::route::ASKED_OUTSIDE;
+use crate::proto::controller::RELAY;
 use crate::proto::remoting::{
     encode_response, own_request, request, response, Head, RawFrame, Response, Serialization,
 };
@@ -273,13 +274,17 @@ impl Service for NameServerService {
                 return Ok((check, Job::Routes(request, response)));
             }
             let controller = self.controller.clone().ok_or_else(controller_service::absent)?;
-            let id = connection.id;
+            let caller = controller_service::Caller {
+                connection: connection.id,
+                ip: connection.peer.ip().to_canonical(),
+                wants_relay: head.ext.str(RELAY).is_some(),
+            };
             let side = self.side;
             let code = head.code;
             let body = frame.body.to_vec();
             let response = async move {
                 let _permit = permit;
-                let response = controller.serve(id, code, &body).await;
+                let response = controller.serve(caller, code, &body).await;
                 match side {
                     Side::Inside => response,
                     Side::Outside => response.with(ASKED_OUTSIDE, "true"),

@@ -37,7 +37,7 @@ record! {
     /// `leader`, `voter`, `learner`, or `peer` before the first start.
     role: &'static str, "ROLE";
     id: Option<u64>, "ID";
-    /// `up`, `down` or `unknown`.
+    /// `up`, `down`, `unknown`, or `failing` if it responds but stores nothing.
     state: &'static str, "STATE";
 }
 
@@ -49,11 +49,21 @@ pub async fn list(cluster: Cluster) -> Result<Vec<Controller>> {
     {
         cluster.closing_note(format!("warning: {trouble}"));
     }
+    for controller in all.overview.controllers.iter().filter(|_| all.have_majority()) {
+        if let Some(defect) = &controller.defect {
+            cluster.closing_note(format!("warning: {} does not count: {}", controller.address, defect.escape_debug()));
+        }
+    }
     let controllers = all.overview.controllers.iter().map(|controller| Controller {
         address: controller.address.clone(),
         role: role(&all, controller),
         id: Some(controller.id).filter(|id| *id != 0),
-        state: all.reaches(controller).map_or("unknown", |reached| if reached { "up" } else { "down" }),
+        state: match all.reaches(controller) {
+            None => "unknown",
+            Some(true) => "up",
+            Some(false) if controller.defect.is_some() => "failing",
+            Some(false) => "down",
+        },
     });
     Ok(controllers.collect())
 }

@@ -317,6 +317,9 @@ fn surveyed_rows(Survey { all, unlisted, controllers }: &Survey, reach: &Reach) 
         for (name, report) in &controllers.overview.groups {
             let finding = failover::of_group(controllers, name, report, all);
             rows.extend(finding.map(|finding| HealthCheck::new("replicas", Some(name), "-", finding)));
+            for twin in &report.twins {
+                rows.push(HealthCheck::new("broker", Some(name), &twin.address, failover::of_twin(twin)));
+            }
         }
     }
     for broker in all {

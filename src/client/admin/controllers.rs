@@ -39,9 +39,10 @@ impl Controllers {
         self.overview.leads && self.overview.leader.as_ref() == Some(&controller.address)
     }
 
-    /// Whether the leader reaches this controller; `None` without a leader.
+    /// Whether the leader reaches this controller, and it stores new entries; `None` without a leader.
     pub fn reaches(&self, controller: &ControllerReport) -> Option<bool> {
-        self.overview.leads.then(|| self.is_leader(controller) || controller.reached == Some(true))
+        let responds = self.is_leader(controller) || controller.reached == Some(true);
+        self.overview.leads.then(|| responds && controller.defect.is_none())
     }
 
     pub fn voters(&self) -> impl Iterator<Item = &ControllerReport> {

@@ -155,7 +155,10 @@ fn an_absent_member_outside_the_set_is_forgotten_once_a_newer_one_at_its_address
         (&[1, 3, 4], &[2], &[1, 2, 3, 4]),
     ] {
         let mut bench = Bench::settled();
-        bench.start(4).member.address = "m3:1".into();
+        let application = bench.start(4);
+        application.member.address = "m3:1".into();
+        let start = Step::Start(Box::new(application.clone()));
+        bench.apply(start).unwrap();
         bench.pass(TICK_MS);
         bench.alter(set).unwrap();
         killed.iter().for_each(|store| bench.kill(*store));

@@ -9,6 +9,7 @@ mod orders;
 mod recovery;
 mod spread;
 mod steps;
+mod twins;
 
 use std::collections::BTreeSet;
 

@@ -213,6 +213,10 @@ pub const MARKS: &[&str] = &[
     "a broker took another one's place",
     "a broker could not register",
     "controllers without files met the members of an earlier group",
+    "a voter that had lost entries was told to draw a new id",
+    "a majority of voters had lost entries, and got them again",
+    "a second broker ran under a member's address",
+    "a broker reached the leader through another controller",
     "the promotion of a member that may lack messages was refused",
     // docs/ordering.md
     "a master that is cut off gave out no locks",

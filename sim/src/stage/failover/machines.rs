@@ -7,6 +7,7 @@ use std::sync::{Arc, Weak};
 
 use futures::channel::oneshot;
 use metaq::actors::broker::BrokerHandle;
+use metaq::actors::controller::Observer;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::actors::settings_file::SettingsFile;
 use metaq::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
@@ -45,6 +46,28 @@ impl Stage {
         self.world.run_program(node);
     }
 
+    /// Starts the servers of `original` on the machine `twin`, under the original's address and unseen by the checkers. The
+    /// result is why the broker has given up.
+    pub(crate) fn launch_twin(&self, twin: NodeId, original: NodeId) -> oneshot::Receiver<String> {
+        let stage = self.clone();
+        let (ended, why) = oneshot::channel();
+        let run = async move {
+            let world = &stage.world;
+            let peers = stage.machines().peers.get(&original).cloned();
+            let _nameserver = match peers {
+                Some(peers) => Some(stage.start_nameserver(twin, &peers, Arc::new(drop)).await?),
+                None => None,
+            };
+            let env = world.env(twin);
+            let mut settings = stage.settings_of(original, &env, stage.config_of(original).expect("it is a member"))?;
+            settings.apply(&format!("brokerIP1={}", world.ip(original)))?;
+            let address = SocketAddr::new(world.ip(twin).into(), BROKER_PORT);
+            anyhow::Ok(BrokerHandle::start_with(&env, settings, address).await?.failed().await)
+        };
+        self.world.spawn(twin, async move { drop(ended.send(run.await.unwrap_or_else(|error| format!("{error:#}")))) });
+        why
+    }
+
     /// The broker that runs on a machine, unless it was asked to stop. Do not hold the handle across an `await`.
     pub fn broker(&self, node: NodeId) -> Option<Arc<BrokerHandle>> {
         let (life, broker) = self.machines().brokers.get(&node)?.clone();
@@ -75,8 +98,12 @@ impl Stage {
     /// Runs a machine's servers as `metaq up` does: the NameServer starts first and stops last.
     async fn serve(&self, node: NodeId, member: Option<(Env, BrokerConfig)>, stop: oneshot::Receiver<()>) -> Verdict {
         let peers = self.machines().peers.get(&node).cloned();
+        let stage = self.clone();
+        let observer = Arc::new(move |observation| stage.observe(node, observation));
         let nameserver = match peers {
-            Some(peers) => Some(self.start_nameserver(node, &peers).await.map_err(failed("a NameServer starts"))?),
+            Some(peers) => {
+                Some(self.start_nameserver(node, &peers, observer).await.map_err(failed("a NameServer starts"))?)
+            }
             None => None,
         };
         match member {
@@ -89,7 +116,12 @@ impl Stage {
         Ok(())
     }
 
-    async fn start_nameserver(&self, node: NodeId, peers: &[String]) -> anyhow::Result<NameServerHandle> {
+    async fn start_nameserver(
+        &self,
+        node: NodeId,
+        peers: &[String],
+        observer: Observer,
+    ) -> anyhow::Result<NameServerHandle> {
         let mut controller = ControllerConfig::default();
         if !peers.is_empty() {
             controller.set("controllerPeers", &peers.join(";"))?;
@@ -101,9 +133,7 @@ impl Stage {
         let purpose = format!("controller {} {}", node.0, self.world.incarnation(node));
         env.rng = Arc::new(crate::random::SimRng::new(self.world.random(&purpose)));
         let settings = self.plan.nameserver_config()?;
-        let stage = self.clone();
         let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
-        let observer = Arc::new(move |observation| stage.observe(node, observation));
         let mut secured = BrokerSettings::default();
         let data = Path::new(NAMESERVER_DATA);
         security::apply(&self.world, node, &mut secured)?;

@@ -17,7 +17,8 @@ use super::{LOOK_EVERY, WHOLE_WITHIN};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::STOP_LIMIT;
-use crate::faults::{role, DiskFate, GroupFault, Operator};
+use crate::disk::Snapshot;
+use crate::faults::{has_stale_names, role, DiskFate, GroupFault, Operator};
 use crate::plan::broker_name;
 use crate::replicas::disk_of;
 use crate::scenarios::Verdict;
@@ -68,6 +69,13 @@ impl Operator for Stage {
             GroupFault::DiskEmptied { ref machine, down_us } => {
                 self.destroy_data(machine, DiskFate::Emptied, us(down_us))
             }
+            GroupFault::SnapshotRestored { ref machine, for_us, down_us } => {
+                let Some(node) = self.world.find(machine) else { return false };
+                self.proceed(async move {
+                    stage.return_from_snapshot(node, us(for_us), us(down_us)).await;
+                    Ok(())
+                })
+            }
             GroupFault::FirstRecordRots { ref machine, down_us } => {
                 self.destroy_data(machine, DiskFate::FirstRecordRots, us(down_us))
             }
@@ -83,7 +91,7 @@ impl Operator for Stage {
         let Some(broker) = self.broker_of(node) else { return false };
         let is_possible = match fate {
             _ if self.plan.failover.is_none() && node == self.present_master(broker) => false,
-            DiskFate::Emptied => !crate::faults::has_stale_names(&self.world),
+            DiskFate::Emptied => !has_stale_names(&self.world),
             DiskFate::FirstRecordRots => self.watch().has_confirmed() && fate.is_repairable(&self.world, node),
             DiskFate::OldestSegmentLost => {
                 let shares =
@@ -214,6 +222,37 @@ impl Stage {
         fate.destroy_data(world, node);
         world.later(down, move |world| world.boot(node));
         true
+    }
+
+    /// Takes a snapshot now, and returns to it after `age`, unless the cluster could not make up for that: Raft survives the
+    /// loss of a voter's entries only if no other voter lacks them too.
+    async fn return_from_snapshot(&self, node: NodeId, age: Duration, down: Duration) {
+        let world = &self.world;
+        let replacements = || world.noted(node, |noted| (noted.what == "disk replaced").then_some(())).len();
+        let before = replacements();
+        let snapshot = world.disk(node).snapshot();
+        world.sleep(age).await;
+        let may_lose_data = || match self.broker_of(node) {
+            Some(_) => self.may_lose_data(node, DiskFate::Emptied),
+            None => !has_stale_names(world) && *self.watch().data_loss_node.get_or_insert(node) == node,
+        };
+        let is_spare = !self.controllers.contains(&node) || self.watch().voters.are_level(&self.controllers);
+        // The store of a disk that was replaced meanwhile may have been forgotten.
+        if replacements() == before && is_spare && may_lose_data() {
+            self.restore(node, snapshot);
+            world.sleep(down).await;
+            world.boot(node);
+        }
+    }
+
+    /// Kills a machine, and puts a snapshot in place of its disk.
+    pub(crate) fn restore(&self, node: NodeId, snapshot: Snapshot) {
+        if self.world.is_alive(node) {
+            self.world.kill(node);
+        }
+        self.world.disk(node).restore(snapshot);
+        self.watch().voters.on_restored(node);
+        sometimes!("a host returned from a snapshot");
     }
 
     async fn roll(&self, down: Duration) -> Verdict {

@@ -92,7 +92,7 @@ const EVENTS: &[(&str, Kind, &str)] = &[
     ("disk sector bad", Fault, "bad sector in {skip}{paths} offset={n}"),
     ("disk lost a file", Fault, "disk lost {paths}"),
     ("disk lost half a file", Fault, "disk lost the second half of {paths}"),
-    ("disk replaced", Fault, "disk replaced by an empty one"),
+    ("disk replaced", Fault, "disk replaced by an empty one or a snapshot"),
     ("disks swapped", Fault, "disk swapped with that of {machine}"),
     ("mark", Other, "mark: {words}"),
     ("step", Other, "step: {words}"),

@@ -97,6 +97,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("rolling_restart", "each server in turn gets SIGTERM and is down for {down_us}"),
     ("promote", "an operator promotes {machine}; force: {force}"),
     ("disk_emptied", "{machine} is killed, and returns with an empty disk after {down_us}"),
+    ("snapshot_restored", "{machine} is killed after {for_us}, and returns from a snapshot of now after {down_us}"),
     ("first_record_rots", "the first record of {machine} rots while it is down for {down_us}"),
     ("oldest_segment_lost", "{machine} loses its oldest segment while it is down for {down_us}"),
     ("move_in", "each server in turn is down for {down_us}, and gets its flag for failover"),

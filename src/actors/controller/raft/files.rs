@@ -19,6 +19,8 @@ const STATE: &str = "state";
 const NEXT: &str = "state.tmp";
 /// The name under which the last discarded state file is kept for diagnosis.
 const DISCARDED: &str = "state.discarded";
+/// The file that exists while the disk is tested.
+const TEST: &str = "test.tmp";
 
 /// The content of the file `controller/state`.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -109,6 +111,19 @@ impl Files {
         .await?;
         *slot = Some(writer);
         Ok(())
+    }
+
+    /// Tests whether a save would succeed, with a file of the same size. A failure leaves the voter running.
+    pub(super) async fn test(&self) -> io::Result<()> {
+        let bytes = encode(KIND, &self.state())?;
+        let disk = Arc::clone(&self.disk);
+        let path = self.folder.join(TEST);
+        offload(&*self.disk, async move {
+            let file = disk.open(&path, OpenMode::Truncate)?;
+            let written = async { file.write_at(0, &bytes).map(|()| file.sync())?.await }.await;
+            written.and(disk.remove_file(&path))
+        })
+        .await
     }
 
     /// Waits for a save that is under way, and refuses later ones.

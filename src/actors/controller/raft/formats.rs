@@ -6,6 +6,7 @@ use openraft::{EntryPayload, LogId, Membership, StoredMembership};
 use serde::{Deserialize, Serialize};
 
 use super::Proposal;
+use crate::actors::controller::relay::Relayed;
 use crate::controller::{Change, Groups, Step};
 use crate::maps::CollectMap;
 
@@ -50,6 +51,13 @@ pub(super) struct Place {
     pub index: u64,
 }
 
+impl Place {
+    /// Whether a log with this entry cannot have the entry `committed`.
+    pub(super) fn overrules(self, committed: Place) -> bool {
+        self.index <= committed.index && self > committed
+    }
+}
+
 impl From<RaftLogId> for Place {
     fn from(id: RaftLogId) -> Place {
         Place { term: id.leader_id.term, leader: id.leader_id.node_id, index: id.index }
@@ -85,6 +93,11 @@ impl Roster {
 
     pub(super) fn is_voter(&self, id: u64) -> bool {
         self.voters.iter().any(|voters| voters.contains(&id))
+    }
+
+    /// Whether the voters that `counts` accepts are a majority, also of both sets during a change.
+    pub(super) fn has_majority(&self, counts: impl Fn(u64) -> bool) -> bool {
+        self.voters.iter().all(|voters| 2 * voters.iter().filter(|id| counts(**id)).count() > voters.len())
     }
 
     /// The controllers' addresses, sorted and without duplicates.
@@ -178,6 +191,9 @@ pub(super) enum Call {
     Hello,
     /// A Raft message. The receiver refuses it unless it is this `voter` of this `cluster`.
     To { cluster: u64, voter: u64, message: Message },
+    /// A broker's request for the leader of `cluster`. The response is the broker's, not a [`Reply`]. Releases before
+    /// 0.7.0 refuse it.
+    Relay { cluster: u64, request: Relayed },
 }
 
 /// The requests between controllers: Raft's log append, vote, snapshot and leadership transfer, and metaq's `Renew`.
@@ -207,7 +223,7 @@ pub(super) enum Message {
         last: Option<Place>,
     },
     /// Orders the controller process whose [`Hello::run`] is `run` to discard its Raft state and draw a new voter id.
-    /// Sent if that state is a copy of another voter's, or belongs to a voter that is no longer in the cluster.
+    /// Sent if that state is a copy of another voter's, has lost entries, or belongs to a voter that is no longer in the cluster.
     Renew {
         run: u64,
     },
@@ -243,6 +259,12 @@ pub(super) struct Hello {
     pub roster: Roster,
     /// Whether the controller is the leader or follows one.
     pub led: bool,
+    /// The last entry that the controller knows to be committed.
+    #[serde(default)]
+    pub committed: Option<Place>,
+    /// Why the last test of the controller's disk has failed.
+    #[serde(default)]
+    pub disk_trouble: Option<String>,
     /// Whether the controller can read the Raft entries that release 0.3 lacks, such as those that record a change of
     /// topics or users which a replica group has missed.
     #[serde(default)]

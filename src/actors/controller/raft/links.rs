@@ -42,24 +42,36 @@ impl Links {
     }
 
     pub(super) async fn hello(&self, address: &str) -> Result<Hello, String> {
-        match self.call(address, Call::Hello, CALL_LIMIT).await? {
-            Reply::Hello(hello) => Ok(hello),
-            _ => Err(UNEXPECTED.to_owned()),
-        }
+        self.greet(address).await?
+    }
+
+    /// Like [`Links::hello`], but the inner error is a refusal, and the outer one the lack of a response.
+    pub(super) async fn greet(&self, address: &str) -> Result<Result<Hello, String>, String> {
+        Ok(self.exchange(address, Call::Hello, CALL_LIMIT).await?.and_then(|body| hello_in(&body)))
     }
 
     /// Sends a request to the controller at `address`. The error text does not include the address.
     pub(super) async fn call(&self, address: &str, call: Call, limit: Duration) -> Result<Reply, String> {
+        reply_in(&self.exchange(address, call, limit).await??)
+    }
+
+    /// Like [`Links::call`], but returns the body of the response. The inner error is a refusal.
+    pub(super) async fn exchange(
+        &self,
+        address: &str,
+        call: Call,
+        limit: Duration,
+    ) -> Result<Result<Vec<u8>, String>, String> {
         let new = || Arc::new(Remote::new(&self.env, address, LIMITS));
         let remote = Arc::clone(self.links().entry(address.to_owned()).or_insert_with(new));
-        reply_in(&remote.call(request(call)?, limit).await?)
+        remote.call(request(call)?, limit).await.map(body_of)
     }
 }
 
 /// The address that the controller at the other end has in its cluster. `None` if no such controller responds.
 pub(crate) async fn address_in_cluster(clock: &dyn Clock, connection: &ConnectionHandle) -> Option<String> {
     let answer = connection.call(clock, request(Call::Hello).ok()?, CALL_LIMIT).await.ok()?;
-    let Ok(Reply::Hello(mut hello)) = reply_in(&answer) else { return None };
+    let mut hello = hello_in(&body_of(answer).ok()?).ok()?;
     hello.roster.addresses.remove(&hello.voter)
 }
 
@@ -68,9 +80,20 @@ fn request(call: Call) -> Result<Command, String> {
     Ok(Command::request(own_request::CONTROLLER_RAFT).with_body(body))
 }
 
-fn reply_in(answer: &Command) -> Result<Reply, String> {
+fn hello_in(body: &[u8]) -> Result<Hello, String> {
+    match reply_in(body)? {
+        Reply::Hello(hello) => Ok(hello),
+        _ => Err(UNEXPECTED.to_owned()),
+    }
+}
+
+fn reply_in(body: &[u8]) -> Result<Reply, String> {
+    serde_json::from_slice(body).map_err(|_| UNEXPECTED.to_owned())
+}
+
+fn body_of(answer: Command) -> Result<Vec<u8>, String> {
     match answer.code {
-        response::SUCCESS => serde_json::from_slice(&answer.body).map_err(|_| UNEXPECTED.to_owned()),
+        response::SUCCESS => Ok(answer.body.into()),
         code => Err(answer.remark.as_deref().map_or_else(|| format!("it responded with code {code}"), shown)),
     }
 }

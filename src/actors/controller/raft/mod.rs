@@ -11,10 +11,12 @@ mod links;
 mod log;
 mod machine;
 mod network;
+mod peers;
 mod roster;
 mod runtime;
 mod serve;
 mod site;
+mod storing;
 mod survey;
 mod upkeep;
 mod voter;
@@ -28,7 +30,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures::future::{join_all, select, Either};
+use futures::future::{join, join_all, select, Either};
 use futures::FutureExt;
 use openraft::ReadPolicy;
 use serde::{Deserialize, Serialize};
@@ -38,10 +40,13 @@ pub(crate) use self::files::folder_in;
 use self::files::Files;
 #[cfg(feature = "operations")]
 pub(crate) use self::files::{has_state, set_state_aside};
+use self::formats::Call;
 pub(crate) use self::links::address_in_cluster;
+use self::network::STORE_LIMIT;
 use self::runtime::{scoped, EnvRuntime};
 use self::site::Site;
 use self::voter::{End, Voter};
+use super::relay::Relayed;
 use super::{Declined, Observation, Observer, Status};
 use crate::controller::{Change, Groups, Refusal};
 use crate::env::{spawn, Env};
@@ -108,6 +113,14 @@ pub(super) struct View<'a> {
     pub is_informed: bool,
 }
 
+/// The outcome of another controller's request.
+pub(super) enum Served {
+    /// The body of the response.
+    Reply(Vec<u8>),
+    /// A broker's request, which the caller has to serve.
+    Relayed(Relayed),
+}
+
 impl Consensus {
     /// Starts the Raft node. `on_applied` is called whenever the replica groups may have changed.
     ///
@@ -159,7 +172,8 @@ impl Consensus {
         let end = match Voter::start(&self.site, files).await.map(Arc::new) {
             Ok(voter) => {
                 *self.slot() = Some(Arc::clone(&voter));
-                let end = match select(pin!(voter.ended()), select(stopping, voter.keep_up().boxed())).await {
+                let background = join(voter.keep_up().boxed(), voter.watch_storing().boxed());
+                let end = match select(pin!(voter.ended()), select(stopping, background)).await {
                     Either::Left((end, _)) => Some(end),
                     Either::Right(_) => None,
                 };
@@ -206,6 +220,7 @@ impl Consensus {
     pub(super) fn status(&self) -> Status {
         let trouble = self.site.trouble();
         let Some(voter) = self.voter() else { return Status { trouble, ..Status::default() } };
+        let trouble = voter.fatal_defects().into_iter().chain(trouble).reduce(|all, next| format!("{all}; {next}"));
         let roster = voter.roster();
         let leader = voter.leader();
         Status {
@@ -234,7 +249,8 @@ impl Consensus {
             id,
             address: address.clone(),
             votes: roster.is_voter(id),
-            reached: leads.then(|| voter.is_alive(id)),
+            reached: leads.then(|| voter.stores(id)),
+            defect: voter.defect(id).filter(|_| leads),
         };
         let mut all: Vec<_> = roster.addresses.iter().map(report).collect();
         all.sort_by(|a, b| a.address.cmp(&b.address));
@@ -290,10 +306,22 @@ impl Consensus {
     }
 
     /// Serves another controller's request. The error is the remark for the response.
-    pub(super) async fn serve(&self, body: &[u8]) -> Result<Vec<u8>, String> {
+    pub(super) async fn serve(&self, body: &[u8]) -> Result<Served, String> {
         let absent = || self.site.trouble().unwrap_or_else(|| "this controller is starting or stopping".to_owned());
         let voter = self.voter().ok_or_else(absent)?;
         scoped(&self.site.env, voter.serve(body).boxed()).await
+    }
+
+    /// At a follower: passes a broker's request on to the leader, and returns the body of the response.
+    pub(super) async fn relay(&self, request: Relayed) -> Result<Vec<u8>, Declined> {
+        let call = self.voter().and_then(|voter| {
+            let leader = voter.leader().filter(|leader| *leader != voter.id)?;
+            let cluster = voter.files.state().cluster;
+            Some((voter.roster().addresses.remove(&leader)?, Call::Relay { cluster, request }))
+        });
+        let (leader, call) = call.ok_or_else(|| self.not_leader())?;
+        let response = self.site.links.exchange(&leader, call, STORE_LIMIT).await.map_err(Declined::Unsure)?;
+        Ok(response.map_err(Refusal::Because)?)
     }
 
     /// Transfers the leadership if this controller leads, then stops Raft and closes the state file.

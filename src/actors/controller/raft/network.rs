@@ -2,7 +2,7 @@
 
 use std::future::Future;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use futures::future::{select, Either};
@@ -17,7 +17,10 @@ use openraft::{RaftNetworkFactory, RaftNetworkV2};
 use super::files::Files;
 use super::formats::{Call, Image, Message, RaftSnapshot, RaftVote, Reply};
 use super::links::{Links, CALL_LIMIT, UNEXPECTED};
+use super::peers::{Peers, REVERTED};
 use super::Types;
+use crate::actors::locking::lock;
+use crate::env::{Canaries, Canary};
 
 /// The timeout of requests that wait for an fsync at the receiver.
 pub(super) const STORE_LIMIT: Duration = Duration::from_secs(5);
@@ -26,6 +29,8 @@ pub(super) const STORE_LIMIT: Duration = Duration::from_secs(5);
 pub(super) struct Network {
     pub links: Arc<Links>,
     pub files: Arc<Files>,
+    pub peers: Arc<Mutex<Peers>>,
+    pub canaries: Canaries,
 }
 
 impl RaftNetworkFactory<Types> for Network {
@@ -43,6 +48,10 @@ pub(super) struct Peer {
 }
 
 impl Peer {
+    fn peers(&self) -> MutexGuard<'_, Peers> {
+        lock(&self.network.peers)
+    }
+
     async fn send(&self, message: Message, limit: Duration) -> Result<Reply, Unreachable<Types>> {
         let call = Call::To { cluster: self.network.files.state().cluster, voter: self.voter, message };
         self.network.links.call(&self.address, call, limit).await.map_err(Unreachable::from_string)
@@ -51,6 +60,7 @@ impl Peer {
     async fn ask_vote(&self, request: VoteRequest<Types>, trial: bool) -> Result<VoteResponse<Types>, RPCError<Types>> {
         let ballot = request.vote.into();
         let last = request.last_log_id.map(Into::into);
+        self.peers().check_election(last).map_err(Unreachable::<Types>::from_string)?;
         let invited = request.leadership_transfer_from.is_some();
         match self.send(Message::Vote { ballot, last, trial, invited }, CALL_LIMIT).await? {
             Reply::Vote { ballot, last, granted } => {
@@ -75,14 +85,25 @@ impl RaftNetworkV2<Types> for Peer {
     ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let limit = if request.entries.is_empty() { CALL_LIMIT } else { STORE_LIMIT };
         let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
+        let ballot = request.vote.into();
+        let acknowledged =
+            self.peers().before_request(ballot, self.voter).map_err(Unreachable::<Types>::from_string)?;
+        let acknowledged = acknowledged.filter(|_| !self.network.canaries.has(Canary::RevertedVoterKeepsId));
         let message = Message::Append {
-            ballot: request.vote.into(),
+            ballot,
             after: request.prev_log_id.map(Into::into),
             records: request.entries.into_iter().map(Into::into).collect(),
             committed: request.leader_commit.map(Into::into),
         };
         match (self.send(message, limit).await?, request.prev_log_id) {
-            (Reply::Done, _) => Ok(Ok(last)),
+            (Reply::Done, _) => {
+                self.peers().on_acknowledged(ballot, self.voter, last.map(Into::into));
+                Ok(Ok(last))
+            }
+            (Reply::Conflict, Some(log_id)) if Some(log_id.into()) <= acknowledged => {
+                self.peers().on_reverted(self.voter);
+                Err(Unreachable::<Types>::from_string(REVERTED).into())
+            }
             (Reply::Conflict, Some(log_id)) => Ok(Err(AppendError::Conflict { log_id, hint: None })),
             (Reply::Ballot(higher), _) => Ok(Err(AppendError::HigherVote(higher.into()))),
             _ => Err(unexpected().into()),
@@ -112,9 +133,15 @@ impl RaftNetworkV2<Types> for Peer {
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _: RPCOption,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
-        let message = Message::Snapshot { ballot: vote.into(), image: Box::new(snapshot.snapshot) };
+        let own = vote.into();
+        self.peers().before_request(own, self.voter).map_err(Unreachable::<Types>::from_string)?;
+        let applied = snapshot.snapshot.applied;
+        let message = Message::Snapshot { ballot: own, image: Box::new(snapshot.snapshot) };
         match select(pin!(self.send(message, STORE_LIMIT)), pin!(cancel)).await {
-            Either::Left((Ok(Reply::Ballot(ballot)), _)) => Ok(SnapshotResponse::new(ballot.into())),
+            Either::Left((Ok(Reply::Ballot(ballot)), _)) => {
+                self.peers().on_acknowledged(own, self.voter, applied.filter(|_| ballot == own));
+                Ok(SnapshotResponse::new(ballot.into()))
+            }
             Either::Left((reply, _)) => Err(reply.err().unwrap_or_else(unexpected).into()),
             Either::Right((closed, _)) => Err(closed.into()),
         }

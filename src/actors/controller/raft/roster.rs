@@ -71,7 +71,7 @@ impl Voter {
         if staying.is_empty() {
             return Err("the last controller cannot be removed".to_owned());
         }
-        if staying.iter().filter(|id| self.is_alive(**id)).count() * 2 <= staying.len() {
+        if staying.iter().filter(|id| self.stores(**id)).count() * 2 <= staying.len() {
             return Err(
                 "no majority of the remaining controllers answers. Start or remove the absent ones first".to_owned()
             );

@@ -4,15 +4,19 @@ use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, V
 use openraft::Snapshot;
 use serde::Deserialize;
 
-use super::formats::{is_sequence, Call, Envelope, Hello, Message, Place, Reply, WIRE_VERSION};
+use super::formats::{is_sequence, Ballot, Call, Envelope, Hello, Message, Place, Reply, WIRE_VERSION};
 use super::voter::Voter;
-use super::{Id, Observation};
+use super::{Id, Observation, Served};
 
 impl Voter {
-    /// Serves another controller's request. Returns the body of the response, or the reason for a refusal.
-    pub(super) async fn serve(&self, body: &[u8]) -> Result<Vec<u8>, String> {
+    /// Serves another controller's request. The error is the reason for a refusal.
+    pub(super) async fn serve(&self, body: &[u8]) -> Result<Served, String> {
         let reply = match decode(body)? {
             Call::Hello => Reply::Hello(self.hello()),
+            Call::Relay { cluster, request } if self.files.state().bound() == Some(cluster) => {
+                return Ok(Served::Relayed(request));
+            }
+            Call::Relay { cluster, .. } => return Err(format!("this controller is not of cluster {}", Id(cluster))),
             Call::To { voter, .. } if voter != self.id => {
                 return Err(format!("this is voter {}, not {}", Id(self.id), Id(voter)));
             }
@@ -24,13 +28,15 @@ impl Voter {
                 self.receive(message).await?
             }
         };
-        serde_json::to_vec(&reply).map_err(text)
+        serde_json::to_vec(&reply).map(Served::Reply).map_err(text)
     }
 
     pub(super) fn hello(&self) -> Hello {
         let cluster = self.files.state().bound();
         let peers = self.site.peers.clone();
         let led = self.leader().is_some();
+        let committed = self.files.state().committed;
+        let disk_trouble = self.notes().disk_trouble.clone();
         Hello {
             voter: self.id,
             run: self.site.run,
@@ -38,6 +44,8 @@ impl Voter {
             peers,
             roster: self.roster(),
             led,
+            committed,
+            disk_trouble,
             knows_marks: true,
             knows_shared_marks: true,
             is_recovered: self.site.is_founding(),
@@ -57,6 +65,18 @@ impl Voter {
         }
     }
 
+    /// Refuses the entries of a current leader that lacks what is committed here. Raft would take the two logs for equal.
+    fn check_history(&self, leader: Ballot, mut places: impl Iterator<Item = Place>) -> Result<(), String> {
+        let state = self.files.state();
+        let is_current = state.ballot.is_none_or(|own| (own.term, own.candidate) <= (leader.term, leader.candidate));
+        match state.committed.filter(|_| is_current) {
+            Some(committed) if places.any(|place| place.overrules(committed)) => {
+                Err("the leader has lost entries that are committed here".to_owned())
+            }
+            _ => Ok(()),
+        }
+    }
+
     async fn receive(&self, message: Message) -> Result<Reply, String> {
         match message {
             Message::Append { ballot, after, records, committed } => {
@@ -66,6 +86,7 @@ impl Voter {
                 if !ballot.won || !is_the_leaders || !is_sequence(after, &records) {
                     return Err("the Raft log entries are not valid".to_owned());
                 }
+                self.check_history(ballot, after.into_iter().chain(records.iter().map(|record| record.place)))?;
                 let request = AppendEntriesRequest {
                     vote: ballot.into(),
                     prev_log_id: after.map(Into::into),
@@ -85,6 +106,7 @@ impl Voter {
                 Ok(reply)
             }
             Message::Vote { ballot, last, trial, invited } => {
+                self.peers().check_election(last)?;
                 // After a leadership transfer, openraft needs to know the old leader, but the request does not name it.
                 // So assume that it is the one in this voter's current vote. A wrong guess may end that leader's lease
                 // early, but no read depends on the lease.
@@ -124,7 +146,9 @@ impl Voter {
                 Ok(Reply::Done)
             }
             Message::Renew { run } if run == self.site.run => {
-                self.renew("the leader reports that this state is a copy, or belongs to a removed voter");
+                self.renew(
+                    "the leader reports that this state is a copy, has gone back, or belongs to a removed voter",
+                );
                 Ok(Reply::Done)
             }
             Message::Renew { .. } => Err("this controller has restarted since".to_owned()),

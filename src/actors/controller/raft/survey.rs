@@ -202,6 +202,8 @@ pub(super) mod tests {
             peers,
             roster: Roster::default(),
             led: false,
+            committed: None,
+            disk_trouble: None,
             knows_marks: true,
             knows_shared_marks: true,
             is_recovered: false,

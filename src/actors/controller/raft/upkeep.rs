@@ -97,6 +97,7 @@ impl Voter {
             None
         };
         let own = self.hello();
+        self.peers().on_survey(&own, &responses);
         for (address, response) in &responses {
             let may_be_misled = response.as_ref().is_ok_and(|hello| is_unverified(&own, address, hello));
             if may_be_misled && !self.site.env.canary(Canary::MisledControllerStays) {

@@ -15,11 +15,13 @@ use super::formats::{Ballot, Place, Roster};
 use super::log::Log;
 use super::machine::Machine;
 use super::network::{Network, STORE_LIMIT};
+use super::peers::Peers;
 use super::runtime::Moment;
 use super::serve::text;
 use super::site::Site;
 use super::{Observation, Types};
-use crate::env::{Canary, Retry, Threshold};
+use crate::actors::locking::lock;
+use crate::env::{Retry, Threshold};
 
 /// A controller that has not responded for this long counts as absent.
 const SILENCE: Duration = Duration::from_secs(1);
@@ -40,12 +42,15 @@ pub(super) struct Voter {
     pub binding: tokio::sync::Mutex<()>,
     /// Held during a change of the cluster's membership.
     pub changing: tokio::sync::Mutex<()>,
+    peers: Arc<Mutex<Peers>>,
     notes: Mutex<Notes>,
     renewing: Notify,
 }
 
 #[derive(Default)]
-struct Notes {
+pub(super) struct Notes {
+    /// Why the last test of the disk has failed.
+    pub disk_trouble: Option<String>,
     /// The last leader whose request this voter accepted, and when.
     heard: Option<(u64, Moment)>,
     /// The commit position in the first request from a leader since this voter started.
@@ -74,7 +79,8 @@ impl Voter {
             snapshot_policy: SnapshotPolicy::LogsSinceLast(snapshot_every),
             max_in_snapshot_log_to_keep: snapshot_every / 2,
             max_payload_entries: snapshot_every,
-            allow_log_reversion: Some(site.env.canary(Canary::EmptyVoterKeepsId)),
+            // [`Peers`] decides when openraft learns that a follower has lost entries.
+            allow_log_reversion: Some(true),
             ..Config::default()
         };
         let (id, ballot, last) = {
@@ -87,7 +93,10 @@ impl Voter {
             voted_for: ballot.map(|ballot| ballot.candidate),
             last_index: last.map(|last| last.index),
         });
-        let network = Network { links: Arc::clone(&site.links), files: Arc::clone(files) };
+        let peers = Arc::default();
+        let links = Arc::clone(&site.links);
+        let canaries = site.env.canaries();
+        let network = Network { links, files: Arc::clone(files), peers: Arc::clone(&peers), canaries };
         let machine = Machine::new(site, files);
         let config = Arc::new(config.validate().map_err(text)?);
         let raft = Raft::new(id, config, network, Log(Arc::clone(files)), machine.clone()).await.map_err(text)?;
@@ -99,12 +108,17 @@ impl Voter {
             raft,
             binding: tokio::sync::Mutex::default(),
             changing: tokio::sync::Mutex::default(),
+            peers,
             notes: Mutex::default(),
             renewing: Notify::new(),
         })
     }
 
-    fn notes(&self) -> MutexGuard<'_, Notes> {
+    pub(super) fn peers(&self) -> MutexGuard<'_, Peers> {
+        lock(&self.peers)
+    }
+
+    pub(super) fn notes(&self) -> MutexGuard<'_, Notes> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -123,6 +137,11 @@ impl Voter {
 
     pub(super) fn term(&self) -> u64 {
         self.metrics(|metrics| metrics.current_term)
+    }
+
+    /// Whether this voter has won the last election that it knows of, even if no majority responds now.
+    pub(super) fn is_elected(&self) -> bool {
+        self.metrics(|metrics| metrics.state.is_leader())
     }
 
     /// Whether this voter is the leader, has applied an entry of its term, and has recent responses from a majority.
@@ -167,7 +186,7 @@ impl Voter {
     }
 
     /// At the leader: the last entry that the controller `id` is known to have.
-    fn matched(&self, id: u64) -> Option<Place> {
+    pub(super) fn matched(&self, id: u64) -> Option<Place> {
         self.metrics(|metrics| *metrics.replication.as_ref()?.get(&id)?).map(Into::into)
     }
 
@@ -204,7 +223,7 @@ impl Voter {
     /// an election timeout.
     pub(super) async fn hand_over(&self) {
         let roster = self.roster();
-        let others = roster.voters.iter().flatten().copied().filter(|id| *id != self.id && self.is_alive(*id));
+        let others = roster.voters.iter().flatten().copied().filter(|id| *id != self.id && self.stores(*id));
         let Some(successor) = others.max_by_key(|id| self.matched(*id)).filter(|_| self.leads()) else { return };
         let term = self.term();
         let retry = Retry::every(&self.site.env.clock, Duration::from_millis(10)).within(HAND_OVER_LIMIT);

@@ -9,7 +9,7 @@ use crate::admin::brokers::memberships::{Membership, Unlisted};
 use crate::admin::brokers::Broker;
 use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::client::Controllers;
-use crate::proto::controller::GroupReport;
+use crate::proto::controller::{GroupReport, Twin};
 
 /// Each controller's address and finding, then those about all of them; without a majority, only one.
 pub fn of_controllers<'a>(all: &'a Controllers, reach: &'a Reach) -> Vec<(&'a str, Finding)> {
@@ -18,7 +18,9 @@ pub fn of_controllers<'a>(all: &'a Controllers, reach: &'a Reach) -> Vec<(&'a st
     }
     let findings = all.overview.controllers.iter().map(|controller| {
         let is_reached = all.reaches(controller) == Some(true);
-        let finding = if !is_reached && reach.responding.contains(&controller.address) {
+        let finding = if let Some(defect) = &controller.defect {
+            (State::Warning, sentence!("runs, but does not count for elections: {0}", reported(defect)))
+        } else if !is_reached && reach.responding.contains(&controller.address) {
             let what =
                 sentence!("runs, but the leader {0} does not reach it: check the network between them", &all.asked);
             (State::Warning, what)
@@ -132,6 +134,16 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
         (None, None) => sentence!("has no master: an election is due"),
     };
     Some((State::Failed, what))
+}
+
+/// A second process that the controllers keep out of a group.
+pub fn of_twin(twin: &Twin) -> Finding {
+    let what = sentence!(
+        "a second process on the machine {0} claims this address, and is kept out: stop it, or give it an address \
+         and --peers of its own",
+        twin.from.to_string().as_str()
+    );
+    (State::Warning, what)
 }
 
 /// What is not well about a registered slave's place in its group.

@@ -19,7 +19,7 @@ fn nodes(hosts: &[&str]) -> Controllers {
     let mut living = BTreeMap::new();
     for (id, host) in (1..).zip(hosts) {
         let address = format!("{host}:987{id}");
-        overview.controllers.push(ControllerReport { id, address, votes: true, reached: Some(true) });
+        overview.controllers.push(ControllerReport { id, address, votes: true, reached: Some(true), defect: None });
         group.members.insert(id, Member { address: format!("{host}:109{id}1"), ..Member::default() });
         group.set.insert(id);
         living.insert(id, Report::default());

@@ -60,7 +60,7 @@ pub const PARKED: &str = "what a forced election cuts is quarantined";
 /// an election (INV-FO-8). Only scenarios that change tables use it. The generated workload checks this with its model.
 pub const TABLES: &str = "an acknowledged change of a table survives";
 /// The name of the checker that a restarted controller still has every Raft vote and entry that it acknowledged
-/// (INV-FO-9). Entries that a later leader may have truncated are exempt.
+/// (INV-FO-9). Entries that a later leader may have truncated are exempt, and so is a return from a snapshot.
 pub const VOTERS: &str = "a voter remembers what it has answered";
 /// The name of the checker that each replica group accepts sends within 15 s of the last fault, and that elections stop
 /// (INV-FO-10). If no electable member is left and one of the in-sync set is gone for good, the run forces an election

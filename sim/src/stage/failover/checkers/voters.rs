@@ -29,12 +29,25 @@ pub struct Voters {
     /// arrived.
     vote_at_request: BTreeMap<(u64, Ballot), Option<Ballot>>,
     last_candidate: Option<(u64, u64)>,
+    /// The last change that each machine has applied.
+    applied: BTreeMap<NodeId, u64>,
 }
 
 impl Voters {
     /// The machine of the candidate that got the vote with the highest term.
     pub fn leader(&self) -> Option<NodeId> {
         self.machines.get(&self.last_candidate?.1).copied()
+    }
+
+    /// Whether all these controllers have applied the same changes.
+    pub fn are_level(&self, controllers: &[NodeId]) -> bool {
+        controllers.windows(2).all(|pair| self.applied.get(&pair[0]) == self.applied.get(&pair[1]))
+    }
+
+    /// Excuses what the voters of a machine forget by its return from a snapshot.
+    pub fn on_restored(&mut self, node: NodeId) {
+        self.acknowledged.retain(|voter, _| self.machines.get(voter) != Some(&node));
+        self.applied.remove(&node);
     }
 
     /// Checks an event that a controller reports, such as a vote. If a fault can be triggered by this kind of event,
@@ -67,7 +80,10 @@ impl Voters {
                 *stored = (*stored).max(Some((term, index)));
                 Ok(is_new.then_some(steps::STORED))
             }
-            Observation::Applied { .. } => Ok(None),
+            Observation::Applied { index, .. } => {
+                self.applied.insert(node, index);
+                Ok(None)
+            }
         }
     }
 }

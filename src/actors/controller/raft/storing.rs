@@ -1,0 +1,137 @@
+//! Finds the controllers that respond but store no new entries, and mends those that have lost some.
+
+use std::time::Duration;
+
+use futures::future::{join, join_all, select, Either};
+use openraft::ReadPolicy;
+
+use super::formats::{Call, Message, Roster};
+use super::links::CALL_LIMIT;
+use super::network::STORE_LIMIT;
+use super::peers::REVERTED;
+use super::voter::Voter;
+
+/// How often a controller tests its disk. An idle cluster writes nothing else.
+const TEST_DISK_EVERY: Duration = Duration::from_secs(3);
+/// How often the leader reviews the others. A follower has at least this long to store an entry.
+const REVIEW_EVERY: Duration = Duration::from_secs(1);
+
+impl Voter {
+    /// Tests this controller's disk, and reviews the others while it leads. Never returns.
+    pub(super) async fn watch_storing(&self) {
+        join(self.test_disk(), self.review_followers()).await;
+    }
+
+    async fn test_disk(&self) {
+        let clock = &self.site.env.clock;
+        let note = |why: Option<String>| {
+            let trouble = why.map(|why| format!("it cannot write to {}: {why}", self.site.folder.display()));
+            let before = std::mem::replace(&mut self.notes().disk_trouble, trouble.clone());
+            if let (None, Some(trouble)) = (before, trouble) {
+                tracing::warn!("this controller would fail at the next election: {trouble}");
+            }
+        };
+        loop {
+            clock.sleep(TEST_DISK_EVERY).await;
+            let outcome = match select(Box::pin(self.files.test()), clock.sleep(STORE_LIMIT)).await {
+                Either::Left((outcome, _)) => outcome,
+                Either::Right((_, test)) => {
+                    note(Some(format!("the disk takes more than {} s", STORE_LIMIT.as_secs())));
+                    test.await
+                }
+            };
+            note(outcome.err().map(|error| error.to_string()));
+        }
+    }
+
+    async fn review_followers(&self) {
+        let mut last = None;
+        loop {
+            self.site.env.clock.sleep(REVIEW_EVERY).await;
+            let is_elected = self.is_elected();
+            let due = std::mem::replace(&mut last, self.files.state().last().filter(|_| is_elected));
+            self.peers().due = due.filter(|_| is_elected);
+            let roster = self.roster();
+            let others = roster.addresses.iter().filter(|(id, _)| is_elected && **id != self.id);
+            let ask = async |(id, address): (&u64, &String)| Some((*id, self.site.links.greet(address).await.ok()?));
+            let responses = join_all(others.map(ask)).await;
+            self.peers().responses = responses.into_iter().flatten().collect();
+            self.peers().keep_listed(&self.roster());
+            for (id, address) in roster.addresses.iter().filter(|(id, _)| is_elected && self.has_lost_state(**id)) {
+                self.mend(*id, address, &roster).await;
+            }
+        }
+    }
+
+    /// Whether the follower `id` has lost entries, or has committed some that the majority has lost since.
+    fn has_lost_state(&self, id: u64) -> bool {
+        let committed = self.peers().responses.get(&id).and_then(|hello| hello.as_ref().ok()?.committed);
+        let is_overruled = |committed| self.files.state().records.iter().any(|own| own.place.overrules(committed));
+        committed.is_some_and(is_overruled) || self.peers().has_reverted(id)
+    }
+
+    /// Has the voter `id` draw a new id, because it may have lost votes too. If the others have no majority for that
+    /// change, sends it the entries again, but only once no controller is absent: that one may follow a later leader.
+    async fn mend(&self, id: u64, address: &str, roster: &Roster) {
+        let responses = self.peers().responses.clone();
+        let Some(Ok(hello)) = responses.get(&id).filter(|it| it.as_ref().is_ok_and(|hello| hello.voter == id)) else {
+            return;
+        };
+        if roster.has_majority(|other| other != id && self.stores(other)) {
+            if let Ok(Ok(_)) = self.within(self.raft.ensure_linearizable(ReadPolicy::ReadIndex)).await {
+                crate::sometimes!("a voter that had lost entries was told to draw a new id");
+                tracing::warn!(
+                    address,
+                    "a controller's log has gone back or differs, so it has to rejoin with a new id"
+                );
+                let cluster = self.files.state().cluster;
+                let renew = Call::To { cluster, voter: id, message: Message::Renew { run: hello.run } };
+                // The next review repeats a request that has failed.
+                let _ = self.site.links.call(address, renew, CALL_LIMIT).await;
+            }
+            return;
+        }
+        let is_accounted_for = |other: &u64| {
+            let is_replaced_or_reverted = |voter| voter != *other || self.peers().has_reverted(voter);
+            let response = responses.get(other).and_then(|it| it.as_ref().ok());
+            self.is_alive(*other) || response.is_some_and(|hello| is_replaced_or_reverted(hello.voter))
+        };
+        let has_reverted = self.peers().has_reverted(id);
+        if has_reverted && roster.voters.iter().flatten().all(is_accounted_for) {
+            crate::sometimes!("a majority of voters had lost entries, and got them again");
+            tracing::warn!(address, "a controller gets the log again: {REVERTED}");
+            self.peers().readmit(id);
+        }
+    }
+
+    /// At the leader: whether the controller `id` responds, and would store a new entry.
+    pub(super) fn stores(&self, id: u64) -> bool {
+        self.is_alive(id) && self.defect(id).is_none()
+    }
+
+    /// At the leader: why the controller `id` stores no new entries although it responds.
+    pub(super) fn defect(&self, id: u64) -> Option<String> {
+        if id == self.id {
+            return self.notes().disk_trouble.clone();
+        }
+        let is_alive = self.is_alive(id);
+        let matched = self.matched(id);
+        let peers = self.peers();
+        match peers.responses.get(&id) {
+            Some(Ok(hello)) if hello.voter == id && peers.has_reverted(id) => Some(REVERTED.to_owned()),
+            Some(Ok(hello)) if hello.disk_trouble.is_some() => hello.disk_trouble.clone(),
+            Some(Err(refusal)) if !is_alive => Some(refusal.clone()),
+            _ => (is_alive && matched < peers.due).then(|| "it has not stored the latest entries".to_owned()),
+        }
+    }
+
+    /// At the leader: the defects of the voters, if they leave no majority.
+    pub(super) fn fatal_defects(&self) -> Option<String> {
+        let roster = self.roster();
+        if !self.is_elected() || roster.has_majority(|id| self.stores(id)) {
+            return None;
+        }
+        let named = |(id, address): (&u64, &String)| Some(format!("{address} does not count: {}", self.defect(*id)?));
+        roster.addresses.iter().filter_map(named).reduce(|all, next| format!("{all}; {next}"))
+    }
+}
