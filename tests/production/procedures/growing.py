@@ -1,6 +1,7 @@
 """docs/growing.md."""
 
 import shutil
+import time
 
 from ..deployment import NODES, SERVICE
 from ..ordered_traffic import ORDERED, PLAIN
@@ -17,7 +18,7 @@ GROW = THREE_GROUPS, FILL = steps(PAGE, "More replica groups on the same hosts",
 ELSEWHERE = ADD_HOST, FILL_ELSEWHERE = steps(
     PAGE, "A replica group on other hosts", "metaq secure add", "metaq broker init"
 )
-SHRINK = RETIRE, TWO_GROUPS = steps(PAGE, "Retiring a replica group", "metaq broker replace", "sed")
+SHRINK = REPLACE, RETIRE, TWO_GROUPS = steps(PAGE, "Retiring a replica group", "metaq broker replace", "metaq broker retire", "sed")
 
 APART = "broker-d"
 
@@ -85,7 +86,13 @@ def add_a_group_on_other_hosts(operator: Operator) -> None:
 
 
 def retire_a_group(operator: Operator) -> None:
+    operator.follow(REPLACE)
+    replaced = time.time()
+    operator.traffic.check_log()
+    operator.traffic.await_consumers()
     operator.follow(RETIRE)
+    # The group's consumed messages have left with it.
+    operator.traffic.excuse_losses(0, replaced)
     operator.follow(TWO_GROUPS)
     operator.follow_at_each(CHANGE_NODE_ENV)
 
