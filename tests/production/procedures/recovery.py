@@ -131,7 +131,7 @@ def with_a_node_from_before(operator: Operator) -> None:
     _complete(operator, [gone])
 
     node = operator.machines[old].launch()
-    if not node.wait(LIMIT_SECONDS) or "recover" not in node.tail():
+    if not node.wait(LIMIT_SECONDS) or "from before the recovery" not in node.output():
         raise AssertionError(f"the old node has not exited with the reason: {node.tail()}")
     operator.machines[old].kill()
     operator.follow(MOVE_ASIDE, old)
