@@ -18,7 +18,9 @@ GROW = THREE_GROUPS, FILL = steps(PAGE, "More replica groups on the same hosts",
 ELSEWHERE = ADD_HOST, FILL_ELSEWHERE = steps(
     PAGE, "A replica group on other hosts", "metaq secure add", "metaq broker init"
 )
-SHRINK = REPLACE, RETIRE, TWO_GROUPS = steps(PAGE, "Retiring a replica group", "metaq broker replace", "metaq broker retire", "sed")
+SHRINK = REPLACE, RETIRE, TWO_GROUPS = steps(
+    PAGE, "Retiring a replica group", "metaq broker replace", "metaq broker retire", "sed"
+)
 
 APART = "broker-d"
 

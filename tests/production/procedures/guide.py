@@ -2,13 +2,13 @@
 
 import shutil
 import subprocess
-from pathlib import Path
 
 from harness import toolchain
 
 from ..bucket.servers import Server
 from ..deployment import BUCKET_HOST, NODES, SERVICE, SMALL_FILES, USER
 from ..ordered_traffic import ORDERED, PLAIN
+from .machine import ETC
 from .operator import Operator
 from .pages import steps
 from .procedure import Procedure, State
@@ -33,7 +33,7 @@ SET_UP = [BUILD, CERTIFICATES, THREE_GROUPS, INSTALL_NODE, START_NODE, CONNECT, 
 
 NODE_ENV, HAPROXY_CFG, UNIT = "deploy/node.env", "deploy/haproxy.cfg", "deploy/metaq-node.service"
 DEPLOY_FILES = (NODE_ENV, HAPROXY_CFG, UNIT, "deploy/haproxy-groups.cfg")
-BUCKET_CA = Path("/etc/metaq/s3.pem")
+BUCKET_CA = ETC / "s3.pem"
 
 
 def set_up(operator: Operator, state: State) -> None:

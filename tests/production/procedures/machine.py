@@ -17,6 +17,7 @@ from ..network import Host
 from ..node import STOP_SECONDS
 
 DATA = Path("/var/lib/metaq/node")
+ETC = Path("/etc/metaq")
 HAPROXY_CFG = "/etc/haproxy/haproxy.cfg"
 # A slowed node runs for a tenth of the time.
 RUN_SECONDS, REST_SECONDS = 0.01, 0.09

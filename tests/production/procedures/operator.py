@@ -24,7 +24,6 @@ STAND_INS = Path(__file__).with_name("stand-ins.sh")
 # The longest lines wait for a pause of ordered topics.
 LINE_SECONDS = 3 * LIMIT_SECONDS
 PROBE, PROBE_ATTEMPTS = "metaq cluster health --probe", 3
-SERVERS = ("metaq up ", "metaq broker --failover ")
 
 
 class Operator:
@@ -66,7 +65,7 @@ class Operator:
             elif line.startswith("sudo systemctl "):
                 self._note(host, line)
                 self.machines[host].systemctl(line.split()[2:])
-            elif line.startswith(SERVERS):
+            elif "metaq up " in line:
                 self.serve(desk or self.deployment.client, line)
             elif "sudo " in line:
                 output = self._run(self.machines[host].host, umask + line)

@@ -9,7 +9,7 @@ from ..deployment import LIMIT_SECONDS, NODES, SERVICE, USER
 from ..ordered_traffic import PLAIN
 from . import guide
 from .guide import CHANGE_BALANCER, CONNECT, HAPROXY_CFG, NODE_ENV
-from .machine import DATA
+from .machine import DATA, ETC
 from .operator import GROUPS, Operator
 from .pages import steps
 from .procedure import Procedure
@@ -89,7 +89,7 @@ def with_other_peers(operator: Operator) -> None:
         )
     operator.nodes = [FIRST, *successors.values()]
     operator.follow(CHANGE_BALANCER, SERVICE)
-    shutil.copy(operator.home / NODE_ENV, operator.machines[FIRST].file(Path("/etc/metaq/node.env")))
+    shutil.copy(operator.home / NODE_ENV, operator.machines[FIRST].file(ETC / "node.env"))
 
     operator.follow(RECOVER, FIRST)
     for name in successors.values():
@@ -144,10 +144,10 @@ def rehearse(operator: Operator) -> None:
     machine = operator.machines["f"]
     machine.host.run("mkdir", "copy")
     machine.host.run("tar", "-C", "copy", "--no-same-owner", "-xzf", str(archive))
-    shutil.copytree(operator.home / "secure", machine.host.home / "secure")
+    shutil.copytree(operator.machines[FIRST].file(ETC), machine.file(ETC))
     operator.follow(REHEARSE, desk=machine.host)
 
-    login = ["--user", "admin", "--secret-file", "secure/admin.secret", "--tls-ca", "secure/ca.pem"]
+    login = ["--user", "admin", "--secret-file", f"{ETC}/secure/admin.secret", "--tls-ca", f"{ETC}/secure/ca.pem"]
     tail = ["metaq", "tail", PLAIN, "--from", "begin", "--format", "{body}", "-n", "localhost:9876", *login]
     operator.wait(lambda: owed <= set(machine.host.run(*tail).splitlines()), "the copy to serve its messages")
     machine.stop()

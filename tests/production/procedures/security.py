@@ -3,12 +3,12 @@
 import json
 import shutil
 import ssl
-from pathlib import Path
 
 from ..deployment import SERVICE, USER
 from ..ordered_traffic import PLAIN
 from . import guide
 from .guide import CHANGE_BALANCER, CHANGE_NODE_ENV, CHANGE_SECURE_FILES, CONNECT, NODE_ENV
+from .machine import ETC
 from .operator import Operator
 from .pages import steps
 from .procedure import Procedure, State
@@ -26,7 +26,7 @@ USER_SECRET = BOTH_SECRETS, FINISH = steps(
     "access-control.md", "Rotating a secret", "metaq user rotate", "metaq user rotate"
 )
 
-SECURE = Path("/etc/metaq/secure")
+SECURE = ETC / "secure"
 
 
 def turn_security_on(operator: Operator) -> None:

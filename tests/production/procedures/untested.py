@@ -25,8 +25,6 @@ UNTESTED = {
     ("replication.md", "Promoting a slave"): WITHOUT_FAILOVER,
     ("migrate.md", "A metaq slave takes over from an Apache master"): WITH_APACHE,
     ("migrate.md", "An Apache slave takes over from a metaq master"): WITH_APACHE,
-    ("operations.md", "With automatic failover"): "The reference has these steps as lines, which `by-hand` runs.",
-    ("object-storage.md", "A whole cluster"): "recovery.md has these steps as lines, which `from-bucket` runs.",
 }
 
 # Their numbered lists are no steps for an operator.
