@@ -14,6 +14,7 @@ from . import (
     chart_move,
     chart_own_secret,
     chart_pod_down,
+    chart_recover,
     chart_release,
     chart_rollback,
     chart_secure,
@@ -39,6 +40,7 @@ CASES = {
         "move": chart_move.case,
         "pod-down": chart_pod_down.case,
         "rollback": chart_rollback.case,
+        "recover": chart_recover.case,
         "release": chart_release.case,
     },
 }

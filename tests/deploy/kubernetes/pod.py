@@ -19,7 +19,7 @@ class Pod(threading.Thread):
     def __init__(self, api: ControlPlane, site: Site, binary: Path, pod: Json) -> None:
         super().__init__(daemon=True)
         self.name = pod["metadata"]["name"]
-        self.labels: dict[str, str] = pod["metadata"]["labels"]
+        self.labels: dict[str, str] = pod["metadata"].get("labels", {})
         self.spec: Json = pod["spec"]
         self.phase = "Pending"
         self._has_started = False

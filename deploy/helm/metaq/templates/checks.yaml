@@ -35,7 +35,7 @@
   {{- range list 1 2 }}
     {{- $claim := printf "data-%s-%d" $.Release.Name . }}
     {{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim }}
-      {{- fail (printf "restore is for the loss of all volumes, but the claim %s exists" $claim) }}
+      {{- fail (printf "restore is for the loss of all volumes, but the claim %s exists. If its volume is left, recover from it, as deploy/kubernetes.md describes" $claim) }}
     {{- end }}
   {{- end }}
 {{- end }}
