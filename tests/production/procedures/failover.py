@@ -2,7 +2,7 @@
 
 from ..deployment import NODES, SERVICE
 from . import guide
-from .guide import CHANGE_BALANCER, CHANGE_NODE_ENV, INSTALL_NODE, NODE_ENV
+from .guide import CHANGE_BALANCER, CHANGE_NODE_ENV, CONNECT, INSTALL_NODE, NODE_ENV
 from .operator import GROUPS, Operator
 from .pages import steps
 from .procedure import Procedure, State
@@ -57,6 +57,7 @@ def grow_a_single_node(operator: Operator) -> None:
     operator.follow(RESTART, first)
     for name in others:
         guide.install_node(operator, name)
+    operator.follow(CONNECT)
 
 
 def turn_failover_off_and_on(operator: Operator) -> None:

@@ -85,6 +85,7 @@ def add_a_group_on_other_hosts(operator: Operator) -> None:
         return sends("leaver.new")
 
     operator.wait(has_caught_up, "the new secret to work")
+    operator.metaq("topic", "delete", "Apart", "--yes")
 
 
 def retire_a_group(operator: Operator) -> None:

@@ -55,7 +55,10 @@ def set_up(operator: Operator, state: State) -> None:
     else:
         for name in operator.nodes:
             install_node(operator, name)
-        operator.follow(CONNECT)
+        if state is State.ONE_NODE:
+            operator.deployment.connect(f"{NODES[0]}:9876")
+        else:
+            operator.follow(CONNECT)
         operator.follow(INSTALL_BALANCER, SERVICE)
         create_users(operator)
     operator.metaq("topic", "create", ORDERED, "--queues", "2", "--type", "fifo")
