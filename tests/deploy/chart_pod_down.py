@@ -34,6 +34,9 @@ class Run:
         expect("the pods that serve", kept, pods)
         eventually(lambda: self.cluster.send_as("shop"))
 
+    def roll_back(self) -> None:
+        self.api.helm("rollback", "metaq")
+
     def is_last_pod_available(self) -> bool:
         """By the pod's own condition, as the controller decides it. The StatefulSet's status lags."""
         needed = int(self.api.kubectl("get", "statefulset/metaq", "--output=jsonpath={.spec.minReadySeconds}"))
@@ -56,19 +59,14 @@ class Run:
         self.upgrade()
         self.cluster.await_update()
 
-    def refuse_young_pods_beside_last_pod(self) -> None:
-        self.cluster.nodes()[2].kill()
-        self.api.kubectl("wait", "pod/metaq-2", "--for=condition=Ready=false")
-        refused("has only just become ready", self.upgrade, CHANGE)
-
-    def wait_for_young_pod(self) -> None:
+    def wait_for_young_pod(self, change: Callable[[], object]) -> None:
         """Kubernetes 1.37 would stop at once each pod that is not available when the StatefulSet changes."""
         self.api.kubectl("delete", "pod", "metaq-2")
         self.api.kubectl("wait", "pod/metaq-2", "--for=create")
         self.api.kubectl("wait", "pod", "metaq-0", "metaq-1", "metaq-2", "--for=condition=Ready", "--timeout=4m")
-        expect("metaq-2 is available before the upgrade", self.is_last_pod_available(), False)
-        self.upgrade()
-        expect("metaq-2 is available after the upgrade", self.is_last_pod_available(), True)
+        expect("metaq-2 is available before", self.is_last_pod_available(), False)
+        change()
+        expect("metaq-2 is available afterwards", self.is_last_pod_available(), True)
 
     def repair_last_pod(self, repair: Callable[[], object]) -> None:
         """With the lines of deploy/kubernetes.md."""
@@ -112,9 +110,9 @@ def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
     run = Run(stack, binary, directory)
     return [
         ("upgrade-repairs-an-installation", run.repair_installation),
-        ("no-young-pod-stops-beside-the-last", run.refuse_young_pods_beside_last_pod),
-        ("upgrade-waits-until-pods-are-available", run.wait_for_young_pod),
-        ("rollback-repairs-the-last-pod", lambda: run.repair_last_pod(lambda: run.api.helm("rollback", "metaq"))),
+        ("upgrade-waits-until-pods-are-available", lambda: run.wait_for_young_pod(run.upgrade)),
+        ("rollback-waits-until-pods-are-available", lambda: run.wait_for_young_pod(run.roll_back)),
+        ("rollback-repairs-the-last-pod", lambda: run.repair_last_pod(run.roll_back)),
         ("upgrade-repairs-the-last-pod", lambda: run.repair_last_pod(run.upgrade)),
         ("no-second-pod-stops", run.refuse_beside_first_pod),
         ("upgrade-repairs-the-first-pod", run.repair_first_pod),

@@ -34,6 +34,9 @@ pub struct MayStopArgs {
     /// Check every second until it may stop, at most for this time
     #[arg(long, value_name = "DURATION", value_parser = seconds)]
     wait: Option<Duration>,
+    /// Return only once it could have stopped for this long without a break
+    #[arg(long, value_name = "DURATION", value_parser = seconds, env = "METAQ_MAY_STOP_STEADY", hide_env_values = true)]
+    steady: Option<Duration>,
     /// Also fail if the host could not start again with this `metaq up --groups`, because a further replica group is not retired
     #[arg(long, value_name = "N", env = "METAQ_NEXT_GROUPS", hide_env_values = true)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(GROUPS_MAX)))]
@@ -47,13 +50,22 @@ pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
     }
     let name = args.host.unwrap_or_else(|| cluster.env.net.own_address().to_string());
     let mut retry = Retry::every(&cluster.env.clock, Duration::from_secs(1)).within(args.wait.unwrap_or_default());
+    let mut free_since = None;
     loop {
         let why = match objections(&cluster, &name).await {
-            Ok(objections) if objections.is_empty() => break,
+            Ok(objections) if objections.is_empty() => {
+                let now = cluster.env.clock.monotonic();
+                if now >= *free_since.get_or_insert(now) + args.steady.unwrap_or_default() {
+                    break;
+                }
+                cluster.env.clock.sleep(Duration::from_secs(1)).await;
+                continue;
+            }
             Ok(objections) => objections.join("; "),
             Err(error) if args.wait.is_some() && failure::is_passing(&error) => story(&error),
             Err(error) => return Err(error),
         };
+        free_since = None;
         if args.wait.is_none() {
             let wait = cluster.command(&words!("cluster may-stop {} --wait 10m", name));
             return Err(Failure::refused(format!("{name} may not stop: {why}")).hint(format!("{wait} waits")).into());

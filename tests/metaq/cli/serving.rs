@@ -79,7 +79,9 @@ fn a_nameserver_with_two_addresses_counts_once() {
     let other = Server::start_nameserver(&["--listen", "127.0.0.3:0"]);
     let both = format!("127.0.0.1:{port};{}", other.nameserver());
     let _broker = Server::spawn(serve::broker(&other.directory().join("broker"), &["-n", &both]));
-    Tools::new(both).exits("cluster may-stop 127.0.0.3 --wait 30s", 0, "may stop");
+    let began = std::time::Instant::now();
+    Tools::new(both).exits("cluster may-stop 127.0.0.3 --wait 30s --steady 2s", 0, "may stop");
+    assert!(began.elapsed().as_secs() >= 2);
 
     let tools = Tools::new(format!("127.0.0.1:{port};127.0.0.2:{port}"));
     // The broker is at 127.0.0.1, which the NameServer shows to be the same host.

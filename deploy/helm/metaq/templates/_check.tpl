@@ -4,7 +4,7 @@ A Job that runs one command before Helm changes anything. Takes:
   name    the end of the Job's name
   hook    when it runs
   args    the command's words
-  first   the words of a command that has to succeed before it, if any
+  steady  whether `may-stop` has to outwait the pods' `minReadySeconds`
   secret  the Secret with which it connects, if the cluster is secure
   items   further files of that Secret, if any
 */}}
@@ -24,17 +24,22 @@ spec:
   ttlSecondsAfterFinished: 86400
   template:
     {{- include "metaq.jobPod" (dict "root" .root "component" "check") | nindent 4 }}
-      {{- if .first }}
-      initContainers:
-        - name: wait
-          args: {{ toJson .first }}
-          {{- include "metaq.checkContainer" . | nindent 10 }}
-      {{- end }}
       containers:
         - name: check
+          {{- include "metaq.container" .root | nindent 10 }}
           args: {{ toJson .args }}
-          {{- include "metaq.checkContainer" . | nindent 10 }}
-      {{- if .secret }}
+          env:
+            {{- include "metaq.connection" (dict "root" .root "isSecure" .secret) | nindent 12 }}
+            # An older image would refuse these as flags.
+            - {name: METAQ_NEXT_GROUPS, value: "{{ .root.Values.groups }}"}
+            - {name: METAQ_APPLY_STRICT, value: "true"}
+            {{- if .steady }}
+            - {name: METAQ_MAY_STOP_STEADY, value: 40s}
+            {{- end }}
+          resources: {{- include "metaq.jobResources" .root | nindent 12 }}
+          {{- if .secret }}
+          volumeMounts:
+            - {name: secure, mountPath: /etc/metaq/secure, readOnly: true}
       volumes:
         - name: secure
           secret:
@@ -44,20 +49,5 @@ spec:
               - {key: ca.pem, path: ca.pem}
               - {key: admin.secret, path: admin.secret}
               {{- with .items }}{{ toYaml . | nindent 14 }}{{ end }}
-      {{- end }}
-{{- end }}
-
-{{/* A container of that Job, without its name and arguments. */}}
-{{- define "metaq.checkContainer" -}}
-{{ include "metaq.container" .root }}
-env:
-  {{- include "metaq.connection" (dict "root" .root "isSecure" .secret) | nindent 2 }}
-  # An image of 0.5.0 would refuse the flags of these two.
-  - {name: METAQ_NEXT_GROUPS, value: "{{ .root.Values.groups }}"}
-  - {name: METAQ_APPLY_STRICT, value: "true"}
-resources: {{- include "metaq.jobResources" .root | nindent 2 }}
-{{- if .secret }}
-volumeMounts:
-  - {name: secure, mountPath: /etc/metaq/secure, readOnly: true}
-{{- end }}
+          {{- end }}
 {{- end }}

@@ -1,6 +1,7 @@
 {{- /*
 An update stops the last pod at once, whatever the state of the others (Kubernetes' issue 96218). It stops each further
 pod only when the previous one is ready. So these Jobs let Helm go on only if the last pod may stop.
+Kubernetes 1.37 stops all old pods at once that have been ready for less than `minReadySeconds`, so they outwait that time.
 */}}
 
 {{- $mayStop := list "cluster" "may-stop" (printf "%s-2.%s" .Release.Name .Release.Name) "--wait=60s" }}
@@ -8,7 +9,7 @@ pod only when the previous one is ready. So these Jobs let Helm go on only if th
 {{- /* A rollback runs the hooks as they were rendered for its target. The revision of a restore has one pod: its Job fails, with the reason as the host's name. */}}
 {{- $args := ternary (list "cluster" "may-stop" "(refused: a rollback to the restore would stop two pods)") $mayStop .Values.restore }}
 {{- $secret := ternary (include "metaq.secret" .) "" .Values.secure.enabled }}
-{{- include "metaq.check" (dict "root" . "name" "rollback" "hook" "pre-rollback" "args" $args "secret" $secret) }}
+{{- include "metaq.check" (dict "root" . "name" "rollback" "hook" "pre-rollback" "args" $args "steady" true "secret" $secret) }}
 
 {{- /* Without a ready pod there is nothing to protect, as after a wrong image tag in the installation. */}}
 {{- if include "metaq.serves" . }}
@@ -21,17 +22,9 @@ pod only when the previous one is ready. So these Jobs let Helm go on only if th
     {{- end }}
   {{- end }}
 
-  {{- /* Kubernetes 1.37 stops all old pods at once that have been ready for less than `minReadySeconds`, so the Job outwaits that time. */}}
-  {{- $wait := list }}
-  {{- if and $restarts (include "metaq.hasYoungPod" .) }}
-    {{- /* Health fails beside a broken pod. */}}
-    {{- if not (include "metaq.isReady" (dict "root" . "number" 2)) }}
-      {{- fail (printf "%s-2 is not ready, and another pod has only just become ready, so this upgrade could stop that one too. Repeat it in a minute" .Release.Name) }}
-    {{- end }}
-    {{- $wait = list "cluster" "health" "--watch" "--timeout=35s" }}
-  {{- end }}
+  {{- $steady := and $restarts (include "metaq.hasYoungPod" .) }}
 
   {{- if or $restarts (lt (int .Values.groups) (int $running.groups)) }}
-    {{- include "metaq.check" (dict "root" . "name" "upgrade" "hook" "pre-upgrade" "first" $wait "args" $mayStop "secret" $running.secret) }}
+    {{- include "metaq.check" (dict "root" . "name" "upgrade" "hook" "pre-upgrade" "steady" $steady "args" $mayStop "secret" $running.secret) }}
   {{- end }}
 {{- end }}
