@@ -91,9 +91,10 @@ def _play(operator: Operator, run: Run, report: Report) -> State | None:
 
 def _take_steps(operator: Operator, run: Run) -> None:
     operator.followed.clear()
-    with operator.machines[run.slow_host].slowed() if run.slow_host else contextlib.nullcontext():
+    with operator.slowing(run.slow_host):
         run.procedure.action(operator)
-        operator.traffic.await_sends()
+        operator.await_elections()
+    operator.traffic.await_sends()
     if skipped := [str(step) for step in run.procedure.steps if step not in operator.followed]:
         raise AssertionError(f"these lines were not run: {'; '.join(skipped)}")
 

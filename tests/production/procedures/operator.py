@@ -6,7 +6,7 @@ import os
 import pty
 import re
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 from harness.process import Child, wait_until
@@ -47,6 +47,8 @@ class Operator:
         self.release = deployment.plan.binary
         self.bucket: Server | None = None
         self.followed: set[Step] = set()
+        # Holds the slowing of a host.
+        self._brake = contextlib.ExitStack()
         self._log = deployment.directory / "steps.log"
 
     # The manual's lines
@@ -147,6 +149,24 @@ class Operator:
     def host_of_master(self, group: str = GROUPS[0]) -> str:
         self.wait(lambda: self.masters().get(group) is not None, f"a master of {group}")
         return str(self.masters()[group])
+
+    @contextlib.contextmanager
+    def slowing(self, host: str | None) -> Iterator[None]:
+        """Slows the host's node, until `await_elections` or the end of the block."""
+        with self._brake:
+            if host:
+                self._brake.enter_context(self.machines[host].slowed())
+            yield
+
+    def await_elections(self) -> None:
+        """Until each replica group has a master. From then on, no host is slowed."""
+
+        def have_masters() -> bool:
+            masters = self.masters()
+            return bool(masters) and all(masters.values())
+
+        self.wait(have_masters, "a master of each replica group")
+        self._brake.close()
 
     def other_than(self, host: str) -> str:
         return next(name for name in self.nodes if name != host)

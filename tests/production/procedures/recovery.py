@@ -158,11 +158,11 @@ def by_hand(operator: Operator) -> None:
     _lose(operator, OTHERS)
     operator.follow(DELETE_CONTROLLER, FIRST)
     operator.follow_at_each(START_EMPTY, OTHERS)
-    operator.await_health_saying("wait")
     as_user = ["--user", USER, "--secret-file", f"secrets/{USER}"]
-    if not operator.is_refused("broker", "promote", GROUPS[0], "--force", "--yes", *as_user):
-        raise AssertionError("an ordinary user has promoted a member")
     for group in GROUPS:
+        operator.await_health_saying(f"metaq broker promote {group} --force")
+        if not operator.is_refused("broker", "promote", group, "--force", "--yes", *as_user):
+            raise AssertionError("an ordinary user has promoted a member")
         operator.follow(PROMOTE, GROUP=group)
     _complete(operator, [])
 
@@ -184,6 +184,7 @@ def _lose(operator: Operator, hosts: Sequence[str]) -> None:
 def _complete(operator: Operator, empty_hosts: Sequence[str]) -> None:
     for host in empty_hosts:
         operator.follow(START_EMPTY, host)
+    operator.await_elections()
     operator.follow(CHECK)
     for group in GROUPS:
         if VALUE not in (shown := operator.metaq("cluster", "config", group, "--key", SETTING)).split():

@@ -43,6 +43,7 @@ def _replace_binaries(operator: Operator) -> None:
         if not service or not filecmp.cmp(Path(f"/proc/{service.pid}/exe"), operator.release):
             raise AssertionError(f"{host} does not run {operator.release}")
         operator.traffic.await_sends()
+    operator.await_elections()
 
 
 PROCEDURES = [
