@@ -178,8 +178,11 @@ async fn relayed(world: World, plan: Arc<Plan>) -> Verdict {
         }
         stage.wait(WHOLE_WITHIN, LIVELY, || is_master(node)).await
     };
+    // The controllers drop an order that comes within a tick of an election.
+    world.sleep(Duration::from_secs(1)).await;
     promote(master).await?;
     stage.become_whole().await?;
+    world.sleep(Duration::from_secs(1)).await;
 
     cut(&world.name(member), &world.name(leader), 1_000_000).apply(&world);
     world.kill(member);

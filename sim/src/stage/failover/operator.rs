@@ -224,8 +224,8 @@ impl Stage {
         true
     }
 
-    /// Takes a snapshot now, and returns to it after `age`, unless the cluster could not make up for that: Raft survives the
-    /// loss of a voter's entries only if no other voter lacks them too.
+    /// Takes a snapshot now, and returns to it after `age`, unless the cluster could not make up for that. Another
+    /// member has to be trusted, and no other voter may lack the entries that this one loses.
     async fn return_from_snapshot(&self, node: NodeId, age: Duration, down: Duration) {
         let world = &self.world;
         let replacements = || world.noted(node, |noted| (noted.what == "disk replaced").then_some(())).len();
@@ -237,8 +237,11 @@ impl Stage {
             None => !has_stale_names(world) && *self.watch().data_loss_node.get_or_insert(node) == node,
         };
         let is_spare = !self.controllers.contains(&node) || self.watch().voters.are_level(&self.controllers);
+        let has_copy = self.broker_of(node).and_then(|broker| self.group(broker)).is_none_or(|group| {
+            group.trusted().any(|id| self.machine_of(&group, id).is_some_and(|other| other != node))
+        });
         // The store of a disk that was replaced meanwhile may have been forgotten.
-        if replacements() == before && is_spare && may_lose_data() {
+        if replacements() == before && is_spare && has_copy && may_lose_data() {
             self.restore(node, snapshot);
             world.sleep(down).await;
             world.boot(node);

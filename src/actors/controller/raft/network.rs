@@ -60,7 +60,7 @@ impl Peer {
     async fn ask_vote(&self, request: VoteRequest<Types>, trial: bool) -> Result<VoteResponse<Types>, RPCError<Types>> {
         let ballot = request.vote.into();
         let last = request.last_log_id.map(Into::into);
-        self.peers().check_election(last).map_err(Unreachable::<Types>::from_string)?;
+        self.peers().check_candidacy(last).map_err(Unreachable::<Types>::from_string)?;
         let invited = request.leadership_transfer_from.is_some();
         match self.send(Message::Vote { ballot, last, trial, invited }, CALL_LIMIT).await? {
             Reply::Vote { ballot, last, granted } => {

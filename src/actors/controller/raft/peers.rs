@@ -7,8 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::formats::{Ballot, Hello, Place, Roster};
 use super::survey::Responses;
 
+/// A controller that none of its addresses leads to stands for election only after this many surveys. It may be a clone
+/// whose original is down, and nobody would reach it as the leader. Once another is elected, its log is too old.
+const SURVEYS_BEFORE_STANDING: u32 = 10;
+
 #[derive(Default)]
 pub(super) struct Peers {
+    /// Whether one of the controllers' addresses has led to this process.
+    has_reached_itself: bool,
+    surveys: u32,
     /// The last entry that any controller of this cluster has reported as committed.
     committed: Option<Place>,
     /// Whether another process with this voter's id responds at this voter's address.
@@ -28,17 +35,27 @@ pub(super) struct Peers {
 impl Peers {
     /// Takes note of a survey by the controller `own`.
     pub(super) fn on_survey(&mut self, own: &Hello, responses: &Responses) {
+        self.surveys = self.surveys.saturating_add(1);
+        self.has_reached_itself |= responses.values().flatten().any(|hello| hello.run == own.run);
         let of_cluster = responses.values().flatten().filter(|hello| hello.cluster == own.cluster);
         self.committed = of_cluster.filter_map(|hello| hello.committed).max().max(self.committed);
         let at_home = own.roster.addresses.get(&own.voter).and_then(|home| responses.get(home)?.as_ref().ok());
         self.is_copy = at_home.map_or(self.is_copy, |hello| hello.voter == own.voter && hello.run != own.run);
     }
 
+    /// Refuses the candidacy of this voter, whose log ends at `last`.
+    pub(super) fn check_candidacy(&self, last: Option<Place>) -> Result<(), &'static str> {
+        if !self.has_reached_itself && self.surveys < SURVEYS_BEFORE_STANDING {
+            return Err("this controller's address has not led to it yet");
+        }
+        self.check_election(last)
+    }
+
     /// Refuses an election that involves this voter, of a candidate whose log ends at `last`. Raft never elects one that
     /// lacks a committed entry, unless voters have lost entries.
     pub(super) fn check_election(&self, last: Option<Place>) -> Result<(), &'static str> {
         if self.is_copy {
-            return Err("this controller runs on a copy of another one's folder");
+            return Err(COPY);
         }
         if last < self.committed {
             return Err("the candidate lacks entries that are committed");
@@ -48,6 +65,9 @@ impl Peers {
 
     /// Prepares a request to the follower `id`, and returns the last entry that it has acknowledged under `ballot`.
     pub(super) fn before_request(&mut self, ballot: Ballot, id: u64) -> Result<Option<Place>, &'static str> {
+        if self.is_copy {
+            return Err(COPY);
+        }
         if self.ballot.is_none_or(|known| (known.term, known.candidate) < (ballot.term, ballot.candidate)) {
             self.ballot = Some(ballot);
             self.keep(|_| false);
@@ -88,6 +108,7 @@ impl Peers {
     }
 }
 
+const COPY: &str = "this controller runs on a copy of another one's folder";
 pub(super) const REVERTED: &str = "it has lost entries that it had stored, as after a return from a snapshot";
 
 #[cfg(test)]
@@ -116,6 +137,17 @@ mod tests {
         peers.on_survey(&own, &[("b".into(), Ok(hello(2, 2, 7, place(5))))].into());
         peers.on_survey(&own, &[("b".into(), Err("down".into()))].into());
         assert_eq!([4, 5].map(|last| peers.check_election(place(last)).is_ok()), [false, true]);
+    }
+
+    #[test]
+    fn a_controller_that_does_not_reach_itself_lets_the_others_stand_first() {
+        let own = hello(1, 1, 7, None);
+        let mut peers = Peers::default();
+        for _ in 0..SURVEYS_BEFORE_STANDING {
+            assert!(peers.check_candidacy(place(1)).is_err() && peers.check_election(place(1)).is_ok());
+            peers.on_survey(&own, &[("a".into(), Err("down".into()))].into());
+        }
+        assert!(peers.check_candidacy(place(1)).is_ok());
     }
 
     #[test]
