@@ -1,5 +1,7 @@
 """docs/failover.md."""
 
+import json
+
 from ..deployment import NODES, SERVICE
 from . import guide
 from .guide import CHANGE_BALANCER, CHANGE_NODE_ENV, CONNECT, INSTALL_NODE, NODE_ENV
@@ -37,8 +39,8 @@ def move_a_node(operator: Operator) -> None:
     operator.follow(CHANGE_BALANCER, SERVICE)
     guide.install_node(operator, "d")
 
-    rows = operator.metaq("cluster", "list", "--format", "{broker} {memberId} {address}").splitlines()
-    old_ids = {group: member for group, member, at in map(str.split, rows) if at.startswith("c:")}
+    rows = json.loads(operator.metaq("cluster", "list", "--json"))
+    old_ids = {row["broker"]: str(row["memberId"]) for row in rows if row["address"].startswith("c:")}
     operator.follow(EXCHANGE_CONTROLLERS, "c")
     operator.nodes = ["a", "b", "d"]
     for group in GROUPS:
