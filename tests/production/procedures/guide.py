@@ -144,6 +144,7 @@ def rehearse_a_failure(operator: Operator) -> None:
     network.separate(host, [name for name in network.hosts if name != host])
     operator.machines[host].kill()
     operator.traffic.await_sends()
+    operator.await_elections()
     operator.follow(WHILE_OFF)
     operator.await_health_saying("warning")
     network.heal()
