@@ -147,6 +147,13 @@ impl<'a> Adoption<'a> {
         })
     }
 
+    /// Such an applicant has never had the confirmed log, so its report must count for no election (INV-FO-13).
+    fn is_empty_beside_log(&self, applicant: &Application) -> bool {
+        let end = |it: &Application| self.reports.get(&it.member.start).map(|report| report.end);
+        let has_log = |it: &Application| !it.member.learner && end(it) > Some(0);
+        end(applicant) == Some(0) && !applicant.past.is_master && self.members().any(has_log)
+    }
+
     /// Builds the replica group of these applicants, without a master. Only a running master is trusted to have the
     /// whole log, so the next election picks it, or otherwise the member with the best log.
     ///
@@ -165,7 +172,7 @@ impl<'a> Adoption<'a> {
             let id = applicant.id.unwrap_or(next_id);
             next_id += u64::from(applicant.id.is_none());
             members.insert(id, applicant.member.clone());
-            if !applicant.member.learner {
+            if !applicant.member.learner && !self.is_empty_beside_log(applicant) {
                 set.insert(id);
                 // Only a running master is known to have the whole log. One whose `stateVersion` is lower than another
                 // broker's was replaced, and does not know that yet.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::env::Millis;
 use crate::maps::CollectMap;
-use crate::proto::controller::{Application, Group, Heartbeat, Report};
+use crate::proto::controller::{Application, Group, Heartbeat, Report, FORMER_GROUPS_MAX};
 
 /// The maximum number of broker processes whose heartbeats are kept.
 pub(super) const CONTACTS_MAX: usize = 10_000;
@@ -148,9 +148,11 @@ fn check(heartbeat: &Heartbeat) -> Result<(), String> {
             && past.expected.len() <= EXPECTED_MAX
             && past.expected.iter().all(|id| *id < ID_LIMIT)
             && past.version < 1 << 53
+            && past.recovery.as_ref().is_none_or(|recovery| recovery.former_groups.len() <= FORMER_GROUPS_MAX)
     };
     let is_valid = is_text(&heartbeat.name)
         && heartbeat.opening.as_deref().is_none_or(is_text)
+        && heartbeat.former_groups.len() <= FORMER_GROUPS_MAX
         && heartbeat.report.epochs.as_ref().is_none_or(|epochs| epochs.len() <= EPOCHS_TEXT_MAX)
         && heartbeat.application.as_ref().is_none_or(fits);
     is_valid.then_some(()).ok_or_else(|| "a field of the heartbeat is missing or out of range".to_owned())

@@ -133,8 +133,8 @@ impl Ballot<'_> {
     /// crashed.
     ///
     /// Under SYNC_FLUSH, every member still has all confirmed messages after a crash. A second log is required in case
-    /// one disk lost data despite the fsync. But the set of a group that was just adopted also has members that never
-    /// had those messages.
+    /// one disk lost data despite the fsync. But the set of a group that was just adopted may have members that were
+    /// still copying.
     fn logs_needed(&self) -> usize {
         let set = &self.group.set;
         let all_sync = set.iter().all(|id| self.group.members.get(id).is_some_and(|member| member.sync_flush));

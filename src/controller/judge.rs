@@ -1,7 +1,7 @@
 //! Turns brokers' heartbeats and requests, and operators' orders, into changes that the leading controller proposes to
 //! Raft.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::adoption::{has_history_of, Adoption, OTHER_HISTORY};
 use super::contacts::{Contact, Contacts};
@@ -52,6 +52,8 @@ pub(crate) struct Judge {
     spreads_masters: bool,
     /// The last election that was proposed for each group: the group's version then, and the member.
     proposed: BTreeMap<String, (u64, u64)>,
+    /// The broker names that this recovered node has still to found or to retire. No other broker may form their groups.
+    reserved: BTreeSet<String>,
 }
 
 /// The timers and flags that a controller keeps in memory for one replica group. Raft does not replicate them.
@@ -99,7 +101,12 @@ impl Judge {
             has_inner_credentials: false,
             spreads_masters: true,
             proposed,
+            reserved: BTreeSet::new(),
         }
+    }
+
+    pub(crate) fn with_reserved(self, reserved: BTreeSet<String>) -> Judge {
+        Judge { reserved, ..self }
     }
 
     /// Applies two settings of the NameServer that hosts this controller.
@@ -126,6 +133,7 @@ impl Judge {
         }
         self.ticked = now;
         self.contacts.sweep(now);
+        self.reserved.retain(|name| groups.get(name).is_none());
         self.note_twins(groups, now);
         for (name, group) in groups.iter() {
             let ballot = self.ballot(name, group, now);
@@ -239,7 +247,8 @@ impl Judge {
                 Some(Step::Retire { id: group.id, forced: true })
             }
             Some(group) => self.start(name, group, now).or_else(|| self.election(groups, name, group, now)),
-            None => self.founding(groups, name, now, drawn).or_else(|| self.adoption_step(groups, name, now, drawn)),
+            None if self.awaits_founder(name, now) => self.founding(groups, name, now, drawn),
+            None => self.adoption_step(groups, name, now, drawn),
         };
         step.map(|step| Change { name: name.to_owned(), step })
     }
@@ -289,7 +298,8 @@ impl Judge {
         let mut complete_since = None;
         for (application, since) in self.applicants(groups, name, now) {
             let report = self.contacts.get(name, application.member.start).map(|it| &it.heartbeat.report);
-            let report = report.filter(|_| !self.canaries.has(Canary::AdoptedBeforeCatchUp));
+            let is_ignored = [Canary::AdoptedBeforeCatchUp, Canary::EmptyMemberElected].map(|it| self.canaries.has(it));
+            let report = report.filter(|_| !is_ignored.contains(&true));
             if adoption.add(application, report).is_ok() {
                 complete_since = complete_since.or(Some(since)).filter(|_| adoption.awaited().is_none());
             }
@@ -319,8 +329,29 @@ impl Judge {
 
     fn founding(&self, groups: &Groups, name: &str, now: Millis, drawn: u64) -> Option<Step> {
         let applicants = self.contacts.applicants(name, now);
-        let group = applicants.iter().find_map(|(it, _)| recovery::found(it, groups.get(name), drawn))?;
+        let (founder, since) = applicants.into_iter().find(|(it, _)| it.past.recovery.is_some())?;
+        self.check_founder(name, founder, now).ok()?;
+        // An empty store first gives brokers that have messages the time to apply.
+        let has_waited = self.has_run_for_a_timeout(now) && now.since(since) >= self.timeout_ms;
+        let group =
+            recovery::found(founder, groups.get(name), drawn).filter(|_| has_waited || self.has_log(name, founder))?;
         Some(Step::Adopt(Box::new(group)))
+    }
+
+    fn check_founder(&self, name: &str, founder: &Application, now: Millis) -> Result<(), Refusal> {
+        let with_log = self.contacts.applicants(name, now).into_iter().find(|(it, _)| self.has_log(name, it));
+        let outranked_by = with_log.filter(|_| !self.has_log(name, founder)).map(|(it, _)| it.member.address.as_str());
+        recovery::check_founder(founder, outranked_by)
+    }
+
+    fn has_log(&self, name: &str, applicant: &Application) -> bool {
+        self.contacts.get(name, applicant.member.start).is_some_and(|contact| contact.heartbeat.report.end > 0)
+    }
+
+    /// Whether only a recovered store may begin the group of this name.
+    fn awaits_founder(&self, name: &str, now: Millis) -> bool {
+        self.reserved.contains(name)
+            || self.contacts.applicants(name, now).iter().any(|(it, _)| it.past.recovery.is_some())
     }
 
     fn adoption_step(&self, groups: &Groups, name: &str, now: Millis, drawn: u64) -> Option<Step> {
@@ -342,7 +373,7 @@ impl Judge {
             HeartbeatAnswer { group: newer_group(groups, heartbeat).cloned(), leads, ..Default::default() };
         let name = &heartbeat.name;
         // The controllers from before a recovery must not refuse the members that have taken over from them.
-        if !leads || groups.get(name).is_some_and(|group| heartbeat.former_group == Some(group.id)) {
+        if !leads || groups.get(name).is_some_and(|group| heartbeat.former_groups.contains(&group.id)) {
             return HeartbeatAnswer { leads: false, ..answer };
         }
         if groups.get(name).is_some_and(|group| group.retired && group.id_of(heartbeat.store).is_some()) {
@@ -363,7 +394,7 @@ impl Judge {
         let has_lasted = now.since(since) >= CONFLICT_TIMEOUTS * self.timeout_ms;
         let refusal = match group {
             Some(group) if recovery::replaces(application, group) && !has_lasted => None,
-            None if application.past.recovery.is_some() => recovery::check_founder(application).err(),
+            None if application.past.recovery.is_some() => self.check_founder(name, application, now).err(),
             Some(group) => {
                 let address = &application.member.address;
                 answer.awaited = (self.twins.holds_back(heartbeat, group))
@@ -437,6 +468,7 @@ impl Judge {
             let group = adoption.group(groups.get(name), drawn).ok_or(Refusal::Unknown)?;
             let opening = self.contacts.opening(name, now).filter(|_| !self.canaries.has(Canary::EmptyMemberElected));
             return match (order, opening) {
+                _ if self.awaits_founder(name, now) => because("the group waits for its recovered store"),
                 (_, Some(address)) => because(format!("the broker at {address} is still opening its store; try again")),
                 (Order::Promote { force: true, .. }, _) => Ok(Ordered::First(change(Step::Adopt(Box::new(group))))),
                 _ => because(format!(
@@ -516,7 +548,7 @@ fn admit_store(group: &Group, application: &Application) -> Result<u64, Refusal>
              start the node again",
         );
     }
-    if application.group.is_some() && application.group == group.former_id {
+    if application.group.is_some_and(|id| group.former_ids.contains(&id)) {
         crate::sometimes!("a store from before a recovery was refused");
         return because(BEFORE_RECOVERY);
     }

@@ -13,7 +13,7 @@ pub(super) const BEFORE_RECOVERY: &str =
 /// Builds the group of a founder, which is its only member. `before` is a retired group of this name, and `drawn` a
 /// random number.
 pub(super) fn found(founder: &Application, before: Option<&Group>, drawn: u64) -> Option<Group> {
-    let recovery = founder.past.recovery.filter(|_| !founder.member.learner)?;
+    let recovery = founder.past.recovery.as_ref()?;
     let id = founder.id.unwrap_or(1);
     let version = before.map_or(0, |group| group.version).saturating_add(1);
     let state_version = i32::try_from(founder.past.state_version).unwrap_or(0);
@@ -30,7 +30,7 @@ pub(super) fn found(founder: &Application, before: Option<&Group>, drawn: u64) -
         masterless_since: version,
         unsure_epoch: epoch.saturating_add(1),
         next_id: id + 1,
-        former_id: recovery.former_group,
+        former_ids: recovery.former_groups.clone(),
         serves_alone: recovery.serves_alone,
         ..Group::default()
     })
@@ -38,16 +38,23 @@ pub(super) fn found(founder: &Application, before: Option<&Group>, drawn: u64) -
 
 /// Whether `application` is that of a founder which was recovered from `group`.
 pub(super) fn replaces(application: &Application, group: &Group) -> bool {
-    let former = application.past.recovery.and_then(|recovery| recovery.former_group);
-    former == Some(group.id) && !application.member.learner
+    let is_former = application.past.recovery.as_ref().is_some_and(|it| it.former_groups.contains(&group.id));
+    is_former && !application.member.learner
 }
 
-/// Refuses a founder that cannot begin a group, whatever the controllers know.
-pub(super) fn check_founder(application: &Application) -> Result<(), Refusal> {
-    if application.past.recovery.is_some() && application.member.learner {
+/// Refuses a founder that must not begin a group. `outranked_by` is the address of a broker that has messages, if the
+/// founder has none.
+pub(super) fn check_founder(founder: &Application, outranked_by: Option<&str>) -> Result<(), Refusal> {
+    if founder.member.learner {
         return because("a recovered store has to become the master; start it without asyncLearner");
     }
-    Ok(())
+    match outranked_by {
+        Some(address) => because(format!(
+            "this recovered store has no messages, and the broker at {address} has some. Stop that node, and run \
+             `metaq store recover` on its folder instead"
+        )),
+        None => Ok(()),
+    }
 }
 
 /// The refusal of a founder whose broker name has a group already.

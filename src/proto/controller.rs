@@ -19,6 +19,9 @@ pub(crate) const RETIRED: &str = "its group was retired";
 /// request on.
 pub(crate) const RELAY: &str = "relay";
 
+/// The most former ids that a recovered group remembers.
+pub(crate) const FORMER_GROUPS_MAX: usize = 16;
+
 /// The brokers of one name, as the controllers have committed it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -69,9 +72,9 @@ pub struct Group {
     /// The members that should not be the master, each for as long as it reports this [`Report::process`].
     #[serde(skip_serializing_if = "is_default")]
     pub vacated: BTreeMap<u64, u64>,
-    /// The id of the group that this one was recovered from.
+    /// The ids of the groups that this one was recovered from, the latest first.
     #[serde(skip_serializing_if = "is_default")]
-    pub(crate) former_id: Option<u64>,
+    pub(crate) former_ids: Vec<u64>,
     /// After a recovery, [`Group::min_in_sync`] grows with the set until it reaches the master's setting.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) serves_alone: bool,
@@ -158,9 +161,9 @@ pub struct Heartbeat {
     /// The broker's address, while it opens a store that has run before. No group of its name is adopted meanwhile.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub opening: Option<String>,
-    /// Of a member whose group was recovered: the id of the group before that.
+    /// Of a member whose group was recovered: [`Group::former_ids`].
     #[serde(skip_serializing_if = "is_default")]
-    pub(crate) former_group: Option<u64>,
+    pub(crate) former_groups: Vec<u64>,
     /// Where it came from. The controller that receives it from the broker fills this in.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) from: Option<IpAddr>,
@@ -294,11 +297,11 @@ pub struct Past {
 }
 
 /// What an operator has decided with `metaq store recover`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Recovery {
-    /// The [`Group::id`] that the store belonged to, if any.
-    pub former_group: Option<u64>,
+    /// Each [`Group::id`] that the store has belonged to, the latest first.
+    pub former_groups: Vec<u64>,
     /// See [`Group::serves_alone`].
     pub serves_alone: bool,
 }

@@ -197,7 +197,7 @@ impl BrokerHandle {
     }
 
     /// Its addresses, settings and role.
-    #[cfg(feature = "tokio")]
+    #[cfg(feature = "operations")]
     pub(crate) fn node(&self) -> Arc<crate::actors::state::Node> {
         Arc::clone(&self.backend().node)
     }

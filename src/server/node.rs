@@ -1,24 +1,51 @@
 //! Starts the NameServer of a node that also runs brokers, as `metaq up` does.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Result;
 
 use super::{membership, opening};
 use crate::actors::broker::failover_agent::member_file::MemberFile;
-use crate::actors::controller;
+use crate::actors::controller::{self, Founding};
 use crate::actors::failover::Announcement;
 use crate::actors::nameserver::{Beside, NameServerHandle};
+use crate::actors::state::Node;
 use crate::config::broker::BrokerSettings;
 use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
-use crate::env::{Canary, Env};
+use crate::env::{spawn, Canary, Env};
 
-/// Until it is dropped, the controllers form no replica group for which this node has a store. Drop it once the
-/// node's brokers have started.
-pub struct StoresOpening(#[expect(dead_code, reason = "they end when dropped")] Vec<Announcement>);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Keeps the controllers from forming a replica group for which this node has a store. By broker name.
+pub struct StoresOpening(BTreeMap<String, Announcement>);
+
+impl StoresOpening {
+    /// Call it once the node's brokers have started. Each announcement ends when the controllers hear its broker.
+    pub(crate) fn hand_over_to(mut self, brokers: impl Iterator<Item = Arc<Node>>) {
+        for node in brokers {
+            let Some(announcement) = self.0.remove(&node.settings().config.broker_name) else { continue };
+            let Some(member) = node.member().cloned() else { continue };
+            let clock = Arc::clone(&node.env.clock);
+            spawn(async move {
+                while !member.is_heard() {
+                    clock.sleep(POLL_INTERVAL).await;
+                }
+                drop(announcement);
+            });
+        }
+    }
+
+    /// [`StoresOpening::hand_over_to`] for the simulator.
+    #[cfg(feature = "sim")]
+    pub fn hand_over(self, brokers: &[super::BrokerHandle]) {
+        self.hand_over_to(brokers.iter().map(super::BrokerHandle::node));
+    }
+}
 
 /// Starts the NameServer in `data`. `brokers` are the node's brokers, which start later and share its security settings.
 ///
@@ -45,13 +72,19 @@ pub async fn start_nameserver(
         }
     }
     let may_adopt = !founders.is_empty() || !controller::has_state(&*env.disk, data);
-    let mut announcements = Vec::new();
+    let mut announcements = BTreeMap::new();
     if let Some(first) = with_past.first().filter(|_| may_adopt && !env.canary(Canary::OpeningNotAwaited)) {
         let (env, ..) = super::security::open(env, first).await?;
-        announcements.extend(with_past.iter().map(|broker| Announcement::start(&env, broker)));
+        announcements.extend(with_past.iter().map(|it| (it.config.broker_name.clone(), Announcement::start(&env, it))));
     }
     let security = &brokers[0].security;
-    let beside = Beside { founders, observer: None };
+    let mut retired = BTreeMap::new();
+    if !founders.is_empty() {
+        let former = controller::former_groups(&*env.disk, data, true);
+        let kept = former.iter().filter(|(name, group)| group.retired && !founders.contains(*name));
+        retired.extend(kept.map(|(name, group)| (name.to_owned(), group.clone())));
+    }
+    let beside = Beside { founding: Founding { founders, retired }, observer: None };
     let nameserver = NameServerHandle::start_beside(env, settings, security, controller, address, data, beside).await?;
     Ok((nameserver, StoresOpening(announcements)))
 }

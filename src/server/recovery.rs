@@ -9,15 +9,22 @@ use anyhow::{bail, ensure, Context, Result};
 use crate::actors::broker::failover_agent::member_file::MemberFile;
 use crate::actors::controller;
 use crate::env::{Env, FileLock, Millis, OpenMode};
-use crate::store::check::last_record;
+use crate::ha::member::record::MemberRecord;
+use crate::store::check::{extent, Extent};
 use crate::store::config_file::sync_names;
 use crate::store::paths;
+
+const OLD_MS: u64 = 86_400_000;
+/// Segments end at multiples of this.
+const SEGMENT_UNIT: u64 = 1_024;
 
 /// One store of a node.
 #[derive(Clone, Debug)]
 pub struct FoundStore {
     /// Its folder.
     pub root: PathBuf,
+    /// Its broker name, if the node's controller knew that.
+    pub broker: Option<String>,
     /// When its last record was stored; `None` if its log is empty.
     pub last_stored: Option<Millis>,
     /// Where its log ends.
@@ -28,9 +35,11 @@ pub struct FoundStore {
 pub struct Recovery {
     env: Env,
     data: PathBuf,
-    /// The stores that will be recovered.
+    /// The stores that will be recovered. Those of retired replica groups stay as they are.
     pub stores: Vec<FoundStore>,
-    _locks: Vec<Box<dyn FileLock>>,
+    /// What the operator should know before that.
+    pub warnings: Vec<String>,
+    locks: Vec<Box<dyn FileLock>>,
 }
 
 impl Recovery {
@@ -40,20 +49,68 @@ impl Recovery {
     /// # Errors
     /// If a server runs there, or there is nothing to recover.
     pub fn plan(env: &Env, data: &Path, stores: Vec<(PathBuf, PathBuf)>) -> Result<Recovery> {
-        let shown = data.display();
-        let mut found = Vec::new();
-        let mut locks = Vec::new();
-        for (root, log) in stores.into_iter().filter(|(root, _)| env.disk.exists(&paths::config_dir(root))) {
+        let former = controller::former_groups(&*env.disk, data, !controller::has_state(&*env.disk, data));
+        let mut it = Recovery {
+            env: env.clone(),
+            data: data.to_owned(),
+            stores: Vec::new(),
+            warnings: Vec::new(),
+            locks: Vec::new(),
+        };
+        let mut has_past = false;
+        for (root, log) in stores {
             super::opening::refuse_unfinished_restore(env, &root)?;
-            ensure!(env.disk.exists(&log), "the log of {} is not in {}", root.display(), log.display());
-            locks.extend(lock(env, &root)?);
-            MemberFile::read(env, &root)?;
-            let (log_end, last_stored) =
-                last_record(&env.disk, &log).with_context(|| format!("cannot read {}", log.display()))?;
-            found.push(FoundStore { root, last_stored, log_end });
+            let is_whole = [env.disk.exists(&paths::config_dir(&root)), env.disk.exists(&log)];
+            if is_whole == [false; 2] {
+                continue;
+            }
+            ensure!(is_whole[0], "{} lacks the folder config: copy the store again", root.display());
+            ensure!(is_whole[1], "the log of {} is not in {}", root.display(), log.display());
+            it.locks.extend(lock(env, &root)?);
+            let record = MemberFile::read(env, &root)?.map(|file| file.record().clone()).unwrap_or_default();
+            let latest = record.group.or(record.recovery.as_ref().and_then(|it| it.former_groups.first().copied()));
+            let known = former.iter().find(|(_, group)| Some(group.id) == latest);
+            if known.is_some_and(|(_, group)| group.retired) {
+                continue;
+            }
+            let log = extent(&env.disk, &log).with_context(|| format!("cannot read {}", log.display()))?;
+            has_past |= latest.is_some() || log.last_stored.is_some();
+            it.warn_of_log(&root, &record, &log);
+            let broker = known.map(|(name, _)| name.to_owned());
+            it.stores.push(FoundStore { root, broker, last_stored: log.last_stored, log_end: log.end });
         }
-        ensure!(!found.is_empty(), "there is no store in {shown}: name the folder that the node has as --data");
-        Ok(Recovery { env: env.clone(), data: data.to_owned(), stores: found, _locks: locks })
+        let shown = data.display();
+        ensure!(!it.stores.is_empty(), "there is no store in {shown}: name the folder that the node has as --data");
+        ensure!(
+            has_past,
+            "{shown} has no message, and was never a member of a replica group: recover the surviving node"
+        );
+        let is_found = |name: &str| it.stores.iter().any(|store| store.broker.as_deref() == Some(name));
+        let absent =
+            Vec::from_iter(former.all_managed().map(|(name, _)| name).filter(|name| !is_found(name))).join(", ");
+        if !absent.is_empty() {
+            it.warnings.push(format!(
+                "the cluster also had {absent}, of which {shown} has no store. Empty nodes would begin that anew"
+            ));
+        }
+        Ok(it)
+    }
+
+    fn warn_of_log(&mut self, root: &Path, record: &MemberRecord, log: &Extent) {
+        let shown = root.display();
+        // A log can end with the marker that fills its last segment, which is no record.
+        let is_cut = record.clean.is_some_and(|clean| log.end < clean.end && !clean.end.is_multiple_of(SEGMENT_UNIT));
+        if is_cut || !log.is_contiguous {
+            self.warnings.push(format!(
+                "the log of {shown} lacks a part. Copy it again, or see what is left with `metaq store check`"
+            ));
+        }
+        if log.last_stored.is_some_and(|stored| self.env.clock.now().since(stored) > OLD_MS) {
+            self.warnings.push(format!(
+                "the log of {shown} is more than a day old, and its retention has run on. To keep its messages, raise \
+                 fileReservedTime"
+            ));
+        }
     }
 
     /// Carries the plan out. After an interruption no server starts on the folder until this has run again.

@@ -22,9 +22,9 @@ use self::actor::{Arguments, ControllerActor, Message};
 #[cfg(feature = "tokio")]
 pub(crate) use self::raft::fuzzing;
 use self::raft::Consensus;
-pub(crate) use self::raft::{address_in_cluster, folder_in, Setup};
+pub(crate) use self::raft::{address_in_cluster, folder_in, Founding, Setup};
 #[cfg(feature = "operations")]
-pub(crate) use self::raft::{has_state, set_state_aside};
+pub(crate) use self::raft::{former_groups, has_state, set_state_aside};
 use super::address::{Address, Stopping};
 use crate::controller::{check_size, Change, Ordered, Refusal, Step};
 use crate::env::{spawn_actor, Canaries, Canary, Clock, ConnectionId, Retry};
@@ -154,9 +154,10 @@ impl ControllerHandle {
     pub async fn overview(&self) -> Result<Overview, Declined> {
         let groups = self.actor.ask(Message::Reports).await?;
         let Status { leader, is_leader, trouble, .. } = self.status();
-        let retired = self.consensus.view(|view| {
+        let mut retired: std::collections::BTreeSet<String> = self.consensus.view(|view| {
             view.groups.iter().filter(|(_, group)| group.retired).map(|(name, _)| name.to_owned()).collect()
         });
+        retired.extend(self.consensus.founding().retired.into_keys());
         Ok(Overview { leads: is_leader, leader, controllers: self.consensus.controllers(), groups, trouble, retired })
     }
 

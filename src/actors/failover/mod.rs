@@ -183,6 +183,12 @@ impl Failover {
         self.links.view.borrow().group.clone()
     }
 
+    /// Whether the controllers' leader has responded to a heartbeat of this broker.
+    #[cfg(feature = "operations")]
+    pub(crate) fn is_heard(&self) -> bool {
+        self.links.leader_heard().is_some()
+    }
+
     /// The addresses of all controllers, from their leader's last response.
     pub(crate) fn controllers(&self) -> Vec<String> {
         self.links.view.borrow().leader.as_ref().map(|(_, answer)| answer.controllers.clone()).unwrap_or_default()

@@ -58,8 +58,7 @@ pub struct NameServerHandle {
 /// What else runs in a NameServer's process, as far as its controller has to know.
 #[derive(Default)]
 pub(crate) struct Beside {
-    /// See [`Setup::founders`].
-    pub founders: std::collections::BTreeSet<String>,
+    pub founding: super::controller::Founding,
     pub observer: Option<Observer>,
 }
 
@@ -138,7 +137,7 @@ impl NameServerHandle {
         config: &ControllerConfig,
         address: SocketAddr,
         data: &Path,
-        Beside { founders, observer }: Beside,
+        Beside { founding, observer }: Beside,
     ) -> Result<Self> {
         config.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
         let (settings, warnings) = settings.in_effect();
@@ -164,7 +163,7 @@ impl NameServerHandle {
             let setup = Setup {
                 env: security.env.clone(),
                 folder: super::controller::folder_in(data),
-                founders,
+                founding,
                 peers,
                 listens_on: bound,
                 observer,

@@ -16,6 +16,8 @@ use crate::proto::remoting::response;
 
 /// How often an order is given again after other changes of its group have overtaken it.
 const OVERTAKEN_REPEATS: u32 = 4;
+/// Longer than the election of a leader takes.
+const ELECTION_LIMIT: Duration = Duration::from_secs(4);
 
 #[derive(Debug, Args)]
 pub struct ControllersArgs {
@@ -80,8 +82,8 @@ record! {
 pub async fn change(cluster: Cluster, args: ControllersArgs) -> Result<Plan<Vec<PlannedController>, Vec<Controller>>> {
     let adds = args.add.is_some();
     let Some(address) = args.add.or(args.remove) else { return Ok(Plan::without_change(list(cluster))) };
-    let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
-    let leader = leader(&cluster, &all)?.to_owned();
+    let all = after_election(&cluster).await?;
+    leader(&cluster, &all)?;
     if !adds && all.overview.controllers.iter().all(|controller| controller.address != address) {
         let failure = Failure::refused(format!("there is no controller at {address}"));
         return Err(failure.hint(format!("list them with {}", cluster.command("cluster controllers"))).into());
@@ -92,7 +94,14 @@ pub async fn change(cluster: Cluster, args: ControllersArgs) -> Result<Plan<Vec<
     let what = format!("{verb} the controller at {address}; elections then need {} of {voters}", voters / 2 + 1);
     Ok(Plan::new(what, changes, async move {
         let change = if adds { ControllerChange::Add } else { ControllerChange::Remove };
-        cluster.admin.change_controllers(&leader, &change(address.to_owned())).await?;
+        let at_leader = async || {
+            let all = after_election(&cluster).await?;
+            if !adds && all.have_majority() && all.overview.controllers.iter().all(|it| it.address != address) {
+                return Ok(());
+            }
+            Ok(cluster.admin.change_controllers(leader(&cluster, &all)?, &change(address.clone())).await?)
+        };
+        ask_again(&cluster, at_leader).await?;
         note!(cluster, "{done} the controller at {address}");
         note!(cluster, "note: restart the other nodes with the new list, one at a time, and give it to the clients");
         list(cluster).await
@@ -148,6 +157,18 @@ pub(super) fn leader<'a>(cluster: &Cluster, all: &'a Controllers) -> Result<&'a 
     Err(Failure::unreachable(no_majority(all).to_string()).hint(hint))
 }
 
+/// The controllers, once they have a leader or an election has had its time.
+pub(super) async fn after_election(cluster: &Cluster) -> Result<Controllers> {
+    let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(250)).within(ELECTION_LIMIT);
+    loop {
+        let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+        if all.have_majority() || all.is_outside || retry.is_over() {
+            return Ok(all);
+        }
+        retry.pause().await;
+    }
+}
+
 /// Gives an order to whichever controller leads, until it is judged. `is_done` recognizes a try whose response was lost.
 pub(super) async fn give_order(cluster: &Cluster, order: &Order, is_done: impl Fn(&Controllers) -> bool) -> Result<()> {
     let is_due = |all: &Controllers| anyhow::Ok(!is_done(all));
@@ -165,7 +186,7 @@ pub(super) async fn order_if_due(
 ) -> Result<Group> {
     let group_in = |all: &Controllers| all.overview.groups.get(order.name()).and_then(|report| report.group.clone());
     let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(100)).at_most(OVERTAKEN_REPEATS);
-    let mut all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+    let mut all = after_election(cluster).await?;
     loop {
         let leader = leader(cluster, &all)?;
         let before = group_in(&all);
@@ -174,6 +195,12 @@ pub(super) async fn order_if_due(
         }
         let refusal = match cluster.admin.order(leader, order).await {
             Err(error) if error.code() == Some(response::SYSTEM_ERROR) && !retry.is_over() => error,
+            // It has proposed nothing.
+            Err(error) if error.code() == Some(response::CONTROLLER_NOT_LEADER) && !retry.is_over() => {
+                retry.pause().await;
+                all = after_election(cluster).await?;
+                continue;
+            }
             outcome => return Ok(outcome?),
         };
         retry.pause().await;

@@ -50,6 +50,8 @@ record! {
 /// For a group that the controllers manage or are about to adopt.
 pub(super) async fn promote(cluster: Cluster, all: Controllers, args: PromoteArgs) -> Result<Plan<Candidates>> {
     let name = args.broker.clone();
+    let settled = if all.have_majority() { None } else { Some(super::controllers::after_election(&cluster).await?) };
+    let all = settled.filter(|now| now.overview.groups.contains_key(&name)).unwrap_or(all);
     leader(&cluster, &all)?;
     let wanted = args.id.map(u64::try_from).transpose().map_err(|_| Failure::usage("an id cannot be negative"))?;
     if let Some(id) = wanted.filter(|id| led_by(&all, &name, *id).is_some()) {

@@ -23,7 +23,7 @@ use crate::env::{Env, Retry};
 /// How long a start waits to hear which groups are retired.
 const START_LIMIT: Duration = Duration::from_secs(1);
 /// The same if it cannot go on without that.
-const LEFT_OUT_LIMIT: Duration = Duration::from_secs(5);
+const LEFT_OUT_LIMIT: Duration = Duration::from_secs(8);
 
 /// The retired names that a node hears of only after its start. The controllers do not refuse their new stores.
 #[derive(Clone)]

@@ -145,7 +145,8 @@ pub fn up(
                 return Err(error);
             }
         };
-        drop(opening);
+        let others = brokers.others.iter().map(|it| std::sync::Arc::clone(&it.node));
+        opening.hand_over_to(brokers.first.iter().map(BrokerHandle::node).chain(others));
         print_nameserver(&nameserver);
         peers::announce(&controller);
         let broker = &brokers.first[0];

@@ -9,7 +9,7 @@ impl Bench {
     fn start_founder(&mut self, store: u64, former_group: u64, serves_alone: bool) {
         let past = &mut self.start(store).past;
         past.epoch = 7_001;
-        past.recovery = Some(Recovery { former_group: Some(former_group), serves_alone });
+        past.recovery = Some(Recovery { former_groups: vec![99, former_group], serves_alone });
         self.report(store).end = 500;
     }
 
@@ -37,6 +37,38 @@ fn an_empty_member_does_not_win_while_the_survivor_is_starting_also_by_force() {
     bench.report(3).ready = true;
     bench.pass(500);
     assert_eq!(bench.group().master, Some(3));
+
+    bench.kill(3);
+    for store in 1..=2 {
+        (bench.report(store).end, bench.report(store).misses_master) = (100, true);
+    }
+    bench.pass(10_000);
+    assert_eq!(bench.group().elected, 3, "members that are still copying take over");
+}
+
+#[test]
+fn empty_members_form_no_group_that_a_recovered_node_has_reserved() {
+    let judge = Bench::empty().judge.with_reserved([NAME.to_owned()].into());
+    let mut bench = Bench { judge, ..Bench::empty() };
+    bench.start_all(1..=2);
+    bench.pass(10_000);
+    assert_names(bench.order(promote(None, true)).err(), "waits for its recovered store");
+    bench.start_founder(3, FORMER, false);
+    bench.pass(1_000);
+    assert_eq!(bench.group().master, bench.group().id_of(3));
+}
+
+#[test]
+fn an_empty_founder_is_refused_beside_a_broker_with_messages() {
+    let mut bench = Bench::empty();
+    bench.start_founder(1, FORMER, false);
+    bench.report(1).end = 0;
+    bench.pass(1_000);
+    bench.start(2).group = Some(FORMER);
+    bench.report(2).end = 900;
+    bench.pass(10_000);
+    assert!(!bench.is_adopted());
+    assert_names(bench.answer(1).refusal, "the broker at m2:1 has some");
 }
 
 #[test]
@@ -101,6 +133,6 @@ fn controllers_from_before_a_recovery_leave_its_members_alone() {
     let former = bench.group().id;
     bench.start(4).group = Some(former + 1);
     assert_names(bench.answer(4).refusal, "another cluster");
-    bench.broker(4).former_group = Some(former);
+    bench.broker(4).former_groups = vec![99, former];
     assert_eq!(bench.answer(4), HeartbeatAnswer::default());
 }

@@ -122,7 +122,7 @@ impl Member {
             start: self.standing.start,
             application: must_apply.then(|| self.application(facts)),
             report: self.report(facts, now),
-            former_group: self.record.former_group,
+            former_groups: self.record.former_groups.clone(),
             ..Heartbeat::default()
         })));
         if self.standing.id.is_some() && self.lost_before == 0 && self.record.oldest != facts.log_min {
@@ -145,7 +145,7 @@ impl Member {
         past.epoch = facts.epochs.last().map_or(0, |epoch| epoch.number).max(self.standing.epoch());
         past.state_version = facts.state_version;
         past.is_master = facts.takes_writes;
-        past.recovery = record.recovery;
+        past.recovery.clone_from(&record.recovery);
         application
     }
 

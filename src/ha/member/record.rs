@@ -32,9 +32,9 @@ pub(crate) struct MemberRecord {
     /// Set by `metaq store recover`, until this store has founded its new group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<Recovery>,
-    /// The id of the group that this member's group was recovered from.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub former_group: Option<u64>,
+    /// The ids of the groups that this member's group was recovered from, the latest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_groups: Vec<u64>,
 }
 
 /// How far the broker has got in switching to automatic failover, or back to manual promotion.
@@ -88,7 +88,7 @@ impl MemberRecord {
             record.version = group.version;
             record.members = members;
             record.recovery = None;
-            record.former_group = group.former_id;
+            record.former_groups.clone_from(&group.former_ids);
         }
         record
     }

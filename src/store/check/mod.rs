@@ -54,11 +54,24 @@ impl CheckOptions {
     }
 }
 
-/// Returns where the log in `directory` ends, and when its last record was stored. Reads only the last segments.
+/// How far a log goes.
 #[cfg(feature = "operations")]
-pub(crate) fn last_record(disk: &Arc<dyn Disk>, directory: &Path) -> io::Result<(u64, Option<crate::env::Millis>)> {
+pub(crate) struct Extent {
+    /// The end of its last record.
+    pub end: u64,
+    pub last_stored: Option<crate::env::Millis>,
+    /// Whether its segments follow each other, and all have one size.
+    pub is_contiguous: bool,
+}
+
+/// Reads only the last segments of the log in `directory`.
+#[cfg(feature = "operations")]
+pub(crate) fn extent(disk: &Arc<dyn Disk>, directory: &Path) -> io::Result<Extent> {
     let mut report = CheckReport::new(0);
-    LogReader::open(disk.clone(), directory, &mut report)?.last_record(&mut report)
+    let mut log = LogReader::open(disk.clone(), directory, &mut report)?;
+    let is_contiguous = report.is_sound();
+    let (end, last_stored) = log.last_record(&mut report)?;
+    Ok(Extent { end, last_stored, is_contiguous })
 }
 
 /// Checks the store in `root`. Nobody may write to it meanwhile. Errors are those of the disk; everything that is

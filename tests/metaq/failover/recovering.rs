@@ -59,7 +59,32 @@ fn a_node_that_was_recovered_by_mistake_leaves_its_running_cluster_alone() {
 }
 
 #[test]
-fn a_folder_without_a_store_is_not_recovered() {
+#[ignore = "long tier"]
+fn a_retired_group_stays_retired_and_a_missing_store_is_named() {
+    let mut trio = Trio::new(&[]);
+    let start = |trio: &mut Trio, n: usize, groups: &str| {
+        trio.nodes[n].process = Some(trio.up(n, &["--peers", &trio.nameservers, "--groups", groups]));
+    };
+    (0..3).for_each(|n| start(&mut trio, n, "3"));
+    trio.until("cluster health", |ran| ran.out.matches("2 of 2 slaves in sync").count() == 3);
+    trio.until("broker retire broker-c --yes", |ran| ran.code == Some(0));
+    trio.send("before");
+    (0..3).for_each(|n| trio.kill(n));
+
+    let recover = |n: usize| format!("store recover {} --alone --yes", trio.nodes[n].data.display());
+    fs::remove_dir_all(trio.nodes[1].data.join("group-2")).unwrap();
+    trio.exits(&recover(1), 0, "the cluster also had broker-b");
+    assert!(!trio.done(&recover(0)).says("broker-c"));
+    start(&mut trio, 0, "2");
+    trio.send("after");
+    trio.until("cluster groups", |ran| ran.says("broker-b") && ran.says("retired"));
+}
+
+#[test]
+fn a_folder_without_a_store_or_without_a_past_is_not_recovered() {
     let trio = Trio::new(&[]);
-    trio.exits(&["store", "recover", &trio.directory.path().display().to_string(), "--yes"], 1, "there is no store");
+    let recover = format!("store recover {} --yes", trio.nodes[0].data.display());
+    trio.exits(&recover, 1, "there is no store");
+    trio.up(0, &["--peers", &trio.nameservers]).line("ready");
+    trio.until(&recover, |ran| ran.code == Some(1) && ran.says("never a member"));
 }

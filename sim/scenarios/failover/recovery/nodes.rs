@@ -116,7 +116,7 @@ impl Nodes {
             let env = self.env(node, &broker_name(group));
             members.push(BrokerHandle::start_with(&env, settings, self.address(node, group)).await?);
         }
-        drop(opening);
+        opening.hand_over(&members);
 
         let watching = async {
             loop {

@@ -8,6 +8,8 @@ use crate::actors::state::Saved;
 use crate::env::Env;
 use crate::ha::member::record::{MemberRecord, Stage, FORMAT};
 use crate::proto::body::config_files::ConfigFile;
+#[cfg(feature = "operations")]
+use crate::proto::controller::{Recovery, FORMER_GROUPS_MAX};
 
 /// A store's `config/member.json`, with the record last saved in it.
 pub(crate) struct MemberFile {
@@ -42,8 +44,9 @@ impl MemberFile {
     #[cfg(feature = "operations")]
     pub(crate) async fn recover(env: &Env, root: &Path, serves_alone: bool) -> Result<()> {
         let (mut saved, old) = Saved::open::<MemberRecord>(env, root)?;
-        let former_group = old.group.or(old.recovery.and_then(|recovery| recovery.former_group));
-        let recovery = crate::proto::controller::Recovery { former_group, serves_alone };
+        let earlier = old.recovery.map_or(old.former_groups, |recovery| recovery.former_groups);
+        let former_groups = old.group.into_iter().chain(earlier).take(FORMER_GROUPS_MAX).collect();
+        let recovery = Recovery { former_groups, serves_alone };
         saved.save(&MemberRecord::of_founder(env.rng.next_u64() >> 11, recovery)).await.map_err(anyhow::Error::msg)
     }
 

@@ -149,6 +149,27 @@ pub(crate) fn has_state(disk: &dyn Disk, data: &Path) -> bool {
     disk.exists(&folder_in(data).join(STATE))
 }
 
+/// The replica groups as the stopped controller in this data directory knew them, or as it did before a recovery. None
+/// if that cannot be read.
+#[cfg(feature = "operations")]
+pub(crate) fn former_groups(disk: &dyn Disk, data: &Path, is_set_aside: bool) -> crate::controller::Groups {
+    let read = || {
+        let path = folder_in(data).join(if is_set_aside { DISCARDED } else { STATE });
+        let json = snapshot::decode::<String>(KIND, &disk.read_to_end(&path, CONTENT_LEN_MAX).ok()?).ok()?;
+        serde_json::from_str::<Saved>(&json).ok()
+    };
+    let Saved { snapshot, records, .. } = read().unwrap_or_default();
+    let applied = snapshot.as_ref().and_then(|image| image.applied);
+    let mut groups = snapshot.map(|image| image.groups).unwrap_or_default();
+    for record in records.iter().filter(|record| Some(record.place) > applied) {
+        if let super::formats::Content::Change(change) = &record.content {
+            // The controllers have refused that change too.
+            let _ = groups.apply(change, &crate::env::Canaries::default());
+        }
+    }
+    groups
+}
+
 /// Moves the state of the stopped controller in this data directory aside, so that it starts empty.
 #[cfg(feature = "operations")]
 pub(crate) async fn set_state_aside(disk: &dyn Disk, data: &Path) -> io::Result<()> {

@@ -11,6 +11,18 @@ use super::formats::Hello;
 use super::site::draw_id;
 use super::survey::{not_listed, Finding, Responses};
 use super::voter::Voter;
+use super::Proposal;
+use crate::controller::{Change, Step};
+use crate::proto::controller::Group;
+
+/// What a recovered node's controller has still to do. Empty at any other.
+#[derive(Clone, Default)]
+pub(crate) struct Founding {
+    /// The broker names of the node's stores that have not founded their groups yet.
+    pub founders: BTreeSet<String>,
+    /// The groups that were retired before the recovery, and stay so.
+    pub retired: BTreeMap<String, Group>,
+}
 
 /// Decides whether a recovered node founds its cluster. `None` if the usual rules apply. Without `has_waited`, a silent
 /// peer may only be slow to respond.
@@ -44,7 +56,7 @@ fn has_majority(hello: &Hello, responded: &[(&String, &Hello)]) -> bool {
 }
 
 impl Voter {
-    /// Reserves the peers' places, and notes which of this node's stores have founded their groups.
+    /// Reserves the peers' places, repeats the retirements, and notes which of this node's stores have founded their groups.
     pub(super) async fn go_on_founding(&self) {
         let roster = self.roster();
         if !self.site.is_founding() || roster.voters.is_empty() {
@@ -57,9 +69,19 @@ impl Voter {
             if !places.is_empty() && (!self.leads() || self.change(ChangeMembers::AddNodes(places)).await.is_err()) {
                 return;
             }
+            let retired = self.site.founding().retired.clone();
+            for (name, group) in retired {
+                let change = Change { name, step: Step::Adopt(Box::new(group)) };
+                // A refusal means that an earlier attempt has succeeded.
+                if !matches!(self.within(self.raft.client_write(Proposal(change))).await, Ok(Ok(_))) {
+                    return;
+                }
+            }
         }
         let image = self.machine.image();
-        self.site.founders().retain(|name| image.groups.managed(name).is_none());
+        let mut founding = self.site.founding();
+        founding.retired.clear();
+        founding.founders.retain(|name| image.groups.managed(name).is_none());
     }
 }
 

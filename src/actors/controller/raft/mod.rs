@@ -21,7 +21,6 @@ mod survey;
 mod upkeep;
 mod voter;
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -39,8 +38,9 @@ use tokio::sync::Notify;
 pub(crate) use self::files::folder_in;
 use self::files::Files;
 #[cfg(feature = "operations")]
-pub(crate) use self::files::{has_state, set_state_aside};
+pub(crate) use self::files::{former_groups, has_state, set_state_aside};
 use self::formats::Call;
+pub(crate) use self::founding::Founding;
 pub(crate) use self::links::address_in_cluster;
 use self::network::STORE_LIMIT;
 use self::runtime::{scoped, EnvRuntime};
@@ -92,8 +92,7 @@ pub(crate) struct Setup {
     pub peers: Vec<String>,
     pub listens_on: SocketAddr,
     pub observer: Option<Observer>,
-    /// The broker names of this node's recovered stores that have not founded their groups yet.
-    pub founders: BTreeSet<String>,
+    pub founding: Founding,
 }
 
 /// Runs this process's Raft node, and restarts it after a disk failure or when it must draw a new voter id.
@@ -230,6 +229,11 @@ impl Consensus {
             term: voter.term(),
             trouble,
         }
+    }
+
+    /// What this controller has still to do after a recovery of its node.
+    pub(super) fn founding(&self) -> Founding {
+        self.site.founding().clone()
     }
 
     /// The addresses of the cluster's controllers; none before this one is in a cluster.

@@ -1,13 +1,12 @@
 //! [`Site`]: a controller's settings and connections, which outlive a restart of its Raft node within the process.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::links::Links;
-use super::{Observation, Observer, Setup};
+use super::{Founding, Observation, Observer, Setup};
 use crate::env::{Canary, Env};
 
 /// A persisting problem is logged again after this long. A different problem waits only for `OTHER_TROUBLE_EVERY`.
@@ -24,7 +23,7 @@ pub(super) struct Site {
     pub on_applied: Box<dyn Fn() + Send + Sync>,
     listens_on: SocketAddr,
     observer: Option<Observer>,
-    founders: Mutex<BTreeSet<String>>,
+    founding: Mutex<Founding>,
     trouble: Mutex<Trouble>,
 }
 
@@ -36,7 +35,7 @@ struct Trouble {
 
 impl Site {
     pub(super) fn new(setup: Setup, on_applied: Box<dyn Fn() + Send + Sync>) -> Site {
-        let Setup { env, folder, peers, listens_on, observer, founders } = setup;
+        let Setup { env, folder, peers, listens_on, observer, founding } = setup;
         let env = Arc::new(env);
         let run = draw_id(&env);
         let links = Arc::new(Links::new(&env));
@@ -50,7 +49,7 @@ impl Site {
             on_applied,
             listens_on,
             observer,
-            founders: Mutex::new(founders),
+            founding: Mutex::new(founding),
             trouble,
         }
     }
@@ -68,13 +67,12 @@ impl Site {
         }
     }
 
-    /// See [`Setup::founders`].
-    pub(super) fn founders(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.founders.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn founding(&self) -> MutexGuard<'_, Founding> {
+        self.founding.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn is_founding(&self) -> bool {
-        !self.founders().is_empty()
+        !self.founding().founders.is_empty()
     }
 
     fn troubles(&self) -> MutexGuard<'_, Trouble> {

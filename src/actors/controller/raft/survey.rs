@@ -144,6 +144,11 @@ fn newcomer(own: &Hello, responded: &[(&String, &Hello)]) -> Finding {
     let Some((_, led)) = responded.iter().find(|(_, hello)| is_informed(hello)) else {
         return Finding::Waiting("this controller is empty; waiting for the others to elect a leader".to_owned());
     };
+    if led.is_recovered {
+        return Finding::Waiting(
+            "this controller is empty; waiting for the recovered node to open its stores".to_owned(),
+        );
+    }
     let mut own_addresses = responded.iter().filter(|(_, hello)| hello.run == own.run).map(|(address, _)| *address);
     match own_addresses.clone().find(|address| led.roster.at(address).next().is_some()) {
         Some(address) => Finding::Waiting(format!("this controller is empty; waiting to take its place as {address}")),

@@ -44,6 +44,8 @@ record! {
     StoreRow, "there is no store";
     /// Counted from 1, as `--groups` counts.
     group: u64, "REPLICA GROUP";
+    /// Absent if the folder does not say.
+    broker: Option<String>, "BROKER";
     folder: String, "FOLDER";
     /// Absent if the log is empty.
     last_message: Option<Millis>, "LAST MESSAGE";
@@ -67,6 +69,7 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
     let roots = Vec::from_iter(stores.iter().map(|(root, _)| root.clone()));
     let recovery = Recovery::plan(env, &directory, stores)?;
 
+    recovery.warnings.iter().for_each(|warning| tell!("warning: {warning}"));
     let found = recovery.stores.clone();
     let rows = move || Vec::from_iter(found.iter().map(|store| row(store, &roots)));
     let copies = if alone { "with one copy" } else { "once a second node has copied it" };
@@ -94,6 +97,7 @@ fn first_log(env: &Env, directory: &Path) -> Result<PathBuf> {
 fn row(store: &FoundStore, roots: &[PathBuf]) -> StoreRow {
     StoreRow {
         group: roots.iter().position(|root| *root == store.root).unwrap_or(0) as u64 + 1,
+        broker: store.broker.clone(),
         folder: store.root.display().to_string(),
         last_message: store.last_stored,
         log_end: store.log_end,
