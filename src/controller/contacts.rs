@@ -27,6 +27,8 @@ pub(super) struct Contact {
     /// The start that the same process had before it opened its store again.
     earlier: Option<u64>,
     last_heartbeat: Millis,
+    /// When the last heartbeat arrived that no other controller had passed on.
+    last_direct: Option<Millis>,
     connection: u64,
     closed: bool,
 }
@@ -57,8 +59,17 @@ impl Contacts {
         let (since, earlier) = known.unwrap_or_else(|| {
             (now, of_name.values().find(|it| it.connection == connection && !it.closed).map(|it| it.heartbeat.start))
         });
-        let contact =
-            Contact { heartbeat: heartbeat.clone(), since, earlier, last_heartbeat: now, connection, closed: false };
+        let last_direct =
+            if heartbeat.is_relayed { of_name.get(&heartbeat.start).and_then(|it| it.last_direct) } else { Some(now) };
+        let contact = Contact {
+            heartbeat: heartbeat.clone(),
+            since,
+            earlier,
+            last_heartbeat: now,
+            last_direct,
+            connection,
+            closed: false,
+        };
         // A broker that reopens its store keeps its connection but gets a new start number, so its earlier start has
         // ended.
         of_name.values_mut().filter(|it| it.connection == connection).for_each(|earlier| earlier.closed = true);
@@ -93,9 +104,12 @@ impl Contacts {
     }
 
     /// Returns the heartbeat reports of the group's live members, by member id. A member is live if heartbeats arrive
-    /// from the incarnation (run since opening its store) that the group lists for it.
+    /// from the incarnation (run since opening its store) that the group lists for it. Relayed heartbeats do not count:
+    /// as the master, such a member would be missing from the routes of this controller's NameServer.
     pub(super) fn living(&self, name: &str, group: &Group, now: Millis) -> BTreeMap<u64, &Report> {
-        let report = |start| self.get(name, start).filter(|it| self.lives(it, now)).map(|it| &it.heartbeat.report);
+        let is_direct = |it: &&Contact| it.last_direct.is_some_and(|at| now.since(at) < self.timeout_ms);
+        let contact = |start| self.get(name, start).filter(|it| self.lives(it, now)).filter(is_direct);
+        let report = |start| contact(start).map(|it| &it.heartbeat.report);
         group.members.iter().filter_map(|(id, member)| Some((*id, report(member.start)?))).collect_map()
     }
 

@@ -167,6 +167,9 @@ pub struct Heartbeat {
     /// Where it came from. The controller that receives it from the broker fills this in.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) from: Option<IpAddr>,
+    /// It has come through another controller. The leader fills this in.
+    #[serde(skip)]
+    pub(crate) is_relayed: bool,
 }
 
 /// How a member stands.

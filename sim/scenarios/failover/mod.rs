@@ -133,7 +133,7 @@ pub const MARKS: &[&str] = &[
     "a host could be lost after a return from snapshots",
     "a twin stayed out while its original restarted",
     "health named a controller that could not write",
-    "a member that was cut from the leader rejoined, and served as the master",
+    "a member that was cut from the leader rejoined",
     "a longer retention outlasted its master",
     "a returning member synced as its group promises",
     "a drain was found at the next master",

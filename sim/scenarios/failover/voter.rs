@@ -152,15 +152,11 @@ async fn unwritable(world: World, plan: Arc<Plan>) -> Verdict {
 
 pub const RELAYED: Scenario = Scenario {
     play: |world, plan| relayed(world, plan).boxed_local(),
-    ..Scenario::new(
-        "failover_relayed",
-        "a member is cut from the controllers' leader, restarts, and is promoted",
-        |draft| {
-            load(cluster(draft), 4);
-        },
-    )
+    ..Scenario::new("failover_relayed", "a member is cut from the controllers' leader, and restarts", |draft| {
+        load(cluster(draft), 4);
+    })
 }
-.reaches("a member that was cut from the leader rejoined, and served as the master");
+.reaches("a member that was cut from the leader rejoined");
 
 async fn relayed(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
@@ -168,33 +164,19 @@ async fn relayed(world: World, plan: Arc<Plan>) -> Verdict {
     let (leader, _) = settled(&stage, &stage.controllers).await?;
     let others = Vec::from_iter(stage.members[0].iter().copied().filter(|node| *node != leader));
     let (member, master) = (others[0], others[1]);
-    let is_master = |node| match stage.master(0) == Some(node) {
-        true => Ok(()),
-        false => Err(format!("{} is not the master", world.name(node))),
-    };
-    let promote = async |node| {
-        if is_master(node).is_err() {
-            stage.promote(node, false).await;
-        }
-        stage.wait(WHOLE_WITHIN, LIVELY, || is_master(node)).await
-    };
     // The controllers drop an order that comes within a tick of an election.
     world.sleep(Duration::from_secs(1)).await;
-    promote(master).await?;
+    if stage.master(0) != Some(master) {
+        stage.promote(master, false).await;
+    }
     stage.become_whole().await?;
-    world.sleep(Duration::from_secs(1)).await;
 
     cut(&world.name(member), &world.name(leader), 1_000_000).apply(&world);
     world.kill(member);
     world.sleep(Duration::from_millis(world.random("story").below(3_000))).await;
     world.boot(member);
     stage.become_whole().await?;
-    promote(member).await?;
-    // Only the master asks for the old master's return to the set.
-    let is_back = || stage.is_well(master).then_some(()).ok_or("the old master is not in the set".to_owned());
-    world.sleep(Duration::from_secs(1)).await;
-    stage.wait(WHOLE_WITHIN, LIVELY, is_back).await?;
-    sometimes!(is_master(member).is_ok(), "a member that was cut from the leader rejoined, and served as the master");
+    sometimes!("a member that was cut from the leader rejoined");
     stage.heal(&workload).await?;
     stage.judge(&workload).await
 }

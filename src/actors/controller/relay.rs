@@ -57,8 +57,9 @@ impl ControllerHandle {
     }
 
     /// At the leader: serves a heartbeat that a follower has passed on. The follower holds the long poll.
-    pub(super) async fn relayed_heartbeat(&self, heartbeat: Box<Heartbeat>) -> Result<HeartbeatAnswer, Declined> {
+    pub(super) async fn relayed_heartbeat(&self, mut heartbeat: Box<Heartbeat>) -> Result<HeartbeatAnswer, Declined> {
         crate::sometimes!("a broker reached the leader through another controller");
+        heartbeat.is_relayed = true;
         // All brokers share the follower's connection, so each process gets an id that no real connection has.
         let connection = ConnectionId(!heartbeat.report.process);
         let answer = self.actor.ask(|reply| Message::RelayedHeartbeat(connection, heartbeat, reply));
