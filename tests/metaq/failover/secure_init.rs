@@ -146,6 +146,20 @@ fn dp_3_a_further_host_gets_the_shared_names() {
 }
 
 #[test]
+fn a_renewed_host_is_named_once_among_its_peers_and_needs_no_new_vote() {
+    let directory = TempDir::new().unwrap();
+    init(directory.path(), &["--hosts", "a,b,c"]);
+    let made = directory.path().join("made");
+    std::fs::rename(made.join("b"), made.join("b.old")).unwrap();
+    let renewed = run(&["secure", "add", "b", made.to_str().unwrap()]);
+    assert_eq!(renewed.out.matches("b:9876").count(), 1, "{renewed:?}");
+    assert!(renewed.says("needs no restart") && !renewed.says("--add"), "{renewed:?}");
+
+    let added = run(&["secure", "add", "d", made.to_str().unwrap()]);
+    assert!(added.out.contains("c:9876;d:9876") && added.says("controllers --add d:9876"), "{added:?}");
+}
+
+#[test]
 fn sh_9_a_further_hosts_line_has_the_service_address() {
     let directory = TempDir::new().unwrap();
     init(directory.path(), &["--hosts", "a", "--service-address", "front:10911"]);

@@ -7,7 +7,7 @@ use anyhow::{anyhow, Context, Result};
 use clap::Args;
 use serde_json::json;
 
-use super::folder::{AUTHORITY, INNER_CREDENTIALS};
+use super::folder::{AUTHORITY, CERTIFICATE, INNER_CREDENTIALS, KEY};
 use super::init::{
     create_all, name, node, node_files, service, with_port, Node, AUTHORITY_KEY, BROKER_PORT, PEERS, SERVICE_ADDRESS,
     SHARED_NAMES,
@@ -78,13 +78,23 @@ pub fn add(args: &AddArgs) -> Result<ExitCode> {
         say!("{}", json!({ "host": args.host.host, "folder": folder.display().to_string(), "command": line }));
         return Ok(ExitCode::SUCCESS);
     }
-    tell!("copy {} to that host, and run its line there", folder.display());
+    let is_renewal = args.broker_name.is_none() && args.is_among(&peers);
+    if is_renewal {
+        tell!(
+            "{} is a node already: copy {CERTIFICATE} and {KEY} of {} over its own, which needs no restart; its line stays",
+            args.host.host,
+            folder.display()
+        );
+    } else {
+        tell!("copy {} to that host, and run its line there", folder.display());
+    }
     say!("{:<11} {}", args.host.label(), line.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "));
     match &args.broker_name {
         Some(name) => tell!(
             "hint: {}",
             words!("a new replica group gets its topics with `metaq broker init {} --from OTHER`", name)
         ),
+        None if is_renewal => {}
         None => tell!(
             "hint: {}",
             words!("let its controller vote with `metaq cluster controllers --add {}`", args.host.address())
@@ -94,6 +104,10 @@ pub fn add(args: &AddArgs) -> Result<ExitCode> {
 }
 
 impl AddArgs {
+    fn is_among(&self, peers: &str) -> bool {
+        peers.split(';').any(|peer| peer.trim().eq_ignore_ascii_case(&self.host.address()))
+    }
+
     fn start_line(&self, folder: &Path, peers: &str, service: Option<&Node>) -> Vec<String> {
         let listen = if self.host.host.contains(':') { "::" } else { "0.0.0.0" };
         let mut words = vec!["metaq".to_owned()];
@@ -110,7 +124,9 @@ impl AddArgs {
                 words.push("up".to_owned());
                 flags.extend(self.host.port.map(|port| ("--nameserver", with_port(listen, port))));
                 flags.push(("--broker", with_port(listen, BROKER_PORT)));
-                flags.push(("--peers", format!("{peers};{}", self.host.address())));
+                let all =
+                    if self.is_among(peers) { peers.to_owned() } else { format!("{peers};{}", self.host.address()) };
+                flags.push(("--peers", all));
             }
         }
         flags.extend(service.map(|service| ("--service-address", service.address())));
