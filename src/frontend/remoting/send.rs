@@ -14,10 +14,12 @@ use crate::actors::state::{Node, Settings};
 use crate::broker::send::SendRequest;
 use crate::broker::BrokerError;
 use crate::env::{ConnectionId, Millis};
+use crate::frontend::forwarding::client_address;
 use crate::frontend::Backend;
 use crate::net::{Answer, Output};
 use crate::ops::send::{note_refused_one_way, Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
 use crate::proto::message::ids;
+use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
 use crate::proto::remoting::requests::SendHeader;
 use crate::proto::remoting::{request, response, ExtSink, Head, RawFrame, Response, ResponseFrame};
 
@@ -54,9 +56,10 @@ pub(super) fn take(
         Err(error) => return refuse(&backend.node, head, frame, &Response::from(error), output),
     };
     let BrokerConnection { topics, queues, flow, sends, peer, handle, .. } = connection;
+    let client = client_address(*peer, caller, head.ext.str(CALLER_ADDRESS).as_deref());
     let taken = UNESCAPED.with_borrow_mut(|unescaped| {
         let message =
-            message(&header, header.properties.str_in(unescaped), frame.body, head.version, (handle.id(), *peer));
+            message(&header, header.properties.str_in(unescaped), frame.body, head.version, (handle.id(), client));
         sends.take(&backend.writer(), Session { topics, queues, flow, caller }, &message, reply)
     });
     match taken {

@@ -1,6 +1,7 @@
 //! One port for several brokers.
 
 use metaq::proto::grpc::kinds::{address_scheme, permission};
+use metaq::proto::message::record::{parse, BodyCrc, Parsed};
 use metaq::proto::remoting::Response;
 
 use super::*;
@@ -138,6 +139,20 @@ async fn a_forwarded_receive_keeps_waiting_at_a_master_that_is_not_the_first_of_
         scene.remoting().await.send(TOPIC, "a", &[]).await;
     };
     assert_eq!(bodies(&futures::future::join(scene.receive(&request), send).await.0), ["a"]);
+}
+
+#[tokio::test]
+async fn a_forwarded_send_is_born_at_its_client_as_a_local_one_is() {
+    let scene = Scene::start(Topics::Both, "").await;
+    scene.send(plain("a")).await;
+    scene.send(plain("b")).await;
+    let mut born = Vec::new();
+    for broker in scene.holders() {
+        let pulled = broker.client().await.pull(GROUP, TOPIC, 0, LIMIT).await;
+        let Ok(Parsed::Record(record)) = parse(&pulled.body, BodyCrc::Verify) else { panic!("{pulled:?}") };
+        born.push(record.born_host());
+    }
+    assert_eq!(born[0], born[1]);
 }
 
 #[tokio::test]

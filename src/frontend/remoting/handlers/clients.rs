@@ -6,6 +6,7 @@ use crate::access::Denied;
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::clients::Connection;
 use crate::broker::QueueKey;
+use crate::frontend::forwarding::client_address;
 use crate::frontend::remoting::gate::refuse;
 use crate::frontend::Backend;
 use crate::ops::groups::{self, Locks};
@@ -15,15 +16,18 @@ use crate::proto::body::small::GetConsumerListByGroupResponseBody;
 use crate::proto::body::{
     from_slice, CheckClientRequestBody, HeartbeatData, LockBatchRequestBody, LockBatchResponseBody, MessageQueue,
 };
+use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
 use crate::proto::remoting::requests::{GetConsumerListByGroup, HeartbeatResponse, UnregisterClient, IS_GRPC};
 use crate::proto::remoting::Response;
 
 /// 34
 pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
     let data: HeartbeatData = from_slice(&call.command.body)?;
+    let caller = call.ticket.as_ref().map(|ticket| &ticket.caller);
     let connection = Connection {
         id: call.connection.id(),
-        peer: call.peer,
+        // As the born host of its messages, by which a half message finds its sender.
+        peer: client_address(call.peer, caller, call.command.ext(CALLER_ADDRESS)),
         language: call.command.language,
         version: call.command.version,
     };
