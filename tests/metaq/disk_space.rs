@@ -36,7 +36,7 @@ async fn a_large_disk_is_not_full_while_16_gib_are_free_unless_a_ratio_is_set() 
     eventually(async || send().await.ok()).await;
     assert!(health().await.contains("warning disk 98% full: little more than diskSpaceEnoughBytes is free"));
 
-    tools.run_async(&["cluster", "config", "set", "broker-a", "diskSpaceWarningLevelRatio=90"]).await;
+    tools.run_async(&["cluster", "config", "set", "broker-a", "diskSpaceWarningLevelRatio=90", "--force"]).await;
     eventually(async || send().await.err()).await;
     client.close().await;
     cluster.stop().await.unwrap();

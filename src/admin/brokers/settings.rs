@@ -2,6 +2,7 @@
 
 mod reach;
 pub mod set;
+mod stops;
 
 use anyhow::Result;
 use clap::Args;

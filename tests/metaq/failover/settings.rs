@@ -164,3 +164,17 @@ fn assert_late_message_waits_at(trio: &Trio, node: usize) {
     eventually_blocking(|| trio.bodies().contains("soon"));
     assert!(!trio.bodies().contains("late"), "the copied message waits for the group's level");
 }
+
+#[test]
+fn a_minimum_of_replicas_that_would_stop_all_sends_is_refused() {
+    let trio = Trio::start(&[]);
+    let slave = &trio.nodes[(trio.master() + 1) % 3].broker;
+    for server in ["all", slave] {
+        let refused = trio.run(&["cluster", "config", "set", server, "minInSyncReplicas=9", "--force"]);
+        assert!(refused.code == Some(1) && refused.says("of the replica group's 3 members"), "{refused:?}");
+    }
+    let refused = trio.run(&["cluster", "config", "set", "all", "maxMessageSize=0"]);
+    assert!(refused.code == Some(1) && refused.says("sends to broker-a would stop"), "{refused:?}");
+    trio.done(&["cluster", "config", "set", "all", "minInSyncReplicas=3"]);
+    trio.send("still");
+}

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::join_all;
+use futures::future::{join_all, try_join_all};
 
 use super::reach::{self, Chosen};
+use super::stops::{may_stop_sends, why_sends_stop};
 use crate::admin::brokers::target::{self, Target};
 use crate::admin::brokers::tier_orders::on_default_shortened;
 use crate::admin::{note, record, Cluster, Failure};
@@ -29,6 +30,9 @@ pub struct SetArgs {
     /// Also change the registered slaves of each master. With failover, they copy settings such as fileReservedTime anyway
     #[arg(long)]
     slaves: bool,
+    /// Make the change even if a master would take no send afterwards
+    #[arg(long)]
+    force: bool,
 }
 
 type Settings = BTreeMap<String, String>;
@@ -61,6 +65,9 @@ pub async fn set(cluster: Cluster, args: SetArgs) -> Result<Vec<ChangedSetting>>
     }
     // Masters first: until the command has finished, health then finds a slave that differs from its master.
     let (masters, others): (Vec<_>, Vec<_>) = servers.into_iter().partition(|server| server.target.id == Some(0));
+    if !args.force {
+        try_join_all(masters.iter().map(|master| check_sends_go_on(&cluster, master, &changes))).await?;
+    }
     let mut rows = Vec::new();
     for servers in [masters, others] {
         for changed in join_all(servers.into_iter().map(|server| change(&cluster, server, &changes))).await {
@@ -91,6 +98,19 @@ async fn servers(cluster: &Cluster, args: &SetArgs) -> Result<Vec<Server>> {
         Ok(text.map(|text| Server { target, chosen, before: properties::parse(&text).collect_map() }))
     };
     join_all(targets.into_iter().map(&read)).await.into_iter().filter_map(Result::transpose).collect()
+}
+
+async fn check_sends_go_on(cluster: &Cluster, master: &Server, changes: &Settings) -> Result<(), Failure> {
+    if !changes.keys().any(|key| may_stop_sends(key)) {
+        return Ok(());
+    }
+    // The change itself deals with a master that has gone.
+    let runtime = cluster.admin.broker_state(&master.target.address).await.unwrap_or_default();
+    match why_sends_stop(&master.before, changes, &runtime) {
+        Some(why) => Err(Failure::refused(format!("sends to {} would stop: {why}", master.target.name))
+            .hint("nothing was changed; `--force` makes the change anyway")),
+        None => Ok(()),
+    }
 }
 
 /// Changes one server, and says so at once: another may fail.

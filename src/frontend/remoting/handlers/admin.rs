@@ -8,7 +8,7 @@ use crate::access::shown;
 use crate::actors::state::SettingsError;
 use crate::broker::{attributes, BrokerError, Effect};
 use crate::config::broker::{UpdateError, MOVED_TO};
-use crate::config::used;
+use crate::config::{properties, used};
 use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
 use crate::ops::admin::{changes, closing};
@@ -18,6 +18,7 @@ use crate::proto::body::topic::TopicConfigList;
 use crate::proto::body::{
     from_slice, GroupForbidden, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicFilterType, TopicList,
 };
+use crate::proto::controller::Group;
 use crate::proto::remoting::requests::{
     DeleteSubscriptionGroup, DeleteTopicInBroker, ForgetOffsets, GetSubscriptionGroupConfig, GetTopicConfig,
     UpdateAndCreateTopic, UpdateAndGetGroupForbidden, MASTER_ONLY,
@@ -200,6 +201,9 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
     if call.command.ext(MASTER_ONLY).is_some() && node.member().is_some() && !node.role.takes_writes() {
         return Err(Refused(Response::error(response::SERVICE_NOT_AVAILABLE, BrokerError::NotAMaster.to_string())));
     }
+    if let Some(group) = node.member().and_then(|member| member.group()) {
+        check_min_in_sync(&text, &group).map_err(|why| Refused(Response::error(response::SYSTEM_ERROR, why)))?;
+    }
     let old_address = node.route_address();
     match tables.flusher.update_settings(text.clone()).await? {
         Ok(update) => {
@@ -223,6 +227,20 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
         Err(SettingsError::Refused(UpdateError::Protected)) => Err(BrokerError::ProtectedKey.into()),
         Err(error) => Err(Refused(Response::error(response::SYSTEM_ERROR, error.to_string()))),
     }
+}
+
+/// Refuses to raise `minInSyncReplicas` above the members that are in sync, because all sends would fail.
+fn check_min_in_sync(changes: &str, group: &Group) -> Result<(), String> {
+    let values = properties::parse(changes).into_iter().filter(|(key, _)| key == "minInSyncReplicas");
+    let wanted = values.filter_map(|(_, value)| value.trim().parse::<usize>().ok()).max().unwrap_or(0);
+    let in_sync = group.set.len();
+    if wanted <= in_sync.max(group.min_in_sync) {
+        return Ok(());
+    }
+    let members = group.members.values().filter(|member| !member.learner).count();
+    Err(format!(
+        "minInSyncReplicas={wanted} would stop all sends: {in_sync} of the replica group's {members} members are in sync"
+    ))
 }
 
 /// 306, and 329 with `delete`. RocketMQ answers before it is done, and so does this.
