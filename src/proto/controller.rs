@@ -224,6 +224,8 @@ pub enum Fitness {
     WrongClock,
     /// Its disk is above that limit: as the master, it deletes messages before they expire.
     Full,
+    /// Its certificate is not valid now, so nobody who verifies it can connect. Releases before 0.7.0 take this for `Refusing`.
+    InvalidCertificate,
     /// It refuses writes, or is about to. A value of a later release counts as this.
     #[serde(other)]
     Refusing,
@@ -240,7 +242,7 @@ impl Fitness {
             Fitness::Fit | Fitness::Tight => false,
             Fitness::WrongClock => self < Fitness::WrongClock,
             Fitness::Full => self == Fitness::Fit,
-            Fitness::Refusing => self < Fitness::Refusing,
+            Fitness::InvalidCertificate | Fitness::Refusing => self < master,
         }
     }
 }
@@ -253,6 +255,7 @@ impl std::fmt::Display for Fitness {
             Fitness::Tight => "is low on disk space",
             Fitness::WrongClock => "has a wrong clock",
             Fitness::Full => "has a disk above diskSpaceCleanForciblyRatio",
+            Fitness::InvalidCertificate => "has a certificate that is not valid now",
             Fitness::Refusing => "has a full disk or cannot write",
         })
     }

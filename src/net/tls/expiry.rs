@@ -82,6 +82,11 @@ impl Expiry {
         self.in_use().iter().filter_map(|(side, certificate)| certificate.warning(side, self.now())).collect()
     }
 
+    /// Whether the server's certificate, or one in its chain, has expired or is not valid yet.
+    pub(crate) fn is_invalid(&self) -> bool {
+        self.in_use().get("server").is_some_and(|it| it.chain.fault(self.now()).is_some())
+    }
+
     /// Whether clients that verify the server's certificate refuse it for this host.
     pub(crate) fn lacks_name(&self, host: &str) -> bool {
         let in_use = self.in_use();

@@ -2,9 +2,11 @@
 
 use metaq::env::Credentials;
 use metaq::proto::remoting::{own_request, response, Command};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use time::OffsetDateTime;
 
 use crate::support::trio::{Trio, NAME};
-use crate::support::{put, send_command, Client};
+use crate::support::{eventually_blocking, put, send_command, Client};
 
 /// A slave signs with the inner credentials, but what it relays has only the rights of the client.
 #[tokio::main(flavor = "current_thread")]
@@ -76,4 +78,39 @@ fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
     trio.tools.connection = admin;
     trio.done(&["broker", "promote", NAME, "--yes"]);
     assert_eq!(trio.bodies(), ["before", "by a user", "relayed"].map(str::to_owned).into());
+}
+
+/// An expired certificate does not replace a valid one, so the master gets one that is about to expire.
+#[test]
+#[ignore = "long tier"]
+fn a_master_whose_certificate_expires_hands_over_and_health_names_it_first() {
+    let mut trio = Trio::new(&["tls.enable=true"]);
+    let folder = trio.directory.path().to_owned();
+    let mut of_authority = CertificateParams::default();
+    of_authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    of_authority.distinguished_name.push(DnType::CommonName, "the CA");
+    let authority = CertifiedIssuer::self_signed(of_authority, KeyPair::generate().unwrap()).unwrap();
+    let trusted = put(&folder, "ca.pem", authority.pem());
+    let issue = |n: usize, lasts: time::Duration| {
+        let key = KeyPair::generate().unwrap();
+        let mut parameters = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+        parameters.not_after = OffsetDateTime::now_utc() + lasts;
+        put(&folder, &format!("{n}.pem"), parameters.signed_by(&key, &authority).unwrap().pem() + &key.serialize_pem())
+    };
+    trio.settings.push(format!("tls.client.trustCertPath={trusted}"));
+    for n in 0..3 {
+        let file = issue(n, time::Duration::days(100));
+        trio.settings.extend([format!("tls.server.certPath={file}"), format!("tls.server.keyPath={file}")]);
+        trio.start_node(n);
+    }
+    trio.whole();
+    let old = trio.master();
+
+    issue(old, time::Duration::seconds(5));
+    eventually_blocking(|| trio.master() != old);
+    trio.tools.connection = vec!["--tls-ca".to_owned(), trusted];
+    trio.send("after");
+    let health = trio.run(&["cluster", "health", "--format", "{state} {what}"]);
+    let first = health.out.lines().find(|row| !row.starts_with("ok")).unwrap();
+    assert!(first.contains("certificate"), "{health:?}");
 }

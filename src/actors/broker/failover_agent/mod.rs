@@ -36,6 +36,7 @@ use crate::env::spawn;
 use crate::ha::member::heartbeat::Start;
 use crate::ha::member::messages::{Event, Facts};
 use crate::ha::member::Member;
+use crate::proto::controller::Fitness;
 
 /// Messages of the [`FailoverAgent`].
 pub(crate) enum AgentMessage {
@@ -178,6 +179,18 @@ async fn wake(parts: Parts, agent: AgentHandle) {
     }
 }
 
+/// Open connections outlast a certificate, so nothing else would tell a master that clients and slaves cannot connect to it.
+fn fitness_of_certificate(node: &Node) -> Fitness {
+    let is_invalid = node.entrance.as_ref().is_some_and(|entrance| entrance.expiry().is_invalid());
+    // The others judge the certificate by their own clocks.
+    let is_clock_wrong = node.env.checked_clock.as_ref().is_some_and(|clock| clock.skew_ms().is_some());
+    if is_invalid && !is_clock_wrong {
+        Fitness::InvalidCertificate
+    } else {
+        Fitness::Fit
+    }
+}
+
 impl Agent {
     /// Passes the controllers' latest decisions and the broker's current state to the failover rules.
     async fn reconcile(&mut self) {
@@ -197,7 +210,8 @@ impl Agent {
             self.on(Event::LeaderResponded { start, answer: Box::new(answer) }).await;
         }
         if self.member.succession().is_measuring_due(node.now()) {
-            self.on(Event::FitnessMeasured(log.store.fitness(&checked_retention_policy(&node.settings()).0))).await;
+            let of_store = log.store.fitness(&checked_retention_policy(&node.settings()).0);
+            self.on(Event::FitnessMeasured(of_store.max(fitness_of_certificate(&node)))).await;
         }
         self.on(Event::Tick(self.parts.facts())).await;
         *lock(&failover.succession) = self.member.succession();
