@@ -143,7 +143,9 @@ impl Connections {
     pub fn abandon(&self, address: &str) {
         if let Some(link) = self.known(address) {
             link.abandoned.add();
-            link.close();
+            if let Some(handle) = link.live() {
+                link.forget(&handle);
+            }
         }
     }
 
@@ -257,7 +259,7 @@ impl Link {
         if handle.as_ref().is_some_and(|handle| handle.id() == dead.id()) {
             *handle = None;
         }
-        dead.close();
+        dead.reset();
     }
 
     fn close(&self) {

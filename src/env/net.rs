@@ -81,6 +81,10 @@ pub trait Stream: Send + Unpin + 'static {
         None
     }
 
+    /// Makes dropping this stream reset the connection. Written bytes that have not reached the peer are then discarded;
+    /// after an ordinary close, the kernel goes on sending them for minutes.
+    fn reset_on_drop(&mut self) {}
+
     /// Reads at least one byte unless the stream has ended.
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>>;
 

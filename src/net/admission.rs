@@ -166,6 +166,10 @@ impl Stream for Counted {
         self.stream.adopt()
     }
 
+    fn reset_on_drop(&mut self) {
+        self.stream.reset_on_drop();
+    }
+
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         let read = self.stream.poll_read(cx, into);
         self.unless_evicted(cx, read)

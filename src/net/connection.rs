@@ -92,16 +92,23 @@ pub enum CallError {
 pub struct ConnectionHandle {
     id: ConnectionId,
     outbound: mpsc::Sender<Outbound>,
-    closed: Arc<AtomicBool>,
+    ending: Arc<Ending>,
     /// Of an accepted connection.
     pub(crate) slot: Option<Arc<ConnectionSlot>>,
+}
+
+/// Whether this side has asked the session to end, and how.
+#[derive(Default)]
+struct Ending {
+    is_requested: AtomicBool,
+    is_reset: AtomicBool,
 }
 
 impl ConnectionHandle {
     /// A handle and what the session needs to serve it.
     pub(super) fn new(id: ConnectionId) -> (Self, mpsc::Receiver<Outbound>) {
         let (outbound, receiver) = mpsc::channel(QUEUED_MAX);
-        (ConnectionHandle { id, outbound, closed: Arc::default(), slot: None }, receiver)
+        (ConnectionHandle { id, outbound, ending: Arc::default(), slot: None }, receiver)
     }
 
     /// The connection's name.
@@ -111,7 +118,7 @@ impl ConnectionHandle {
 
     /// True once the session has ended.
     pub fn is_closed(&self) -> bool {
-        self.closed.load(Ordering::Acquire) || self.outbound.is_closed()
+        self.ending.is_requested.load(Ordering::Acquire) || self.outbound.is_closed()
     }
 
     /// Sends a request that is not answered.
@@ -142,9 +149,16 @@ impl ConnectionHandle {
 
     /// Ends the connection after what is queued has been written, or five seconds later if the peer does not take it.
     pub fn close(&self) {
-        self.closed.store(true, Ordering::Release);
+        self.ending.is_requested.store(true, Ordering::Release);
         // A full queue means that the peer does not read: the session then notices `closed` when it next wakes.
         let _ = self.outbound.try_send(Outbound::Close);
+    }
+
+    /// Ends the connection at once, and discards the requests that have not reached the peer. After [`Self::close`], a
+    /// request that was given up could still arrive once a cut link is repaired, long after its repeat.
+    pub(crate) fn reset(&self) {
+        self.ending.is_reset.store(true, Ordering::Release);
+        self.close();
     }
 
     /// Gives the session a turn.
@@ -154,7 +168,11 @@ impl ConnectionHandle {
     }
 
     pub(super) fn close_requested(&self) -> bool {
-        self.closed.load(Ordering::Acquire)
+        self.ending.is_requested.load(Ordering::Acquire)
+    }
+
+    pub(super) fn reset_requested(&self) -> bool {
+        self.ending.is_reset.load(Ordering::Acquire)
     }
 
     fn queue(&self, outbound: Outbound) -> Result<(), CallError> {

@@ -198,6 +198,10 @@ impl<S: Service> Running<S> {
     fn rounds(&mut self, cx: &mut Context<'_>) -> Poll<End> {
         for _ in 0..ROUNDS {
             let mut progress = self.take_outbound(cx);
+            if self.session.handle.reset_requested() {
+                self.session.stream.reset_on_drop();
+                return Poll::Ready(End::Requested);
+            }
             progress |= self.take_answers(cx);
             let outstanding = self.output.outstanding;
             match self.write(cx) {

@@ -151,6 +151,10 @@ impl Stream for Tapped {
         self.stream.local_addr()
     }
 
+    fn reset_on_drop(&mut self) {
+        self.stream.reset_on_drop();
+    }
+
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         ready!(self.tap.poll_released(cx));
         let read = ready!(self.stream.poll_read(cx, into));

@@ -36,7 +36,7 @@ impl SimNet {
     }
 
     fn stream(&self, id: u64, end: usize, addresses: [SocketAddr; 2]) -> SimStream {
-        SimStream { network: self.network.clone(), life: self.life.clone(), id, end, addresses }
+        SimStream { network: self.network.clone(), life: self.life.clone(), id, end, addresses, resets: false }
     }
 
     async fn open(&self, text: &str) -> io::Result<Box<dyn Stream>> {
@@ -291,6 +291,8 @@ struct SimStream {
     end: usize,
     /// The local address and the peer's address.
     addresses: [SocketAddr; 2],
+    /// Dropping it resets the connection.
+    resets: bool,
 }
 
 impl Stream for SimStream {
@@ -300,6 +302,10 @@ impl Stream for SimStream {
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
         Ok(self.addresses[0])
+    }
+
+    fn reset_on_drop(&mut self) {
+        self.resets = true;
     }
 
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
@@ -364,6 +370,9 @@ impl Drop for SimStream {
     fn drop(&mut self) {
         if self.life.is_alive() {
             let mut inner = self.network.lock();
+            if self.resets {
+                self.network.abort(&mut inner, self.id, self.end);
+            }
             self.network.close(&mut inner, self.id, self.end);
         }
     }

@@ -11,6 +11,9 @@ use super::network::{Inner, Network};
 use crate::marks;
 use crate::trace::tap;
 
+/// The longest segment that passes a link that loses large packets.
+const SMALL_PACKET_BYTES: u64 = 1_400;
+
 impl Network {
     /// Runs `work` on the network at `at`.
     pub(super) fn later(&self, at: Duration, work: impl FnOnce(&Network, &mut Inner) + Send + 'static) {
@@ -71,10 +74,15 @@ impl Network {
             return self.retransmit(inner, id, gone);
         }
         let now = self.agenda.now();
+        let is_narrow = inner.narrow_links.contains(&(from, to));
+        let is_lost = |segment: &Segment| is_narrow && segment.len() > SMALL_PACKET_BYTES;
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
+        if connection.ways[id.1].segments.front().is_some_and(|(_, first)| is_lost(first)) {
+            return self.retransmit(inner, id, gone);
+        }
         connection.ways[id.1].pause = RETRANSMIT_MIN;
-        while let Some((at, _)) = connection.ways[id.1].segments.front() {
-            if *at > now {
+        while let Some((at, segment)) = connection.ways[id.1].segments.front() {
+            if *at > now || is_lost(segment) {
                 break;
             }
             let Some((_, segment)) = connection.ways[id.1].segments.pop_front() else { break };

@@ -67,6 +67,7 @@ impl Network {
         let nodes: BTreeSet<NodeId> = self.lock().hosts.keys().copied().collect();
         self.lock().rules.clear();
         self.lock().filters.clear();
+        self.lock().narrow_links.clear();
         self.lock().names = NameFaults::default();
         self.heal_among(&nodes);
     }
@@ -156,6 +157,12 @@ impl Network {
         let direction = if filter.drops_responses { "responses" } else { "requests" };
         self.trace.note(filter.client, "port filtered", &[filter.server.0.into(), filter.port.into()], direction);
         self.lock().filters.insert(filter);
+    }
+
+    /// Makes a link lose its large packets, as a wrong MTU does, until [`Network::heal`].
+    pub(crate) fn lose_large_packets(&self, from: NodeId, to: NodeId) {
+        self.trace.note(from, "large packets lost", &[to.0.into()], "");
+        self.lock().narrow_links.insert((from, to));
     }
 
     /// Makes name resolution fail on `node`, or work again. IP addresses are not affected.

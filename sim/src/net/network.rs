@@ -44,6 +44,8 @@ pub(super) struct Inner {
     pub(super) rules: Rules,
     pub(super) names: NameFaults,
     pub(super) filters: BTreeSet<PortFilter>,
+    /// The links that lose large packets, each from one node to another.
+    pub(super) narrow_links: BTreeSet<(NodeId, NodeId)>,
     /// The ports whose connections carry no remoting frames, and are exempt from frame rules.
     pub(super) unframed_ports: Vec<u16>,
 }
@@ -68,6 +70,7 @@ impl Network {
             rules: Rules::new(Stream::new(seed, "frame rules")),
             names: NameFaults::default(),
             filters: BTreeSet::new(),
+            narrow_links: BTreeSet::new(),
             unframed_ports: Vec::new(),
         };
         Arc::new_cyclic(|me| Network { agenda, trace, me: me.clone(), seed, settings, inner: Mutex::new(inner) })
@@ -227,19 +230,29 @@ impl Network {
     /// Closes one end of a connection. With unread bytes, the peer gets a reset instead of a FIN, as in Linux.
     pub(super) fn close(&self, inner: &mut Inner, id: u64, end: usize) {
         let Some(connection) = inner.connections.get_mut(id) else { return };
+        if !connection.ends[end].input.is_empty() {
+            self.abort(inner, id, end);
+        }
+        let Some(connection) = inner.connections.get_mut(id) else { return };
         let before = std::mem::replace(&mut connection.ends[end].socket, Socket::Closed);
         match before {
-            Socket::Open if !connection.ends[end].input.is_empty() => {
-                connection.ends[end].input.clear();
-                connection.ways[end].segments.clear();
-                connection.ways[end].shut = true;
-                self.send_reset(inner, id, end);
-            }
             Socket::Open => self.shut(inner, id, end),
             Socket::Failed(_) | Socket::Closed => {}
             Socket::Vanished => connection.ends[end].socket = Socket::Vanished,
         }
         inner.connections.reap(id);
+    }
+
+    /// Closes an open socket with a reset. The segments that have not arrived are discarded.
+    pub(super) fn abort(&self, inner: &mut Inner, id: u64, end: usize) {
+        let Some(connection) = inner.connections.get_mut(id) else { return };
+        if connection.ends[end].socket == Socket::Open {
+            connection.ends[end].socket = Socket::Closed;
+            connection.ends[end].input.clear();
+            connection.ways[end].segments.clear();
+            connection.ways[end].shut = true;
+            self.send_reset(inner, id, end);
+        }
     }
 }
 

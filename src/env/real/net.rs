@@ -122,6 +122,15 @@ impl Stream for Connection {
         Ok(())
     }
 
+    fn reset_on_drop(&mut self) {
+        let at_once = libc::linger { l_onoff: 1, l_linger: 0 };
+        let len = size_of::<libc::linger>() as libc::socklen_t;
+        // SAFETY: the socket is open, and the kernel reads `len` bytes of `at_once`.
+        unsafe {
+            libc::setsockopt(self.0.as_raw_fd(), libc::SOL_SOCKET, libc::SO_LINGER, (&raw const at_once).cast(), len)
+        };
+    }
+
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         let mut buffer = ReadBuf::new(into);
         match Pin::new(&mut self.0).poll_read(cx, &mut buffer) {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
@@ -64,6 +64,16 @@ pub(super) struct Link {
     address: String,
     /// A request has timed out, or was given up. A master that lost power leaves the connection open and silent.
     is_suspect: AtomicBool,
+    /// The sends that have had no response, whether or not somebody still waits for it.
+    unanswered_sends: AtomicUsize,
+}
+
+impl Drop for Link {
+    fn drop(&mut self) {
+        if *self.is_suspect.get_mut() || *self.unanswered_sends.get_mut() > 0 {
+            self.connection.reset();
+        }
+    }
 }
 
 impl Links {
@@ -108,6 +118,10 @@ impl Client {
         let slot = Arc::clone(lock(&self.links.0).entry(name.clone()).or_default());
         let mut slot = slot.lock().await;
         if slot.master != master.address || slot.address != *address {
+            let begins_detour = slot.master == master.address && slot.address == master.address;
+            if let Some(link) = slot.link.as_ref().filter(|_| begins_detour) {
+                link.give_up();
+            }
             *slot = Slot { master: master.address.clone(), address: address.clone(), ..Slot::default() };
         }
         match &*slot {
@@ -119,14 +133,19 @@ impl Client {
             Slot { failed: Some((at, status)), .. } if node.now().since(*at) < CONNECT_AGAIN_MS => {
                 return Err(status.clone())
             }
-            _ => slot.link = None,
+            _ => slot.link.take().iter().for_each(|link| link.give_up()),
         }
         let relay = Arc::new(Relay { client: Arc::downgrade(self), broker_name: name.clone() });
         match admission::forwarding(&node.env, self.party(), node.env.connect_within(address, CONNECT_LIMIT)).await {
             Ok(stream) => {
                 let connection = OwnedConnection(serve_dialed(&node.env, stream, address, relay));
-                let link =
-                    Link { connection, master: master.clone(), address: address.clone(), is_suspect: false.into() };
+                let link = Link {
+                    connection,
+                    master: master.clone(),
+                    address: address.clone(),
+                    is_suspect: false.into(),
+                    unanswered_sends: 0.into(),
+                };
                 Ok(Arc::clone(slot.link.insert(Arc::new(link))))
             }
             // The master is not at fault, so other clients do not avoid it.
@@ -175,22 +194,35 @@ impl Link {
         let backend = &*by.client.backend;
         let until = backend.node.env.clock.monotonic() + Duration::from_millis(limit_ms);
         let name = &self.master.name;
+        let sends = usize::from(command.code == request::SEND_MESSAGE_V2);
+        self.unanswered_sends.fetch_add(sends, Ordering::Relaxed);
         let response = pin!(self.connection.call_until(by.signed(command), until));
         let ended = select(Box::pin(self.given_up(backend)), Box::pin(self.bypassed(&by.client.backend)));
         let Either::Left((response, _)) = select(response, ended).await else {
-            self.is_suspect.store(true, Ordering::Relaxed);
+            self.give_up();
             let why =
                 format!("the master of broker {name} has changed, or the way to it; the request may have taken effect");
             return Err(Status::refusal(code::HA_NOT_AVAILABLE, why));
         };
+        if !matches!(response, Err(CallError::TimedOut)) {
+            self.unanswered_sends.fetch_sub(sends, Ordering::Relaxed);
+        }
         response.map_err(|error| {
             if error == CallError::TimedOut {
-                self.is_suspect.store(true, Ordering::Relaxed);
+                self.give_up();
                 backend.grpc.avoided.on_silence(name, backend.node.now());
             }
             let code = if error == CallError::Busy { code::TOO_MANY_REQUESTS } else { code::PROXY_TIMEOUT };
             Status::refusal(code, format!("broker {name} did not respond: {error}"))
         })
+    }
+
+    /// Has later requests take a new link. A send that is still under way here must not arrive after them.
+    fn give_up(&self) {
+        self.is_suspect.store(true, Ordering::Relaxed);
+        if self.unanswered_sends.load(Ordering::Relaxed) > 0 {
+            self.connection.reset();
+        }
     }
 
     /// Completes when no more responses are expected. After a switch-over the old master still relays what it has held.

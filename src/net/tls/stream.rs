@@ -129,6 +129,10 @@ impl Stream for TlsStream {
         self.stream.local_addr()
     }
 
+    fn reset_on_drop(&mut self) {
+        self.stream.reset_on_drop();
+    }
+
     /// An end without close_notify is an end like any other: our protocols frame their messages.
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         loop {

@@ -295,10 +295,20 @@ impl Link {
     }
 
     /// Responds to the requests that are still at the master. The result is those that it has returned.
-    pub(super) fn end(self, out: &mut Vec<u8>) -> Vec<Request> {
-        for owed in self.sent.into_values() {
+    pub(super) fn end(mut self, out: &mut Vec<u8>) -> Vec<Request> {
+        self.stream.reset_on_drop();
+        for owed in std::mem::take(&mut self.sent).into_values() {
             owed.reply.write(out, &owed.stand_in("the master was lost; the request may have taken effect"));
         }
-        self.returned
+        std::mem::take(&mut self.returned)
+    }
+}
+
+impl Drop for Link {
+    /// A client that leaves without its responses repeats those requests elsewhere, so they must not arrive later.
+    fn drop(&mut self) {
+        if self.awaited > 0 {
+            self.stream.reset_on_drop();
+        }
     }
 }
