@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{select, Either};
-use hyper::StatusCode;
+use hyper::{HeaderMap, StatusCode};
 
 use super::probes_failover::{add_controller, controller_failure};
 use super::reply::{reply, Problem, Reply};
@@ -43,16 +43,24 @@ pub(super) async fn readiness(site: &Arc<Site>, query: Option<&str>) -> Result<R
     in_turn(site, |site| verdict(failure(site))).await
 }
 
+/// Whether a request for `/masterz` is a load balancer's check, which says so with `?balancer`. The HAProxy files up to 0.6.0
+/// do not, but unlike any HTTP client they send no header.
+pub(super) fn is_balancers(query: Option<&str>, headers: &HeaderMap) -> bool {
+    headers.is_empty() || query.is_some_and(|query| query.split('&').any(|word| word == "balancer"))
+}
+
 /// Passes only where the master of `?broker=NAME` serves, with `?any` of any replica group, and otherwise of the first. It asks
 /// on the servers' thread, so a master that hangs fails it.
-pub(super) async fn mastership(site: &Site, from: IpAddr, query: Option<&str>) -> Reply {
+pub(super) async fn mastership(site: &Site, balancer: Option<IpAddr>, query: Option<&str>) -> Reply {
     let parameters = || query.into_iter().flat_map(|query| query.split('&'));
     let named = parameters().find_map(|pair| pair.strip_prefix("broker="));
     let takes_any = named.is_none() && parameters().any(|word| word == "any");
     let name = named.or_else(|| Some(site.servers.get()?.groups.first()?));
     let is_meant = |it: &Arc<Backend>| takes_any || name == Some(&it.node.settings().config.broker_name);
     let brokers: Vec<_> = brokers(site).filter(is_meant).collect();
-    brokers.iter().for_each(|broker| broker.node.on_balancer_check(from, takes_any));
+    if let Some(from) = balancer {
+        brokers.iter().for_each(|broker| broker.node.on_balancer_check(from, takes_any));
+    }
     let asked = site.runtime.spawn(async move {
         let mut failure = "the broker that was asked for does not run here".to_owned();
         for broker in brokers {
@@ -169,5 +177,22 @@ fn add_process(report: &mut Report, site: &Site) {
         (("process_start_time_seconds", "Start time, in seconds since 1970."), Some(site.started.0 as u64 / 1000)),
     ] {
         value.into_iter().for_each(|value| report.gauge(name, &[], value as f64));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hyper::header::{HeaderValue, HOST};
+
+    use super::*;
+
+    #[test]
+    fn a_script_that_looks_for_the_master_is_no_balancer() {
+        let of_client = HeaderMap::from_iter([(HOST, HeaderValue::from_static("a:5557"))]);
+        for query in [None, Some("any"), Some("broker=balancer")] {
+            assert!(!is_balancers(query, &of_client), "{query:?}");
+            assert!(is_balancers(query, &HeaderMap::new()), "the released HAProxy files");
+        }
+        assert!(is_balancers(Some("broker=broker-b&balancer"), &of_client));
     }
 }

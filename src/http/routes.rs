@@ -9,8 +9,16 @@ use super::guard::{self, Peer};
 use super::reply::{reply, Problem, Reply};
 use super::{api, login, pages, probes, Purpose, Site};
 
+/// A response repeats this header of its request. So a load balancer's check can move large packets both ways.
+const PADDING: &str = "metaq-padding";
+
 pub(super) async fn respond(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<Incoming>) -> Reply {
-    route(site, purpose, peer, request).await.unwrap_or_else(Problem::into_reply)
+    let padding = request.headers().get(PADDING).cloned();
+    let mut reply = route(site, purpose, peer, request).await.unwrap_or_else(Problem::into_reply);
+    if let Some(padding) = padding {
+        reply.headers_mut().insert(PADDING, padding);
+    }
+    reply
 }
 
 async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<Incoming>) -> Result<Reply, Problem> {
@@ -50,7 +58,10 @@ async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<
         "/metrics" => probes::metrics(site).await,
         "/healthz" => Ok(probes::liveness(site).await),
         "/readyz" => probes::readiness(site, query).await,
-        "/masterz" => Ok(probes::mastership(site, peer.remote.ip(), query).await),
+        "/masterz" => {
+            let balancer = probes::is_balancers(query, request.headers()).then(|| peer.remote.ip());
+            Ok(probes::mastership(site, balancer, query).await)
+        }
         _ => {
             pages::find(path).filter(|_| is_console).ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "no such page"))
         }

@@ -23,6 +23,8 @@ pub const SUBJECT: Subject = Subject {
         (drawn::ALLOWED_LOSS, 20),
         (replica_groups::REPLICA_GROUPS, 40),
         (cuts::SINGLE_CUT, 20),
+        (cuts::BRIEF_CUT, 10),
+        (cuts::LARGE_PACKETS, 10),
         (drawn::FLOWS, 150),
         (RIGHTS, 100),
         (GRPC_RULES, 40),
@@ -55,6 +57,8 @@ pub const MARKS: &[&str] = &[
     "keys were moved in a pause",
     "a host was vacated",
     cuts::STOPPED,
+    cuts::REPAIRED,
+    cuts::NARROWED,
     "several replica groups were judged as one cluster",
 ];
 

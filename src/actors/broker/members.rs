@@ -1,11 +1,10 @@
 //! Looks up the other brokers of this replica group at the NameServers, and sends requests to them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join_all, select, Either};
+use futures::future::join_all;
 
 use crate::actors::state::{NameServers, Node};
 use crate::config::broker::BrokerConfig;
@@ -20,15 +19,6 @@ use crate::store::epoch::Lineage;
 
 /// The timeout for connecting to another broker, and for each response. A slower broker counts as absent.
 pub(super) const LIMIT: Duration = Duration::from_secs(1);
-
-/// The timeout of a plain TCP connect in [`reaches`]. Linux repeats a lost SYN after 1 s.
-pub(crate) const REACH_LIMIT: Duration = Duration::from_millis(1_500);
-
-/// Whether a TCP connection to `address` succeeds. The other machine's kernel accepts it, however busy its server is.
-pub(crate) async fn reaches(env: &Env, address: &str) -> bool {
-    let connecting = pin!(env.connect_plain(address));
-    matches!(select(connecting, env.clock.sleep(REACH_LIMIT)).await, Either::Left((Ok(_), _)))
-}
 
 /// Queries another broker for its role and log position.
 pub(super) async fn standing_of(env: &Env, other: &str) -> Option<Standing> {

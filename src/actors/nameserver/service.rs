@@ -21,6 +21,7 @@ use crate::config::broker::budgets::fitted;
 use crate::env::{BoxFuture, ConnectionId, ConnectionSlot, Party, Stream};
 use crate::nameserver::{Freshness, Side, GROUP_ID};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
+use crate::proto::body::peers;
 use crate::proto::body::route::ASKED_OUTSIDE;
 use crate::proto::controller::RELAY;
 use crate::proto::remoting::{
@@ -68,8 +69,8 @@ pub(super) struct NameServerConnection {
 enum Job<F> {
     /// A message for the `NameServerActor`, and the future of its response.
     Routes(NameServerMessage, F),
-    /// A request to the controller, which runs when the future is polled.
-    Controller(BoxFuture<'static, Response>),
+    /// A request to the controller, or one that needs no actor. It runs when the future is polled.
+    Other(BoxFuture<'static, Response>),
 }
 
 impl<F: Future<Output = Option<(Response, Charge)>>> Job<F> {
@@ -81,7 +82,7 @@ impl<F: Future<Output = Option<(Response, Charge)>>> Job<F> {
                 let _ = actor.cast(request);
                 response.map(|answered| answered.map(|(response, _)| response)).left_future()
             }
-            Job::Controller(response) => response.map(Some).right_future(),
+            Job::Other(response) => response.map(Some).right_future(),
         }
     }
 }
@@ -260,6 +261,14 @@ impl Service for NameServerService {
                     ))
                 }
             };
+            if let Some(echo) = peers::echo(frame.body).filter(|_| head.code == own_request::GET_STANDING) {
+                let response = Response::success().with_body(echo);
+                let response = async move {
+                    let _permit = permit;
+                    response
+                };
+                return Ok((check, Job::Other(response.boxed())));
+            }
             if let Some(request) = apache::Request::decode(head.code, &head.ext, frame.body) {
                 let controller = self.controller.clone().ok_or_else(controller_service::absent)?;
                 let request = request?;
@@ -267,7 +276,7 @@ impl Service for NameServerService {
                     let _permit = permit;
                     request.answer(&controller).await
                 };
-                return Ok((check, Job::Controller(response.boxed())));
+                return Ok((check, Job::Other(response.boxed())));
             }
             if !controller_service::handles(head.code) {
                 let (request, response) = self.prepare(connection, self.side, head.code, frame, permit);
@@ -290,7 +299,7 @@ impl Service for NameServerService {
                     Side::Outside => response.with(ASKED_OUTSIDE, "true"),
                 }
             };
-            Ok((check, Job::Controller(response.boxed())))
+            Ok((check, Job::Other(response.boxed())))
         });
         match taken {
             Err(response) => write(response).into_iter().for_each(|write| write(&mut output.bytes)),

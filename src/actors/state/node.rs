@@ -124,11 +124,11 @@ impl Node {
     }
 
     /// Records a load balancer's health check of `/masterz`, the HTTP path that tells whether this broker is the
-    /// master. Checks over loopback are ignored.
+    /// master. Checks over loopback are ignored, and so are all while routes lead clients to no balancer.
     #[cfg(feature = "operations")]
     pub(crate) fn on_balancer_check(&self, from: std::net::IpAddr, is_for_any: bool) {
         let checker = crate::proto::body::peers::Checker { from: from.to_canonical(), is_for_any };
-        if !checker.from.is_loopback() {
+        if !checker.from.is_loopback() && !self.settings().extra.service_address.is_empty() {
             super::lock(&self.balancer_checks).on_check(checker, self.now());
         }
     }

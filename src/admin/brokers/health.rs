@@ -172,7 +172,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     )
     .await;
     let cuts = Box::pin(reports.cuts(cluster, &survey, &running_nameservers(&survey, &reach))).await;
-    Box::pin(service::confirm(cluster, &mut services, &cuts, &survey.all)).await;
+    Box::pin(service::confirm(cluster, &mut services, &cuts, &reports, &survey.all)).await;
     let servers = Servers::of(&answers, &survey, &reach);
     let mut names = HostNames::default();
     if !cuts.is_empty() || servers.0.values().any(|responds| !responds) {
@@ -234,8 +234,8 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         let what = sentence!("{0} of {1} expected brokers are registered", survey.all.len() as i64, expected as i64);
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
     }
-    let rows = [peers::links(&cuts, &names), rows].concat();
-    Findings { survey: &survey, names: &names, summaries }.fold(rows, servers.lost_hosts(&names))
+    let rows = [peers::links(&cuts, &reports, &names), rows].concat();
+    Findings { survey: &survey, names: &names, answers: &answers, summaries }.fold(rows, servers.lost_hosts(&names))
 }
 
 /// Those that respond to this command. The leader's word counts too, unless a host may have died since it was given.

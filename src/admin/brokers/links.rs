@@ -8,7 +8,7 @@ use super::{host, Broker, Survey};
 use crate::admin::Cluster;
 use crate::broker::admin::health::FENCED;
 use crate::env::Canary;
-use crate::proto::body::peers::{Checker, PeerReport};
+use crate::proto::body::peers::{BalancerCheck, Checker, PeerReport};
 
 /// Requests at a time.
 const PROBES_MAX: usize = 32;
@@ -24,6 +24,8 @@ const SLACK_MS: u64 = 4_000;
 pub(super) enum Cut {
     /// The broker at the address `from` cannot connect to the address `to`.
     Connection { from: String, to: String },
+    /// The broker at `from` connects to `to`, and gets no response to a request that needs large packets.
+    LargePackets { from: String, to: String },
     /// A balancer's checks do not arrive at the member of `group` at the address `to`.
     Checks { checker: Checker, group: String, to: String },
 }
@@ -51,11 +53,30 @@ impl<'a> Reports<'a> {
         first.intersection(&second).cloned().collect()
     }
 
+    /// Whether a balancer has checked the members of this replica group, and no balancer does any more.
+    pub fn have_checks_ceased(&self, group: &str) -> bool {
+        let reports = self.0.iter().filter(|(broker, _)| broker.name == group);
+        let checks = reports.flat_map(|(_, report)| &report.checks).filter(|check| !check.checker.is_for_any);
+        let has_ceased = |check: &BalancerCheck| {
+            let took_ms = check.series_ms?.saturating_sub(check.silent_ms);
+            Some(check.silent_ms > took_ms + SLACK_MS)
+        };
+        let series = Vec::from_iter(checks.filter_map(has_ceased));
+        !series.is_empty() && !series.contains(&false)
+    }
+
     fn suspects(&self, running: &BTreeSet<&str>) -> BTreeSet<Cut> {
         let mut cuts = BTreeSet::new();
         for (broker, report) in &self.0 {
             let unreachable = report.unreachable.iter().filter(|to| running.contains(to.as_str()));
-            cuts.extend(unreachable.map(|to| Cut::Connection { from: broker.address.clone(), to: to.clone() }));
+            for to in unreachable.cloned() {
+                let from = broker.address.clone();
+                if report.stalled.contains(&to) {
+                    cuts.insert(Cut::LargePackets { from, to });
+                } else {
+                    cuts.insert(Cut::Connection { from, to });
+                }
+            }
             cuts.extend(self.missed_checkers(broker, report).into_iter().map(|checker| Cut::Checks {
                 checker,
                 group: broker.name.clone(),
@@ -109,7 +130,6 @@ fn running_members(survey: &Survey) -> Vec<&str> {
 mod tests {
     use super::super::memberships::Membership;
     use super::*;
-    use crate::proto::body::peers::BalancerCheck;
 
     /// The hosts that miss the checks, if each has last got one so long ago, and a series in so much time.
     fn missing(listened_ms: u64, checks: [Option<(u64, Option<u64>)>; 3]) -> Vec<String> {
@@ -138,7 +158,7 @@ mod tests {
         };
         let reports = sources.into_iter().zip(checks).map(report);
         let cuts = Reports(members.iter().zip(reports).collect()).suspects(&BTreeSet::new());
-        let to = |(Cut::Checks { to, .. } | Cut::Connection { to, .. }): Cut| to;
+        let to = |(Cut::Checks { to, .. } | Cut::Connection { to, .. } | Cut::LargePackets { to, .. }): Cut| to;
         cuts.into_iter().map(to).collect()
     }
 
@@ -152,6 +172,25 @@ mod tests {
     #[test]
     fn a_balancer_may_have_another_address_for_one_host() {
         assert_eq!(missing_from([1, 1, 2], 60_000, [Some((100, Some(2_000))); 3]), [""; 0]);
+    }
+
+    #[test]
+    fn checks_have_ceased_only_if_a_balancer_was_known_and_no_member_gets_any() {
+        let have_ceased = |checks: [Option<(u64, Option<u64>)>; 2]| {
+            let members = ["a:1", "b:1"].map(|address| Broker::unasked("", "g", 1, address));
+            let checker = Checker { from: [192, 0, 2, 1].into(), is_for_any: false };
+            let reports = checks.map(|check| {
+                let check = check.map(|(silent_ms, series_ms)| BalancerCheck { checker, silent_ms, series_ms });
+                PeerReport { checks: Vec::from_iter(check), ..PeerReport::default() }
+            });
+            Reports(members.iter().zip(reports).collect()).have_checks_ceased("g")
+        };
+        let stopped = Some((10_000, Some(13_000)));
+        assert!(have_ceased([stopped, stopped]));
+        assert!(have_ceased([stopped, None]), "one member has restarted since");
+        assert!(!have_ceased([stopped, Some((100, Some(3_100)))]), "one link is cut");
+        assert!(!have_ceased([Some((29_000, Some(119_000))); 2]), "it checks every 30 s");
+        assert!(!have_ceased([None, Some((60_000, None))]), "no balancer asks for /masterz");
     }
 
     #[test]

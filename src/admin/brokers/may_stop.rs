@@ -23,6 +23,7 @@ use crate::client::{Controllers, Error};
 use crate::config::{properties, values};
 use crate::env::{Canary, Pinned, Retry};
 use crate::maps::CollectMap;
+use crate::proto::body::peers::Checker;
 use crate::proto::body::permission::is_writable;
 use crate::proto::body::BrokerData;
 use crate::proto::remoting::response;
@@ -41,6 +42,9 @@ pub struct MayStopArgs {
     #[arg(long, value_name = "N", env = "METAQ_NEXT_GROUPS", hide_env_values = true)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(GROUPS_MAX)))]
     next_groups: Option<u16>,
+    /// Do not count the checks from this address, because it is no load balancer that clients use; repeatable
+    #[arg(long, value_name = "IP")]
+    ignore_balancer: Vec<IpAddr>,
 }
 
 pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
@@ -52,7 +56,7 @@ pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
     let mut retry = Retry::every(&cluster.env.clock, Duration::from_secs(1)).within(args.wait.unwrap_or_default());
     let mut free_since = None;
     loop {
-        let why = match objections(&cluster, &name).await {
+        let why = match objections(&cluster, &name, &args.ignore_balancer).await {
             Ok(objections) if objections.is_empty() => {
                 let now = cluster.env.clock.monotonic();
                 if now >= *free_since.get_or_insert(now) + args.steady.unwrap_or_default() {
@@ -105,7 +109,8 @@ async fn refuse_fewer_groups(cluster: &Cluster, name: &str, groups: u16) -> Resu
 /// What would fail if the host stopped now.
 ///
 /// The controllers hear of a lost server only after a time-out. So a server counts only if it also responds to this command.
-pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<String>> {
+/// The checks from `no_balancers` do not count.
+pub(super) async fn objections(cluster: &Cluster, name: &str, no_balancers: &[IpAddr]) -> Result<Vec<String>> {
     let mut table = cluster.admin.clusters().await?.broker_addr_table;
     let controllers = cluster.admin.controllers().await?;
     controllers.iter().try_for_each(require_inside)?;
@@ -146,7 +151,7 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
     if objections.is_empty() && survey.controllers.is_some() {
         let reports = Reports::ask(cluster, &survey.all).await;
         let cuts = reports.cuts(cluster, &survey, &responding.into_keys().collect()).await;
-        objections.extend(cuts.iter().find_map(|cut| of_link(cut, &host)));
+        objections.extend(cuts.iter().find_map(|cut| of_link(cut, &host, no_balancers)));
         objections.extend(of_untried_links(cluster, &survey, &reports, &host).await);
     }
     Ok(objections)
@@ -165,16 +170,19 @@ async fn of_untried_links(cluster: &Cluster, survey: &Survey, reports: &Reports<
 }
 
 /// The servers that are left need every link between them, since any of them may become a master or the leader.
-fn of_link(cut: &Cut, host: &Host) -> Option<String> {
+fn of_link(cut: &Cut, host: &Host, no_balancers: &[IpAddr]) -> Option<String> {
+    const NEEDED: &str = "the hosts that are left need that link";
     let objection = match cut {
-        Cut::Connection { from, to } if !host.has(from) && !host.has(to) => format!("{from} cannot connect to {to}"),
-        Cut::Checks { checker, to, .. } if !host.has(to) => {
-            format!("the balancer {} does not reach {to}", checker.from)
-        }
-        Cut::Connection { .. } | Cut::Checks { .. } => return None,
+        Cut::Connection { from, to } | Cut::LargePackets { from, to } if host.has(from) || host.has(to) => return None,
+        Cut::Checks { checker, to, .. } if host.has(to) || no_balancers.contains(&checker.from) => return None,
+        Cut::Connection { from, to } => format!("{from} cannot connect to {to}, and {NEEDED}"),
+        Cut::LargePackets { from, to } => format!("{from} gets no response to large requests from {to}, and {NEEDED}"),
+        Cut::Checks { checker: Checker { from, .. }, to, .. } => format!(
+            "the balancer {from} does not reach {to}, and {NEEDED} (if clients do not use it, add `--ignore-balancer {from}`)"
+        ),
     };
     crate::sometimes!("a host could not stop because of a link between others");
-    Some(format!("{objection}, and the hosts that are left need that link"))
+    Some(objection)
 }
 
 /// The addresses at which a NameServer responds, if only with a refusal, each with the id that it gives.
@@ -338,6 +346,16 @@ mod tests {
         let ip = IpAddr::from([192, 0, 2, 1]);
         let known = vec![("mq-2", vec![]), ("mq-2.example", vec![]), ("mq-2.other", vec![ip]), ("mq-20", vec![])];
         assert_eq!(Vec::from_iter(Host::among(("mq-2", vec![]), known, ip).0), ["mq-2", "mq-2.example"]);
+    }
+
+    #[test]
+    fn an_operator_can_say_that_an_address_is_no_balancer() {
+        let from = IpAddr::from([192, 0, 2, 9]);
+        let checker = Checker { from, is_for_any: false };
+        let cut = Cut::Checks { checker, group: "broker-a".to_owned(), to: "c:10911".to_owned() };
+        let objection = |ignored: IpAddr| of_link(&cut, &Host(["a".to_owned()].into()), &[ignored]);
+        assert!(objection([192, 0, 2, 8].into()).unwrap().contains("`--ignore-balancer 192.0.2.9`"));
+        assert_eq!(objection(from), None);
     }
 
     fn at<'a>(name: &'a str, ip: &str) -> (&'a str, Vec<IpAddr>) {

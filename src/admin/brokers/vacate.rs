@@ -71,11 +71,11 @@ pub async fn vacate(cluster: Cluster, VacateArgs { host: typed, undo }: VacateAr
 
 /// Asks before any master moves, and twice: for a moment after a switch-over, no slave is in sync.
 async fn warn_of_outage(cluster: &Cluster, host: &str) {
-    if objections(cluster, host).await.unwrap_or_default().is_empty() {
+    if objections(cluster, host, &[]).await.unwrap_or_default().is_empty() {
         return;
     }
     cluster.env.clock.sleep(Duration::from_secs(1)).await;
-    for objection in objections(cluster, host).await.unwrap_or_default() {
+    for objection in objections(cluster, host, &[]).await.unwrap_or_default() {
         note!(cluster, "warning: {host} may not stop now: {objection}");
     }
 }

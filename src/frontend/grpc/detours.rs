@@ -1,4 +1,4 @@
-//! Finds a way to a master that runs, and that this machine cannot connect to: one of its slaves relays.
+//! Finds a way to a master that runs, and that this machine does not reach: one of its slaves relays.
 //!
 //! A gRPC client has one connection for all replica groups, so it cannot go around a cut link by itself.
 
@@ -6,10 +6,12 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use futures::future::join;
 use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::places::Master;
-use crate::actors::broker::members::{ask, reaches};
+use crate::actors::broker::members::ask;
+use crate::actors::broker::reach::reaches;
 use crate::actors::state::lock;
 use crate::env::{spawn, Canary, Env, Millis};
 use crate::frontend::Backend;
@@ -83,11 +85,7 @@ fn note(backend: &Backend, master: Master, slave: Option<String>) {
     let detours = &backend.grpc.detours;
     if let Some(slave) = slave.as_ref().filter(|_| detours.address_for(&master) == master.address) {
         crate::sometimes!("gRPC calls took a detour through a slave");
-        tracing::warn!(
-            master = master.address,
-            slave,
-            "cannot connect to a master; forwarding gRPC calls through a slave"
-        );
+        tracing::warn!(master = master.address, slave, "cannot reach a master; forwarding gRPC calls through a slave");
     }
     let detour = slave.map(|slave| (master.address, slave));
     lock(&detours.0).insert(master.name, Way { detour, tested: Some(backend.node.now()) });
@@ -116,6 +114,7 @@ async fn first_that_relays(env: &Env, slaves: Vec<String>, master: &Master) -> O
 
 async fn if_it_relays(env: &Env, slave: String, master: &Master) -> Option<String> {
     let question = Command::request(own_request::PROBE_PEERS).with(REPORT, OF_MASTER);
-    let report = PeerReport::read(&ask(env, &slave, question, SLAVE_LIMIT).await?.body).ok()?;
-    (report.relays_to? == master.address).then_some(slave)
+    let (response, is_reached) = join(ask(env, &slave, question, SLAVE_LIMIT), reaches(env, &slave)).await;
+    let report = PeerReport::read(&response?.body).ok()?;
+    (is_reached && report.relays_to? == master.address).then_some(slave)
 }

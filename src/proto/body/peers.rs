@@ -12,13 +12,23 @@ pub(crate) const OF_ALL: &str = "all";
 /// As its value: the broker tries only its master.
 pub(crate) const OF_MASTER: &str = "master";
 
+/// The bytes that a test of a link moves each way. They fill more than one packet.
+pub(crate) const TEST_BYTES: usize = 4 << 10;
+
+/// What a server sends back of the body of a GET_STANDING: all of it, if it is a test of the link.
+pub(crate) fn echo(body: &[u8]) -> Option<&[u8]> {
+    (body.len() == TEST_BYTES).then_some(body)
+}
+
 /// What a broker has found by new connections, and has seen of load balancers.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct PeerReport {
     pub refusals: Vec<PeerRefusal>,
-    /// The addresses that take no connection from this member.
+    /// The addresses that this member cannot use.
     pub unreachable: Vec<String>,
+    /// Those of `unreachable` that take a connection, and do not respond to a request of [`TEST_BYTES`].
+    pub stalled: Vec<String>,
     /// The master to which this member can relay.
     pub relays_to: Option<String>,
     /// For how long this member has noted checks.

@@ -53,8 +53,10 @@ fn yr_3_health_names_routes_that_are_read_only_and_op_6_the_probe_fails_if_all_a
 
     server.done("broker drain broker-b");
     assert_eq!(rows(&server, "", "replicas"), warnings, "a drained broker has its own warning");
-    let probed = server.run("cluster health --probe");
-    assert!(probed.code == Some(1) && probed.says("no client can send"), "{probed:?}");
+    for line in ["cluster health", "cluster health --probe"] {
+        let ended = server.run(line);
+        assert!(ended.code == Some(1) && ended.out.matches("no client can send").count() == 1, "{ended:?}");
+    }
 
     server.done("broker undrain broker-a --routes-only");
     assert_eq!(rows(&server, "", "replicas"), [""; 0]);

@@ -28,7 +28,9 @@ fn cu_12_users_and_a_drain_outlast_a_switch_over_without_inner_credentials() {
     trio.done(&["broker", "promote", NAME, "--yes"]);
     trio.whole();
     trio.until(&["acl", "list"], |ran| ran.out.contains("alice") && ran.out.contains("Topic:Orders"));
-    warns(&trio, &["brokerPermission allows no writes"]);
+    let says_drained =
+        |out: &str| out.contains("brokerPermission allows no writes") && out.contains("no client can send");
+    trio.until(&["cluster", "health"], |ran| ran.code == Some(1) && says_drained(&ran.out));
     trio.done(&["broker", "undrain", NAME]);
 
     trio.done(&["cluster", "config", "set", NAME, "traceOn=false"]);

@@ -67,6 +67,13 @@ fn a_broker_that_refuses_sends_is_alive_and_not_ready() {
 }
 
 #[test]
+fn a_check_gets_its_padding_back() {
+    let padding = format!("metaq-padding: {}", "x".repeat(4096));
+    let response = Server::with_http(&[]).http().ask("HEAD /healthz", &[&padding], "");
+    assert!(response.status == 200 && response.head.contains(&padding), "{response:?}");
+}
+
+#[test]
 fn apaches_exporter_setting_serves_no_console() {
     let up = Server::with_http(&["--set", "metricsExporterType=PROM", "--set", "metricsPromExporterPort=0"]);
     let exporter = up.process.http_port("metrics");

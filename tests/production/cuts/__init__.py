@@ -13,9 +13,11 @@ from ..deployment import NODES, SERVICE, Plan, hosts_for
 from ..load import Load, Shape
 from . import clients
 from .cluster import Cluster
-from .rows import BROKERS, FIRST, PARTS, ROWS, Row
+from .rows import BROKERS, CLIENT_PORTS, FIRST, GRPC_PORT, PARTS, ROWS, SMALL_PACKET_BYTES, Row
 
 TARGET = "production"
+# Each message needs a large packet.
+BODY_BYTES = 2000
 # The rows place the masters.
 SETTINGS = {"spreadMasters": "false"}
 
@@ -33,7 +35,8 @@ def _play_series(
     series: str, rows: Mapping[str, Row], plan: Plan, report: Report, directory: Path
 ) -> list[figures.Outcome]:
     """Plays the rows in turn, on one deployment and under one load."""
-    shape = Shape(plan.groups, sends_per_second=4, body_bytes=200, spread_seconds=0, brokers=BROKERS[: plan.groups])
+    brokers = BROKERS[: plan.groups]
+    shape = Shape(plan.groups, sends_per_second=4, body_bytes=BODY_BYTES, spread_seconds=0, brokers=brokers)
     with hosts_for(plan, directory) as deployment, Load(deployment, shape) as load:
         if not report.run(TARGET, series, "starts", deployment.start, load.start):
             return []
@@ -94,6 +97,7 @@ class Trial:
         self._cut()
         self._check("health-names-it", partial(self.cluster.await_cut_links, self._ends))
         self._check("clients-go-on", self._judge_clients, partial(clients.check_new_producer, self.load))
+        self._check("given-up-is-reset", self._check_nothing_lingers)
         self._check("may-stop", self._ask_about_each_host)
         for host in self._ends:
             if host != SERVICE and not self._check(f"stop-of-{host}", partial(self._stop_if_allowed, host)):
@@ -134,10 +138,21 @@ class Trial:
         print(f"  the cut between {source} and {target} begins at {figures.clock(time.time())}")
         if cut.port:
             network.block_port(source, target, cut.port)
-        elif cut.is_one_way:
-            network.drop(source, target)
-        else:
-            network.separate(source, [target])
+            return
+        match = f"ip length > {SMALL_PACKET_BYTES}" if cut.spares_small else "ether type ip"
+        network.drop(source, target, match)
+        if not cut.is_one_way:
+            network.drop(target, source, match)
+
+    def _check_nothing_lingers(self) -> None:
+        """The kernel would deliver what a closed connection has left unsent after the repair, behind later sends."""
+        closed = ["state", "fin-wait-1", "state", "closing", "state", "last-ack"]
+        ports = " or ".join(f"dport = :{port}" for port in (*CLIENT_PORTS.values(), GRPC_PORT))
+        for host in self._ends:
+            sockets = self.deployment.network.hosts[host].run("ss", "-tnH", *closed, f"( {ports} )").splitlines()
+            # The third column has the unacknowledged bytes. Only a message has so many.
+            if lingering := [socket for socket in sockets if int(socket.split()[2]) >= BODY_BYTES]:
+                raise AssertionError(f"{host} still sends on connections that it has given up: {lingering}")
 
     def _judge_clients(self) -> None:
         """Judges the time since the last judgement, so that no part of the row is left out."""

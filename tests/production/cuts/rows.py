@@ -8,6 +8,7 @@ from ..deployment import SERVICE
 BROKERS = ("broker-a", "broker-b", "broker-c")
 CLIENT_PORTS = {"broker-a": 10911, "broker-b": 11011}
 NAMESERVER_PORT, GRPC_PORT, CHECK_PORT = 9876, 8081, 5557
+SMALL_PACKET_BYTES = 1400
 # Rows name the nodes by these parts. The first has the controllers' leader and the clients' connections.
 FIRST, SECOND, THIRD = PARTS = ("first", "second", "third")
 
@@ -19,6 +20,8 @@ class Cut:
     port: int | None = None
     # Only the packets from the first end to the second are dropped.
     is_one_way: bool = False
+    # Only the packets above SMALL_PACKET_BYTES are dropped, as with a wrong MTU.
+    spares_small: bool = False
 
 
 @dataclass(frozen=True)
@@ -38,6 +41,9 @@ def _of_balancer(name: str, masters: tuple[str, ...], node: str) -> dict[str, Ro
         "all": Cut((SERVICE, node)),
         "to-host": Cut((SERVICE, node), is_one_way=True),
         "from-host": Cut((node, SERVICE), is_one_way=True),
+        "large": Cut((SERVICE, node), spares_small=True),
+        "large-to-host": Cut((SERVICE, node), is_one_way=True, spares_small=True),
+        "large-from-host": Cut((node, SERVICE), is_one_way=True, spares_small=True),
         **{str(port): Cut((SERVICE, node), port) for port in (NAMESERVER_PORT, GRPC_PORT, CHECK_PORT)},
         "client-port": Cut((SERVICE, node), CLIENT_PORTS[broker]),
     }
@@ -51,11 +57,12 @@ ROWS = {
     # OP-1
     "one-nodes": Row((FIRST,), Cut((SECOND, THIRD))),
     **_of_balancer("three-master", PARTS, FIRST),
-    # These reach the sections of haproxy-groups.cfg. The other four are the same as at the master of broker-a.
-    **{name: _THREE_OTHER[name] for name in ("three-other-all", "three-other-5557", "three-other-client-port")},
+    # These reach the sections of haproxy-groups.cfg. The others are the same as at the master of broker-a.
+    **{f"three-other-{cut}": _THREE_OTHER[f"three-other-{cut}"] for cut in ("all", "large", "5557", "client-port")},
     # OP-1, with a host that has no master
     "three-idle-all": Row((FIRST, THIRD, THIRD), Cut((SERVICE, SECOND))),
     "three-nodes": Row(PARTS, Cut((FIRST, SECOND))),
+    "three-nodes-large": Row(PARTS, Cut((FIRST, SECOND), spares_small=True)),
 }
 SHORT = ["one-master-all", "one-nodes", "three-master-8081", "three-other-client-port"]
 

@@ -24,9 +24,10 @@ const CHECK_DOWN_EVERY: Duration = Duration::from_millis(500);
 const FAILURES_MAX: u32 = 2;
 const ATTEMPTS_MAX: usize = 4;
 const HOLD: Duration = Duration::from_millis(1_500);
+const PADDING: [u8; 4096] = [b'x'; 4096];
 
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-/// A check is one byte: one of these for `/masterz?any` and `/readyz`, or a group's number for its `/masterz`.
+/// After the padding, a check is one byte: one of these for `/masterz?any` and `/readyz`, or a group's number for its `/masterz`.
 const ANY_MASTER: u8 = 100;
 const READY: u8 = 101;
 
@@ -66,7 +67,9 @@ async fn serve(client: Box<dyn Stream>, port: u16, masters: Option<Arc<Backend>>
         world.sleep(LOOK_EVERY).await;
     }
     let backend = masters.as_ref().filter(|masters| !masters.up().is_empty()).unwrap_or(&relays);
-    let Some((host, server)) = backend.dispatch(port).await else { return };
+    let Some((host, mut server)) = backend.dispatch(port).await else { return };
+    // `option nolinger`
+    server.reset_on_drop();
     let marked_down = async {
         // A Service closes no connection.
         while masters.is_none() || backend.is_up[host].load(Relaxed) {
@@ -130,8 +133,12 @@ impl Backend {
             self.connect(host, *port).await?;
         }
         let mut stream = self.connect(host, CHECK_PORT).await?;
-        write(&mut stream, question).await;
-        let response = pin!(read(&mut stream));
+        let response = pin!(async {
+            write(&mut stream, &PADDING).await;
+            skip_padding(&mut stream).await?;
+            write(&mut stream, &[question]).await;
+            read(&mut stream).await
+        });
         let Either::Left((response, _)) = select(response, self.env.clock.sleep(LIMIT)).await else { return None };
         Some(response? == 1)
     }
@@ -151,6 +158,8 @@ pub(super) fn serve_checks(hosts: &Hosts, node: NodeId, groups: usize) {
 }
 
 async fn respond(hosts: Hosts, node: NodeId, groups: usize, mut stream: Box<dyn Stream>, peer: SocketAddr) {
+    let Some(()) = skip_padding(&mut stream).await else { return };
+    write(&mut stream, &PADDING).await;
     let Some(question) = read(&mut stream).await else { return };
     let mut passed = 0;
     for group in (0..groups).filter(|group| question >= ANY_MASTER || *group == usize::from(question)) {
@@ -161,7 +170,7 @@ async fn respond(hosts: Hosts, node: NodeId, groups: usize, mut stream: Box<dyn 
         });
     }
     let needed = if question == READY { groups } else { 1 };
-    write(&mut stream, u8::from(passed >= needed)).await;
+    write(&mut stream, &[u8::from(passed >= needed)]).await;
 }
 
 async fn read(stream: &mut Box<dyn Stream>) -> Option<u8> {
@@ -170,7 +179,16 @@ async fn read(stream: &mut Box<dyn Stream>) -> Option<u8> {
     (read == 1).then_some(byte[0])
 }
 
-/// The reader notices a failure.
-async fn write(stream: &mut Box<dyn Stream>, byte: u8) {
-    let _ = poll_fn(|cx| stream.poll_write(cx, &[byte])).await;
+async fn skip_padding(stream: &mut Box<dyn Stream>) -> Option<()> {
+    let mut padding = PADDING;
+    let mut filled = 0;
+    while filled < padding.len() {
+        filled += poll_fn(|cx| stream.poll_read(cx, &mut padding[filled..])).await.ok().filter(|read| *read > 0)?;
+    }
+    Some(())
+}
+
+/// The bytes fit into the window. The reader notices a failure.
+async fn write(stream: &mut Box<dyn Stream>, bytes: &[u8]) {
+    let _ = poll_fn(|cx| stream.poll_write(cx, bytes)).await;
 }

@@ -29,14 +29,19 @@ use crate::{manual, sometimes};
 pub(crate) const GOES_ON: &str = "sends and receives go on beside a cut link";
 pub(crate) const NAMED: &str = "health names a cut link";
 const KEPT: &str = "no message is lost beside a cut link";
+const IN_ORDER: &str = "a send that was given up is not stored after the repair of its link";
 const WHOLE: &str = "a cluster without a cut is called healthy";
 pub(super) const STOPPED: &str = "a host was stopped beside a cut link";
+pub(super) const REPAIRED: &str = "a cut link was repaired while TCP still retransmitted";
+pub(super) const NARROWED: &str = "clients went on beside a link that loses large packets";
 
 /// The manual's bound for health to notice a cut.
 const NAMED_WITHIN: Duration = Duration::from_secs(10);
 /// Longer than the servers take to act on a cut, and than a NameServer keeps a silent broker.
 const SHORT_WAIT: Duration = Duration::from_secs(7);
 const LONG_WAIT: Duration = Duration::from_secs(130);
+/// Clients have gone another way by then, and the simulated TCP has not given up yet.
+const BRIEF_CUT_MS: (u64, u64) = (5_000, 11_000);
 const DOWN_FOR: Duration = Duration::from_secs(5);
 /// For the first election, and for leases that a lost response has left.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -47,15 +52,39 @@ pub(super) const SINGLE_CUT: Scenario = Scenario {
     mark: STOPPED,
     story: "one link is cut, and each host that may stop is stopped; the seed is the row of the table",
     draft,
-    play: |world, plan| play(world, plan).boxed_local(),
+    play: |world, plan| play(world, plan, Story::Lasting).boxed_local(),
 };
+
+pub(super) const BRIEF_CUT: Scenario = Scenario {
+    name: "brief_cut",
+    mark: REPAIRED,
+    story: "one link is cut for some seconds, and the sends that were given up on it must not arrive afterwards",
+    draft,
+    play: |world, plan| play(world, plan, Story::Brief).boxed_local(),
+};
+
+pub(super) const LARGE_PACKETS: Scenario = Scenario {
+    name: "large_packets",
+    mark: NARROWED,
+    story: "one link loses only its large packets, as with a wrong MTU",
+    draft,
+    play: |world, plan| play(world, plan, Story::LargePackets).boxed_local(),
+};
+
+/// What happens to the row's link.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Story {
+    Lasting,
+    Brief,
+    LargePackets,
+}
 
 fn draft(d: &mut Draft) {
     d.lan().usual().in_memory().security(Security::Users).failover();
 }
 
-async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let row = table::row(plan.seed);
+async fn play(world: World, plan: Arc<Plan>, story: Story) -> Verdict {
+    let row = if story == Story::Lasting { table::row(plan.seed) } else { table::row_of_whole_link(plan.seed) };
     let balancer = world.add_node("balancer");
     let hosts = Hosts::start(&world, &plan);
     for (group, wanted) in hosts.wanted().iter_mut().enumerate().take(row.groups) {
@@ -67,7 +96,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let node = world.add_node("client");
     let (done, verdict) = oneshot::channel();
     world.spawn_local(node, move || async move {
-        let mut trial = Trial { world: hosts.world.clone(), places: Vec::new(), hosts, node, balancer, row };
+        let mut trial = Trial { world: hosts.world.clone(), places: Vec::new(), hosts, node, balancer, row, story };
         let played = trial.play().await;
         drop(done.send(played.map_err(|it| Violation::new(it.checker, format!("{}; {row:?}", it.finding)))));
     });
@@ -83,6 +112,7 @@ struct Trial {
     node: NodeId,
     balancer: NodeId,
     row: Row,
+    story: Story,
 }
 
 fn finding_of(checker: &'static str) -> impl Fn(anyhow::Error) -> Violation {
@@ -184,6 +214,10 @@ impl Trial {
         };
         let mut random = self.world.random("cut");
         for (from, to) in ways {
+            if self.story == Story::LargePackets {
+                self.world.network().lose_large_packets(from, to);
+                continue;
+            }
             let Some(port) = self.row.port else {
                 self.world.shut_link(from, to, LinkState::Cut, "cut");
                 continue;
@@ -203,10 +237,18 @@ impl Trial {
         let mut random = world.random("story");
         world.sleep(Duration::from_millis(random.between(2_000, 3_000))).await;
         self.cut();
+        if self.story == Story::Brief {
+            world.sleep(Duration::from_millis(random.between(BRIEF_CUT_MS.0, BRIEF_CUT_MS.1))).await;
+            world.open_all_links();
+            sometimes!("a cut link was repaired while TCP still retransmitted");
+            world.sleep(NAMED_WITHIN).await;
+            return Ok(());
+        }
         world.sleep(NAMED_WITHIN).await;
         self.check_named().await.map_err(finding_of(NAMED))?;
         world.sleep(if random.chance(30) { LONG_WAIT } else { SHORT_WAIT }).await;
         self.all_go_on(traffic).await;
+        sometimes!(self.story == Story::LargePackets, "clients went on beside a link that loses large packets");
         for &host in &self.places {
             if self.metaq("cluster may-stop", &[&world.ip(host).to_string()]).await.is_err() {
                 continue;
@@ -263,6 +305,11 @@ impl Trial {
             ensure!(lacking.is_empty(), "consumers lack {lacking:?}");
             Ok(())
         };
-        self.within(WAIT_TIMEOUT, is_delivered).await.map_err(finding_of(KEPT))
+        self.within(WAIT_TIMEOUT, is_delivered).await.map_err(finding_of(KEPT))?;
+        // The other stories kill hosts, whose kernels go on sending.
+        match traffic.book.borrow().overtaken().filter(|_| self.story == Story::Brief) {
+            Some((late, ahead)) => Err(Violation::new(IN_ORDER, format!("#{late} is stored behind #{ahead}"))),
+            None => Ok(()),
+        }
     }
 }

@@ -56,6 +56,12 @@ pub(super) fn row(seed: u64) -> Row {
     rows[seed as usize % rows.len() * STRIDE % rows.len()]
 }
 
+/// A row behind HAProxy that is about all ports of its link.
+pub(super) fn row_of_whole_link(seed: u64) -> Row {
+    let rows = Vec::from_iter(rows().into_iter().filter(|row| row.front == Front::HaProxy && row.port.is_none()));
+    rows[seed as usize % rows.len() * STRIDE % rows.len()]
+}
+
 fn rows() -> Vec<Row> {
     let mut rows = Vec::new();
     for groups in [1, 3] {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::{join, join_all, LocalBoxFuture};
 use futures::FutureExt;
 use metaq::proto::body::permission::is_writable;
+use metaq::proto::grpc::Message;
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::response;
 
@@ -23,6 +24,8 @@ use crate::world::{NodeId, World};
 /// A member that is cut off still serves super users.
 pub(super) const USER: &str = "app";
 
+/// More than fits into one packet.
+const BODY_BYTES: usize = 2_000;
 const SEND_EVERY: Duration = Duration::from_secs(1);
 // Java's figures.
 const SEND_LIMIT: Duration = Duration::from_secs(3);
@@ -54,11 +57,19 @@ pub(super) struct Book {
     pub succeeded: BTreeMap<String, Duration>,
     acknowledged: BTreeSet<u64>,
     delivered: BTreeSet<u64>,
+    /// The messages that each consumer has got, by their offsets.
+    stored: BTreeMap<String, BTreeMap<i64, u64>>,
 }
 
 impl Book {
     pub fn undelivered(&self) -> Vec<u64> {
         self.acknowledged.difference(&self.delivered).copied().collect()
+    }
+
+    /// A message that is stored behind one that its producer has sent later, and that later one.
+    pub fn overtaken(&self) -> Option<(u64, u64)> {
+        let mut neighbours = self.stored.values().flat_map(|queue| queue.values().skip(1).zip(queue.values()));
+        neighbours.find(|(behind, ahead)| behind < ahead).map(|(behind, ahead)| (*behind, *ahead))
     }
 }
 
@@ -114,10 +125,15 @@ impl Traffic {
         while !self.book.borrow().has_stopped {
             let number = self.world.next_message();
             let is_stored = if lane.is_grpc {
-                sdk.is_ok(&calls::send([calls::message(&lane.topic, number, |_| {})])).await
+                sdk.is_ok(&calls::send([Message {
+                    body: body_of(number, BODY_BYTES).into(),
+                    ..calls::message(&lane.topic, number, |_| {})
+                }]))
+                .await
             } else {
-                let reply =
-                    remote.call(SendMessage::new(&lane.topic, 0).command(body_of(number, 20)), SEND_LIMIT).await;
+                let reply = remote
+                    .call(SendMessage::new(&lane.topic, 0).command(body_of(number, BODY_BYTES)), SEND_LIMIT)
+                    .await;
                 reply.is_ok_and(|reply| reply.code == response::SUCCESS)
             };
             if is_stored {
@@ -128,8 +144,9 @@ impl Traffic {
         }
     }
 
-    fn delivered(&self, name: &str, body: &[u8]) {
+    fn delivered(&self, name: &str, offset: i64, body: &[u8]) {
         let number = u64::from_be_bytes(*body.first_chunk().expect("a body begins with its number"));
+        self.book.borrow_mut().stored.entry(name.to_owned()).or_default().insert(offset, number);
         if self.book.borrow_mut().delivered.insert(number) {
             self.succeeded(name);
         }
@@ -149,7 +166,7 @@ impl Traffic {
                 continue;
             };
             for record in iterate(&pulled.body, BodyCrc::Verify).flatten() {
-                self.delivered(&name, record.body());
+                self.delivered(&name, next as i64, record.body());
                 next += 1;
             }
         }
@@ -166,7 +183,10 @@ impl Traffic {
                 self.world.sleep(PAUSE_AFTER_ERROR).await;
                 continue;
             };
-            messages.iter().for_each(|message| self.delivered(&name, &message.body));
+            for message in &messages {
+                let offset = message.system_properties.as_ref().and_then(|it| it.queue_offset);
+                self.delivered(&name, offset.expect("a delivered message has its offset"), &message.body);
+            }
             if !messages.is_empty() {
                 sdk.is_ok(&calls::ack(topic, topic, messages.iter().map(calls::handle_of))).await;
             }

@@ -10,10 +10,11 @@ use super::phrases::named;
 use super::reach::Reach;
 use super::{Answers, HealthCheck};
 use crate::admin::brokers::{host, within, Survey, SIGN_OF_LIFE_LIMIT};
-use crate::admin::text::{sentence, Sentence};
+use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::Cluster;
 use crate::client::Error;
 use crate::config::values;
+use crate::proto::error_texts::ConnectionFailure;
 
 /// A single server that is down has only one row anyway.
 const SERVERS_MIN: usize = 2;
@@ -84,6 +85,7 @@ impl<'a> Servers<'a> {
 pub struct Findings<'a> {
     pub survey: &'a Survey,
     pub names: &'a HostNames,
+    pub answers: &'a Answers,
     /// The rows that say how many controllers, or members of one replica group, are left.
     pub summaries: Vec<HealthCheck>,
 }
@@ -99,12 +101,28 @@ impl Findings<'_> {
             let mut members = self.survey.all.iter().filter(|broker| self.is_on(&broker.address, &lost));
             let is_heard = members.any(|broker| broker.membership.as_ref().is_some_and(|it| it.is_alive));
             let state = explained.iter().map(|row| row.state).fold(State::Warning, State::max);
-            let sentences = summary(&lost, is_heard, is_all_served, &explained);
+            let sentences = match self.refused_certificate(&lost) {
+                Some(error) => vec![sentence!(
+                    "the certificate of host {0} is refused: {1}; give that host a valid one",
+                    &lost,
+                    Value::reported(error)
+                )],
+                None => summary(&lost, is_heard, is_all_served, &explained),
+            };
             folded.push(HealthCheck::joining("host", None, &lost, (state, sentences)));
             folded.extend(explained.into_iter().map(|row| HealthCheck { host: Some(lost.clone()), ..row }));
         }
         folded.extend(rows);
         folded
+    }
+
+    /// The error with which this command has refused the certificate of a server on that host.
+    fn refused_certificate(&self, host: &str) -> Option<&Error> {
+        let of_brokers = self.survey.all.iter().map(|broker| (&broker.address, broker.state.as_ref().err()));
+        let of_nameservers = self.answers.iter().map(|(address, answer)| (address, answer.as_ref().err()));
+        let there = of_brokers.chain(of_nameservers).filter(|(address, _)| self.is_on(address, host));
+        let mut errors = there.filter_map(|(_, error)| error);
+        errors.find(|error| error.connection_failure() == Some(ConnectionFailure::Certificate))
     }
 
     fn is_on(&self, address: &str, lost: &str) -> bool {

@@ -32,8 +32,9 @@ pub fn refusals(reports: &Reports<'_>) -> Vec<HealthCheck> {
 }
 
 /// One row for each pair of hosts.
-pub fn links(cuts: &BTreeSet<Cut>, names: &HostNames) -> Vec<HealthCheck> {
+pub fn links(cuts: &BTreeSet<Cut>, reports: &Reports<'_>, names: &HostNames) -> Vec<HealthCheck> {
     let mut ports = BTreeMap::<(&str, &str), BTreeSet<&str>>::new();
+    let mut stalled = BTreeSet::<(&str, &str)>::new();
     // `None` stands for the checks about any replica group.
     let mut checks = BTreeMap::<(String, &str), BTreeSet<Option<&str>>>::new();
     for cut in cuts {
@@ -42,6 +43,11 @@ pub fn links(cuts: &BTreeSet<Cut>, names: &HostNames) -> Vec<HealthCheck> {
                 let port = to.rsplit_once(':').map_or("", |(_, port)| port);
                 ports.entry((names.of(host(from)), names.of(host(to)))).or_default().insert(port);
             }
+            Cut::LargePackets { from, to } => {
+                stalled.insert((names.of(host(from)), names.of(host(to))));
+            }
+            // The balancer refuses that certificate as the other servers do, and their rows say so.
+            Cut::Checks { to, .. } if has_refused_certificate(reports, to) => {}
             Cut::Checks { checker, group, to } => {
                 let balancer = names.of(&checker.from.to_string()).to_owned();
                 let subject = (!checker.is_for_any).then_some(group.as_str());
@@ -52,6 +58,10 @@ pub fn links(cuts: &BTreeSet<Cut>, names: &HostNames) -> Vec<HealthCheck> {
     let mut findings = BTreeMap::<String, Vec<Sentence>>::new();
     for ((from, to), ports) in ports {
         let what = sentence!("{0} cannot connect to {1} at {2}", from, to, listed(ports));
+        findings.entry(format!("{}, {}", from.min(to), from.max(to))).or_default().push(what);
+    }
+    for (from, to) in stalled {
+        let what = sentence!("{0} connects to {1}, but gets no response to a request of 4 KB", from, to);
         findings.entry(format!("{}, {}", from.min(to), from.max(to))).or_default().push(what);
     }
     for ((balancer, to), subjects) in checks {
@@ -65,8 +75,14 @@ pub fn links(cuts: &BTreeSet<Cut>, names: &HostNames) -> Vec<HealthCheck> {
     }
     let row = |(hosts, mut sentences): (String, Vec<Sentence>)| {
         crate::sometimes!("health named a broken link");
-        sentences.push(sentence!("check the network and the firewalls between them before you stop another host"));
+        sentences
+            .push(sentence!("check the network, its MTU and the firewalls between them before you stop another host"));
         HealthCheck::joining("link", None, &hosts, (State::Warning, sentences))
     };
     findings.into_iter().map(row).collect()
+}
+
+fn has_refused_certificate(reports: &Reports<'_>, address: &str) -> bool {
+    let mut refusals = reports.0.iter().flat_map(|(_, report)| &report.refusals);
+    refusals.any(|refusal| refusal.is_tls && refusal.address == address)
 }

@@ -1,46 +1,19 @@
 //! `metaq cluster health --probe`: sends a message to each replica group and reads it, at the address that clients use.
 
-use std::collections::BTreeMap;
-
 use futures::future::join_all;
 
 use super::findings::{Finding, State};
-use super::routes::is_read_only;
 use super::HealthCheck;
 use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::Cluster;
 use crate::client::Error;
-use crate::proto::body::BrokerData;
+use crate::proto::body::peers::TEST_BYTES;
+use crate::proto::remoting::response;
 
-/// One row for each replica group that is registered, and one for each cluster that takes no sends.
+/// One row for each replica group that is registered.
 pub async fn probe(cluster: &Cluster) -> Vec<HealthCheck> {
     let brokers = cluster.admin.brokers().await.unwrap_or_default();
-    let mut rows = join_all(brokers.iter().map(|broker| row(cluster, &broker.broker_name))).await;
-    rows.extend(closed_clusters(cluster, &brokers).await);
-    rows
-}
-
-/// A drained broker takes the probe's message, but no application's.
-async fn closed_clusters(cluster: &Cluster, brokers: &[BrokerData]) -> Vec<HealthCheck> {
-    let routes = join_all(brokers.iter().map(|broker| cluster.admin.route(&broker.broker_name))).await;
-    let mut is_closed = BTreeMap::<&str, bool>::new();
-    for (broker, route) in brokers.iter().zip(routes) {
-        *is_closed.entry(&broker.cluster).or_insert(true) &=
-            route.is_ok_and(|it| is_read_only(&it, &broker.broker_name));
-    }
-    // `--broker` leaves some out, which may take sends.
-    let registered = cluster.admin.all_clusters().await.unwrap_or_default().broker_addr_table;
-    for other in registered.values().filter(|other| brokers.iter().all(|it| it.broker_name != other.broker_name)) {
-        is_closed.remove(other.cluster.as_str());
-    }
-    let row = |name: &str| {
-        let what = sentence!(
-            "no client can send: the routes of all replica groups of {0} are read-only; see `metaq broker undrain`",
-            name
-        );
-        HealthCheck::new("probe", None, "-", (State::Failed, what))
-    };
-    is_closed.into_iter().filter(|(_, is_closed)| *is_closed).map(|(name, _)| row(name)).collect()
+    join_all(brokers.iter().map(|broker| row(cluster, &broker.broker_name))).await
 }
 
 async fn row(cluster: &Cluster, broker: &str) -> HealthCheck {
@@ -53,9 +26,16 @@ async fn row(cluster: &Cluster, broker: &str) -> HealthCheck {
 /// Every broker has a system topic of its own name, so no other replica group takes this message.
 async fn round_trip(cluster: &Cluster, topic: &str, address: &str) -> Finding {
     let clock = &cluster.env.clock;
-    let body = format!("metaq cluster health --probe {:016x}", cluster.env.rng.next_u64());
+    let label = format!("metaq cluster health --probe {:016x}", cluster.env.rng.next_u64());
+    let mut body = format!("{label:TEST_BYTES$}");
     let began = clock.monotonic();
-    let offset = match cluster.admin.send_at(address, topic, body.as_bytes()).await {
+    let mut stored = cluster.admin.send_at(address, topic, body.as_bytes()).await;
+    // The broker's `maxMessageSize` may be lower.
+    if stored.as_ref().is_err_and(|error| error.code() == Some(response::MESSAGE_ILLEGAL)) {
+        body = label;
+        stored = cluster.admin.send_at(address, topic, body.as_bytes()).await;
+    }
+    let offset = match stored {
         Ok(offset) => offset,
         Err(error) => return failure(sentence!("a send fails"), &error),
     };

@@ -9,7 +9,7 @@ use futures::future::{join3, join_all};
 
 use super::findings::{Finding, State};
 use super::HealthCheck;
-use crate::admin::brokers::links::Cut;
+use crate::admin::brokers::links::{Cut, Reports};
 use crate::admin::brokers::{host, within, Broker};
 use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::Cluster;
@@ -61,7 +61,13 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
 
 /// Fails the rows of the replica groups whose master gets no checks from the balancer, if their address is still silent. A
 /// balancer that is looking for a slave can fail the first request.
-pub async fn confirm(cluster: &Cluster, rows: &mut [HealthCheck], cuts: &BTreeSet<Cut>, all: &[Broker]) {
+pub async fn confirm(
+    cluster: &Cluster,
+    rows: &mut [HealthCheck],
+    cuts: &BTreeSet<Cut>,
+    reports: &Reports<'_>,
+    all: &[Broker],
+) {
     let is_master = |address: &String| all.iter().any(|broker| broker.id == 0 && broker.address == *address);
     let is_unchecked = |name: &String| {
         cuts.iter().any(|cut| {
@@ -69,12 +75,17 @@ pub async fn confirm(cluster: &Cluster, rows: &mut [HealthCheck], cuts: &BTreeSe
         })
     };
     let ask_again = async |row: &mut HealthCheck| {
-        let Some(name) = row.name.clone().filter(|name| row.state == State::Warning && is_unchecked(name)) else {
+        let Some(name) = row.name.clone().filter(|_| row.state == State::Warning) else { return };
+        let why = if reports.have_checks_ceased(&name) {
+            sentence!("no client can send: the balancer has stopped checking the members; start it")
+        } else if is_unchecked(&name) {
+            sentence!("the balancer does not reach the master, and has to use a slave then")
+        } else {
             return;
         };
         *row = Service { name: &name, address: row.address.clone() }.row(cluster).await;
         if row.state == State::Warning {
-            row.add((State::Failed, sentence!("the balancer does not reach the master, and has to use a slave then")));
+            row.add((State::Failed, why));
         }
     };
     join_all(rows.iter_mut().map(ask_again)).await;

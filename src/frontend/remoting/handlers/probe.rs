@@ -1,36 +1,28 @@
 //! PROBE_PEERS: tests that this broker can open new connections to the other servers, as an election or a restart will
 //! require.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{join, join_all};
 
 use super::{json, Call};
-use crate::actors::broker::members::reaches;
+use crate::actors::broker::reach::{accepts, exchange, reaches, Exchange};
 use crate::actors::state::{lock, Node};
-use crate::env::Env;
 use crate::frontend::remoting::relay::Handling;
 use crate::net::tls::is_about_certificate;
-use crate::net::{connect, NoRequests, OwnedConnection};
 use crate::proto::body::peers::{PeerRefusal, PeerReport, OF_MASTER, REPORT};
-use crate::proto::remoting::{own_request, response, Command, Response};
+use crate::proto::remoting::{response, Response};
 
-const LIMIT: Duration = Duration::from_secs(1);
+/// By the other server's address.
+type Exchanges = BTreeMap<String, Exchange>;
 
 /// 70042.
 pub(super) async fn peers(call: &Call) -> Response {
     let node = &call.backend.node;
     match call.command.ext(REPORT) {
-        None => json(&refusals(node).await),
+        None => json(&refusals(node, &exchanges(node).await)),
         Some(OF_MASTER) => json(&PeerReport { relays_to: reached_master(node).await, ..PeerReport::default() }),
-        Some(_) => {
-            let (refusals, unreachable) = join(refusals(node), unreachable(node)).await;
-            let seen = lock(&node.balancer_checks);
-            let (listened_ms, checks) = (seen.listened_ms(node.now()), seen.report(node.now()));
-            json(&PeerReport { refusals, unreachable, listened_ms, checks, relays_to: None })
-        }
+        Some(_) => json(&report(node).await),
     }
 }
 
@@ -39,9 +31,27 @@ async fn reached_master(node: &Node) -> Option<String> {
     reaches(&node.env, &master.address).await.then_some(master.address)
 }
 
-/// Tries each port that a member needs now, or would need under another master or leader.
-async fn unreachable(node: &Node) -> Vec<String> {
-    let Some(failover) = node.member() else { return Vec::new() };
+async fn report(node: &Node) -> PeerReport {
+    let ports = needed_ports(node);
+    let accepted = join_all(ports.iter().map(|address| accepts(&node.env, address)));
+    let (exchanges, accepted) = join(exchanges(node), accepted).await;
+
+    let mut report = PeerReport { refusals: refusals(node, &exchanges), ..PeerReport::default() };
+    for (address, is_accepted) in ports.into_iter().zip(accepted) {
+        if !is_accepted {
+            report.unreachable.push(address);
+        } else if matches!(exchanges.get(&address), Some(Exchange::TimedOut)) {
+            report.unreachable.push(address.clone());
+            report.stalled.push(address);
+        }
+    }
+    let seen = lock(&node.balancer_checks);
+    PeerReport { listened_ms: seen.listened_ms(node.now()), checks: seen.report(node.now()), ..report }
+}
+
+/// Each port that a member needs now, or would need under another master or leader.
+fn needed_ports(node: &Node) -> BTreeSet<String> {
+    let Some(failover) = node.member() else { return BTreeSet::new() };
     let mut addresses = BTreeSet::from_iter(node.env.servers_of(node.settings().config.name_servers()));
     addresses.extend(failover.controllers());
     let group = failover.group();
@@ -49,32 +59,34 @@ async fn unreachable(node: &Node) -> Vec<String> {
     for member in members.filter(|member| !member.learner && member.address != node.route_address()) {
         addresses.extend([member.address.clone(), member.ha_address.clone()]);
     }
-    let reached = join_all(addresses.iter().map(|address| reaches(&node.env, address))).await;
-    addresses.into_iter().zip(reached).filter(|(_, is_reached)| !is_reached).map(|(address, _)| address).collect()
+    addresses
 }
 
-/// A server that is down or slow is none of them.
-async fn refusals(node: &Node) -> Vec<PeerRefusal> {
+/// Sends a request to each NameServer and to each other member.
+async fn exchanges(node: &Node) -> Exchanges {
     let mut addresses = BTreeSet::new();
-    if node.env.identity.is_some() {
+    if node.env.identity.is_some() || node.member().is_some() {
         addresses.extend(node.env.servers_of(node.settings().config.name_servers()));
         let group = node.member().and_then(|member| member.group());
         addresses.extend(group.iter().flat_map(|group| group.members.values()).map(|member| member.address.clone()));
         addresses.remove(&node.route_address());
     }
-    join_all(addresses.into_iter().map(|address| refusal_of(&node.env, address))).await.into_iter().flatten().collect()
+    let outcomes = join_all(addresses.iter().map(|address| exchange(&node.env, address))).await;
+    addresses.into_iter().zip(outcomes).collect()
 }
 
-async fn refusal_of(env: &Env, address: String) -> Option<PeerRefusal> {
-    let connection = match connect(env, &address, Arc::new(NoRequests), LIMIT).await {
-        Ok(connection) => OwnedConnection(connection),
-        Err(error) => {
-            let why = error.to_string();
-            return is_about_certificate(&error).then_some(PeerRefusal { address, is_tls: true, why });
-        }
+/// A server that is down or slow is none of them.
+fn refusals(node: &Node, exchanges: &Exchanges) -> Vec<PeerRefusal> {
+    if node.env.identity.is_none() {
+        return Vec::new();
+    }
+    let refusal = |(address, outcome): (&String, &Exchange)| {
+        let (is_tls, why) = match outcome {
+            Exchange::Failed(error) if is_about_certificate(error) => (true, error.to_string()),
+            Exchange::Responded(answer) if answer.code == response::NO_PERMISSION => (false, answer.remark.clone()?),
+            _ => return None,
+        };
+        Some(PeerRefusal { address: address.clone(), is_tls, why })
     };
-    // It needs a right, and a NameServer checks that before it finds the code unknown.
-    let answer = connection.call(&*env.clock, Command::request(own_request::GET_STANDING), LIMIT).await.ok()?;
-    let why = answer.remark.filter(|_| answer.code == response::NO_PERMISSION)?;
-    Some(PeerRefusal { address, is_tls: false, why })
+    exchanges.iter().filter_map(refusal).collect()
 }

@@ -17,6 +17,7 @@ use crate::frontend::Backend;
 use crate::ha::group::ReplicaGroup;
 use crate::ha::leadership::Event;
 use crate::ha::replicas::SlaveId;
+use crate::proto::body::peers;
 use crate::proto::body::{
     from_slice, to_vec, DeletedTopics, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo,
 };
@@ -137,7 +138,8 @@ pub async fn leave_master(call: &Call) -> Result<Response, Refused> {
 /// 70006
 pub fn standing(call: &Call) -> Response {
     let backend = &call.backend;
-    Response::success().with_ext(&Standing {
+    let echo = peers::echo(&call.command.body).unwrap_or_default();
+    Response::success().with_body(echo).with_ext(&Standing {
         is_master: backend.node.role.takes_writes(),
         is_changing: backend.node.role.is_changing(),
         end: backend.log.store.end().0 as i64,

@@ -294,7 +294,9 @@ pub async fn health(c: &mut Client) -> Taken {
     let (call, findings) = c.command_with(Intent::new(), "cluster health", &[]).await?;
     let stage = &c.run.stage;
     let is_broken = stage.servers().into_iter().any(|node| !stage.is_spared(node) && !stage.world.is_up(node));
-    let failed = rows(&findings).find(|row| row["state"] == "FAILED");
+    // Another client may have drained the only replica group.
+    let is_of_drain = |row: &Value| row["what"].as_str().is_some_and(|what| what.contains("`metaq broker undrain`"));
+    let failed = rows(&findings).find(|row| row["state"] == "FAILED" && !is_of_drain(row));
     let what = match failed {
         _ if call.calm_since.is_none() => return Ok(()),
         Some(row) if stage.plan.lasting.is_empty() => format!("`cluster health` fails: {}", row["what"]),
