@@ -173,7 +173,7 @@ fn a_minimum_of_replicas_that_would_stop_all_sends_is_refused() {
         let refused = trio.run(&["cluster", "config", "set", server, "minInSyncReplicas=9", "--force"]);
         assert!(refused.code == Some(1) && refused.says("of the replica group's 3 members"), "{refused:?}");
     }
-    let refused = trio.run(&["cluster", "config", "set", "all", "maxMessageSize=0"]);
+    let refused = trio.run(&["cluster", "config", "set", "all", "slaveTimeout=0"]);
     assert!(refused.code == Some(1) && refused.says("sends to broker-a would stop"), "{refused:?}");
     trio.done(&["cluster", "config", "set", "all", "minInSyncReplicas=3"]);
     trio.send("still");

@@ -15,13 +15,12 @@ const ENOUGH: &str = "diskSpaceEnoughBytes";
 /// Whether [`why_sends_stop`] looks at this key.
 pub fn may_stop_sends(key: &str) -> bool {
     let of_replicas = ["brokerRole", "inSyncReplicas", "minInSyncReplicas", "slaveTimeout"];
-    of_replicas.contains(&key) || ["maxMessageSize", "syncFlushTimeout", DISK_LIMIT].contains(&key)
+    of_replicas.contains(&key) || ["syncFlushTimeout", DISK_LIMIT].contains(&key)
 }
 
 /// The keys whose value 0 lets no send succeed, each with its value and with whether it applies.
-fn zeros(config: &BrokerConfig, has_failover: bool) -> [(&'static str, u64, bool); 3] {
+fn zeros(config: &BrokerConfig, has_failover: bool) -> [(&'static str, u64, bool); 2] {
     [
-        ("maxMessageSize", config.max_message_size.into(), true),
         ("syncFlushTimeout", config.sync_flush_timeout, config.flush_disk_type == FlushDiskType::SyncFlush),
         ("slaveTimeout", config.slave_timeout, has_failover || config.replicas_needed() > 1),
     ]
@@ -99,7 +98,6 @@ mod tests {
             ("inSyncReplicas=3", "brokerRole=SYNC_MASTER", true),
             ("brokerRole=SYNC_MASTER", "slaveTimeout=0", true),
             ("flushDiskType=SYNC_FLUSH", "syncFlushTimeout=0", true),
-            ("", "maxMessageSize=0", true),
             ("", "diskSpaceWarningLevelRatio=50", true),
             ("", "brokerRole=SYNC_MASTER", false),
             ("", "inSyncReplicas=3 slaveTimeout=0 syncFlushTimeout=0 diskSpaceWarningLevelRatio=70", false),

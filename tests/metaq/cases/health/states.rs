@@ -81,7 +81,7 @@ async fn opn_18_settings_that_refuse_sends_are_shown() {
     let cluster = Server::start_nameserver(&[]);
     let read_only = start_broker(&cluster, "brokerPermission=4\n").await;
     let shown = health_says(&cluster, &read_only.address().to_string(), "brokerPermission allows no writes").await;
-    assert_eq!(shown, ("warning".to_owned(), Some(0)));
+    assert_eq!(shown, ("warning".to_owned(), Some(1)), "no other broker takes sends");
     for (name, settings) in [
         ("broker-b", "startAcceptSendRequestTimeStamp=9999999999999\n"),
         ("broker-c", "brokerRole=SYNC_MASTER\ninSyncReplicas=2\nminInSyncReplicas=2\n"),
