@@ -94,7 +94,7 @@ mod tests {
         let chosen = |fall_short: [bool; 3]| {
             let reports = fall_short.map(|falls_short| Report { ready: true, ..report(falls_short) });
             let canaries = &Canaries::default();
-            let ballot = Ballot { group: &group, living: (1..).zip(&reports).collect(), canaries };
+            let ballot = Ballot { group: &group, living: (1..).zip(&reports).collect(), arriving: None, canaries };
             (ballot.less_loaded_member(&load), ballot.successor(&load))
         };
         assert_eq!(chosen([false, false, false]), (Some(2), Some(2)));
