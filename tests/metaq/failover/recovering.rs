@@ -74,7 +74,7 @@ fn a_retired_group_stays_retired_and_a_missing_store_is_named() {
     let recover = |n: usize| format!("store recover {} --alone --yes", trio.nodes[n].data.display());
     fs::remove_dir_all(trio.nodes[1].data.join("group-2")).unwrap();
     trio.exits(&recover(1), 0, "the cluster also had broker-b");
-    assert!(!trio.done(&recover(0)).says("broker-c"));
+    assert!(!trio.done(&recover(0)).contains("broker-c"));
     start(&mut trio, 0, "2");
     trio.send("after");
     trio.until("cluster groups", |ran| ran.says("broker-b") && ran.says("retired"));
