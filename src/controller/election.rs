@@ -175,7 +175,9 @@ impl Ballot<'_> {
             "two logs sufficed for an election under SYNC_FLUSH"
         );
         let best = best_log(logs.iter().cloned()).filter(|_| logs.len() >= self.logs_needed());
-        best.filter(|id| self.outranks_empty(*id).is_none()).map(elect)
+        // Another log proves no loss if nothing of it was confirmed.
+        let may_have_lost = self.arriving.is_some() || self.living.values().any(|report| report.has_confirmed);
+        best.filter(|id| !may_have_lost || self.outranks_empty(*id).is_none()).map(elect)
     }
 
     /// Describes, for an operator, the absent members that an election waits for. Returns `None` if the master is alive
@@ -187,7 +189,14 @@ impl Ballot<'_> {
         let absent = self.group.set.iter().filter(|id| !self.living.contains_key(id));
         let named = absent.filter_map(|id| Some(format!("member {id} at {}", self.group.members.get(id)?.address)));
         let named: Vec<String> = named.collect();
-        (!named.is_empty() && self.successor(&Load::default()).is_none()).then(|| named.join(", "))
+        if self.successor(&Load::default()).is_some() {
+            return None;
+        }
+        let is_set_empty = self.group.set.iter().all(|id| self.living.get(id).is_some_and(|report| report.end == 0));
+        if let Some((id, _)) = self.living.iter().find(|(_, report)| is_set_empty && report.has_confirmed) {
+            return Some(format!("a decision: the in-sync set has lost its logs, and member {id} has messages"));
+        }
+        (!named.is_empty()).then(|| named.join(", "))
     }
 }
 

@@ -208,6 +208,9 @@ pub struct Report {
     /// It is a slave whose settings promise less than its master's, such as a shorter retention.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) promises_less: bool,
+    /// Its log has a record that was confirmed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_confirmed: bool,
 }
 
 /// Whether a member can store messages, from good to bad. A release that does not report it counts as fit.

@@ -102,7 +102,7 @@ async fn twin(world: World, plan: Arc<Plan>) -> Verdict {
     let mut random = world.random("story");
     let original = *random.pick(&stage.members[0]);
     let twin = world.add_node("twin");
-    if plan.seed % 2 == 0 {
+    if plan.seed.is_multiple_of(2) {
         world.disk(twin).clone_from_disk(&world.disk(original));
     }
 

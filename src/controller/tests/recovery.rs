@@ -72,6 +72,20 @@ fn an_empty_founder_is_refused_beside_a_broker_with_messages() {
 }
 
 #[test]
+fn a_set_without_logs_elects_only_while_no_other_member_has_confirmed_messages() {
+    for has_confirmed in [false, true] {
+        let mut bench = Bench::settled();
+        bench.alter(&[1, 2]).unwrap();
+        (bench.report(3).end, bench.report(3).has_confirmed) = (500, has_confirmed);
+        bench.crash(1);
+        bench.crash(2);
+        bench.pass(5_000);
+        assert_eq!(bench.group().master.is_none(), has_confirmed);
+        assert_eq!(bench.shown().unwrap().awaited.is_some(), has_confirmed);
+    }
+}
+
+#[test]
 fn force_waits_for_a_store_that_is_being_opened() {
     let mut bench = Bench::with_slow_survivor();
     let opening = Heartbeat { name: NAME.into(), start: 99, opening: Some("m3:1".into()), ..Heartbeat::default() };

@@ -156,6 +156,7 @@ impl Member {
             ready: self.standing.phase == Phase::Slave && !facts.has_store_failed,
             end: facts.log_end,
             begin: facts.log_min,
+            has_confirmed: facts.confirmed > 0,
             fitness: self.succession.reported(now),
             timer_lags: self.standing.phase == Phase::Slave && facts.timer_lags,
             promises_less: self.standing.phase == Phase::Slave && facts.promises_less,

@@ -65,6 +65,8 @@ pub(crate) struct Facts {
     pub heard_master: Option<Millis>,
     /// At a slave: the confirmed position (high watermark) that the master last sent.
     pub master_confirmed: u64,
+    /// The confirmed position of this broker's own log.
+    pub confirmed: u64,
     /// Whether the master lacks records that this slave has already seen confirmed.
     pub is_left_behind: bool,
     /// Whether the broker has fetched segments that its disk had lost. They are used only after the store is reopened.

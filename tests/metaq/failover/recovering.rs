@@ -34,11 +34,16 @@ fn a_recovered_node_serves_alone_and_refuses_a_node_from_before_until_that_is_ne
 
     let ended = trio.up(0, &["--peers", &trio.nameservers]).ended();
     assert!(ended.code == Some(1) && ended.says("from before the recovery"), "{ended:?}");
+    // A second recovered node is refused too, and takes no part of the controllers' majority with it.
+    trio.done(&["store", "recover", &trio.nodes[1].data.display().to_string(), "--yes"]);
+    let ended = trio.up(1, &["--peers", &trio.nameservers]).ended();
+    assert!(ended.code == Some(1) && ended.says("formed without it"), "{ended:?}");
     for n in 0..2 {
         fs::rename(&trio.nodes[n].data, trio.directory.path().join(format!("before-{n}"))).unwrap();
         trio.start_node(n);
     }
     assert_eq!(trio.whole().min_in_sync, 2);
+    trio.until("cluster controllers", |ran| ran.out.matches("voter").count() == 2);
     trio.kill(2);
     trio.send("after");
     assert_eq!(trio.bodies(), ["before", "alone", "after"].map(str::to_owned).into());
@@ -67,13 +72,14 @@ fn a_retired_group_stays_retired_and_a_missing_store_is_named() {
     };
     (0..3).for_each(|n| start(&mut trio, n, "3"));
     trio.until("cluster health", |ran| ran.out.matches("2 of 2 slaves in sync").count() == 3);
-    trio.until("broker retire broker-c --yes", |ran| ran.code == Some(0));
+    trio.until("broker retire broker-c --force --yes", |ran| ran.code == Some(0));
     trio.send("before");
     (0..3).for_each(|n| trio.kill(n));
 
     let recover = |n: usize| format!("store recover {} --alone --yes", trio.nodes[n].data.display());
     fs::remove_dir_all(trio.nodes[1].data.join("group-2")).unwrap();
     trio.exits(&recover(1), 0, "the cluster also had broker-b");
+    trio.exits(&format!("store recover {}/group-2 --yes", trio.nodes[0].data.display()), 1, "as a whole");
     assert!(!trio.done(&recover(0)).contains("broker-c"));
     start(&mut trio, 0, "2");
     trio.send("after");

@@ -277,6 +277,7 @@ impl Parts {
             is_copying_all: ha.following() == FollowState::Following && has_tables,
             heard_master: ha.heard_master(),
             master_confirmed: ha.master_confirmed(),
+            confirmed: self.log.store.confirmed().0,
             is_left_behind: ha.left_behind().is_some(),
             has_fetched_segments: ha.has_fetched(),
             lacks_group_settings: ha.settings_copy() == SettingsCopy::AwaitsReopening,

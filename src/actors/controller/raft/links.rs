@@ -93,7 +93,7 @@ fn reply_in(body: &[u8]) -> Result<Reply, String> {
 
 fn body_of(answer: Command) -> Result<Vec<u8>, String> {
     match answer.code {
-        response::SUCCESS => Ok(answer.body.into()),
+        response::SUCCESS => Ok(answer.body),
         code => Err(answer.remark.as_deref().map_or_else(|| format!("it responded with code {code}"), shown)),
     }
 }

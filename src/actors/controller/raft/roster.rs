@@ -146,13 +146,20 @@ impl Voter {
         let [voters] = &roster.voters[..] else {
             return self.change(ChangeMembers::AddVoterIds(BTreeSet::new())).await;
         };
-        let mut learners = roster.addresses.iter().filter(|(id, _)| !voters.contains(id));
-        let Some((learner, address)) = learners.find(|(id, _)| self.is_alive(**id) && self.has_caught_up(**id)) else {
+        let learners = Vec::from_iter(roster.addresses.iter().filter(|(id, _)| !voters.contains(id)));
+        // Two voters need each other. So a single one that expects several others, as after a recovery, takes two at once.
+        let needed = if voters.len() == 1 && learners.len() > 1 { 2 } else { 1 };
+        let ready = learners.into_iter().filter(|(id, _)| self.is_alive(**id) && self.has_caught_up(**id));
+        let joining = Vec::from_iter(ready.take(needed));
+        if joining.len() < needed {
             return Ok(());
-        };
-        let others = voters.iter().filter(|id| roster.addresses.get(id) != Some(address));
-        self.change(ChangeMembers::ReplaceAllVoters(others.chain([learner]).copied().collect())).await?;
-        tracing::info!(address, voter = %Id(*learner), "controller joined");
+        }
+        let stays = |id: &&u64| joining.iter().all(|(_, address)| roster.addresses.get(id) != Some(address));
+        let new = voters.iter().filter(stays).chain(joining.iter().map(|(id, _)| *id));
+        self.change(ChangeMembers::ReplaceAllVoters(new.copied().collect())).await?;
+        for (learner, address) in joining {
+            tracing::info!(address, voter = %Id(*learner), "controller joined");
+        }
         Ok(())
     }
 

@@ -55,7 +55,15 @@ fn without_majority(all: &Controllers, reach: &Reach) -> Sentence {
         || running.is_empty()
         || all.overview.trouble.is_some()
     {
-        return what;
+        let recover = words!("`metaq store recover {}`", "DIR");
+        return match all.voters().count() {
+            0 => what,
+            _ => sentence!(
+                "{0}; if most nodes are gone for good, stop one that is left and run {1}",
+                what,
+                Value::command(&recover)
+            ),
+        };
     }
     sentence!(
         "no controller leads a majority, as far as {0} knows; if this lasts, it cannot reach {1}, \
@@ -98,6 +106,15 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
         return Some(match margin::of_set(group, report) {
             _ if !membership.is_alive => {
                 (State::Warning, sentence!("{0}; its heartbeats do not reach {1}", what, &controllers.asked))
+            }
+            _ if living < group.min_in_sync && group.members.len() == 1 && !group.former_ids.is_empty() => {
+                let alone = words!("`metaq store recover {} --alone`", "DIR");
+                let what = sentence!(
+                    "{0}; sends fail until another node has started on an empty folder, unless this one is stopped for {1}",
+                    what,
+                    Value::command(&alone)
+                );
+                (State::Failed, what)
             }
             _ if living < group.min_in_sync => (
                 State::Failed,

@@ -62,6 +62,7 @@ pub(super) fn run(args: RecoverArgs) -> Result<ExitCode> {
 
 async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
     let RecoverArgs { directory, alone, commit_log, confirm } = args;
+    refuse_part_of_node(env, &directory)?;
     let first_log = commit_log.map_or_else(|| first_log(env, &directory), Ok)?;
     let further = (2..=GROUPS_MAX).map(|group| group_layout::folder(&directory, group));
     let mut stores = vec![(directory.clone(), first_log)];
@@ -83,6 +84,15 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
         warn_of_owner(&directory);
         tell!("{WHAT_NOW}");
     }
+    Ok(())
+}
+
+/// The other stores of that node would stay as they were, and so would its controller.
+fn refuse_part_of_node(env: &Env, directory: &Path) -> Result<()> {
+    let directory = std::path::absolute(directory)?;
+    let Some(node) = directory.parent().filter(|node| env.disk.exists(&node.join("config"))) else { return Ok(()) };
+    let is_part = (2..=GROUPS_MAX).any(|group| group_layout::folder(node, group) == directory);
+    anyhow::ensure!(!is_part, "that is one replica group of a node: recover {} as a whole", node.display());
     Ok(())
 }
 
