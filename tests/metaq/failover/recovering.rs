@@ -70,7 +70,11 @@ fn a_retired_group_stays_retired_and_a_missing_store_is_named() {
     let start = |trio: &mut Trio, n: usize, groups: &str| {
         trio.nodes[n].process = Some(trio.up(n, &["--peers", &trio.nameservers, "--groups", groups]));
     };
-    (0..3).for_each(|n| start(&mut trio, n, "3"));
+    for n in 0..3 {
+        // No other test has these addresses. Each group takes further ports.
+        trio.nodes[n].broker = format!("127.{}.100.{}:11211", 1 + std::process::id() % 250, n + 1);
+        start(&mut trio, n, "3");
+    }
     trio.until("cluster health", |ran| ran.out.matches("2 of 2 slaves in sync").count() == 3);
     trio.until("broker retire broker-c --force --yes", |ran| ran.code == Some(0));
     trio.send("before");
@@ -83,7 +87,9 @@ fn a_retired_group_stays_retired_and_a_missing_store_is_named() {
     assert!(!trio.done(&recover(0)).contains("broker-c"));
     start(&mut trio, 0, "2");
     trio.send("after");
-    trio.until("cluster groups", |ran| ran.says("broker-b") && ran.says("retired"));
+    trio.kill(0);
+    start(&mut trio, 0, "3");
+    trio.nodes[0].process.as_ref().unwrap().wait_for("broker-c is retired");
 }
 
 #[test]
