@@ -94,6 +94,12 @@ impl Ballot<'_> {
         starting.filter(|_| !self.canaries.has(Canary::EmptyMemberElected))
     }
 
+    /// A running member that has confirmed messages. A learner does not count: no election can wait for it.
+    fn with_confirmed(&self) -> Option<u64> {
+        let counts = |(id, report): &(&u64, &&Report)| report.has_confirmed && !self.group.members[*id].learner;
+        self.living.iter().find(counts).map(|(id, _)| *id)
+    }
+
     fn with_longer_log(&self, id: u64) -> impl Iterator<Item = u64> + '_ {
         let end = self.living.get(&id).map_or(0, |report| report.end);
         self.living.iter().filter(move |(_, report)| report.end > end).map(|(other, _)| *other)
@@ -176,7 +182,7 @@ impl Ballot<'_> {
         );
         let best = best_log(logs.iter().cloned()).filter(|_| logs.len() >= self.logs_needed());
         // Another log proves no loss if nothing of it was confirmed.
-        let may_have_lost = self.arriving.is_some() || self.living.values().any(|report| report.has_confirmed);
+        let may_have_lost = self.arriving.is_some() || self.with_confirmed().is_some();
         best.filter(|id| !may_have_lost || self.outranks_empty(*id).is_none()).map(elect)
     }
 
@@ -193,7 +199,7 @@ impl Ballot<'_> {
             return None;
         }
         let is_set_empty = self.group.set.iter().all(|id| self.living.get(id).is_some_and(|report| report.end == 0));
-        if let Some((id, _)) = self.living.iter().find(|(_, report)| is_set_empty && report.has_confirmed) {
+        if let Some(id) = self.with_confirmed().filter(|_| is_set_empty) {
             return Some(format!("a decision: the in-sync set has lost its logs, and member {id} has messages"));
         }
         (!named.is_empty()).then(|| named.join(", "))
