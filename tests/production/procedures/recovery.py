@@ -159,8 +159,8 @@ def by_hand(operator: Operator) -> None:
     operator.follow(DELETE_CONTROLLER, FIRST)
     operator.follow_at_each(START_EMPTY, OTHERS)
     as_user = ["--user", USER, "--secret-file", f"secrets/{USER}"]
+    operator.await_health_saying("the controllers wait for member")
     for group in GROUPS:
-        operator.await_health_saying(f"metaq broker promote {group} --force")
         if not operator.is_refused("broker", "promote", group, "--force", "--yes", *as_user):
             raise AssertionError("an ordinary user has promoted a member")
         operator.follow(PROMOTE, GROUP=group)
