@@ -44,6 +44,8 @@ fn a_recovered_node_serves_alone_and_refuses_a_node_from_before_until_that_is_ne
     }
     assert_eq!(trio.whole().min_in_sync, 2);
     trio.until("cluster controllers", |ran| ran.out.matches("voter").count() == 2);
+    // They are listed while the change of the voters is under way. This succeeds only after it.
+    trio.until(&format!("cluster controllers --add {} --yes", trio.nodes[0].nameserver), |ran| ran.code == Some(0));
     trio.kill(2);
     trio.send("after");
     assert_eq!(trio.bodies(), ["before", "alone", "after"].map(str::to_owned).into());
