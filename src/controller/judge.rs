@@ -136,25 +136,29 @@ impl Judge {
         self.reserved.retain(|name| groups.get(name).is_none());
         self.note_twins(groups, now);
         for (name, group) in groups.iter() {
-            let ballot = self.ballot(name, group, now);
-            let promoting = ballot.master_is_promoting();
-            let is_whole = ballot.is_whole();
-            let new = |interrupted_promotions| Watch {
-                epoch: group.epoch,
-                epoch_since: now,
-                promoting,
-                interrupted_promotions,
-                hand_over: None,
-                whole_since: None,
-            };
-            match self.watches.get_mut(name) {
-                Some(watch) if watch.epoch == group.epoch => {
-                    watch.promoting = promoting;
-                    watch.whole_since = watch.whole_since.or(Some(now)).filter(|_| is_whole);
-                }
-                Some(watch) => *watch = new(if watch.promoting { watch.interrupted_promotions + 1 } else { 0 }),
-                None => drop(self.watches.insert(name.to_owned(), new(0))),
+            self.update_watch(name, group, now);
+        }
+    }
+
+    fn update_watch(&mut self, name: &str, group: &Group, now: Millis) {
+        let ballot = self.ballot(name, group, now);
+        let promoting = ballot.master_is_promoting();
+        let is_whole = ballot.is_whole();
+        let new = |interrupted_promotions| Watch {
+            epoch: group.epoch,
+            epoch_since: now,
+            promoting,
+            interrupted_promotions,
+            hand_over: None,
+            whole_since: None,
+        };
+        match self.watches.get_mut(name) {
+            Some(watch) if watch.epoch == group.epoch => {
+                watch.promoting = promoting;
+                watch.whole_since = watch.whole_since.or(Some(now)).filter(|_| is_whole);
             }
+            Some(watch) => *watch = new(if watch.promoting { watch.interrupted_promotions + 1 } else { 0 }),
+            None => drop(self.watches.insert(name.to_owned(), new(0))),
         }
     }
 
@@ -494,6 +498,8 @@ impl Judge {
             Order::Promote { id, force, .. } => match successor(&ballot, id, &self.load(groups)) {
                 Ok(id) if master_lives && !force => {
                     check_stays(&ballot, id)?;
+                    // Just after an election, the watch is still that of the last epoch.
+                    self.update_watch(name, group, now);
                     if let Some(watch) = self.watches.get_mut(name) {
                         watch.hand_over = Some((id, now.plus(HAND_OVER_REQUEST_MS)));
                     }

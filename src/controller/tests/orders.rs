@@ -29,6 +29,16 @@ fn a_master_may_report_as_many_steps_as_a_group_can_have_pending() {
 }
 
 #[test]
+fn a_promotion_is_ordered_also_in_the_moment_after_an_election() {
+    let mut bench = Bench::settled();
+    let version = bench.group().version;
+    bench.apply(Step::Elect { version, id: 2, forced: false }).unwrap();
+    bench.order(promote(Some(3), false)).unwrap();
+    bench.pass(250);
+    assert_eq!(bench.answer(2).hand_over, Some((bench.group().epoch, 3)));
+}
+
+#[test]
 fn a_living_master_is_asked_to_hand_over_and_a_dead_one_is_replaced() {
     let mut bench = Bench::settled();
     let epoch = bench.group().epoch;

@@ -313,7 +313,8 @@ impl Member {
         let Some(HeartbeatAnswer { refusal, hand_over, .. }) = &self.leader else { return };
         out.extend(refusal.clone().map(|refusal| Command::Fail { kind, refusal }));
         let order = *hand_over;
-        let Some(mastership) = self.mastership() else { return };
+        // The event is repeated, so an order that comes during the promotion is followed after it.
+        let (State::Master(mastership) | State::HandingOver(mastership)) = &mut self.state else { return };
         let to = order.filter(|(epoch, _)| *epoch == mastership.epoch).map(|(_, to)| to);
         let was_taken = std::mem::replace(&mut mastership.has_taken_order, to.is_some());
         if to.is_some() && !was_taken {

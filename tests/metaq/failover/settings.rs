@@ -152,7 +152,8 @@ fn restart(trio: &mut Trio, node: usize) {
 #[track_caller]
 fn promote(trio: &Trio, node: usize) {
     let group = trio.group_when(|_| true);
-    let (id, _) = group.members.iter().find(|(_, member)| member.address == trio.nodes[node].broker).unwrap();
+    // The members that this node was before a wipe have its address too, until they are forgotten.
+    let (id, _) = group.members.iter().rfind(|(_, member)| member.address == trio.nodes[node].broker).unwrap();
     trio.done(&["broker", "promote", NAME, "--id", &id.to_string(), "--yes"]);
 }
 

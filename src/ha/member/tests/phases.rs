@@ -152,9 +152,11 @@ fn a_hand_over_ends_without_an_election() {
 #[test]
 fn an_operator_s_order_to_hand_over_counts_once_and_for_its_epoch() {
     let order = |epoch| responded(HeartbeatAnswer { hand_over: Some((epoch, 2)), ..Default::default() });
-    in_each_phase(order(2), &[(&[Promoting], None, "AllowStop"), (&[Master], Some(HandingOver), "HandOver")]);
+    in_each_phase(order(2), &[(&[Master], Some(HandingOver), "HandOver")]);
     in_each_phase(order(1), &[]);
-    let mut driver = Driver::in_phase(Master);
+    let mut driver = Driver::in_phase(Promoting);
+    driver.on(order(2));
+    driver.on(Event::PromotionEnded { has_succeeded: true });
     assert!(driver.on(order(2)).contains(&Command::HandOver { to: Some(2) }));
     driver.on(Event::HandOverEnded);
     assert_eq!(driver.on(order(2)), []);
