@@ -37,7 +37,9 @@ pub struct Recovery {
     data: PathBuf,
     /// The stores that will be recovered. Those of retired replica groups stay as they are.
     pub stores: Vec<FoundStore>,
-    /// What the operator should know before that.
+    /// What the folder lacks. A cluster that begins from it loses that.
+    pub gaps: Vec<String>,
+    /// What else the operator should know.
     pub warnings: Vec<String>,
     locks: Vec<Box<dyn FileLock>>,
 }
@@ -49,11 +51,15 @@ impl Recovery {
     /// # Errors
     /// If a server runs there, or there is nothing to recover.
     pub fn plan(env: &Env, data: &Path, stores: Vec<(PathBuf, PathBuf)>) -> Result<Recovery> {
-        let former = controller::former_groups(&*env.disk, data, !controller::has_state(&*env.disk, data));
+        let mut former = controller::former_groups(&*env.disk, data, false);
+        if former.iter().next().is_none() {
+            former = controller::former_groups(&*env.disk, data, true);
+        }
         let mut it = Recovery {
             env: env.clone(),
             data: data.to_owned(),
             stores: Vec::new(),
+            gaps: Vec::new(),
             warnings: Vec::new(),
             locks: Vec::new(),
         };
@@ -89,7 +95,7 @@ impl Recovery {
         let absent =
             Vec::from_iter(former.all_managed().map(|(name, _)| name).filter(|name| !is_found(name))).join(", ");
         if !absent.is_empty() {
-            it.warnings.push(format!(
+            it.gaps.push(format!(
                 "the cluster also had {absent}, of which {shown} has no store. Empty nodes would begin that anew"
             ));
         }
@@ -101,7 +107,7 @@ impl Recovery {
         // A log can end with the marker that fills its last segment, which is no record.
         let is_cut = record.clean.is_some_and(|clean| log.end < clean.end && !clean.end.is_multiple_of(SEGMENT_UNIT));
         if is_cut || !log.is_contiguous {
-            self.warnings.push(format!(
+            self.gaps.push(format!(
                 "the log of {shown} lacks a part. Copy it again, or see what is left with `metaq store check`"
             ));
         }

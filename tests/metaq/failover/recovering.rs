@@ -44,8 +44,6 @@ fn a_recovered_node_serves_alone_and_refuses_a_node_from_before_until_that_is_ne
     }
     assert_eq!(trio.whole().min_in_sync, 2);
     trio.until("cluster controllers", |ran| ran.out.matches("voter").count() == 2);
-    // They are listed while the change of the voters is under way. This succeeds only after it.
-    trio.until(&format!("cluster controllers --add {} --yes", trio.nodes[0].nameserver), |ran| ran.code == Some(0));
     trio.kill(2);
     trio.send("after");
     assert_eq!(trio.bodies(), ["before", "alone", "after"].map(str::to_owned).into());
@@ -84,7 +82,8 @@ fn a_retired_group_stays_retired_and_a_missing_store_is_named() {
 
     let recover = |n: usize| format!("store recover {} --alone --yes", trio.nodes[n].data.display());
     fs::remove_dir_all(trio.nodes[1].data.join("group-2")).unwrap();
-    trio.exits(&recover(1), 0, "the cluster also had broker-b");
+    trio.exits(&recover(1), 1, "the cluster also had broker-b");
+    trio.exits(&(recover(1) + " --force"), 0, "the cluster also had broker-b");
     trio.exits(&format!("store recover {}/group-2 --yes", trio.nodes[0].data.display()), 1, "as a whole");
     assert!(!trio.done(&recover(0)).contains("broker-c"));
     start(&mut trio, 0, "2");
@@ -92,6 +91,20 @@ fn a_retired_group_stays_retired_and_a_missing_store_is_named() {
     trio.kill(0);
     start(&mut trio, 0, "3");
     trio.nodes[0].process.as_ref().unwrap().wait_for("broker-c is retired");
+}
+
+#[test]
+#[ignore = "long tier"]
+fn a_log_that_was_cut_short_is_recovered_only_by_force() {
+    let mut trio = Trio::start(&[]);
+    trio.send("before");
+    trio.stop(2);
+    let data = trio.nodes[2].data.clone();
+    fs::write(data.join("commitlog/00000000000000000000"), vec![0; 4 << 20]).unwrap();
+    let recover = format!("store recover {} --yes", data.display());
+    trio.exits(&recover, 1, "lacks a part");
+    assert!(data.join("controller/state").exists());
+    trio.done(&(recover + " --force"));
 }
 
 #[test]

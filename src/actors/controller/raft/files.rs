@@ -174,7 +174,11 @@ pub(crate) fn former_groups(disk: &dyn Disk, data: &Path, is_set_aside: bool) ->
 #[cfg(feature = "operations")]
 pub(crate) async fn set_state_aside(disk: &dyn Disk, data: &Path) -> io::Result<()> {
     let folder = folder_in(data);
-    if has_state(disk, data) {
+    // The state of a start that got nowhere must not replace the one that has the retirements.
+    let is_blank = former_groups(disk, data, false).iter().next().is_none();
+    if has_state(disk, data) && is_blank && disk.exists(&folder.join(DISCARDED)) {
+        disk.remove_file(&folder.join(STATE))?;
+    } else if has_state(disk, data) {
         disk.rename(&folder.join(STATE), &folder.join(DISCARDED))?;
     }
     // An earlier attempt may have renamed the file, and not synced that.

@@ -29,6 +29,28 @@ async fn a_torn_save_leaves_the_state_before_it() {
     assert_eq!((state.voter, state.bound(), state.ballot), (1, Some(7), Some(BALLOT)));
 }
 
+#[cfg(feature = "operations")]
+#[tokio::test]
+async fn a_second_recovery_keeps_the_groups_that_the_first_has_set_aside() {
+    use crate::controller::{Change, Step};
+
+    let disk = real::env().disk;
+    let data = tempfile::tempdir().unwrap();
+    let folder = folder_in(data.path());
+    let files = Files::open(&disk, &folder, 1).await.unwrap();
+    let adoption = Change { name: "broker-a".to_owned(), step: Step::Adopt(Box::default()) };
+    let place = Place { term: 3, leader: 9, index: 0 };
+    files.state().records.push(Record { place, content: Content::Change(adoption) });
+    files.save().await.unwrap();
+    files.close().await;
+    for _ in 0..2 {
+        set_state_aside(&*disk, data.path()).await.unwrap();
+        assert!(!has_state(&*disk, data.path()));
+        assert!(former_groups(&*disk, data.path(), true).get("broker-a").is_some());
+        Files::open(&disk, &folder, 2).await.unwrap().close().await;
+    }
+}
+
 #[tokio::test]
 async fn inv_fo_9_no_id_outlives_a_cut_or_changed_file() {
     let (disk, folder, bytes) = used_folder().await;

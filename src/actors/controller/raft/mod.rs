@@ -249,10 +249,12 @@ impl Consensus {
             return self.site.peers.iter().map(unknown).collect();
         };
         let leads = voter.leads();
+        // Until its joining is committed, a new voter cannot make up for the loss of an old one.
+        let committed = voter.machine.image().roster.voters.clone();
         let report = |(&id, address): (&u64, &String)| ControllerReport {
             id,
             address: address.clone(),
-            votes: roster.is_voter(id),
+            votes: roster.is_voter(id) && committed.iter().all(|voters| voters.contains(&id)),
             reached: leads.then(|| voter.stores(id)),
             defect: voter.defect(id).filter(|_| leads),
         };

@@ -10,7 +10,7 @@ use super::settings::StoreSettings;
 use super::warn_of_owner;
 use crate::admin::group_layout::{self, GROUPS_MAX};
 use crate::admin::text::size;
-use crate::admin::{record, Plan};
+use crate::admin::{record, Failure, Plan};
 use crate::cli::support::environment;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::ConfirmArgs;
@@ -33,6 +33,9 @@ pub(super) struct RecoverArgs {
     /// Take sends with one copy until another node has caught up
     #[arg(long)]
     alone: bool,
+    /// Recover also a folder that lacks a replica group or a part of a log
+    #[arg(long)]
+    force: bool,
     /// Commit log directory of the first replica group, if it is not in DIR (storePathCommitLog)
     #[arg(long, value_name = "DIR")]
     commit_log: Option<PathBuf>,
@@ -61,7 +64,7 @@ pub(super) fn run(args: RecoverArgs) -> Result<ExitCode> {
 }
 
 async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
-    let RecoverArgs { directory, alone, commit_log, confirm } = args;
+    let RecoverArgs { directory, alone, force, commit_log, confirm } = args;
     refuse_part_of_node(env, &directory)?;
     let first_log = commit_log.map_or_else(|| first_log(env, &directory), Ok)?;
     let further = (2..=GROUPS_MAX).map(|group| group_layout::folder(&directory, group));
@@ -70,7 +73,11 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
     let roots = Vec::from_iter(stores.iter().map(|(root, _)| root.clone()));
     let recovery = Recovery::plan(env, &directory, stores)?;
 
-    recovery.warnings.iter().for_each(|warning| tell!("warning: {warning}"));
+    recovery.gaps.iter().chain(&recovery.warnings).for_each(|warning| tell!("warning: {warning}"));
+    if !recovery.gaps.is_empty() && !force && !confirm.dry_run {
+        let failure = Failure::refused(format!("{} is not whole, and was left as it is", directory.display()));
+        return Err(failure.hint("use another node's folder; `--force` recovers what is here").into());
+    }
     let found = recovery.stores.clone();
     let rows = move || Vec::from_iter(found.iter().map(|store| row(store, &roots)));
     let copies = if alone { "with one copy" } else { "once a second node has copied it" };
