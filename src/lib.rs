@@ -99,4 +99,5 @@ pub use server::PopProbe;
 pub use server::{
     node::{start_nameserver, StoresOpening},
     recovery::{FoundStore, Recovery},
+    standby::{SettingsOf, Standby, StandbyFailure, StandbySetup},
 };

@@ -289,6 +289,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | CHECK_ACCESS
         | CONTROLLER_RAFT
         | CONTROLLER_HEARTBEAT
+        | STANDBY_HEARTBEAT
         | CHANGE_GROUP
         | RELAY_OPEN
         | REGISTER_BROKER
@@ -304,6 +305,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | GET_BROKER_MEMBER_GROUP
         | GET_UNROUTED_BROKERS
         | GET_CONTROLLERS
+        | GET_STANDBY
         | GET_ALL_TOPIC_LIST_FROM_NAMESERVER
         | GET_TOPICS_BY_CLUSTER
         | GET_SYSTEM_TOPIC_LIST_FROM_NS

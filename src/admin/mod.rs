@@ -17,7 +17,6 @@ pub mod definition;
 pub mod each_broker;
 pub mod failure;
 mod every_group;
-pub mod group_layout;
 pub mod groups;
 pub(crate) mod last_hour;
 pub mod limits;

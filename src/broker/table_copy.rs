@@ -11,12 +11,16 @@ use serde::{Deserialize, Serialize};
 
 use super::clients::CopiedSubscription;
 use crate::config::promises::Values;
+use crate::env::Millis;
 use crate::proto::body::group_history::{GroupEntry, StartChange};
 use crate::proto::body::{DataVersion, TopicConfig};
 use crate::proto::pages::{json_len, PAGE_BYTES};
+use crate::proto::standby::STANDBY_IDS_FROM;
 
 /// How long a master holds a slave's long poll for table changes, in ms.
 pub(crate) const HOLD_MS: u64 = 3_000;
+/// The same for a standby, whose lag is only known as well as the master's last response is recent.
+const STANDBY_HOLD_MS: u64 = 200;
 
 /// The change counters of a master's tables, one per table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
@@ -55,10 +59,23 @@ pub(crate) struct TableChangeRequest {
 }
 
 impl TableChangeRequest {
+    pub(crate) fn is_of_standby(&self) -> bool {
+        self.id >= STANDBY_IDS_FROM
+    }
+
+    /// The longest time that the master holds this long poll, in ms.
+    pub(crate) fn hold_ms(&self) -> u64 {
+        if self.is_of_standby() {
+            STANDBY_HOLD_MS
+        } else {
+            HOLD_MS
+        }
+    }
+
     /// Whether a master responds now to this long poll, which has waited for `waited_ms`.
     pub(crate) fn is_due(&self, stamp: u64, marks: &TableMarks, waited_ms: u64) -> bool {
         let has_moved = self.seen.as_ref() != Some(marks);
-        stamp != self.stamp || has_moved && waited_ms >= self.rest_ms || waited_ms >= HOLD_MS
+        stamp != self.stamp || has_moved && waited_ms >= self.rest_ms || waited_ms >= self.hold_ms()
     }
 }
 
@@ -117,6 +134,9 @@ pub(crate) struct TableChanges {
     pub segment_size: Option<u64>,
     /// The clients' subscriptions, if the slave's copy differs.
     pub subscriptions: Option<Vec<CopiedSubscription>>,
+    /// For a standby: the master's wall-clock time and then its confirmed position, before it read any table.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub moment: Option<(Millis, u64)>,
 }
 
 /// The response to CHECK_MASTER, with which a slave verifies after fetching whole tables that their source is still the

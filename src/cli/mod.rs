@@ -22,6 +22,7 @@ use self::serve::groups::GroupsArgs;
 use self::serve::grpc::GrpcArgs;
 use self::serve::peers::PeersArgs;
 use self::serve::settings::Given;
+use self::serve::standby::StandbyArgs;
 use self::serve::temporary::TemporaryArgs;
 use self::serve::up::{up, MoreUpArgs};
 use self::serve::{console, secure};
@@ -83,6 +84,8 @@ enum Command {
         temporary: TemporaryArgs,
         #[command(flatten)]
         peers: PeersArgs,
+        #[command(flatten)]
+        standby: StandbyArgs,
         #[command(flatten)]
         groups: GroupsArgs,
         #[command(flatten)]
@@ -149,6 +152,8 @@ enum Command {
     Offset(offset::OffsetArgs),
     /// Brokers and NameServers: list, groups, health, may-stop, vacate, controllers, config, stats, changes, forget, export, apply, import, kv
     Cluster(cluster::ClusterCommands),
+    /// Copies of the cluster at other sites: list, wait, forget
+    Standby(commands::standby::StandbyCommands),
     User(user::UserArgs),
     Acl(acl::AclArgs),
     Secure(secure::SecureCommands),
@@ -183,10 +188,10 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
-        Command::Up { mut args, temporary, peers, groups, secure, apply, addresses, outside, grpc, http } => {
+        Command::Up { mut args, temporary, peers, standby, groups, secure, apply, addresses, outside, grpc, http } => {
             outside.add_to(&mut args.set);
             addresses.add_to(&mut args.set);
-            up(args, MoreUpArgs { temporary, peers, groups, secure, apply, grpc, http })
+            up(args, MoreUpArgs { temporary, peers, standby, groups, secure, apply, grpc, http })
         }
         Command::Nameserver { mut args, outside, peers, http } => {
             outside.add_to(&mut args.set);
@@ -208,6 +213,7 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Txn(args) => txn::run(args),
         Command::Offset(args) => offset::run(args),
         Command::Cluster(args) => cluster::run(args),
+        Command::Standby(args) => commands::standby::run(args),
         Command::User(args) => user::run(args),
         Command::Acl(args) => acl::run(args),
         Command::Secure(args) => secure::run(args),

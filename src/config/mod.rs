@@ -40,6 +40,8 @@ pub mod broker;
 pub(crate) mod bucket_url;
 pub mod controller;
 pub(crate) mod encoding;
+#[cfg(feature = "operations")]
+pub(crate) mod group_layout;
 pub mod keys;
 pub mod nameserver;
 pub(crate) mod near_miss;

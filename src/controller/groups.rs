@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::marks;
 use crate::env::{debug_invariant, Canaries, Canary};
+use crate::maps::CollectMap;
 use crate::proto::controller::{Alter, Application, Group};
 use crate::proto::marks::{MissedChange, Served};
 
@@ -108,6 +109,13 @@ pub enum Step {
     /// larger limit, for the total of all groups, then applies. This is a separate step because controllers of release
     /// 0.4.0 refuse such a `Mark`, and all controllers must apply a step in the same way.
     MarkShared(MissedChange),
+    /// Adds a name to the group's standbys, or removes it.
+    Standby {
+        /// The standby's name.
+        standby: String,
+        /// Whether it is to be missed when it is silent.
+        is_expected: bool,
+    },
 }
 
 impl Step {
@@ -144,6 +152,12 @@ pub enum Refusal {
 
 pub(super) fn because<T>(reason: impl Into<String>) -> Result<T, Refusal> {
     Err(Refusal::Because(reason.into()))
+}
+
+impl FromIterator<(String, Group)> for Groups {
+    fn from_iter<I: IntoIterator<Item = (String, Group)>>(groups: I) -> Groups {
+        Groups(groups.into_iter().collect_map())
+    }
 }
 
 impl Groups {
@@ -216,6 +230,8 @@ impl Groups {
             Step::Served { served, .. } => marks::clear(group, served),
             Step::Choose { epoch } => group.chosen_epoch = *epoch,
             Step::Vacate(vacated) => group.vacated.clone_from(vacated),
+            Step::Standby { standby, is_expected: true } => drop(group.standbys.insert(standby.clone())),
+            Step::Standby { standby, is_expected: false } => drop(group.standbys.remove(standby)),
         }
         group.version += 1;
         check_step(&before, &change.step, group);

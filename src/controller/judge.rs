@@ -9,6 +9,7 @@ use super::election::Ballot;
 use super::groups::{admit, because, Change, Groups, Refusal, Step};
 use super::recovery::{self, BEFORE_RECOVERY};
 use super::spread::Load;
+use super::standbys::Standbys;
 use super::twins::{Rival, Twins};
 use crate::env::{Canaries, Canary, Millis};
 use crate::maps::CollectMap;
@@ -17,6 +18,7 @@ use crate::proto::controller::{
 };
 use crate::proto::marks::SHARED_PENDING_CHANGES_MAX;
 use crate::proto::remoting::Reason;
+use crate::proto::standby::StandbyLag;
 
 /// How often [`Judge::on_tick`] is to be called, in ms.
 pub(crate) const TICK_MS: u64 = 125;
@@ -41,6 +43,7 @@ pub(crate) struct Judge {
     canaries: Canaries,
     contacts: Contacts,
     twins: Twins,
+    pub(crate) standbys: Standbys,
     /// Since when this process has run without a pause.
     awake_since: Millis,
     ticked: Millis,
@@ -95,6 +98,7 @@ impl Judge {
             canaries,
             contacts,
             twins: Twins::default(),
+            standbys: Standbys::new(now),
             awake_since: now,
             ticked: now,
             watches,
@@ -494,6 +498,7 @@ impl Judge {
             Order::Manual { .. } => Step::Release { version },
             Order::Retire { force, .. } => Step::Retire { id: group.id, forced: force },
             Order::Reinstate { .. } => unreachable!("it was judged above"),
+            Order::ForgetStandby { ref standby, .. } => self.standbys.forget(standby, now)?,
             Order::Vacate { ref host, undo, .. } => Step::Vacate(vacated(&ballot, host, undo)),
             Order::Promote { id, force, .. } => match successor(&ballot, id, &self.load(groups)) {
                 Ok(id) if master_lives && !force => {
@@ -518,6 +523,13 @@ impl Judge {
             },
         };
         Ok(Ordered::Propose(change(step)))
+    }
+
+    /// How far each standby is behind. `wall` is the wall-clock time.
+    pub(crate) fn standby_lags(&self, groups: &Groups, now: Millis, wall: Millis) -> Vec<StandbyLag> {
+        let master_end =
+            |name: &str, group: &Group| Some(self.contacts.living(name, group, now).get(&group.master?)?.end);
+        self.standbys.lags(groups, master_end, now, wall)
     }
 
     /// Returns a status report of each replica group for operators, including groups that still wait for enough brokers

@@ -12,6 +12,7 @@ mod judge;
 mod marks;
 mod recovery;
 mod spread;
+mod standbys;
 mod twins;
 #[cfg(test)]
 mod tests;

@@ -32,6 +32,7 @@ pub(super) fn found(founder: &Application, before: Option<&Group>, drawn: u64) -
         next_id: id + 1,
         former_ids: recovery.former_groups.clone(),
         serves_alone: recovery.serves_alone,
+        recovered_at: recovery.time,
         ..Group::default()
     })
 }

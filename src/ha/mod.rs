@@ -14,6 +14,7 @@ pub(crate) mod member;
 pub(crate) mod pace;
 pub mod part_buffer;
 pub mod replicas;
+pub(crate) mod standby;
 pub(crate) mod succession;
 #[cfg(test)]
 mod tests;

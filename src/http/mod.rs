@@ -14,6 +14,7 @@ mod probes;
 mod probes_failover;
 mod reply;
 mod routes;
+mod standby_metrics;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -27,7 +28,7 @@ use tokio::sync::{oneshot, Semaphore};
 
 pub(crate) use self::login::Protection;
 use crate::actors::controller::ControllerHandle;
-use crate::actors::nameserver::NameServerHandle;
+use crate::actors::nameserver::{NameServerHandle, StandbySource};
 use crate::actors::security::{self, with_tls_file, Security};
 use crate::admin::address::{reachable, resolve, resolve_bind_address};
 use crate::client::{ClientOptions, Credentials};
@@ -109,6 +110,7 @@ struct Servers {
     own_nameserver: Option<SocketAddr>,
     nameserver_security: Option<Security>,
     controller: Option<ControllerHandle>,
+    standby: Option<StandbySource>,
     brokers: Vec<Watched>,
     /// Their broker names, each once.
     groups: Vec<String>,
@@ -199,6 +201,7 @@ impl Http {
                 own_nameserver,
                 nameserver_security,
                 controller,
+                standby: own.and_then(|own| own.standby.clone()),
                 brokers,
                 groups,
             });

@@ -11,7 +11,7 @@ use super::data::JsonArray;
 use super::operation::Operation;
 use super::parameters::JSON;
 use crate::admin::brokers::{
-    controllers, drain, health, list, orders, promote, replica_groups, retire, settings, stats, tier, vacate,
+    controllers, drain, health, list, orders, promote, replica_groups, retire, settings, standbys, stats, tier, vacate,
 };
 use crate::admin::definition::{self, ApplyArgs, Secrets};
 use crate::admin::messages::records::Message;
@@ -58,6 +58,8 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("GET /usage", "user top", "Show each user's rates, connections, topics and time spent waiting", usage::top),
     Operation::new("GET /controllers", "cluster controllers", "List the controllers", |cluster, _: IdleDryRun| controllers::list(cluster)),
     Operation::planned("PATCH /controllers", "cluster controllers", "Add or remove a controller", controllers::change),
+    Operation::new("GET /standbys", "standby list", "Show how far each standby is behind", standbys::list),
+    Operation::planned("DELETE /standbys/{standby}", "standby forget", "Stop expecting a standby", standbys::forget),
     Operation::new("GET /topics", "topic list", "List topics", topics::list),
     Operation::new("POST /topics", "topic create", "Create a topic on every broker", topics::change::create),
     Operation::new("GET /topics/{topic}", "topic show", "Show a topic's queues, offsets and consumer groups", topics::show),

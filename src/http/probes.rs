@@ -10,7 +10,7 @@ use hyper::{HeaderMap, StatusCode};
 
 use super::probes_failover::{add_controller, controller_failure};
 use super::reply::{reply, Problem, Reply};
-use super::Site;
+use super::{standby_metrics, Site};
 use crate::actors::broker::role::serving::check_master;
 use crate::admin::brokers::health::own_failure;
 use crate::client::{Client, Scope};
@@ -76,10 +76,13 @@ pub(super) async fn mastership(site: &Site, balancer: Option<IpAddr>, query: Opt
 }
 
 pub(super) async fn metrics(site: &Arc<Site>) -> Result<Reply, Problem> {
-    let registered = match site.servers.get().and_then(|servers| servers.own_nameserver) {
-        Some(nameserver) => registered_brokers(site, nameserver).await,
-        None => None,
-    };
+    let lags = standby_metrics::lags(site).await;
+    let registered =
+        match site.servers.get().filter(|servers| servers.standby.is_none()).and_then(|servers| servers.own_nameserver)
+        {
+            Some(nameserver) => registered_brokers(site, nameserver).await,
+            None => None,
+        };
     in_turn(site, move |site| {
         let mut report = Report::default();
         brokers(site).for_each(|broker| add_broker(&mut report, &broker));
@@ -87,6 +90,7 @@ pub(super) async fn metrics(site: &Arc<Site>) -> Result<Reply, Problem> {
         if let Some(controller) = site.servers.get().and_then(|servers| servers.controller.as_ref()) {
             add_controller(&mut report, &controller.status());
         }
+        standby_metrics::add(&mut report, &lags);
         report.gauge(READY, &[], f64::from(u8::from(failure(site).is_none())));
         add_other_guards(&mut report, site);
         add_process(&mut report, site);

@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::error_texts;
 use super::marks::{PendingChange, Served};
 use super::remoting::Reason;
+use super::standby::StandbyLag;
+use crate::env::Millis;
 
 /// Begins the refusal of a member whose group was retired. Brokers of 0.4.0 look for these words.
 pub(crate) const RETIRED: &str = "its group was retired";
@@ -78,6 +80,12 @@ pub struct Group {
     /// After a recovery, [`Group::min_in_sync`] grows with the set until it reaches the master's setting.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) serves_alone: bool,
+    /// See [`Recovery::time`].
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) recovered_at: Option<Millis>,
+    /// The names of the standbys that have copied it, and were not forgotten.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) standbys: BTreeSet<String>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -313,6 +321,9 @@ pub(crate) struct Recovery {
     pub former_groups: Vec<u64>,
     /// See [`Group::serves_alone`].
     pub serves_alone: bool,
+    /// When the folder was recovered. The group's master takes its bucket over as of then. A restore has done that itself.
+    #[serde(skip_serializing_if = "is_default")]
+    pub time: Option<Millis>,
 }
 
 /// The response to a [`Heartbeat`].
@@ -461,6 +472,13 @@ pub enum Order {
         /// End that now.
         undo: bool,
     },
+    /// Stop expecting a standby.
+    ForgetStandby {
+        /// The `brokerName`.
+        name: String,
+        /// The standby's name.
+        standby: String,
+    },
 }
 
 impl Order {
@@ -472,6 +490,7 @@ impl Order {
             | Order::Manual { name }
             | Order::Retire { name, .. }
             | Order::Reinstate { name }
+            | Order::ForgetStandby { name, .. }
             | Order::Vacate { name, .. } => name,
         }
     }
@@ -495,6 +514,9 @@ pub struct Overview {
     /// The names of the groups that were retired. `groups` lacks them.
     #[serde(skip_serializing_if = "is_default")]
     pub retired: BTreeSet<String>,
+    /// A row for each standby and replica group.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) standbys: Vec<StandbyLag>,
 }
 
 /// CHANGE_CONTROLLERS, from a tool to the leading controller. A successful response has no body.

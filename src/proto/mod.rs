@@ -24,6 +24,7 @@ pub mod pages;
 pub(crate) mod proxy;
 pub mod remoting;
 pub(crate) mod roster;
+pub(crate) mod standby;
 pub(crate) mod tier;
 mod units;
 mod words;

@@ -16,12 +16,13 @@ use super::runs::{Runs, Watched};
 use super::security;
 use super::settings::at_start;
 use crate::actors::failover::{Failover, FailoverStatus};
-use crate::actors::ha::{HaMasterHandle, HaStatus};
+use crate::actors::ha::{HaMasterHandle, HaStatus, StandbyCopy};
 use crate::compat::Shared;
 use crate::config::broker::{BrokerConfig, BrokerSettings, InEffect};
 use crate::env::{Env, Listener, Published, TaskScope};
 use crate::frontend::metrics::{add_broker, Report};
 use crate::frontend::Backend;
+use crate::proto::controller::Group;
 
 /// A running broker.
 pub struct BrokerHandle {
@@ -58,7 +59,20 @@ impl BrokerHandle {
         address: SocketAddr,
         grpc: Option<Box<dyn Listener>>,
     ) -> Result<Self> {
-        let start = BrokerHandle::start_in_scope(env, settings, address, grpc).boxed();
+        let start = BrokerHandle::start_in_scope(env, settings, address, grpc, None).boxed();
+        TaskScope::nested().run(&*env.clock, start).await?
+    }
+
+    /// Starts one of a standby's brokers, which copies `group`.
+    #[cfg(feature = "operations")]
+    pub(super) async fn start_as_copy(
+        env: &Env,
+        settings: BrokerSettings,
+        address: SocketAddr,
+        copy: Arc<StandbyCopy>,
+        group: Group,
+    ) -> Result<Self> {
+        let start = BrokerHandle::start_in_scope(env, settings, address, None, Some((copy, group))).boxed();
         TaskScope::nested().run(&*env.clock, start).await?
     }
 
@@ -67,6 +81,7 @@ impl BrokerHandle {
         given: BrokerSettings,
         address: SocketAddr,
         grpc: Option<Box<dyn Listener>>,
+        standby: Option<(Arc<StandbyCopy>, Group)>,
     ) -> Result<Self> {
         let env = &env.with_own_failures().with_checked_clock();
         let (InEffect { mut settings, warnings }, group_settings) = at_start(env, &given)?;
@@ -95,7 +110,11 @@ impl BrokerHandle {
         if extra.advertised_port != 0 {
             advertised.set_port(extra.advertised_port);
         }
-        let failover = group_settings.map(|of_group| Failover::new(env, &settings, of_group, failure.clone()));
+        let (copy, copied_group) = standby.unzip();
+        let failover = group_settings.map(|of_group| Failover::new(env, &settings, of_group, failure.clone(), copy));
+        if let Some((failover, group)) = failover.as_ref().zip(copied_group) {
+            failover.take_group(group);
+        }
         let authentication = Arc::new(authentication);
         let setup = Setup {
             env: env.clone(),
@@ -191,7 +210,7 @@ impl BrokerHandle {
     }
 
     /// Why the controllers refuse it, if that is why it has [failed](BrokerHandle::failed).
-    #[cfg(feature = "tokio")]
+    #[cfg(feature = "operations")]
     pub(crate) fn start_refusal(&self) -> Option<crate::ha::member::messages::StartRefusal> {
         self.runs.setup.failover.as_ref()?.start_refusal()
     }

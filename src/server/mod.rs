@@ -20,6 +20,8 @@ mod run;
 mod runs;
 mod security;
 mod settings;
+#[cfg(feature = "operations")]
+pub(crate) mod standby;
 mod tier;
 
 pub use broker::BrokerHandle;

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::{membership, opening};
+use super::standby::take_over::refuse_standby_folder;
+use super::{membership, opening, recovery};
 use crate::actors::broker::failover_agent::member_file::MemberFile;
 use crate::actors::controller::{self, Founding};
 use crate::actors::failover::Announcement;
@@ -50,7 +51,7 @@ impl StoresOpening {
 /// Starts the NameServer in `data`. `brokers` are the node's brokers, which start later and share its security settings.
 ///
 /// # Errors
-/// As [`NameServerHandle::start_with_controller`], or if a recovery of the folder was interrupted.
+/// As [`NameServerHandle::start_with_controller`], or if the folder is a standby's, or its recovery was interrupted.
 pub async fn start_nameserver(
     env: &Env,
     settings: NameServerSettings,
@@ -60,6 +61,7 @@ pub async fn start_nameserver(
     brokers: &[BrokerSettings],
 ) -> Result<(NameServerHandle, StoresOpening)> {
     opening::refuse_unfinished_recovery(env, data)?;
+    refuse_standby_folder(env, data)?;
     let mut founders = BTreeSet::new();
     let mut with_past = Vec::new();
     for broker in brokers.iter().filter(|it| it.extra.enable_failover && !controller.peers().is_empty()) {
@@ -80,11 +82,11 @@ pub async fn start_nameserver(
     let security = &brokers[0].security;
     let mut retired = BTreeMap::new();
     if !founders.is_empty() {
-        let former = controller::former_groups(&*env.disk, data, true);
+        let former = recovery::groups_set_aside(env, data);
         let kept = former.iter().filter(|(name, group)| group.retired && !founders.contains(*name));
         retired.extend(kept.map(|(name, group)| (name.to_owned(), group.clone())));
     }
-    let beside = Beside { founding: Founding { founders, retired }, observer: None };
+    let beside = Beside { founding: Founding { founders, retired }, ..Beside::default() };
     let nameserver = NameServerHandle::start_beside(env, settings, security, controller, address, data, beside).await?;
     Ok((nameserver, StoresOpening(announcements)))
 }

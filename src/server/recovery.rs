@@ -6,8 +6,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure, Context, Result};
 
+use super::standby::take_over::{groups_of_standby, StandbyStore, TakeOver, OTHER_BROKERS};
 use crate::actors::broker::failover_agent::member_file::MemberFile;
 use crate::actors::controller;
+use crate::controller::Groups;
 use crate::env::{Env, FileLock, Millis, OpenMode};
 use crate::ha::member::record::MemberRecord;
 use crate::store::check::{extent, Extent};
@@ -42,6 +44,9 @@ pub struct Recovery {
     /// What else the operator should know.
     pub warnings: Vec<String>,
     locks: Vec<Box<dyn FileLock>>,
+    take_over: Option<TakeOver>,
+    /// Whether any store has messages, or was a member of a replica group.
+    has_past: bool,
 }
 
 impl Recovery {
@@ -53,7 +58,7 @@ impl Recovery {
     pub fn plan(env: &Env, data: &Path, stores: Vec<(PathBuf, PathBuf)>) -> Result<Recovery> {
         let mut former = controller::former_groups(&*env.disk, data, false);
         if former.iter().next().is_none() {
-            former = controller::former_groups(&*env.disk, data, true);
+            former = groups_set_aside(env, data);
         }
         let mut it = Recovery {
             env: env.clone(),
@@ -62,33 +67,27 @@ impl Recovery {
             gaps: Vec::new(),
             warnings: Vec::new(),
             locks: Vec::new(),
+            take_over: TakeOver::of(env, data)?,
+            has_past: false,
         };
-        let mut has_past = false;
-        for (root, log) in stores {
-            super::opening::refuse_unfinished_restore(env, &root)?;
-            let is_whole = [env.disk.exists(&paths::config_dir(&root)), env.disk.exists(&log)];
-            if is_whole == [false; 2] {
-                continue;
+        match it.take_over.as_ref().map(TakeOver::stores) {
+            Some(of_standby) => {
+                for StandbyStore { name, place, root, log, is_whole } in of_standby {
+                    if it.add_store(&former, place, &root, &log)? && !is_whole {
+                        it.gaps.push(format!("the standby has never caught up with {name}"));
+                    }
+                }
             }
-            ensure!(is_whole[0], "{} lacks the folder config: copy the store again", root.display());
-            ensure!(is_whole[1], "the log of {} is not in {}", root.display(), log.display());
-            it.locks.extend(lock(env, &root)?);
-            let record = MemberFile::read(env, &root)?.map(|file| file.record().clone()).unwrap_or_default();
-            let latest = record.group.or(record.recovery.as_ref().and_then(|it| it.former_groups.first().copied()));
-            let known = former.iter().find(|(_, group)| Some(group.id) == latest);
-            if known.is_some_and(|(_, group)| group.retired) {
-                continue;
+            None => {
+                for (root, log) in stores.into_iter().chain(other_brokers(env, data)) {
+                    it.add_store(&former, root.clone(), &root, &log)?;
+                }
             }
-            let log = extent(&env.disk, &log).with_context(|| format!("cannot read {}", log.display()))?;
-            has_past |= latest.is_some() || log.last_stored.is_some();
-            it.warn_of_log(&root, &record, &log);
-            let broker = known.map(|(name, _)| name.to_owned());
-            it.stores.push(FoundStore { root, broker, last_stored: log.last_stored, log_end: log.end });
         }
         let shown = data.display();
         ensure!(!it.stores.is_empty(), "there is no store in {shown}: name the folder that the node has as --data");
         ensure!(
-            has_past,
+            it.has_past,
             "{shown} has no message, and was never a member of a replica group: recover the surviving node"
         );
         let is_found = |name: &str| it.stores.iter().any(|store| store.broker.as_deref() == Some(name));
@@ -100,6 +99,36 @@ impl Recovery {
             ));
         }
         Ok(it)
+    }
+
+    /// Adds the store in `root` and `log`, which the node will have in `place`. Returns whether there is one to recover.
+    fn add_store(&mut self, former: &Groups, place: PathBuf, root: &Path, log: &Path) -> Result<bool> {
+        let env = &self.env;
+        super::opening::refuse_unfinished_restore(env, root)?;
+        let is_whole = [env.disk.exists(&paths::config_dir(root)), env.disk.exists(log)];
+        if is_whole == [false; 2] {
+            return Ok(false);
+        }
+        ensure!(is_whole[0], "{} lacks the folder config: copy the store again", root.display());
+        ensure!(is_whole[1], "the log of {} is not in {}", root.display(), log.display());
+        self.locks.extend(lock(env, root)?);
+        let record = MemberFile::read(env, root)?.map(|file| file.record().clone()).unwrap_or_default();
+        let latest = record.group.or(record.recovery.as_ref().and_then(|it| it.former_groups.first().copied()));
+        let known = former.iter().find(|(_, group)| Some(group.id) == latest);
+        if known.is_some_and(|(_, group)| group.retired) {
+            return Ok(false);
+        }
+        let log = extent(&env.disk, log).with_context(|| format!("cannot read {}", log.display()))?;
+        self.has_past |= latest.is_some() || log.last_stored.is_some();
+        self.warn_of_log(root, &record, &log);
+        let broker = known.map(|(name, _)| name.to_owned());
+        self.stores.push(FoundStore { root: place, broker, last_stored: log.last_stored, log_end: log.end });
+        Ok(true)
+    }
+
+    /// Whether the folder is a standby's.
+    pub fn is_take_over(&self) -> bool {
+        self.take_over.is_some()
     }
 
     fn warn_of_log(&mut self, root: &Path, record: &MemberRecord, log: &Extent) {
@@ -124,23 +153,46 @@ impl Recovery {
     /// # Errors
     /// Those of the disk.
     pub async fn apply(self, serves_alone: bool) -> Result<()> {
-        let Recovery { env, data, stores, .. } = &self;
+        let Recovery { env, data, stores, take_over, .. } = &self;
         let disk = &env.disk;
         let marker = data.join(paths::RECOVERING);
         disk.open(&marker, OpenMode::Truncate)?.sync().await?;
         disk.sync_dir(data).await?;
         controller::set_state_aside(&**disk, data).await?;
+        if let Some(take_over) = take_over {
+            take_over.move_stores().await?;
+        }
         for store in stores {
             MemberFile::recover(env, &store.root, serves_alone).await?;
             sync_names(&**disk, &paths::config_dir(&store.root)).await?;
+        }
+        if let Some(take_over) = take_over {
+            take_over.finish().await?;
         }
         disk.remove_file(&marker)?;
         Ok(disk.sync_dir(data).await?)
     }
 }
 
+/// The replica groups as they were before a recovery: by the node's controller, or else by the standby that it was.
+pub(super) fn groups_set_aside(env: &Env, data: &Path) -> Groups {
+    let of_controller = controller::former_groups(&*env.disk, data, true);
+    if of_controller.iter().next().is_some() {
+        of_controller
+    } else {
+        groups_of_standby(env, data)
+    }
+}
+
+/// The stores that a take-over has left for `metaq broker`, each with its log.
+fn other_brokers(env: &Env, data: &Path) -> impl Iterator<Item = (PathBuf, PathBuf)> {
+    let folder = data.join(OTHER_BROKERS);
+    let entries = env.disk.read_dir(&folder).unwrap_or_default();
+    entries.into_iter().map(move |entry| folder.join(entry.name)).map(|root| (root.clone(), root.join("commitlog")))
+}
+
 fn lock(env: &Env, root: &Path) -> Result<Option<Box<dyn FileLock>>> {
-    let path = root.join("lock");
+    let path = paths::lock(root);
     if !env.disk.exists(&path) {
         return Ok(None);
     }

@@ -148,7 +148,12 @@ impl Run {
         let replication = OpenedReplication::open(env, config, &store, &mut writer)?;
         replication.ha.set_authentication(Arc::clone(&setup.authentication));
         if is_member {
-            replication.ha.set_for_member(extra.broker_heartbeat_interval, extra.ha_max_time_slave_not_catchup);
+            let standby = setup.failover.as_ref().and_then(|failover| failover.standby.clone());
+            replication.ha.set_for_member(
+                extra.broker_heartbeat_interval,
+                extra.ha_max_time_slave_not_catchup,
+                standby,
+            );
         }
         let arguments = MaintenanceArguments {
             env: env.clone(),

@@ -19,7 +19,7 @@ const CHUNK: u64 = 1 << 20;
 /// The temporary name of a file that is being written.
 const UNFINISHED: &str = "unfinished";
 
-fn directory(root: &Path) -> PathBuf {
+pub(crate) fn directory(root: &Path) -> PathBuf {
     root.join("parked")
 }
 

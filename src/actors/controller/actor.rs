@@ -14,9 +14,12 @@ use super::{Declined, Options};
 use crate::controller::{Change, Groups, Judge, Ordered, Refusal, Step, TICK_MS};
 use crate::env::{spawn, ConnectionId, Env, Millis};
 use crate::proto::controller::{Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order};
+use crate::proto::standby::{StandbyAnswer, StandbyHeartbeat, StandbyLag};
 
 /// The pause after a refused proposal, before the next one is made for the same replica group.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
+/// Stands for a broker name while a standby is being listed, so that no election waits for that.
+const STANDBYS: &str = "";
 
 type Reply<T> = oneshot::Sender<Result<T, Declined>>;
 
@@ -35,14 +38,22 @@ pub(super) enum Message {
     Request(MasterRequest, Reply<Either<Change, Group>>),
     /// An operator's command, such as promoting a member.
     Order(Order, Reply<Ordered>),
-    /// Returns the status of every replica group, by broker name.
-    Reports(oneshot::Sender<BTreeMap<String, GroupReport>>),
+    /// Returns the status of every replica group and standby.
+    Reports(oneshot::Sender<Reports>),
+    /// A standby's heartbeat. It gets its response at once.
+    StandbyHeartbeat(StandbyHeartbeat, Reply<StandbyAnswer>),
     /// Raft has updated its state machine, so the replica groups may have changed.
     Applied,
     /// The proposal for this broker name has succeeded or failed, so the next one can be made.
     Proposed(String),
     /// Checks for brokers whose heartbeats have timed out, and for masters to move to another host.
     Tick,
+}
+
+pub(super) struct Reports {
+    /// By broker name.
+    pub groups: BTreeMap<String, GroupReport>,
+    pub standbys: Vec<StandbyLag>,
 }
 
 pub(super) struct ControllerActor;
@@ -159,7 +170,21 @@ impl State {
                 }
                 let _ = reply.send(ordered);
             }
-            Message::Reports(reply) => drop(reply.send(self.judge.reports(turn.saved, now))),
+            Message::Reports(reply) => {
+                let standbys = self.judge.standby_lags(turn.saved, now, self.env.clock.now());
+                let _ = reply.send(Reports { groups: self.judge.reports(turn.saved, now), standbys });
+            }
+            Message::StandbyHeartbeat(heartbeat, reply) => {
+                let answer = self.judge.standbys.on_heartbeat(groups, heartbeat, now);
+                let controllers = turn.controllers.to_vec();
+                let answer = answer.map(|answer| StandbyAnswer { controllers, leads: turn.leads, ..answer });
+                let _ = reply.send(answer.map_err(Declined::from));
+                if turn.leads && !self.proposing.contains(STANDBYS) {
+                    if let Some(change) = self.judge.standbys.decide(groups, now) {
+                        self.propose(STANDBYS, change, turn);
+                    }
+                }
+            }
             Message::Applied => {
                 self.respond_where(turn, |judge, heartbeat| judge.has_newer_group(groups, heartbeat));
                 self.decide_all(turn);
@@ -207,7 +232,13 @@ impl State {
         }
         let Some(change) = self.judge.decide(turn.groups, name, turn.now, self.env.rng.next_u64()) else { return };
         self.judge.on_proposed(&change);
-        self.proposing.insert(name.to_owned());
+        self.propose(name, change, turn);
+    }
+
+    /// No other change is proposed under `key` until this one has succeeded or failed.
+    fn propose(&mut self, key: &str, change: Change, turn: &Turn<'_>) {
+        let key = key.to_owned();
+        self.proposing.insert(key.clone());
         let consensus = Arc::clone(&self.consensus);
         let clock = Arc::clone(&self.env.clock);
         let myself = turn.myself.clone();
@@ -224,7 +255,7 @@ impl State {
                 Err(_) => clock.sleep(Duration::from_millis(TICK_MS)).await,
             }
             // If the actor has stopped, nobody waits for this.
-            let _ = myself.cast(Message::Proposed(name));
+            let _ = myself.cast(Message::Proposed(key));
         });
     }
 }
@@ -241,6 +272,7 @@ fn log(broker: &str, step: &Step) {
         Step::Forget { id, .. } => {
             tracing::info!(broker, member = id, "the controllers removed a member that was replaced")
         }
+        Step::Standby { standby, .. } => tracing::info!(broker, standby, "a standby has begun to copy a replica group"),
         _ => {}
     }
 }

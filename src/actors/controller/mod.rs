@@ -17,7 +17,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use futures::future::{select, Either};
 
-use self::actor::{Arguments, ControllerActor, Message};
+use self::actor::{Arguments, ControllerActor, Message, Reports};
 #[cfg(any(test, fuzzing))]
 #[cfg(feature = "tokio")]
 pub(crate) use self::raft::fuzzing;
@@ -31,6 +31,7 @@ use crate::env::{spawn_actor, Canaries, Canary, Clock, ConnectionId, Retry};
 use crate::nameserver::ManagedGroup;
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Overview, Wish};
 use crate::proto::marks::MissedChange;
+use crate::proto::standby::{StandbyAnswer, StandbyHeartbeat};
 
 /// How long an operator's command waits for the master to hand its role over.
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(5);
@@ -152,13 +153,24 @@ impl ControllerHandle {
     /// # Errors
     /// If the controller has stopped.
     pub async fn overview(&self) -> Result<Overview, Declined> {
-        let groups = self.actor.ask(Message::Reports).await?;
+        let Reports { groups, standbys } = self.actor.ask(Message::Reports).await?;
         let Status { leader, is_leader, trouble, .. } = self.status();
         let mut retired: std::collections::BTreeSet<String> = self.consensus.view(|view| {
             view.groups.iter().filter(|(_, group)| group.retired).map(|(name, _)| name.to_owned()).collect()
         });
         retired.extend(self.consensus.founding().retired.into_keys());
-        Ok(Overview { leads: is_leader, leader, controllers: self.consensus.controllers(), groups, trouble, retired })
+        let controllers = self.consensus.controllers();
+        Ok(Overview { leads: is_leader, leader, controllers, groups, trouble, retired, standbys })
+    }
+
+    /// How far each standby is behind, as this controller has heard.
+    #[cfg(feature = "tokio")]
+    pub(crate) async fn standby_lags(&self) -> Result<Vec<crate::proto::standby::StandbyLag>, Declined> {
+        Ok(self.actor.ask(Message::Reports).await?.standbys)
+    }
+
+    async fn standby_heartbeat(&self, heartbeat: StandbyHeartbeat) -> Result<StandbyAnswer, Declined> {
+        self.actor.ask(|reply| Message::StandbyHeartbeat(heartbeat, reply)).await?
     }
 
     /// The [`Group::id`] of this broker name, if this controller can tell.
@@ -182,7 +194,7 @@ impl ControllerHandle {
         if !self.has_inner_credentials && missed.edits.iter().any(|(row, _)| row.is_about_users()) {
             return Err(Refusal::Because("brokers copy users only with inner credentials".to_owned()).into());
         }
-        let reports = self.actor.ask(Message::Reports).await?;
+        let reports = self.actor.ask(Message::Reports).await?.groups;
         // Brokers of releases before 0.4 send no `process` id in their heartbeats, so it is 0.
         let is_old = |name: &&String| reports.get(*name).is_some_and(|it| it.living.values().any(|it| it.process == 0));
         if let Some(name) = missed.lacking.iter().find(is_old) {

@@ -14,6 +14,7 @@ use crate::env::ConnectionId;
 use crate::proto::controller::Heartbeat;
 use crate::proto::remoting::own_request::{
     CHANGE_CONTROLLERS, CHANGE_GROUP, CONTROLLER_HEARTBEAT, CONTROLLER_RAFT, GET_CONTROLLERS, MARK_CHANGE, ORDER_GROUP,
+    STANDBY_HEARTBEAT,
 };
 use crate::proto::remoting::{response, Response};
 
@@ -28,6 +29,7 @@ pub(crate) fn handles(code: i32) -> bool {
             | CHANGE_CONTROLLERS
             | CONTROLLER_RAFT
             | MARK_CHANGE
+            | STANDBY_HEARTBEAT
     )
 }
 
@@ -76,6 +78,7 @@ impl ControllerHandle {
             CHANGE_GROUP => json(&self.change_group(parse(body)?).await?),
             ORDER_GROUP => json(&self.order(parse(body)?).await?),
             MARK_CHANGE => self.defer_change(parse(body)?).await.map(|()| Response::success())?,
+            STANDBY_HEARTBEAT => json(&self.standby_heartbeat(parse(body)?).await?),
             GET_CONTROLLERS => json(&self.overview().await?),
             CHANGE_CONTROLLERS => {
                 self.consensus.change_controllers(&parse(body)?).await.map(|()| Response::success())?

@@ -211,7 +211,7 @@ impl Links {
         }
     }
 
-    fn take(&self, group: Group) {
+    pub(super) fn take(&self, group: Group) {
         self.view.send_if_modified(|view| {
             let is_newer = view.group.as_ref().is_none_or(|known| known.version < group.version);
             if is_newer {

@@ -19,6 +19,7 @@ use tokio::sync::Notify;
 pub(crate) use self::announcement::Announcement;
 pub(crate) use self::group_settings::GroupSettings;
 use self::links::Links;
+use crate::actors::ha::StandbyCopy;
 use crate::actors::locking::lock;
 use crate::broker::admin::losses::Losses;
 use crate::config::broker::BrokerSettings;
@@ -51,6 +52,8 @@ pub(crate) struct Inner {
     /// The state that decides when a broker that cannot store messages hands the master role over, as of the
     /// `FailoverAgent`'s last tick.
     pub(super) succession: Mutex<Succession>,
+    /// Set if this broker is one of a standby's. It then sends no heartbeats, and is told of its group.
+    pub(crate) standby: Option<Arc<StandbyCopy>>,
     pub(crate) group_settings: GroupSettings,
     /// Kept here because an election can both lose messages and reopen the store.
     pub(crate) losses: Arc<Losses>,
@@ -82,12 +85,15 @@ impl Failover {
         settings: &BrokerSettings,
         group_settings: GroupSettings,
         failure: Published<Option<String>>,
+        standby: Option<Arc<StandbyCopy>>,
     ) -> Failover {
+        let controllers = if standby.is_some() { Vec::new() } else { settings.controllers() };
         let interval = Duration::from_millis(settings.extra.broker_heartbeat_interval);
         Failover(Arc::new(Inner {
             name: settings.config.broker_name.clone(),
             standing: Default::default(),
-            links: Links::new(env, settings.controllers(), interval),
+            links: Links::new(env, controllers, interval),
+            standby,
             configured_id: Some(settings.config.broker_id).filter(|id| *id > 0),
             succession: Mutex::default(),
             group_settings,
@@ -181,6 +187,11 @@ impl Failover {
     /// The newest version of this broker's replica group that any controller has sent.
     pub(crate) fn group(&self) -> Option<Arc<Group>> {
         self.links.view.borrow().group.clone()
+    }
+
+    /// At a standby: takes a newer version of the replica group.
+    pub(crate) fn take_group(&self, group: Group) {
+        self.links.take(group);
     }
 
     /// Whether the controllers' leader has responded to a heartbeat of this broker.

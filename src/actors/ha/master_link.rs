@@ -72,7 +72,7 @@ impl<'a> MasterLink<'a> {
             Either::Right((Either::Left(_), _)) => return Err(End::Stopped),
             Either::Right(_) => return Err(io::Error::from(io::ErrorKind::TimedOut).into()),
         };
-        let async_learner = learner || task.copies_before_adoption();
+        let async_learner = learner || task.copies_before_adoption() || task.ha.standby().is_some();
         let slave = SlaveHandshake { sync_from_last_file: false, async_learner, broker_id: task.broker_id };
         let mut out = task.followed.map(|followed| followed.hello.encode()).unwrap_or_default();
         let mut follower = Follower::new(protocol, slave, task.now(), &mut out);
@@ -234,6 +234,9 @@ impl<'a> MasterLink<'a> {
                 return Ok(());
             }
             if let Some(base) = taken.begins_at {
+                if let Some(standby) = task.ha.standby() {
+                    standby.check_not_outrun(task.ha.store(), base).map_err(End::Refused)?;
+                }
                 task.operate(Change::BeginAnew(PhysicalOffset(base))).await?;
             }
             if let Some(epoch) = taken.epoch {

@@ -1,11 +1,11 @@
 //! The part of [`HaState`] that exists only with automatic failover. The `Replica` and the `FailoverAgent` share it.
 
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use tokio::sync::Notify;
 
-use super::HaState;
+use super::{HaState, StandbyCopy};
 use crate::actors::locking::lock;
 use crate::env::Millis;
 use crate::proto::ha::member::Hello;
@@ -43,6 +43,7 @@ pub(crate) enum SettingsCopy {
 pub(super) struct MemberState {
     /// The setting `brokerHeartbeatInterval`.
     pub beat_ms: u64,
+    standby: Option<Arc<StandbyCopy>>,
     followed: Mutex<Option<Followed>>,
     /// When the master last sent anything. `None` while no connection is open.
     heard: Mutex<Option<Millis>>,
@@ -60,13 +61,17 @@ pub(super) struct MemberState {
 
 impl HaState {
     /// Switches replication to automatic failover. Call it before replication starts.
-    pub(crate) fn set_for_member(&self, beat_ms: u64, lag_ms_max: u64) {
-        self.member_cell().get_or_init(|| MemberState { beat_ms, ..MemberState::default() });
+    pub(crate) fn set_for_member(&self, beat_ms: u64, lag_ms_max: u64, standby: Option<Arc<StandbyCopy>>) {
+        self.member_cell().get_or_init(|| MemberState { beat_ms, standby, ..MemberState::default() });
         self.quorum().set_for_member(lag_ms_max);
     }
 
     pub(super) fn member(&self) -> Option<&MemberState> {
         self.member_cell().get()
+    }
+
+    pub(super) fn standby(&self) -> Option<&StandbyCopy> {
+        self.member()?.standby.as_deref()
     }
 
     /// Sets the parameters that the `Replica` uses at its next `Follow`.

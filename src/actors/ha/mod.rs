@@ -18,6 +18,7 @@ mod member;
 mod authentication;
 mod replica;
 mod session;
+mod standby;
 mod state;
 
 pub use super::log_writer::{LogSignal, Quorum, QuorumLimits};
@@ -25,4 +26,5 @@ pub(crate) use authentication::SlaveAuthentication;
 pub use master::{HaMaster, HaMasterHandle, HaOptions};
 pub(crate) use member::{Followed, SettingsCopy};
 pub use replica::{Leader, Replica, ReplicaArguments, ReplicaHandle};
+pub(crate) use standby::StandbyCopy;
 pub use state::{FollowState, HaState, HaStatus};

@@ -86,8 +86,12 @@ impl Following {
     }
 
     /// With automatic failover: whether this log must be kept even if it shares nothing with the master's. It may be
-    /// discarded only if it begins at position 0, and an operator has forced an election after its last epoch.
+    /// discarded only if it begins at position 0, and an operator has forced an election after its last epoch. A standby's
+    /// never is, because that election has not asked it.
     fn keeps_whole_log(&self) -> bool {
+        if self.ha.standby().is_some() {
+            return true;
+        }
         let store = self.ha.store();
         let last = self.ha.epochs().up_to(store.end()).last_epoch();
         self.followed.is_some_and(|followed| store.min().0 > 0 || last.is_none_or(|last| last >= followed.forced_epoch))

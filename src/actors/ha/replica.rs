@@ -282,6 +282,9 @@ impl Following {
                 return;
             }
             let why = end.to_string();
+            if let Some(standby) = self.ha.standby() {
+                standby.on_failure(why.clone(), self.now());
+            }
             if why != last_logged
                 && (self.followed.is_none() || self.now().since(began) > RETRY_AFTER.as_millis() as u64)
             {

@@ -17,6 +17,7 @@ use crate::ha::replicas::SlaveId;
 use crate::ha::Pulse;
 use crate::net::EntranceError;
 use crate::proto::ha::member::{Hello, HELLO_LEN, MAGIC};
+use crate::proto::standby::STANDBY_IDS_FROM;
 use crate::proto::{foreign, PhysicalOffset};
 use crate::store::StoreError;
 
@@ -226,6 +227,12 @@ impl Session {
         // Pass on only new acknowledgements. Updating the quorum wakes this session again, which would be a busy loop.
         let Some(acked) = self.link.acked().filter(|_| self.link.reports() != self.reports) else { return };
         self.reports = self.link.reports();
+        // A standby is no replica of the group: it counts for nothing, and its reports wake nobody (INV-SB-1).
+        if self.hello.is_some_and(|hello| hello.id >= STANDBY_IDS_FROM)
+            && self.link.slave().is_some_and(|it| it.async_learner)
+        {
+            return;
+        }
         let quorum = self.ha.quorum();
         let id = self.link.slave().map_or(SlaveId::Machine(self.peer.ip()), |slave| SlaveId::Broker(slave.broker_id));
         // Another DefaultHA slave on the same host may have replaced this one's entry, and then disconnected.

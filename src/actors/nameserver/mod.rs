@@ -41,6 +41,7 @@ use crate::proto::body::route::{NAMESERVER_ID, SETTINGS_IN_EFFECT};
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
 use crate::proto::remoting::{request, response, Command, Head, Response, Serialization};
+use crate::proto::standby::StandbyStatus;
 
 /// While the budget for unwritten responses is exhausted, a response above this size is replaced by SYSTEM_BUSY.
 const SHORT_RESPONSE_BYTES: usize = 1024;
@@ -51,16 +52,23 @@ pub struct NameServerHandle {
     ports: Ports<ListenerHandle>,
     controller: Option<ControllerHandle>,
     pub(crate) security: Security,
+    #[cfg(feature = "tokio")]
+    pub(crate) standby: Option<StandbySource>,
     tasks: TaskScope,
     _lock: Lock,
 }
 
-/// What else runs in a NameServer's process, as far as its controller has to know.
+/// What else runs in a NameServer's process, as far as it has to know.
 #[derive(Default)]
 pub(crate) struct Beside {
     pub founding: super::controller::Founding,
     pub observer: Option<Observer>,
+    /// In a standby's process, the NameServer tells only this, and refuses all other requests.
+    pub standby: Option<StandbySource>,
 }
+
+/// Gives a standby's present status.
+pub(crate) type StandbySource = Arc<dyn Fn() -> StandbyStatus + Send + Sync>;
 
 impl NameServerHandle {
     /// Starts a NameServer that listens on `address` and keeps its KV config below `data`.
@@ -137,7 +145,7 @@ impl NameServerHandle {
         config: &ControllerConfig,
         address: SocketAddr,
         data: &Path,
-        Beside { founding, observer }: Beside,
+        Beside { founding, observer, standby }: Beside,
     ) -> Result<Self> {
         config.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
         let (settings, warnings) = settings.in_effect();
@@ -190,7 +198,8 @@ impl NameServerHandle {
         };
         let actor = spawn_actor(NameServerActor, arguments, None).await?;
         let shedder = Shedder::start(env, controller.clone(), config.close_clients_beside_master);
-        let service = NameServerService::new(actor.clone(), controller.clone(), shedder, &security);
+        let service =
+            NameServerService::new(actor.clone(), controller.clone(), shedder, &security).of_standby(standby.clone());
         let ports = match ports.serve(env, service).await {
             Ok(ports) => ports,
             Err(error) => {
@@ -201,7 +210,16 @@ impl NameServerHandle {
                 return Err(error);
             }
         };
-        Ok(NameServerHandle { actor, ports, controller, security, tasks: TaskScope::current(), _lock })
+        Ok(NameServerHandle {
+            actor,
+            ports,
+            controller,
+            security,
+            #[cfg(feature = "tokio")]
+            standby,
+            tasks: TaskScope::current(),
+            _lock,
+        })
     }
 
     /// The address on which the NameServer listens.

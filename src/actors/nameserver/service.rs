@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 
 use super::guard::{Guard, Verdict};
 use super::shedder::Shedder;
-use super::{NameServerMessage, Reply, Request};
+use super::{NameServerMessage, Reply, Request, StandbySource};
 use crate::access::requests::is_between_servers;
 use crate::actors::controller::apache;
 use crate::actors::controller::{service as controller_service, ControllerHandle};
@@ -21,8 +21,8 @@ use crate::config::broker::budgets::fitted;
 use crate::env::{BoxFuture, ConnectionId, ConnectionSlot, Party, Stream};
 use crate::nameserver::{Freshness, Side, GROUP_ID};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
-use crate::proto::body::peers;
 use crate::proto::body::route::ASKED_OUTSIDE;
+use crate::proto::body::{peers, to_vec};
 use crate::proto::controller::RELAY;
 use crate::proto::remoting::{
     encode_response, own_request, request, response, Head, RawFrame, Response, Serialization,
@@ -49,6 +49,7 @@ pub(super) struct NameServerService {
     budget: Arc<Budget>,
     entrance: Arc<Entrance>,
     guard: Option<Arc<Guard>>,
+    standby: Option<StandbySource>,
 }
 
 /// The NameServer's state for one connection.
@@ -111,7 +112,23 @@ impl NameServerService {
             guard: Guard::new(security, controller.is_some()),
             controller,
             shedder,
+            standby: None,
         }
+    }
+
+    pub(super) fn of_standby(self, standby: Option<StandbySource>) -> NameServerService {
+        NameServerService { standby, ..self }
+    }
+
+    /// The response to every request, if this is a standby's port.
+    fn response_of_standby(&self, code: i32) -> Option<Response> {
+        let status = self.standby.as_ref()?;
+        let refusal =
+            "this is a standby, which serves no client until it takes over; `metaq standby list` shows its lag";
+        Some(match code {
+            own_request::GET_STANDBY => Response::success().with_body(to_vec(&status())),
+            _ => Response::error(response::SERVICE_NOT_AVAILABLE, refusal),
+        })
     }
 
     /// The service for the port of external clients. Both ports share their memory budgets.
@@ -150,7 +167,11 @@ impl NameServerService {
     fn claim_slot(&self, connection: &mut NameServerConnection, head: &Head<'_>, body: &[u8]) {
         let Some(slot) = &connection.slot else { return };
         let is_new = std::mem::take(&mut connection.is_new);
-        let may_be_server = is_new || matches!(head.code, request::REGISTER_BROKER | own_request::CONTROLLER_HEARTBEAT);
+        let may_be_server = is_new
+            || matches!(
+                head.code,
+                request::REGISTER_BROKER | own_request::CONTROLLER_HEARTBEAT | own_request::STANDBY_HEARTBEAT
+            );
         let is_server = || self.guard.as_ref().map_or_else(|| is_between_servers(head), |it| it.is_member(head, body));
         if self.side == Side::Inside && may_be_server && is_server() {
             slot.claim(Party::Cluster, true);
@@ -240,6 +261,9 @@ impl Service for NameServerService {
         let acquire =
             |bytes| connection.flow.acquire(bytes).map_err(|error| Response::error(error.code(), error.to_string()));
         let taken = acquire(frame.len + REQUEST_BYTES).and_then(|permit| {
+            if let Some(response) = self.response_of_standby(head.code) {
+                return Err(response);
+            }
             if let Some(refusal) = self.controller.as_ref().and_then(|_| apache::refusal(head.code)) {
                 return Err(refusal);
             }

@@ -21,6 +21,7 @@ mod probe;
 mod roster;
 mod routes;
 mod service;
+mod standbys;
 #[cfg(test)]
 mod tests;
 mod unfinished;
@@ -75,7 +76,7 @@ record! {
     /// One finding.
     HealthCheck, "";
     state: State, "STATE";
-    /// `host`, `link`, `nameserver`, `controller`, `replicas`, `broker`, `service`, `probe` or `cluster`.
+    /// `host`, `link`, `nameserver`, `controller`, `replicas`, `broker`, `service`, `standby`, `probe` or `cluster`.
     kind: &'static str, "KIND";
     /// The broker name, if it is about one.
     name: Option<String>, "NAME";
@@ -104,6 +105,14 @@ impl HealthCheck {
         let name = name.map(str::to_owned);
         let what = english(&sentences);
         HealthCheck { state, kind, name, address: address.to_owned(), what, denied: false, sentences, host: None }
+    }
+
+    /// The row without figures that change all the time.
+    pub fn steady_part(&self) -> HealthCheck {
+        match self.kind {
+            standbys::KIND => HealthCheck { what: String::new(), sentences: Vec::new(), ..self.clone() },
+            _ => self.clone(),
+        }
     }
 
     fn add(&mut self, (state, what): Finding) {
@@ -149,6 +158,12 @@ impl Surveyed {
 pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let silent = SilentBrokers::default();
     let (answers, mut surveyed) = join(cluster.admin.each_nameserver(), Surveyed::ask_at_once(cluster, &silent)).await;
+    let is_unavailable = |error: &Error| error.code() == Some(response::SERVICE_NOT_AVAILABLE);
+    if answers.iter().all(|(_, answer)| answer.as_ref().is_err_and(is_unavailable)) {
+        if let Some(status) = cluster.admin.own_standby().await {
+            return standbys::of_own_site(&status);
+        }
+    }
     let responding: Vec<&str> = answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(at, _)| &**at).collect();
     let best = best_informed(&answers, surveyed.survey.controllers.as_ref());
     if let Some(better) = best.map(|info| &info.broker_addr_table).filter(|table| **table != surveyed.table) {
@@ -217,6 +232,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         rows.retain(|row| row.name.as_ref().is_none_or(|name| !known.retired.contains(name) || survey.has(name)));
         rows.extend(roster::rows(known, &rows));
         rows.extend(leaving::rows(cluster, known).await);
+        rows.extend(standbys::of_cluster(known));
     }
     rows.extend(moves::find(cluster, &responding, &survey.all).await);
     rows.extend(differences);

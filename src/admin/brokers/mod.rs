@@ -20,6 +20,7 @@ mod memberships;
 pub mod settings;
 mod silent;
 pub mod spelling;
+pub mod standbys;
 pub mod stats;
 pub mod target;
 pub mod tier;

@@ -12,6 +12,7 @@ pub mod message;
 pub mod offset;
 pub mod ready;
 pub mod send;
+pub mod standby;
 pub mod store;
 pub mod tail;
 pub mod tier;

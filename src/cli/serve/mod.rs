@@ -15,6 +15,7 @@ mod retired;
 pub mod secure;
 pub mod settings;
 mod slaves;
+pub mod standby;
 mod supervision;
 pub mod temporary;
 pub mod up;

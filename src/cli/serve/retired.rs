@@ -13,11 +13,11 @@ use futures::FutureExt;
 
 use super::groups::left_out;
 use super::{own_cluster, store_of};
-use crate::admin::group_layout::{folder, name};
 use crate::admin::text::words;
 use crate::admin::{Cluster, Failure};
 use crate::cli::support::output::tell;
 use crate::config::broker::BrokerSettings;
+use crate::config::group_layout::{folder, name};
 use crate::env::{Env, Retry};
 
 /// How long a start waits to hear which groups are retired.

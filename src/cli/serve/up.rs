@@ -22,6 +22,7 @@ use super::retired::{self, LateNews};
 use super::secure::{Secrets, SecureArgs};
 use super::settings::{self, Given, OfNameServer};
 use super::slaves::{master_member, member_config, start_members, until_in_sync};
+use super::standby::{self, StandbyArgs};
 use super::supervision::stop_needed;
 use super::temporary::TemporaryArgs;
 use super::{
@@ -43,6 +44,7 @@ use crate::server::{check_history, share_with_nameserver, BrokerHandle};
 pub struct MoreUpArgs {
     pub temporary: TemporaryArgs,
     pub peers: PeersArgs,
+    pub standby: StandbyArgs,
     pub groups: GroupsArgs,
     pub secure: SecureArgs,
     pub apply: ApplyAtStart,
@@ -53,7 +55,7 @@ pub struct MoreUpArgs {
 /// `metaq up`
 pub fn up(
     mut args: Given<UpArgs>,
-    MoreUpArgs { temporary, peers, groups, secure, apply, grpc, http }: MoreUpArgs,
+    MoreUpArgs { temporary, peers, standby, groups, secure, apply, grpc, http }: MoreUpArgs,
 ) -> Result<ExitCode> {
     for (key, flag) in [("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if args.set.iter().any(|pair| pair.split_once('=').is_some_and(|(set, _)| set.trim() == key)) {
@@ -62,8 +64,11 @@ pub fn up(
     }
     // It outlives the servers and their threads.
     let temporary = &temporary.apply(&mut args)?;
-    let OfNameServer { settings, mut controller, .. } =
-        settings::nameserver_in(&args.data, peers.peers.as_deref(), &args.set)?;
+    let of_nameserver = settings::nameserver_in(&args.data, peers.peers.as_deref(), &args.set)?;
+    if let Some(name) = standby.standby {
+        return standby::standby(args, name, of_nameserver, secure, http);
+    }
+    let OfNameServer { settings, mut controller, .. } = of_nameserver;
     peers::check_flags(&args, secure.secure, &controller)?;
     let has_peers = !controller.peers().is_empty();
     run(async move {
@@ -282,7 +287,7 @@ fn print_group(GroupThread { node, address, .. }: &GroupThread) {
 }
 
 /// Anybody who reaches a NameServer can change its routes, so by default it is as local as its broker.
-fn up_nameserver_address(args: &Given<UpArgs>, broker: SocketAddr) -> Result<SocketAddr> {
+pub(super) fn up_nameserver_address(args: &Given<UpArgs>, broker: SocketAddr) -> Result<SocketAddr> {
     let mut address = resolve(&args.nameserver)?;
     if !args.has("nameserver") && broker.ip().is_loopback() {
         address.set_ip([127, 0, 0, 1].into());

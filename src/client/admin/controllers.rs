@@ -15,6 +15,7 @@ use crate::proto::body::route::ASKED_OUTSIDE;
 use crate::proto::body::BrokerData;
 use crate::proto::controller::{ControllerChange, ControllerReport, Group, GroupReport, Order, Overview};
 use crate::proto::remoting::{own_request, response, Command};
+use crate::proto::standby::StandbyStatus;
 
 /// How long silent NameServers are waited for once another one has said that it runs no controller.
 pub(super) const OTHERS_LIMIT: Duration = Duration::from_millis(300);
@@ -109,6 +110,16 @@ impl Admin {
             (None, Some(error)) if !runs_none => Err(Error::NoNameServer { reason: error.to_string() }),
             (None, _) => Ok(None),
         }
+    }
+
+    /// The status of the first standby among the addresses that were given as NameServers.
+    pub(crate) async fn own_standby(&self) -> Option<StandbyStatus> {
+        for address in self.awaited_nameservers() {
+            if let Ok(answer) = self.ask(&address, Command::request(own_request::GET_STANDBY)).await {
+                return read(&address, &answer).ok();
+            }
+        }
+        None
     }
 
     /// Has the leader change a group, and returns the group afterwards.

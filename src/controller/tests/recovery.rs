@@ -9,7 +9,7 @@ impl Bench {
     fn start_founder(&mut self, store: u64, former_group: u64, serves_alone: bool) {
         let past = &mut self.start(store).past;
         past.epoch = 7_001;
-        past.recovery = Some(Recovery { former_groups: vec![99, former_group], serves_alone });
+        past.recovery = Some(Recovery { former_groups: vec![99, former_group], serves_alone, time: None });
         self.report(store).end = 500;
     }
 

@@ -316,6 +316,10 @@ pub const MARKS: &[&str] = &[
     "a changed security file came into force",
     "a broken security file left the previous one in force",
     "a right was checked for a claimed address too",
+    // docs/standby.md
+    "a master had deleted what its standby lacked",
+    "a standby replaced a copy by a new one that was whole",
+    "a recovered replica group took its bucket over",
     // docs/teams.md
     "a send waited for its user's rate",
     "a user was refused a connection beyond its limit",

@@ -43,6 +43,9 @@ pub const SYSTEM_TOPIC_PREFIX: &str = "rmq_sys_";
 pub const SYSTEM_GROUP_PREFIX: &str = "CID_RMQ_SYS_";
 /// The group that reads half and op messages.
 pub const TRANS_CONSUMER_GROUP: &str = "CID_RMQ_SYS_TRANS";
+/// Begins the namespaces of a NameServer's KV config that metaq itself writes.
+#[cfg(feature = "operations")]
+pub(crate) const OWN_KV_PREFIX: &str = "METAQ_";
 /// The namespace of a NameServer's KV config whose keys are ordered topics.
 pub(crate) const ORDER_TOPIC_CONFIG: &str = "ORDER_TOPIC_CONFIG";
 /// The group under which tools read without joining one.

@@ -305,6 +305,10 @@ pub mod own_request {
         GET_LITE_TOPICS = 70046;
         /// Tool to master: take offsets off a group's record of missed messages.
         END_MISSES = 70047;
+        /// Standby to every controller: how far it has copied. The response has the replica groups.
+        STANDBY_HEARTBEAT = 70048;
+        /// Tool to standby: how far it is behind.
+        GET_STANDBY = 70049;
     }
 }
 

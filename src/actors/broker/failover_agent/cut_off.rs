@@ -16,7 +16,8 @@ use crate::ha::member::reach::Reach;
 
 /// Keeps [`Standing::is_cut_off`] up to date until the broker closes its store.
 pub(super) async fn watch(parts: Parts) {
-    if parts.node.member().is_none() || parts.node.env.canary(Canary::CutOffMemberKeepsClients) {
+    let has_clients = parts.node.member().is_some() && parts.failover.standby.is_none();
+    if !has_clients || parts.node.env.canary(Canary::CutOffMemberKeepsClients) {
         return;
     }
     let mut standing = parts.failover.watch();

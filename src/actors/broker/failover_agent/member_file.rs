@@ -46,7 +46,7 @@ impl MemberFile {
         let (mut saved, old) = Saved::open::<MemberRecord>(env, root)?;
         let earlier = old.recovery.map_or(old.former_groups, |recovery| recovery.former_groups);
         let former_groups = old.group.into_iter().chain(earlier).take(FORMER_GROUPS_MAX).collect();
-        let recovery = Recovery { former_groups, serves_alone };
+        let recovery = Recovery { former_groups, serves_alone, time: Some(env.clock.now()) };
         saved.save(&MemberRecord::of_founder(env.rng.next_u64() >> 11, recovery)).await.map_err(anyhow::Error::msg)
     }
 

@@ -36,6 +36,7 @@ use crate::env::spawn;
 use crate::ha::member::heartbeat::Start;
 use crate::ha::member::messages::{Event, Facts};
 use crate::ha::member::Member;
+use crate::ha::standby::with_learner;
 use crate::proto::controller::Fitness;
 
 /// Messages of the [`FailoverAgent`].
@@ -204,6 +205,12 @@ impl Agent {
             if self.pending_changes_version.replace(group.version) != Some(group.version) {
                 pending_changes::put_in_force(&self.parts, if group.manual { &[] } else { &group.marks });
             }
+            let group = match &failover.standby {
+                Some(copy) => {
+                    Arc::new(with_learner(&group, copy.id, self.file.record().store, failover.standing().start))
+                }
+                None => group,
+            };
             self.on(Event::GroupChanged { group, log_min: log.store.min().0 }).await;
         }
         if let Some((start, answer)) = view.leader {

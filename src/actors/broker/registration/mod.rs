@@ -313,7 +313,11 @@ async fn refresh(node: Weak<Node>, registrar: ActorRef<RegistrarMessage>) {
     }
 }
 
+/// A standby's broker is in no route.
 fn listed_nameservers(node: &Node) -> Vec<String> {
+    if node.failover.as_ref().is_some_and(|failover| failover.standby.is_some()) {
+        return Vec::new();
+    }
     node.env.servers_of(node.settings().config.name_servers())
 }
 

@@ -182,6 +182,7 @@ impl State {
             self.write(catalog.id, &Change::State(Box::new(catalog))).await?;
         }
         let Some((id, _)) = self.follower.id().zip(self.follower.state_at()) else { return Ok(()) };
+        self.take_over_after_recovery();
         loop {
             while let Some(change) = self.unwritten.pop_front() {
                 self.write(id, &change).await.inspect_err(|_| self.unwritten.push_front(change))?;
@@ -257,6 +258,20 @@ impl State {
             tracing::warn!("taking the bucket over");
             let before = rival.map_or(own, |rival| rival.max(own));
             let paused_until = self.parts.node.wall().plus(RESTORE_PAUSE_MS).max(before.plus(1));
+            self.unwritten.push_back(Change::Restored { is_read_only: false, paused_until });
+        }
+    }
+
+    /// Makes a recovered replica group the bucket's owner before its first job, so that brokers from before the recovery
+    /// stop writing and deleting there (INV-SB-5).
+    fn take_over_after_recovery(&mut self) {
+        let node = &self.parts.node;
+        let Some(recovered_at) = node.member().and_then(|member| member.group()?.recovered_at) else { return };
+        let (_, own) = self.follower.restored();
+        if self.writes() && self.unwritten.is_empty() && own < recovered_at.plus(RESTORE_PAUSE_MS) {
+            crate::sometimes!("a recovered replica group took its bucket over");
+            tracing::info!("taking the bucket over after the recovery");
+            let paused_until = node.wall().max(recovered_at).plus(RESTORE_PAUSE_MS);
             self.unwritten.push_back(Change::Restored { is_read_only: false, paused_until });
         }
     }

@@ -275,12 +275,16 @@ pub(super) struct Hello {
     /// Whether the controller's node was recovered, and has still to found its replica groups.
     #[serde(default)]
     pub is_recovered: bool,
+    /// Whether the controller can read [`Step::Standby`], which release 0.6 lacks.
+    #[serde(default)]
+    pub knows_standbys: bool,
 }
 
 impl Hello {
     pub(super) fn can_read(&self, step: &Step) -> bool {
         match step {
             Step::MarkShared(_) => self.knows_shared_marks,
+            Step::Standby { .. } => self.knows_standbys,
             _ => self.knows_marks || step.is_known_to_all_releases(),
         }
     }

@@ -48,6 +48,7 @@ impl Voter {
             disk_trouble,
             knows_marks: true,
             knows_shared_marks: true,
+            knows_standbys: true,
             is_recovered: self.site.is_founding(),
         }
     }

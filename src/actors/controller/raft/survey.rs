@@ -211,6 +211,7 @@ pub(super) mod tests {
             disk_trouble: None,
             knows_marks: true,
             knows_shared_marks: true,
+            knows_standbys: true,
             is_recovered: false,
         }
     }

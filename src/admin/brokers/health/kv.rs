@@ -8,12 +8,10 @@ use super::findings::State;
 use super::HealthCheck;
 use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
-use crate::proto::message::system::ORDER_TOPIC_CONFIG;
+use crate::proto::message::system::{ORDER_TOPIC_CONFIG, OWN_KV_PREFIX};
 
 /// How many namespaces are read, and how many keys are reported.
 const REPORTED_MAX: usize = 5;
-/// Begins the namespaces that metaq itself writes. Their readers allow for a NameServer that lacks a change.
-const OWN_PREFIX: &str = "METAQ_";
 
 pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
     if responding.len() < 2 {
@@ -22,8 +20,8 @@ pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
     let answers = join_all(responding.iter().map(|address| cluster.admin.kv_digests_at(address))).await;
     let known = responding.iter().zip(answers).filter_map(|(address, digests)| Some((*address, digests.ok()??)));
     let (nameservers, digests): (Vec<&str>, Vec<_>) = known.unzip();
-    // Key queues have their own check.
-    let is_compared = |namespace: &&String| *namespace != ORDER_TOPIC_CONFIG && !namespace.starts_with(OWN_PREFIX);
+    // Key queues have their own check. The readers of metaq's namespaces allow for a NameServer that lacks a change.
+    let is_compared = |namespace: &&String| *namespace != ORDER_TOPIC_CONFIG && !namespace.starts_with(OWN_KV_PREFIX);
 
     let mut rows = Vec::new();
     for namespace in differing_keys(&digests).filter(is_compared).take(REPORTED_MAX) {

@@ -48,7 +48,8 @@ async fn watch(cluster: Cluster, args: WatchedHealth, list: ListArgs) -> Result<
             checks.extend(probe(&cluster).await);
         }
         let healthy = checks.iter().all(|check| check.state != State::Failed);
-        if shown.replace(checks.clone()).as_ref() != Some(&checks) {
+        let steady = Vec::from_iter(checks.iter().map(HealthCheck::steady_part));
+        if shown.replace(steady.clone()) != Some(steady) {
             list.print(if list.is_table() { indented(&checks) } else { checks.clone() })?;
         }
         if !args.watch || healthy && args.exit_when_healthy {

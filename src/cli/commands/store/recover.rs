@@ -8,12 +8,12 @@ use clap::Args;
 
 use super::settings::StoreSettings;
 use super::warn_of_owner;
-use crate::admin::group_layout::{self, GROUPS_MAX};
-use crate::admin::text::size;
+use crate::admin::text::{size, words};
 use crate::admin::{record, Failure, Plan};
 use crate::cli::support::environment;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::ConfirmArgs;
+use crate::config::group_layout::{self, GROUPS_MAX};
 use crate::env::{real, Env, Millis};
 use crate::server::recovery::{FoundStore, Recovery};
 
@@ -22,7 +22,7 @@ pub(super) const WHAT_NOW: &str =
 
 /// Turn a stopped node's folder into the beginning of a cluster, after the other nodes are lost
 ///
-/// The folder is that of a surviving node, a machine's snapshot, or an unpacked archive. Afterwards, start the node with its
+/// The folder is that of a surviving node, a standby, a machine's snapshot, or an unpacked archive. Afterwards, start the node with its
 /// usual line, also with other --peers, and the others on empty folders, in any order. Nodes from before the recovery cannot
 /// join. No message, user or setting in the folder changes.
 #[derive(Debug, Args)]
@@ -45,8 +45,8 @@ pub(super) struct RecoverArgs {
 
 record! {
     StoreRow, "there is no store";
-    /// Counted from 1, as `--groups` counts.
-    group: u64, "REPLICA GROUP";
+    /// Counted from 1, as `--groups` counts; absent for a store that `metaq broker` has to run.
+    group: Option<u64>, "REPLICA GROUP";
     /// Absent if the folder does not say.
     broker: Option<String>, "BROKER";
     folder: String, "FOLDER";
@@ -80,6 +80,7 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
     }
     let found = recovery.stores.clone();
     let rows = move || Vec::from_iter(found.iter().map(|store| row(store, &roots)));
+    let next_steps = if recovery.is_take_over() { after_take_over(&rows()) } else { vec![WHAT_NOW.to_owned()] };
     let copies = if alone { "with one copy" } else { "once a second node has copied it" };
     let what = format!(
         "begin a new cluster from {}, which takes sends {copies}, and refuses the former nodes",
@@ -89,9 +90,26 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
     confirm.apply_and_list(plan).await?;
     if !confirm.dry_run {
         warn_of_owner(&directory);
-        tell!("{WHAT_NOW}");
+        next_steps.iter().for_each(|step| tell!("{step}"));
     }
     Ok(())
+}
+
+/// A standby's line has neither the new peers nor the number of groups.
+fn after_take_over(stores: &[StoreRow]) -> Vec<String> {
+    let groups = stores.iter().filter_map(|store| store.group).max().unwrap_or(1);
+    let mut steps = vec![format!(
+        "the folder is ready: start this node without --standby, with `--groups {groups}` and the new site's --peers. Start the \
+         others on empty folders, in any order"
+    )];
+    for store in stores.iter().filter(|store| store.group.is_none()) {
+        let name = store.broker.as_deref().unwrap_or("NAME");
+        let line = words!("`metaq broker --failover -n PEERS --data {} --set brokerName={}`", store.folder, name);
+        steps.push(format!(
+            "warning: `metaq up` does not run {name}: start it with {line}, before any empty broker of that name"
+        ));
+    }
+    steps
 }
 
 /// The other stores of that node would stay as they were, and so would its controller.
@@ -113,7 +131,7 @@ fn first_log(env: &Env, directory: &Path) -> Result<PathBuf> {
 
 fn row(store: &FoundStore, roots: &[PathBuf]) -> StoreRow {
     StoreRow {
-        group: roots.iter().position(|root| *root == store.root).unwrap_or(0) as u64 + 1,
+        group: roots.iter().position(|root| *root == store.root).map(|index| index as u64 + 1),
         broker: store.broker.clone(),
         folder: store.root.display().to_string(),
         last_message: store.last_stored,

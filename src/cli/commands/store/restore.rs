@@ -8,7 +8,6 @@ use clap::Args;
 
 use super::unfinished_groups::UnfinishedGroups;
 use super::warn_of_owner;
-use crate::admin::group_layout::{self, GROUPS_MAX};
 use crate::admin::text::{size, zoned_text, When, Zone};
 use crate::admin::{record, Failure};
 use crate::cli::support::environment;
@@ -16,6 +15,7 @@ use crate::cli::support::layers::Layers;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::{ListArgs, Progress};
 use crate::config::broker::BrokerSettings;
+use crate::config::group_layout::{self, GROUPS_MAX};
 use crate::env::{real, Env, Millis};
 use crate::server::restore::{Backups, FoundBackup, Purpose};
 use crate::store::paths::RESTORING_GROUPS;

@@ -30,6 +30,9 @@ pub struct AddArgs {
     /// Print the line of a member of this replica group, in place of that of a node with a NameServer
     #[arg(long, value_name = "NAME")]
     broker_name: Option<String>,
+    /// Print the line of a standby at a second site. Its certificate also serves after a take-over
+    #[arg(long, conflicts_with = "broker_name")]
+    standby: bool,
     /// The cluster's NameServers, separated by `;` (default: those that `metaq secure init` was given)
     #[arg(long, value_name = "HOST:PORT;...")]
     peers: Option<String>,
@@ -78,7 +81,7 @@ pub fn add(args: &AddArgs) -> Result<ExitCode> {
         say!("{}", json!({ "host": args.host.host, "folder": folder.display().to_string(), "command": line }));
         return Ok(ExitCode::SUCCESS);
     }
-    let is_renewal = args.broker_name.is_none() && args.is_among(&peers);
+    let is_renewal = args.broker_name.is_none() && !args.standby && args.is_among(&peers);
     if is_renewal {
         tell!(
             "{} is a node already: copy {CERTIFICATE} and {KEY} of {} over its own, which needs no restart; its line stays",
@@ -95,6 +98,7 @@ pub fn add(args: &AddArgs) -> Result<ExitCode> {
             words!("a new replica group gets its topics with `metaq broker init {} --from OTHER`", name)
         ),
         None if is_renewal => {}
+        None if args.standby => tell!("hint: `metaq standby list` shows how far it is behind"),
         None => tell!(
             "hint: {}",
             words!("let its controller vote with `metaq cluster controllers --add {}`", args.host.address())
@@ -124,12 +128,18 @@ impl AddArgs {
                 words.push("up".to_owned());
                 flags.extend(self.host.port.map(|port| ("--nameserver", with_port(listen, port))));
                 flags.push(("--broker", with_port(listen, BROKER_PORT)));
-                let all =
-                    if self.is_among(peers) { peers.to_owned() } else { format!("{peers};{}", self.host.address()) };
-                flags.push(("--peers", all));
+                let is_listed = self.standby || self.is_among(peers);
+                flags.push((
+                    "--peers",
+                    if is_listed { peers.to_owned() } else { format!("{peers};{}", self.host.address()) },
+                ));
+                if self.standby {
+                    // An IPv6 address is no name for a standby.
+                    flags.push(("--standby", self.host.host.replace(':', "-")));
+                }
             }
         }
-        flags.extend(service.map(|service| ("--service-address", service.address())));
+        flags.extend(service.filter(|_| !self.standby).map(|service| ("--service-address", service.address())));
         words.extend(flags.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]));
         words
     }

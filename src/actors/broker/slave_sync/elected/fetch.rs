@@ -23,6 +23,9 @@ use crate::proto::PhysicalOffset;
 
 /// The timeout of every request to the master. It allows for the hold time of a long poll.
 const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS + 5_000);
+/// The same for a standby, and the size of its pages. A distant link that loses packets may carry only 50 KB/s.
+const STANDBY_RESPONSE_LIMIT: Duration = Duration::from_secs(20);
+const STANDBY_PAGE_BYTES: usize = 256 << 10;
 
 /// An error response from the master. The connection is still usable.
 #[derive(Debug, thiserror::Error)]
@@ -58,6 +61,10 @@ pub(super) struct Fetched {
     pub expired: Option<ExpiredQueues>,
     /// How long fetching the offsets and the delay progress took, if they were fetched.
     pub progress_ms: Option<u64>,
+    /// The offsets have changed, and a later poll fetches them.
+    pub defers_offsets: bool,
+    /// Where the master's log ended after the last table was fetched; 0 if none was.
+    pub log_end: u64,
 }
 
 pub(super) struct Fetch<'a> {
@@ -69,6 +76,7 @@ pub(super) struct Fetch<'a> {
     /// Whether the start of this slave's log has moved since it last fetched the next offsets of the master's queues
     /// whose messages have all expired.
     pub has_new_start: bool,
+    pub is_of_standby: bool,
 }
 
 impl Fetch<'_> {
@@ -94,7 +102,11 @@ impl Fetch<'_> {
         let begun = self.node.now();
         let mut delays = None;
         match seen.filter(|_| !was_reset && begun < self.rests_until) {
-            Some(seen) => (news.marks.offsets, news.marks.delays) = (seen.offsets, seen.delays),
+            Some(seen) => {
+                fetched.defers_offsets = seen.offsets != marks.offsets;
+                news.marks.offsets = seen.offsets;
+                news.marks.delays = seen.delays;
+            }
             None => {
                 let wants_offsets = was_reset || moved(|marks| marks.offsets);
                 fetched.offsets = self.pages(wants_offsets, request::GET_ALL_CONSUMER_OFFSET).await?;
@@ -115,6 +127,7 @@ impl Fetch<'_> {
             let check = Command::request(own_request::CHECK_MASTER).with("epoch", &question.epoch.to_string());
             let master: StillMaster = from_slice(&self.call(check).await?.body)?;
             ensure!(master.run == marks.run, "the master has reopened its store");
+            fetched.log_end = master.log_end;
             let transactions = fetched.offsets.as_mut().map(|theirs| take_transactions(&mut theirs.offsets));
             let transactions = transactions.filter(|theirs| !theirs.offset_table.is_empty());
             if delays.is_some() || transactions.is_some() {
@@ -126,7 +139,8 @@ impl Fetch<'_> {
 
     async fn call(&self, command: Command) -> Result<Command> {
         let request_code = command.code;
-        let answer = self.connection.call(&*self.node.env.clock, command, RESPONSE_LIMIT).await?;
+        let limit = if self.is_of_standby { STANDBY_RESPONSE_LIMIT } else { RESPONSE_LIMIT };
+        let answer = self.connection.call(&*self.node.env.clock, command, limit).await?;
         match answer.code {
             response::SUCCESS => Ok(answer),
             code => Err(Refusal { request_code, code, remark: answer.remark.unwrap_or_default() }.into()),
@@ -142,7 +156,7 @@ impl Fetch<'_> {
     }
 
     async fn pages<T: Paged>(&self, needed: bool, code: i32) -> Result<Option<T>> {
-        let mut pages = Pages::new(code, PAGE_BYTES);
+        let mut pages = Pages::new(code, if self.is_of_standby { STANDBY_PAGE_BYTES } else { PAGE_BYTES });
         let mut next = needed.then(|| pages.first());
         while let Some(command) = next {
             let answer = self.call(command).await?;

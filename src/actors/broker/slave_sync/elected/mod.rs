@@ -6,6 +6,7 @@
 mod fetch;
 mod settings;
 pub(crate) mod stamps;
+mod standby;
 
 use std::future::Future;
 use std::pin::pin;
@@ -28,11 +29,13 @@ use crate::broker::metadata_sync::{rest_ms, PROGRESS_EVERY_MS};
 use crate::broker::table_copy::TableChangeRequest;
 use crate::broker::Effect;
 use crate::env::{pause_point, spawn, Canary, Changes, Millis};
+use crate::ha::standby::held_offsets::FetchedOffsets;
 use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
 use crate::store::Trouble;
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(1);
+const STANDBY_CONNECT_LIMIT: Duration = Duration::from_secs(5);
 /// The pause after a refused long poll. It is short because a master refuses during its promotion, and its sends then
 /// wait for this slave.
 const RETRY_SOON: Duration = Duration::from_millis(25);
@@ -130,6 +133,10 @@ impl Mirror {
             self.take_progress(LogProgress { transactions: None, ..progress });
         }
         *held = HeldProgress::default();
+        if let Some(copy) = &self.failover.standby {
+            lock(&copy.offsets).on_master_left();
+            lock(&copy.freshness).on_master_left();
+        }
     }
 
     /// Completes when the copying task is stopped, or the elected master differs from `source`.
@@ -151,11 +158,12 @@ impl Mirror {
         let node = &self.parts.node;
         let Source { address, epoch, id, start } = source.clone();
         tracing::info!(master = address, epoch, "copying topics, groups and offsets from the master");
+        let connect_limit = if self.failover.standby.is_some() { STANDBY_CONNECT_LIMIT } else { CONNECT_LIMIT };
         let mut session = Session {
             source: source.clone(),
             round,
             question: TableChangeRequest { id, start, epoch, takes_starts: true, ..TableChangeRequest::default() },
-            master: MasterConnection::new(&self.parts.replication.ha, &address, CONNECT_LIMIT),
+            master: MasterConnection::new(&self.parts.replication.ha, &address, connect_limit),
             rests_until: node.now(),
             numbered_at: None,
         };
@@ -179,6 +187,9 @@ impl Mirror {
             if pause != RETRY_SOON && !awaits_reopening {
                 trouble.note("copy topics, groups and offsets from the master", &outcome);
             }
+            if let Some((copy, error)) = self.failover.standby.as_ref().zip(outcome.as_ref().err()) {
+                copy.on_failure(format!("cannot copy topics, groups and offsets: {error:#}"), node.now());
+            }
             if outcome.is_err() {
                 *node.access.upstream() = Upstream::Unknown;
                 self.unless_left(&source, round, node.env.clock.sleep(pause)).await;
@@ -199,8 +210,9 @@ impl Mirror {
         session.question.rest_ms = rests_until.since(node.now());
         session.question.subscriptions =
             (!node.env.canary(Canary::SubscriptionsNotCopied)).then(|| tables.clients().consumers.kept.digest());
-        let fetch =
-            Fetch { node, connection: &connection, rests_until, has_new_start: session.numbered_at != Some(own_min) };
+        let has_new_start = session.numbered_at != Some(own_min);
+        let is_of_standby = session.question.is_of_standby();
+        let fetch = Fetch { node, connection: &connection, rests_until, has_new_start, is_of_standby };
         let fetched = match select(pin!(fetch.run(&session.question)), pin!(self.release_when_safe())).await {
             Either::Left((fetched, _)) => fetched,
             Either::Right((_, fetch)) => fetch.await,
@@ -216,6 +228,7 @@ impl Mirror {
         pause_point!(node.env, TableCopy);
         let stamp = fetched.news.stamp;
         let marks = fetched.news.marks;
+        let moment = fetched.news.moment;
         // Clear `seen`, so that after a failure from here on every table is fetched and saved again.
         let is_whole = session.question.seen.take().is_none_or(|seen| seen.run != marks.run);
         if let Some(took_ms) = fetched.progress_ms {
@@ -241,6 +254,9 @@ impl Mirror {
         saved?;
         session.question.stamp = stamp;
         session.question.seen = Some(marks);
+        if let Some((copy, (time, confirmed))) = self.failover.standby.as_ref().zip(moment) {
+            lock(&copy.freshness).on_tables_saved(time, confirmed);
+        }
         if users::are_copied(node) {
             *node.access.upstream() = Upstream::Master(session.source.address.clone());
         }
@@ -249,8 +265,26 @@ impl Mirror {
 
     /// Applies the fetched tables, and returns the effects that save them.
     async fn take_over(&self, fetched: Fetched, epoch: i32, held: &mut HeldProgress) -> Result<Vec<Effect>> {
-        let Fetched { news, topics, groups, modes, locks, users, offsets, progress, deleted, expired, .. } = fetched;
         let MetadataSyncArguments { node, log, tables, .. } = &self.parts;
+        if let Some(copy) = &self.failover.standby {
+            copy.check_not_outrun(&log.store, fetched.news.log_min).map_err(anyhow::Error::msg)?;
+            settings::check_segment_size(&log.store, &self.failover, &fetched.news)?;
+        }
+        let Fetched {
+            news,
+            topics,
+            groups,
+            modes,
+            locks,
+            users,
+            offsets,
+            progress,
+            deleted,
+            expired,
+            defers_offsets,
+            log_end,
+            ..
+        } = fetched;
         let mut effects = Vec::new();
         // Keep the log that the master keeps: only the master knows which timed messages are pending, and which
         // retention applies.
@@ -292,7 +326,15 @@ impl Mirror {
         if let Some(locks) = locks {
             tables.locks().mirror(locks, node.now(), &mut effects);
         }
-        if let Some(master) = offsets {
+        let time = news.moment.map(|(time, _)| time);
+        if let Some(copy) = self.failover.standby.as_ref().filter(|_| offsets.is_none() && !defers_offsets) {
+            lock(&copy.offsets).on_unchanged(time);
+        }
+        if let Some(mut master) = offsets {
+            if let Some(copy) = &self.failover.standby {
+                let fetched = FetchedOffsets { offsets: master.offsets, time, log_end };
+                master.offsets = standby::hold_offsets(&self.parts, copy, fetched);
+            }
             let mut offsets = tables.offsets();
             offsets.mirror(&master.offsets, node.now(), &mut effects);
             offsets.follow_accounts(master.accounts, node.now());
@@ -326,7 +368,9 @@ impl Mirror {
         while let Some(progress) = held.release(store.confirmed().min(store.flushed())) {
             self.take_progress(progress);
         }
-        held.is_empty()
+        let has_all_offsets =
+            self.failover.standby.as_ref().is_none_or(|copy| standby::release_offsets(&self.parts, copy));
+        held.is_empty() && has_all_offsets
     }
 
     fn take_progress(&self, LogProgress { delays, transactions, .. }: LogProgress) {

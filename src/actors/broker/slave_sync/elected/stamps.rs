@@ -66,7 +66,10 @@ pub(crate) async fn news(
         let run = check_master(node, log, replication, question.epoch)?.run;
         // Record the acknowledgement after each wait: the in-sync set ignores one from a member that it does not know
         // yet.
-        quorum.tables_saved(question.id, question.start, question.epoch, question.stamp);
+        if !question.is_of_standby() {
+            quorum.tables_saved(question.id, question.start, question.epoch, question.stamp);
+        }
+        let moment = question.is_of_standby().then(|| (node.wall(), log.store.confirmed().0));
         // Read the stamp first, so that the table versions in `marks` include every change up to it.
         let stamp = quorum.tables_stamp();
         let marks = tables.table_marks();
@@ -93,10 +96,11 @@ pub(crate) async fn news(
                 promises: settings.promises.clone(),
                 segment_size: Some(log.store.segment_size()),
                 subscriptions,
+                moment,
             });
         }
         let rest_ms = question.rest_ms.checked_sub(waited_ms).filter(|left| *left > 0).unwrap_or(POLL_INTERVAL_MS);
-        let pause = node.env.clock.sleep(Duration::from_millis(rest_ms.min(POLL_INTERVAL_MS)));
+        let pause = node.env.clock.sleep(Duration::from_millis(rest_ms.min(POLL_INTERVAL_MS).min(question.hold_ms())));
         select(select(pin!(changed), pin!(standing.changed())), pause).await;
     }
 }

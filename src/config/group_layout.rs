@@ -1,6 +1,5 @@
 //! The names and folders of the replica groups of `metaq up --groups`.
 
-#[cfg(feature = "tokio")]
 use std::path::{Path, PathBuf};
 
 pub const GROUPS_MAX: u16 = 64;
@@ -20,7 +19,6 @@ pub fn last_number(names: &[&str], known: &[&str]) -> u16 {
     (2..=GROUPS_MAX).rfind(is_used).unwrap_or(1)
 }
 
-#[cfg(feature = "tokio")]
 pub fn folder(data: &Path, group: u16) -> PathBuf {
     data.join(format!("group-{group}"))
 }

@@ -1,0 +1,164 @@
+//! `metaq up --standby`: a copy of a whole cluster at a second site.
+
+use std::future::Future;
+use std::io;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::pin::pin;
+use std::process::ExitCode;
+
+use anyhow::{Context, Result};
+use clap::Args;
+use futures::FutureExt;
+
+use super::args::UpArgs;
+use super::secure::{Secrets, SecureArgs};
+use super::settings::{self, Given, OfNameServer};
+use super::supervision::stop_needed;
+use super::up::up_nameserver_address;
+use super::{announce_ready, peers, run};
+use crate::actors::security::with_tls_file;
+use crate::admin::address::{reachable, resolve};
+use crate::admin::text::words;
+use crate::admin::Failure;
+use crate::cli::support::output::{say, tell, write_talk};
+use crate::cli::support::{EXIT_BUG, EXIT_REFUSED};
+use crate::config::broker::{BrokerConfig, BrokerSettings};
+use crate::env::{real, Env};
+use crate::http::{Host, Http, HttpArgs, Protection};
+use crate::server::share_with_nameserver;
+use crate::server::standby::{Standby, StandbyFailure, StandbySetup};
+
+/// How long the start waits to hear whether the cluster refuses this standby, in ms.
+const FIRST_CONTACT_MS: u64 = 5_000;
+/// The flags of `up` that are about clients, or about which brokers to run.
+const OF_NODES: [&str; 10] = [
+    "slaves",
+    "groups",
+    "temporary",
+    "secure",
+    "apply",
+    "advertise",
+    "service_address",
+    "outside_address",
+    "outside_port",
+    "grpc",
+];
+
+#[derive(Clone, Debug, Default, Args)]
+pub struct StandbyArgs {
+    /// Copy every replica group of the cluster at --peers, and serve no client. The cluster calls this standby NAME
+    /// (default: this machine's name)
+    #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "", conflicts_with_all = OF_NODES)]
+    pub standby: Option<String>,
+}
+
+pub(super) fn standby(
+    args: Given<UpArgs>,
+    name: String,
+    OfNameServer { settings: nameserver, controller, .. }: OfNameServer,
+    secure: SecureArgs,
+    http: HttpArgs,
+) -> Result<ExitCode> {
+    let peers = controller.peers();
+    if peers.is_empty() {
+        return Err(Failure::usage("--standby needs --peers")
+            .hint("name the NameServers of the cluster to copy")
+            .into());
+    }
+    run(async move {
+        let stop = stop_needed();
+        let env = real::env();
+        let listens_on = resolve(&args.broker)?;
+        let secrets = Secrets::of(&env, &args.data, &secure)?;
+        let sets = Vec::from_iter(secrets.iter().flat_map(Secrets::settings).chain(args.set.iter().cloned()));
+        let settings = shared_settings(&env, &args.data, &sets).await?;
+        let name = if name.is_empty() { env.net.own_name() } else { name };
+
+        let security = settings.security.clone();
+        let nameservers = peers.join(";");
+        let settings_of = Box::new(move |_: &str, store: &Path| {
+            let mut settings = settings::member(BrokerConfig::default(), store, &sets, true)?;
+            settings.config.namesrv_addr.clone_from(&nameservers);
+            settings.security = security.clone();
+            Ok(settings)
+        });
+        // It has no data to protect: its port refuses all but the standby's lag, which the controllers tell anybody too.
+        let host = Host { protection: Protection::Off, ..Host::of_broker(&settings, listens_on)? };
+        let address = up_nameserver_address(&args, listens_on)?;
+        let data = args.data.clone();
+        let setup =
+            StandbySetup { name: name.clone(), data, peers: peers.clone(), address, nameserver, settings, settings_of };
+        let mut standby = Standby::start(&env, setup).await.context("the standby did not start")?;
+
+        let serving = async {
+            if let Some(secrets) = &secrets {
+                secrets.remember(&env).await?;
+                if let Err(error) = env.disk.create_private_dir(&args.data) {
+                    tell!("warning: other local users may read the messages in {}: {error}", args.data.display());
+                }
+            }
+            let http = Http::start(&env, http, listens_on.port() != 0, host, write_talk).await?;
+            let address = standby.nameserver().address();
+            http.serve(reachable(address).to_string(), Some(standby.nameserver()), Vec::new());
+            say!("standby     {name}, of {}", peers.join(", "));
+            say!("status      {address}, which serves no client");
+            settings::announce_store(&args.data, false);
+            http.lines.iter().for_each(|line| say!("{line}"));
+            serve(&env, &mut standby, address, stop).await
+        };
+        let code = serving.await;
+        let stopped = standby.stop().await;
+        code.and_then(|code| stopped.map(|()| code))
+    })
+}
+
+/// The settings that a node's first broker would have.
+async fn shared_settings(env: &Env, data: &Path, sets: &[String]) -> Result<BrokerSettings> {
+    let defaults = BrokerConfig { broker_name: "broker-a".to_owned(), ..BrokerConfig::default() };
+    let mut settings = settings::member(defaults, data, sets, true)?;
+    let config = &settings.config;
+    let refused = if !config.store_path_commit_log.is_empty() || Path::new(&config.store_path_root_dir) != data {
+        Some("a standby has all its stores in --data: remove storePathCommitLog and storePathRootDir")
+    } else if !settings.extra.enable_failover {
+        Some("a standby follows the controllers: remove enableFailover=false")
+    } else {
+        None
+    };
+    if let Some(why) = refused {
+        return Err(Failure::usage(why).into());
+    }
+    peers::check_secrets(&settings, &with_tls_file(env, &settings.security)?)?;
+    share_with_nameserver(env, &mut settings, data).await?;
+    Ok(settings)
+}
+
+/// Runs until the process is asked to stop, or the standby fails.
+async fn serve(
+    env: &Env,
+    standby: &mut Standby,
+    address: SocketAddr,
+    stop: impl Future<Output = io::Result<()>>,
+) -> Result<ExitCode> {
+    let mut stop = pin!(stop);
+    let began = env.clock.monotonic_ms();
+    let mut is_ready = false;
+    loop {
+        if let Some(signal) = stop.as_mut().now_or_never() {
+            signal?;
+            tracing::info!("stopping: flushing the stores");
+            return Ok(ExitCode::SUCCESS);
+        }
+        if let Err(why) = standby.step().await {
+            tell!("error: the standby is stopping: {}", why.to_string().escape_debug());
+            return Ok(ExitCode::from(if matches!(why, StandbyFailure::Refused(_)) { EXIT_REFUSED } else { EXIT_BUG }));
+        }
+        if !is_ready && (standby.has_begun() || env.clock.monotonic_ms().since(began) >= FIRST_CONTACT_MS) {
+            is_ready = true;
+            if !standby.has_begun() {
+                tell!("warning: the standby does not copy all replica groups yet; it keeps trying");
+            }
+            announce_ready(Some(words!("metaq standby list -n {}", reachable(address).to_string())));
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! What a standby knows of its cluster (`standby/groups.json`), and whether the controllers that it hears are that
+//! cluster's.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::proto::controller::Group;
+use crate::proto::standby::Completeness;
+
+/// The layout of the file that this release writes.
+pub(crate) const FORMAT: u32 = 1;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct KnownCluster {
+    pub format: u32,
+    /// The standby's setting `brokerName`: the replica group whose store becomes a node's first.
+    pub first_name: String,
+    /// By `brokerName`, retired ones too.
+    pub groups: BTreeMap<String, KnownGroup>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct KnownGroup {
+    pub group: Group,
+    /// Of the store that a take-over would use.
+    pub completeness: Completeness,
+}
+
+impl KnownGroup {
+    /// Whether it has an elected master to copy.
+    pub(crate) fn is_copied(&self) -> bool {
+        !self.group.retired && !self.group.manual
+    }
+}
+
+/// Why the stores of a standby cannot follow a cluster.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Misfit {
+    OtherCluster,
+    /// The cluster has been recovered from another folder since.
+    Recovered,
+    /// The cluster has a new replica group of this name.
+    FoundedAnew(String),
+}
+
+impl KnownCluster {
+    /// Takes what is new among the groups that a controller has sent. After an error nothing has changed.
+    pub(crate) fn on_groups(
+        &mut self,
+        sent: BTreeMap<String, Group>,
+        has_store: impl Fn(&str) -> bool,
+    ) -> Result<(), Misfit> {
+        self.check(&sent, has_store)?;
+        for (name, group) in sent {
+            match self.groups.get_mut(&name).filter(|known| known.group.id == group.id) {
+                // Controllers that have lost their files may count versions anew, but never epochs.
+                Some(known) if (known.group.epoch, known.group.version) < (group.epoch, group.version) => {
+                    known.group = group;
+                }
+                Some(_) => {}
+                None => drop(self.groups.insert(name, KnownGroup { group, completeness: Completeness::default() })),
+            }
+        }
+        Ok(())
+    }
+
+    /// The same, but no copy is more complete than in `earlier`.
+    pub(crate) fn with_completeness_of(&self, earlier: &KnownCluster) -> KnownCluster {
+        let mut known = self.clone();
+        for (name, KnownGroup { group, completeness }) in &mut known.groups {
+            let before = earlier.groups.get(name).filter(|it| it.group.id == group.id);
+            let before = before.map(|it| it.completeness).unwrap_or_default();
+            completeness.whole_at = completeness.whole_at.min(before.whole_at);
+            completeness.offsets_at = completeness.offsets_at.min(before.offsets_at);
+        }
+        known
+    }
+
+    /// Whether both know the same groups, and copy the same ones.
+    pub(crate) fn has_same_groups(&self, other: &KnownCluster) -> bool {
+        let identity = |(name, it): (&String, &KnownGroup)| (name.clone(), it.group.id, it.is_copied());
+        self.first_name == other.first_name && self.groups.iter().map(identity).eq(other.groups.iter().map(identity))
+    }
+
+    fn check(&self, sent: &BTreeMap<String, Group>, has_store: impl Fn(&str) -> bool) -> Result<(), Misfit> {
+        let is_same = |(name, known): (&String, &KnownGroup)| sent.get(name).is_some_and(|it| it.id == known.group.id);
+        let is_same_cluster = self.groups.iter().any(is_same);
+        let mut stored = self.groups.iter().filter(|(name, _)| has_store(name)).peekable();
+        let has_stores = stored.peek().is_some();
+        for (name, KnownGroup { group: own, .. }) in stored {
+            match sent.get(name).filter(|group| group.id != own.id) {
+                Some(group) if group.former_ids.contains(&own.id) => return Err(Misfit::Recovered),
+                Some(_) if is_same_cluster || own.retired || own.manual => {
+                    return Err(Misfit::FoundedAnew(name.clone()))
+                }
+                _ => {}
+            }
+        }
+        if has_stores && !sent.is_empty() && !is_same_cluster {
+            return Err(Misfit::OtherCluster);
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn groups(all: &[(&str, u64)]) -> BTreeMap<String, Group> {
+        all.iter().map(|(name, id)| ((*name).to_owned(), Group { id: *id, ..Group::default() })).collect()
+    }
+
+    fn known() -> KnownCluster {
+        let mut known = KnownCluster::default();
+        known.on_groups(groups(&[("a", 1), ("b", 2)]), |_| false).unwrap();
+        known
+    }
+
+    #[test]
+    fn stores_follow_only_the_groups_that_they_were_copied_from() {
+        let mut recovered = groups(&[("a", 5)]);
+        recovered.get_mut("a").unwrap().former_ids.push(1);
+        for (sent, expected) in [
+            (groups(&[]), Ok(())),
+            (groups(&[("a", 1)]), Ok(())),
+            (groups(&[("a", 1), ("b", 2), ("c", 3)]), Ok(())),
+            (groups(&[("a", 5), ("b", 6)]), Err(Misfit::OtherCluster)),
+            (groups(&[("x", 5)]), Err(Misfit::OtherCluster)),
+            (groups(&[("a", 1), ("b", 6)]), Err(Misfit::FoundedAnew("b".to_owned()))),
+            (recovered, Err(Misfit::Recovered)),
+        ] {
+            let mut own = known();
+            assert_eq!(own.on_groups(sent, |_| true), expected);
+            assert!(expected.is_ok() || own == known());
+        }
+    }
+
+    #[test]
+    fn a_name_whose_store_was_moved_away_is_copied_anew() {
+        let mut own = known();
+        own.groups.get_mut("b").unwrap().completeness.whole_at = Some(crate::env::Millis(1));
+        own.on_groups(groups(&[("a", 1), ("b", 6)]), |name| name == "a").unwrap();
+        assert_eq!((own.groups["b"].group.id, own.groups["b"].completeness.whole_at), (6, None));
+    }
+
+    #[test]
+    fn a_controller_that_lags_takes_no_election_back() {
+        let mut own = known();
+        let mut epoch_after = |epoch, version| {
+            own.on_groups([("a".to_owned(), Group { id: 1, epoch, version, ..Group::default() })].into(), |_| true)
+                .unwrap();
+            own.groups["a"].group.epoch
+        };
+        assert_eq!([epoch_after(2, 20), epoch_after(1, 19), epoch_after(3, 5)], [2, 2, 3]);
+    }
+}

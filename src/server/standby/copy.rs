@@ -1,0 +1,175 @@
+//! A standby's copy of one replica group: the broker that fills it, and its replacement when the master has deleted
+//! what it lacks.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use futures::FutureExt;
+
+use super::folder::Folder;
+use super::{SettingsOf, StandbyFailure};
+use crate::actors::ha::{FollowState, StandbyCopy};
+use crate::actors::state::lock;
+use crate::env::Env;
+use crate::ha::standby::known::KnownGroup;
+use crate::proto::controller::Group;
+use crate::proto::standby::{Completeness, CopyReport};
+use crate::server::BrokerHandle;
+
+const STOP_LIMIT: Duration = Duration::from_secs(30);
+/// A failure is reported while it is younger than this and the copy is older, in ms. Each election causes short ones.
+const TROUBLE_MS: u64 = 15_000;
+const TROUBLE_CHARS_MAX: usize = 400;
+
+/// What all copies of a standby share.
+pub(super) struct Site {
+    pub env: Env,
+    pub folder: Folder,
+    /// The standby's member id on the HA port.
+    pub id: u64,
+    pub settings_of: SettingsOf,
+}
+
+pub(super) struct Copy {
+    name: String,
+    broker: BrokerHandle,
+    shared: Arc<StandbyCopy>,
+    /// It fills the folder `new/NAME`.
+    is_replacement: bool,
+    /// The group that the broker was last given, and the version that it was given as.
+    given: (Group, u64),
+}
+
+impl Copy {
+    pub(super) async fn start(site: &Site, name: &str, group: &Group) -> Result<Copy> {
+        let Site { env, folder, id, settings_of } = site;
+        folder.finish_replacing(name).await.with_context(|| format!("cannot replace the copy of {name}"))?;
+        let is_replacement = env.disk.exists(&folder.new_store(name)) && env.disk.exists(&folder.store(name));
+        let root = if is_replacement { folder.new_store(name) } else { folder.store(name) };
+        let mut settings = settings_of(name, &root)?;
+        let config = &mut settings.config;
+        name.clone_into(&mut config.broker_name);
+        config.store_path_root_dir = root.display().to_string();
+        // Nobody connects to it.
+        config.broker_ip1.clear();
+        config.broker_ip2.clear();
+        config.listen_port = 0;
+        config.ha_listen_port = 0;
+        settings.extra.grpc_server_port = 0;
+        settings.extra.bind_address = Ipv4Addr::LOCALHOST.to_string();
+
+        let shared = Arc::new(StandbyCopy { id: *id, ..StandbyCopy::default() });
+        let first = Group { version: 1, ..group.clone() };
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        let started = BrokerHandle::start_as_copy(env, settings, address, Arc::clone(&shared), first).await;
+        let broker = started.with_context(|| format!("the copy of {name} did not start"))?;
+        tracing::info!(broker = name, folder = %root.display(), "copying the replica group");
+        Ok(Copy { name: name.to_owned(), broker, shared, is_replacement, given: (group.clone(), 1) })
+    }
+
+    pub(super) async fn stop(self) -> Result<()> {
+        self.broker.stop(STOP_LIMIT).await.with_context(|| format!("cannot close the copy of {}", self.name))
+    }
+
+    /// Why the broker cannot go on.
+    pub(super) fn failure(&self) -> Option<StandbyFailure> {
+        let why = format!("{}: {}", self.name, self.broker.failed().now_or_never()?);
+        Some(match self.broker.start_refusal() {
+            Some(_) => StandbyFailure::Refused(why),
+            None => StandbyFailure::Internal(why),
+        })
+    }
+
+    /// Tells the broker of an election. It takes only rising versions, which the controllers' need not be.
+    pub(super) fn follow(&mut self, group: &Group) {
+        let (given, version) = &mut self.given;
+        if given != group {
+            given.clone_from(group);
+            *version += 1;
+            if let Some(failover) = &self.broker.node().failover {
+                failover.take_group(Group { version: *version, ..group.clone() });
+            }
+        }
+    }
+
+    /// Of the store that the broker fills, since its start.
+    fn completeness(&self) -> Completeness {
+        let backend = self.broker.backend();
+        let mut freshness = lock(&self.shared.freshness);
+        // Until the two logs are compared, this one may end in records that the master lacks.
+        if backend.replication.ha.following() == FollowState::Following {
+            freshness.on_log(backend.log.store.confirmed().0);
+        }
+        Completeness { whole_at: freshness.whole_at(), offsets_at: lock(&self.shared.offsets).applied_at() }
+    }
+
+    /// Whether the broker has heard from its master, which has then accepted its settings.
+    pub(super) fn has_begun(&self) -> bool {
+        lock(&self.shared.freshness).master_end().is_some()
+    }
+
+    /// Brings `known` up to date.
+    pub(super) fn report(&self, env: &Env, known: &mut KnownGroup) -> CopyReport {
+        let own = self.completeness();
+        if !self.is_replacement {
+            known.completeness.whole_at = own.whole_at.or(known.completeness.whole_at);
+            known.completeness.offsets_at = own.offsets_at.or(known.completeness.offsets_at);
+        }
+        let is_old = own.whole_at.is_none_or(|at| env.clock.now().since(at) >= TROUBLE_MS);
+        let failure = lock(&self.shared.failure).clone();
+        let failure = failure.filter(|(_, at)| is_old && env.clock.monotonic_ms().since(*at) < TROUBLE_MS);
+        let failure = failure.map(|(why, _)| why.chars().take(TROUBLE_CHARS_MAX).collect::<String>());
+        let replacing =
+            "the master has deleted messages that this copy lacks, so it is kept as it is until a new one is whole";
+        CopyReport {
+            group: known.group.id,
+            end: self.broker.backend().log.store.confirmed().0,
+            master_end: lock(&self.shared.freshness).master_end(),
+            completeness: known.completeness,
+            trouble: match failure {
+                Some(why) if self.is_replacement => Some(format!("{replacing}; the new one fails: {why}")),
+                None if self.is_replacement => Some(replacing.to_owned()),
+                failure => failure,
+            },
+        }
+    }
+
+    /// Whether [`Copy::change_stores`] is due.
+    pub(super) fn has_to_change_stores(&self) -> bool {
+        self.shared.is_outrun.load(Ordering::Acquire) || self.is_whole_replacement()
+    }
+
+    fn is_whole_replacement(&self) -> bool {
+        let Completeness { whole_at, offsets_at } = self.completeness();
+        self.is_replacement && whole_at.is_some() && offsets_at.is_some()
+    }
+
+    /// Stops the broker, and prepares the folders so that the next start begins a new store, or goes on with one that has
+    /// become whole.
+    pub(super) async fn change_stores(self, site: &Site, known: &mut KnownGroup) -> Result<()> {
+        let Site { env, folder, .. } = site;
+        let name = &self.name.clone();
+        let whole = self.is_whole_replacement().then(|| self.completeness());
+        self.stop().await?;
+        if let Some(completeness) = whole {
+            crate::sometimes!("a standby replaced a copy by a new one that was whole");
+            tracing::info!(broker = name, "the new copy is whole, and replaces the old one");
+            folder.replace(name).await?;
+            known.completeness = completeness;
+            return Ok(());
+        }
+        crate::sometimes!("a master had deleted what its standby lacked");
+        tracing::warn!(
+            broker = name,
+            "the master has deleted messages that this copy lacks; beginning a new copy beside it"
+        );
+        let new = folder.new_store(name);
+        if env.disk.exists(&new) {
+            folder.remove(new.clone()).await?;
+        }
+        Ok(env.disk.create_dir_all(&new)?)
+    }
+}

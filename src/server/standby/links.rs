@@ -1,0 +1,191 @@
+//! A standby's heartbeats to the controllers of its cluster.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use crate::actors::state::lock;
+use crate::env::{spawn, Env, Millis};
+use crate::net::{Remote, RemoteLimits};
+use crate::proto::controller::Group;
+use crate::proto::remoting::{own_request, response, Command};
+use crate::proto::standby::{CopyReport, StandbyAnswer, StandbyHeartbeat, StandbyLag, StandbyStatus};
+
+const PAUSE: Duration = Duration::from_millis(250);
+const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
+/// For a connection, and for a response. A distant link may lose a packet several times over.
+pub(super) const LIMIT: Duration = Duration::from_secs(8);
+const CONTROLLERS_MAX: usize = 32;
+/// The leader counts as out of reach after this long, in ms.
+const UNHEARD_MS: u64 = 10_000;
+/// A former process of this standby is forgotten well within this time, in ms.
+const RIVAL_MS: u64 = 10_000;
+
+pub(super) struct Links {
+    pub env: Env,
+    name: String,
+    run: u64,
+    began: Millis,
+    state: Mutex<State>,
+    is_stopped: AtomicBool,
+}
+
+#[derive(Default)]
+struct State {
+    /// What the next heartbeats say.
+    copies: BTreeMap<String, CopyReport>,
+    /// By address.
+    controllers: BTreeMap<String, Controller>,
+    /// The leader's address, and when it last responded.
+    leader: Option<(String, Millis)>,
+    rival_since: Option<Millis>,
+}
+
+#[derive(Default)]
+struct Controller {
+    /// What it has sent since [`Links::take_groups`].
+    groups: Option<BTreeMap<String, Group>>,
+    /// Why the last heartbeat has failed.
+    trouble: Option<String>,
+    knows_no_standbys: bool,
+}
+
+impl Links {
+    /// `env` has the TLS settings and the inner credentials.
+    pub(super) fn new(env: Env, name: String) -> Arc<Links> {
+        let run = env.rng.next_u64() >> 11;
+        let began = env.clock.monotonic_ms();
+        Arc::new(Links { env, name, run, began, state: Mutex::default(), is_stopped: AtomicBool::new(false) })
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        lock(&self.state)
+    }
+
+    /// Begins the heartbeats to those of these controllers that are new.
+    pub(super) fn add(self: &Arc<Self>, addresses: Vec<String>) {
+        let mut state = self.state();
+        for address in addresses {
+            if state.controllers.len() < CONTROLLERS_MAX && !state.controllers.contains_key(&address) {
+                state.controllers.insert(address.clone(), Controller::default());
+                spawn(Arc::clone(self).beat(address));
+            }
+        }
+    }
+
+    pub(super) fn stop(&self) {
+        self.is_stopped.store(true, Ordering::Release);
+    }
+
+    pub(super) fn is_stopped(&self) -> bool {
+        self.is_stopped.load(Ordering::Acquire)
+    }
+
+    pub(super) fn report(&self, copies: BTreeMap<String, CopyReport>) {
+        self.state().copies = copies;
+    }
+
+    /// The lists of replica groups that controllers have sent since the last call.
+    pub(super) fn take_groups(&self) -> Vec<BTreeMap<String, Group>> {
+        self.state().controllers.values_mut().filter_map(|controller| controller.groups.take()).collect()
+    }
+
+    /// The address of the controller that has last responded as the leader.
+    pub(super) fn leader(&self) -> Option<String> {
+        self.state().leader.as_ref().map(|(address, _)| address.clone())
+    }
+
+    /// Why this standby cannot go on.
+    pub(super) fn refusal(&self) -> Option<String> {
+        let state = self.state();
+        if state.leader.is_none() && state.controllers.values().all(|controller| controller.knows_no_standbys) {
+            let why =
+                "the NameServers of --peers serve no standby: they need automatic failover, and release 0.7.0 or later";
+            return Some(why.to_owned());
+        }
+        let has_rival = state.rival_since.is_some_and(|since| self.env.clock.monotonic_ms().since(since) >= RIVAL_MS);
+        has_rival.then(|| {
+            format!(
+                "another standby runs under the name {}: stop it, or start this one with `--standby NAME`",
+                self.name
+            )
+        })
+    }
+
+    pub(super) fn status(&self) -> StandbyStatus {
+        let state = self.state();
+        let silent_ms = self.env.clock.monotonic_ms().since(state.leader.as_ref().map_or(self.began, |(_, at)| *at));
+        let lag = |(broker, copy): (&String, &CopyReport)| StandbyLag {
+            standby: self.name.clone(),
+            broker: broker.clone(),
+            silent_ms,
+            ..StandbyLag::of(copy, None, self.env.clock.now())
+        };
+        let trouble = (state.leader.is_none() || silent_ms >= UNHEARD_MS).then(|| {
+            let failed =
+                state.controllers.iter().filter_map(|(at, it)| Some(format!("{at}: {}", it.trouble.as_ref()?)));
+            match Vec::from_iter(failed).join("; ") {
+                reasons if reasons.is_empty() => "the controllers have no leader".to_owned(),
+                reasons => reasons,
+            }
+        });
+        StandbyStatus { name: self.name.clone(), lags: state.copies.iter().map(lag).collect(), trouble }
+    }
+
+    async fn beat(self: Arc<Self>, address: String) {
+        let remote = Remote::new(&self.env, &address, RemoteLimits::connect_within(LIMIT));
+        let mut digest = None;
+        while !self.is_stopped() {
+            let copies = self.state().copies.clone();
+            let heartbeat = StandbyHeartbeat { name: self.name.clone(), run: self.run, copies, digest };
+            let pause = match send(&remote, &heartbeat).await {
+                Ok(answer) => {
+                    digest = Some(answer.digest);
+                    self.on_answer(&address, answer);
+                    PAUSE
+                }
+                Err((code, why)) => {
+                    self.on_failure(&address, code, why);
+                    PAUSE_AFTER_FAILURE
+                }
+            };
+            self.env.clock.sleep(pause).await;
+        }
+    }
+
+    fn on_answer(self: &Arc<Self>, address: &str, answer: StandbyAnswer) {
+        self.add(answer.controllers);
+        let now = self.env.clock.monotonic_ms();
+        let mut state = self.state();
+        if answer.leads {
+            state.leader = Some((address.to_owned(), now));
+            state.rival_since = state.rival_since.or(Some(now)).filter(|_| answer.has_rival);
+        }
+        let controller = state.controllers.entry(address.to_owned()).or_default();
+        if controller.trouble.is_some() {
+            tracing::info!(controller = address, "the controller responds again");
+        }
+        *controller = Controller { groups: answer.groups.or(controller.groups.take()), ..Controller::default() };
+    }
+
+    fn on_failure(&self, address: &str, code: Option<i32>, why: String) {
+        let mut state = self.state();
+        let controller = state.controllers.entry(address.to_owned()).or_default();
+        if controller.trouble.is_none() {
+            tracing::warn!(controller = address, why, "a heartbeat of this standby has failed; retrying");
+        }
+        controller.trouble = Some(why);
+        controller.knows_no_standbys = code == Some(response::REQUEST_CODE_NOT_SUPPORTED);
+    }
+}
+
+/// The error has the response's code, if one came.
+async fn send(remote: &Remote, heartbeat: &StandbyHeartbeat) -> Result<StandbyAnswer, (Option<i32>, String)> {
+    let request = Command::request(own_request::STANDBY_HEARTBEAT).with_body(crate::proto::body::to_vec(heartbeat));
+    let answer = remote.call(request, LIMIT).await.map_err(|why| (None, why))?;
+    match answer.code {
+        response::SUCCESS => serde_json::from_slice(&answer.body).map_err(|error| (None, error.to_string())),
+        code => Err((Some(code), answer.remark.unwrap_or_else(|| format!("code {code}")))),
+    }
+}

@@ -1,0 +1,261 @@
+//! `metaq up --standby`: runs a learner of every replica group of a cluster. docs/internals/standby.md is the guide.
+
+mod copy;
+mod folder;
+mod kv;
+mod links;
+pub(super) mod take_over;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{anyhow, Context, Result};
+
+use self::copy::{Copy, Site};
+use self::folder::Folder;
+use self::links::Links;
+use super::opening::refuse_unfinished_recovery;
+use crate::actors::nameserver::{Beside, NameServerHandle};
+use crate::actors::security::{self, Security};
+use crate::config::broker::BrokerSettings;
+use crate::config::controller::ControllerConfig;
+use crate::config::nameserver::NameServerSettings;
+use crate::env::{spawn, Env, FileLock, Millis};
+use crate::ha::standby::known::{KnownCluster, Misfit};
+use crate::proto::standby::{check_name, STANDBY_IDS_FROM};
+use crate::store::Trouble;
+
+/// How often [`Standby::step`] is to be called.
+const STEP_EVERY: Duration = Duration::from_millis(100);
+/// How often the copies' completeness is saved, in ms. Their logs and offsets reach the disk within that time.
+const SAVE_EVERY_MS: u64 = 10_000;
+
+/// Gives the settings of the broker with this name and store folder.
+pub type SettingsOf = Box<dyn Fn(&str, &Path) -> Result<BrokerSettings> + Send + Sync>;
+
+/// What a standby starts from.
+pub struct StandbySetup {
+    /// What the cluster calls it.
+    pub name: String,
+    /// Its data directory.
+    pub data: PathBuf,
+    /// The NameServers of the cluster.
+    pub peers: Vec<String>,
+    /// Where it responds to `metaq cluster health`.
+    pub address: SocketAddr,
+    /// For that port.
+    pub nameserver: NameServerSettings,
+    /// Those of a node's first broker. Their `brokerName` and their security settings count.
+    pub settings: BrokerSettings,
+    /// For each of its brokers. The standby sets their names, folders and addresses.
+    pub settings_of: SettingsOf,
+}
+
+/// Why a standby cannot go on.
+#[derive(Debug, thiserror::Error)]
+pub enum StandbyFailure {
+    /// Its folder or its settings do not fit the cluster.
+    #[error("{0}")]
+    Refused(String),
+    /// A part that it depends on has failed.
+    #[error("{0}")]
+    Internal(String),
+}
+
+impl From<anyhow::Error> for StandbyFailure {
+    fn from(error: anyhow::Error) -> StandbyFailure {
+        StandbyFailure::Refused(format!("{error:#}"))
+    }
+}
+
+/// A running standby. It needs its owner to call [`Standby::step`].
+pub struct Standby {
+    site: Site,
+    links: Arc<Links>,
+    nameserver: NameServerHandle,
+    known: KnownCluster,
+    copies: BTreeMap<String, Copy>,
+    /// What `groups.json` has.
+    saved: KnownCluster,
+    /// What was known at the last periodic save, and when that was. By the next one, the stores have it on disk.
+    settling: (KnownCluster, Millis),
+    saving: Trouble,
+    _lock: Box<dyn FileLock>,
+}
+
+impl Standby {
+    /// Opens the folder and the port. The stores follow with the first [`Standby::step`], also if the cluster is out of
+    /// reach.
+    ///
+    /// # Errors
+    /// If the folder is a node's or cannot be used, or the address is taken.
+    pub async fn start(env: &Env, setup: StandbySetup) -> Result<Standby> {
+        let StandbySetup { name, data, peers, address, nameserver, settings, settings_of } = setup;
+        check_name(&name).map_err(|why| anyhow!("`{}`: {why}; give one with `--standby NAME`", name.escape_debug()))?;
+        refuse_unfinished_recovery(env, &data)?;
+        take_over::refuse_node_folder(env, &data)?;
+        let folder = Folder::in_data(&env.disk, &data);
+        env.disk.create_dir_all(folder.root()).with_context(|| format!("cannot create {}", folder.root().display()))?;
+        let _lock = folder.lock()?;
+        let saved = folder.read()?;
+        let known = KnownCluster { first_name: settings.config.broker_name.clone(), ..saved.clone() };
+
+        let own_site = security::Site { folder: &data, names: settings.host_names(), member_cas: "" };
+        let security = Security::open(env, &settings.security, own_site).await?;
+        let id = STANDBY_IDS_FROM + u64::from(crc32fast::hash(name.as_bytes())) % STANDBY_IDS_FROM;
+        let links = Links::new(security.env, name);
+        let kv_file = data.join(&nameserver.kv_config_path);
+        let asked = Arc::clone(&links);
+        let beside = Beside { standby: Some(Arc::new(move || asked.status())), ..Beside::default() };
+        let no_controller = ControllerConfig::default();
+        let nameserver =
+            NameServerHandle::start_beside(env, nameserver, &settings.security, &no_controller, address, &data, beside)
+                .await?;
+        links.add(peers);
+        spawn(kv::keep_copying(Arc::clone(&links), kv_file));
+        Ok(Standby {
+            site: Site { env: env.clone(), folder, id, settings_of },
+            links,
+            nameserver,
+            settling: (known.clone(), env.clock.monotonic_ms()),
+            known,
+            saved,
+            copies: BTreeMap::new(),
+            saving: Trouble::default(),
+            _lock,
+        })
+    }
+
+    /// The port that tells of this standby, and refuses all else.
+    pub fn nameserver(&self) -> &NameServerHandle {
+        &self.nameserver
+    }
+
+    /// Whether the controllers and all masters have responded, and found nothing to refuse.
+    pub fn has_begun(&self) -> bool {
+        self.links.leader().is_some() && !self.copies.is_empty() && self.copies.values().all(Copy::has_begun)
+    }
+
+    /// Acts on what the controllers have sent, updates the heartbeats, and pauses for a moment. Do not cancel it.
+    ///
+    /// # Errors
+    /// If the standby cannot go on. Stop it then.
+    pub async fn step(&mut self) -> Result<(), StandbyFailure> {
+        self.site.env.clock.sleep(STEP_EVERY).await;
+        if let Some(failure) = self.links.refusal().map(StandbyFailure::Refused) {
+            return Err(failure);
+        }
+        for groups in self.links.take_groups() {
+            let has_store = |name: &str| self.site.folder.best_store(name).is_some();
+            self.known.on_groups(groups, has_store).map_err(|misfit| self.refusal(&misfit))?;
+        }
+        self.save().await?;
+        for name in Vec::from_iter(self.known.groups.keys().cloned()) {
+            self.tend(&name).await?;
+        }
+        let mut reports = BTreeMap::new();
+        for (name, known) in &mut self.known.groups {
+            if let Some(copy) = self.copies.get(name) {
+                reports.insert(name.clone(), copy.report(&self.site.env, known));
+            }
+        }
+        self.links.report(reports);
+        Ok(())
+    }
+
+    /// Starts, stops or informs the broker of this replica group.
+    async fn tend(&mut self, name: &str) -> Result<(), StandbyFailure> {
+        let Some(known) = self.known.groups.get_mut(name) else { return Ok(()) };
+        if let Some(failure) = self.copies.get(name).and_then(Copy::failure) {
+            return Err(failure);
+        }
+        match self.copies.remove(name) {
+            Some(copy) if !known.is_copied() => {
+                tracing::info!(
+                    broker = name,
+                    "the replica group is retired or has no automatic failover; its copy stays as it is"
+                );
+                copy.stop().await?;
+            }
+            Some(copy) if copy.has_to_change_stores() => copy.change_stores(&self.site, known).await?,
+            Some(mut copy) => {
+                copy.follow(&known.group);
+                self.copies.insert(name.to_owned(), copy);
+                return Ok(());
+            }
+            None => {}
+        }
+        if known.is_copied() {
+            if self.site.folder.best_store(name).is_none() {
+                known.completeness = Default::default();
+            }
+            self.copies.insert(name.to_owned(), Copy::start(&self.site, name, &known.group).await?);
+        }
+        Ok(())
+    }
+
+    fn refusal(&self, misfit: &Misfit) -> StandbyFailure {
+        let folder = &self.site.folder;
+        let anew = format!("keep {} under another name, and start the standby again", folder.root().display());
+        StandbyFailure::Refused(match misfit {
+            Misfit::OtherCluster => {
+                format!("this folder has the copy of another cluster: check --peers and --data. To copy this cluster, {anew}")
+            }
+            Misfit::Recovered => {
+                format!("this copy is from before the recovery of its cluster, and may have messages that the cluster lacks: {anew}")
+            }
+            Misfit::FoundedAnew(name) => format!(
+                "the cluster has a new replica group {name}, and this is the copy of the former one: move {} away, and start \
+                 the standby again",
+                folder.store(name).display()
+            ),
+        })
+    }
+
+    /// Saves at once which groups there are, and the rest from time to time.
+    async fn save(&mut self) -> Result<()> {
+        let has_new_groups = !self.known.has_same_groups(&self.saved);
+        let now = self.site.env.clock.monotonic_ms();
+        let is_due = now.since(self.settling.1) >= SAVE_EVERY_MS;
+        if !has_new_groups && !is_due {
+            return Ok(());
+        }
+        let durable = self.known.with_completeness_of(if is_due { &self.settling.0 } else { &self.saved });
+        if is_due {
+            self.settling = (self.known.clone(), now);
+        }
+        if durable == self.saved {
+            return Ok(());
+        }
+        let saved = self.site.folder.save(&durable).await;
+        self.saving.note("save what the standby knows of its cluster", &saved);
+        match saved {
+            Ok(()) => self.saved = durable,
+            // No store may exist without its group's id in the file.
+            Err(error) if has_new_groups => return Err(error.into()),
+            Err(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Closes the stores and the port.
+    ///
+    /// # Errors
+    /// What could not be saved; the next start recovers it.
+    pub async fn stop(mut self) -> Result<()> {
+        self.links.stop();
+        let mut stopped = Ok(());
+        for (name, copy) in self.copies {
+            if let Some(known) = self.known.groups.get_mut(&name) {
+                copy.report(&self.site.env, known);
+            }
+            stopped = stopped.and(copy.stop().await);
+        }
+        self.nameserver.stop().await;
+        stopped?;
+        Ok(self.site.folder.save(&self.known).await?)
+    }
+}
