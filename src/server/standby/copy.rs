@@ -170,6 +170,6 @@ impl Copy {
         if env.disk.exists(&new) {
             folder.remove(new.clone()).await?;
         }
-        Ok(env.disk.create_dir_all(&new)?)
+        env.disk.create_dir_all(&new).with_context(|| format!("cannot create {}", new.display()))
     }
 }

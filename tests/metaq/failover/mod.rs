@@ -16,6 +16,7 @@ mod secure;
 mod service_address;
 mod secure_init;
 mod settings;
+mod standby;
 mod unconfirmed;
 mod undelivered;
 mod wrong;
