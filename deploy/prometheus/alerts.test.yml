@@ -377,3 +377,27 @@ tests:
             exp_annotations:
               summary: The balancer mq has no server for master
               description: Run `metaq cluster health`. If that replica group is retired, remove its sections from haproxy.cfg.
+
+  # The standby d has stopped, and is forgotten after ten minutes. The standby e has never caught up.
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_standby_silent_seconds{standby="d",node_id="broker-a"}', values: 0+60x10 stale}
+      - {series: 'metaq_standby_lag_seconds{standby="d",node_id="broker-a"}', values: 0+60x10 stale}
+      - {series: 'metaq_standby_silent_seconds{standby="e",node_id="broker-a"}', values: 0x6}
+      - {series: 'metaq_standby_lag_seconds{standby="e",node_id="broker-a"}', values: Inf Inf Inf Inf Inf Inf Inf}
+    alert_rule_test:
+      - {alertname: MetaqStandbySilent, eval_time: 12m, exp_alerts: []}
+      - alertname: MetaqStandbySilent
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: warning, standby: d}
+            exp_annotations:
+              summary: The standby d and its cluster do not hear each other
+              description: Start it, or check its network. `metaq standby forget` removes one that is gone for good.
+      - alertname: MetaqStandbyBehind
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: warning, standby: e, node_id: broker-a}
+            exp_annotations:
+              summary: The standby e is over a minute behind broker-a
+              description: A take-over would lose what it lacks. `metaq standby list` shows the reason.

@@ -96,6 +96,27 @@ groups:
           summary: "{{ $labels.node_id }} keeps changing its master"
           description: Look for pauses of the network, the disks or the processes, or raise controllerHeartBeatTimeoutMills.
 
+  # The leading controller has these series for each standby, and a standby has its own.
+  - name: metaq-standbys
+    rules:
+      - alert: MetaqStandbySilent
+        expr: max by (standby) (metaq_standby_silent_seconds) > 30
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The standby {{ $labels.standby }} and its cluster do not hear each other
+          description: Start it, or check its network. `metaq standby forget` removes one that is gone for good.
+
+      - alert: MetaqStandbyBehind
+        expr: |
+          max by (standby, node_id) (metaq_standby_lag_seconds) > 60
+          unless on (standby) metaq_standby_silent_seconds > 30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The standby {{ $labels.standby }} is over a minute behind {{ $labels.node_id }}
+          description: A take-over would lose what it lacks. `metaq standby list` shows the reason.
+
   - name: metaq-resources
     rules:
       - alert: MetaqDiskFilling

@@ -35,7 +35,7 @@ pub(super) async fn lags(site: &Site) -> Vec<StandbyLag> {
 pub(super) fn add(report: &mut Report, lags: &[StandbyLag]) {
     let seconds = |ms: Option<u64>| ms.map_or(f64::INFINITY, |ms| ms as f64 / 1000.0);
     for lag in lags {
-        let labels = [("standby", lag.standby.as_str()), ("broker_name", lag.broker.as_str())];
+        let labels = [("standby", lag.standby.as_str()), ("node_id", lag.broker.as_str())];
         report.gauge(LAG, &labels, seconds(lag.behind_ms));
         report.gauge(OFFSETS, &labels, seconds(lag.offsets_behind_ms));
         report.gauge(SILENCE, &labels, seconds(Some(lag.silent_ms)));

@@ -5,4 +5,5 @@ import "./daily.mjs";
 import "./teams.mjs";
 import "./large.mjs";
 import "./outage.mjs";
+import "./standby.mjs";
 import "./login.mjs";

@@ -9,6 +9,7 @@ import { bytes, number, sum, version } from "./format.js";
 import { sentence, t } from "./language.js";
 import { isAlarm, isDenied, isOutage, OutageAlert } from "./outage.js";
 import { allWritten } from "./sentence.js";
+import { standbysCard } from "./standbys.js";
 import { Table } from "./table.js";
 import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
 
@@ -248,6 +249,8 @@ export function overviewPage(view) {
     showBrokers();
     if (!brokers.length) throw new Error("no broker is registered");
   }, SLOW_POLL_MS);
+  const charts = h("div", "columns", card("Messages per second", ratesPanel(view)), card("Consumer lag", lagPanel(view)));
+  const ofBrokers = [charts, troubleCard(view), replicaGroupsCard(view), card("Brokers", brokersPanel)];
   return [
     heading(t("Overview"), null, verdict),
     tiles,
@@ -255,9 +258,8 @@ export function overviewPage(view) {
       checks = latest;
       showBrokers();
     })),
-    h("div", "columns", card("Messages per second", ratesPanel(view)), card("Consumer lag", lagPanel(view))),
-    troubleCard(view),
-    replicaGroupsCard(view),
-    card("Brokers", brokersPanel),
+    // A standby knows nothing but its own lag.
+    standbysCard(view, () => [tiles, ...ofBrokers].forEach((element) => element.remove())),
+    ...ofBrokers,
   ];
 }

@@ -223,6 +223,11 @@ export const SENTENCES = [
   ["brokerPermission allows no writes, as after {}", "brokerPermission 不允许写入，例如执行 {0} 之后"],
   ["{+} and {#} waiting message", "{0}和 {1} 条等待中的消息"],
   ["{+} and {#} waiting messages", "{0}和 {1} 条等待中的消息"],
+  // Standbys
+  ["stop expecting the standby {}", "不再等待备用节点 {0}"],
+  ["the cluster has forgotten the standby {}", "集群已移除备用节点 {0}"],
+  ["the master has deleted messages that this copy lacks, so it is kept as it is until a new one is whole",
+    "主节点已删除该副本缺少的消息，因此在新副本完整之前保留现有副本"],
   // Missed changes
   ["topic {}", "主题 {0}"],
   ["group {}", "消费组 {0}"],
