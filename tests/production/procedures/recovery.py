@@ -139,7 +139,7 @@ def with_a_node_from_before(operator: Operator) -> None:
 
 def rehearse(operator: Operator) -> None:
     """The copy can reach the cluster, and must not disturb it."""
-    owed = {send.body for send in operator.traffic.acknowledged[PLAIN]}
+    owed = {send.body for send in operator.traffic.acknowledged[PLAIN] if not send.is_lost}
     archive = _make_archive(operator, FIRST)
     machine = operator.machines["f"]
     machine.host.run("mkdir", "copy")
