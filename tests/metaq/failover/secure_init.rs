@@ -160,6 +160,16 @@ fn a_renewed_host_is_named_once_among_its_peers_and_needs_no_new_vote() {
 }
 
 #[test]
+fn a_new_host_is_no_node_yet_although_the_given_peers_name_it() {
+    let directory = TempDir::new().unwrap();
+    init(directory.path(), &["--hosts", "a,b,c"]);
+    let made = directory.path().join("made");
+    let added = run(&["secure", "add", "d", made.to_str().unwrap(), "--peers", "a:9876;b:9876;d:9876"]);
+    assert_eq!(added.out.matches("d:9876").count(), 1, "{added:?}");
+    assert!(added.says("controllers --add d:9876") && !added.says("a node already"), "{added:?}");
+}
+
+#[test]
 fn sh_9_a_further_hosts_line_has_the_service_address() {
     let directory = TempDir::new().unwrap();
     init(directory.path(), &["--hosts", "a", "--service-address", "front:10911"]);

@@ -58,9 +58,12 @@ pub fn add(args: &AddArgs) -> Result<ExitCode> {
     let key = read(&env, &args.dir.join(AUTHORITY_KEY))?;
     let authority = Authority::reopen(&certificate, &key, env.clock.now())
         .map_err(|why| anyhow!("{}: {why}", args.dir.display()))?;
+    let first_peers = read(&env, &args.dir.join(PEERS));
+    // `--peers` can be the future list, which already names a new host.
+    let is_new_host = first_peers.as_ref().is_ok_and(|peers| !args.is_among(peers));
     let peers = match &args.peers {
         Some(peers) => peers.clone(),
-        None => read(&env, &args.dir.join(PEERS)).context("name the NameServers with --peers")?.trim().to_owned(),
+        None => first_peers.context("name the NameServers with --peers")?.trim().to_owned(),
     };
     let service = service_address(&env, args)?;
     let shared = [(AUTHORITY, certificate), (INNER_CREDENTIALS, inner_credentials(&env, &args.dir)?)];
@@ -78,7 +81,7 @@ pub fn add(args: &AddArgs) -> Result<ExitCode> {
         say!("{}", json!({ "host": args.host.host, "folder": folder.display().to_string(), "command": line }));
         return Ok(ExitCode::SUCCESS);
     }
-    let is_renewal = args.broker_name.is_none() && args.is_among(&peers);
+    let is_renewal = args.broker_name.is_none() && !is_new_host && args.is_among(&peers);
     if is_renewal {
         tell!(
             "{} is a node already: copy {CERTIFICATE} and {KEY} of {} over its own, which needs no restart; its line stays",
