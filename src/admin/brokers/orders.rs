@@ -8,7 +8,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::clean::BrokerAddress;
-use super::controllers::{give_order, leader, no_controller, order_if_due};
+use super::controllers::{after_election, give_order, leader, order_if_due};
 use super::health::differing_users;
 use super::promote::{Candidates, PromoteArgs};
 use crate::admin::persist::ask_again;
@@ -20,6 +20,8 @@ use crate::proto::controller::{Group, GroupReport, Order};
 
 /// How long a new master may take to appear in the routes.
 const ROUTE_LIMIT: Duration = Duration::from_secs(10);
+/// How long a member that has stopped may take to leave the in-sync set.
+const LEAVE_LIMIT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
 pub struct GroupArgs {
@@ -50,7 +52,7 @@ record! {
 /// For a group that the controllers manage or are about to adopt.
 pub(super) async fn promote(cluster: Cluster, all: Controllers, args: PromoteArgs) -> Result<Plan<Candidates>> {
     let name = args.broker.clone();
-    let settled = if all.have_majority() { None } else { Some(super::controllers::after_election(&cluster).await?) };
+    let settled = if all.have_majority() { None } else { Some(after_election(&cluster).await?) };
     let all = settled.filter(|now| now.overview.groups.contains_key(&name)).unwrap_or(all);
     leader(&cluster, &all)?;
     let wanted = args.id.map(u64::try_from).transpose().map_err(|_| Failure::usage("an id cannot be negative"))?;
@@ -215,7 +217,7 @@ fn adoption(report: &GroupReport, args: &PromoteArgs) -> Result<(String, Candida
 
 pub async fn forget(cluster: Cluster, MemberArgs { id, of: args }: MemberArgs) -> Result<Plan<Vec<MemberLog>>> {
     let name = &args.broker;
-    let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+    let all = after_leaving(&cluster, name, id).await?;
     leader(&cluster, &all)?;
     let (group, report) = managed(&cluster, &all, name)?;
     let Some(member) = group.members.get(&id) else {
@@ -244,9 +246,33 @@ pub async fn forget(cluster: Cluster, MemberArgs { id, of: args }: MemberArgs) -
     }))
 }
 
+/// The controllers' state, once member `id` is no longer about to leave the in-sync set, or after [`LEAVE_LIMIT`].
+async fn after_leaving(cluster: &Cluster, name: &str, id: u64) -> Result<Controllers> {
+    let mut all = after_election(cluster).await?;
+    if is_leaving(&all, name, id) {
+        note!(cluster, "waiting for member {id} to leave the in-sync set of {name}");
+        let has_left = async || {
+            if let Ok(Some(now)) = cluster.admin.controllers().await {
+                all = now;
+            }
+            !is_leaving(&all, name, id)
+        };
+        cluster.until(LEAVE_LIMIT, has_left).await;
+    }
+    Ok(all)
+}
+
+/// Whether member `id` is down, and still in an in-sync set that can do without it.
+fn is_leaving(all: &Controllers, name: &str, id: u64) -> bool {
+    all.managed(name).is_some_and(|(group, report)| {
+        let others = group.trusted().filter(|other| *other != id).count();
+        group.set.contains(&id) && !report.living.contains_key(&id) && others >= group.min_in_sync
+    })
+}
+
 pub async fn manual(cluster: Cluster, args: GroupArgs) -> Result<Plan<Vec<MemberLog>>> {
     let name = &args.broker;
-    let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+    let all = after_election(&cluster).await?;
     leader(&cluster, &all)?;
     if all.overview.groups.get(name).and_then(|report| report.group.as_ref()).is_some_and(|group| group.manual) {
         note!(cluster, "{name} is back to promotion by hand already");
@@ -259,7 +285,8 @@ pub async fn manual(cluster: Cluster, args: GroupArgs) -> Result<Plan<Vec<Member
     let report = report.clone();
     Ok(Plan::new(what, changes, async move {
         let is_due = |all: &Controllers| anyhow::Ok(all.managed(&name).is_some());
-        let group = order_if_due(&cluster, &Order::Manual { name: name.clone() }, &is_due).await?;
+        let order = Order::Manual { name: name.clone() };
+        let group = ask_again(&cluster, async || order_if_due(&cluster, &order, &is_due).await).await?;
         note!(cluster, "{name} is back to promotion by hand; its members save their present roles");
         for (id, member) in group.members.iter().filter(|(id, _)| !report.living.contains_key(id)) {
             note!(

@@ -227,3 +227,78 @@ async fn an_overtaken_order_is_given_again_unless_it_could_lose_more() {
         }
     }
 }
+
+/// A controller whose first three reports have member 2 in the in-sync set, although that member is down.
+async fn controller_with_a_stopped_member(min_in_sync: usize) -> ScriptedServer {
+    let reports = AtomicUsize::new(0);
+    ScriptedServer::start(move |command| {
+        let set = if reports.load(Ordering::SeqCst) < 3 { &[1, 2, 3][..] } else { &[1, 3] };
+        let members = json!({ "1": {}, "2": {}, "3": {} });
+        let group = json!({ "version": 1, "master": 1, "members": members, "set": set, "minInSync": min_in_sync });
+        let body = match command.code {
+            own_request::GET_CONTROLLERS => {
+                reports.fetch_add(1, Ordering::SeqCst);
+                json!({
+                    "leads": true,
+                    "leader": "self",
+                    "controllers": [{ "id": 1, "address": "self", "votes": true }],
+                    "groups": { "a": { "group": group, "living": { "1": { "ready": true }, "3": { "ready": true } } } },
+                })
+            }
+            own_request::ORDER_GROUP => group,
+            _ => return Some(Response::error(response::REQUEST_CODE_NOT_SUPPORTED, "unknown")),
+        };
+        Some(Response::success().with_body(body.to_string().into_bytes()))
+    })
+    .await
+}
+
+#[tokio::test]
+async fn forget_waits_for_a_stopped_member_to_leave_a_set_that_can_do_without_it() {
+    let forget = "broker forget a --id 2 --yes";
+    let controller = controller_with_a_stopped_member(2).await;
+    let forgotten = Tools::new(controller.address.clone()).run_async(forget).await;
+    assert!(forgotten.code == Some(0) && forgotten.says("waiting for member 2"), "{forgotten:?}");
+    assert_eq!(controller.asked(own_request::ORDER_GROUP).len(), 1);
+
+    let controller = controller_with_a_stopped_member(3).await;
+    let refused = Tools::new(controller.address.clone()).run_async(forget).await;
+    assert!(refused.code == Some(1) && refused.says("is in the in-sync set"), "{refused:?}");
+    assert!(!refused.says("waiting") && controller.asked(own_request::ORDER_GROUP).is_empty(), "{refused:?}");
+}
+
+/// A controller that knows no leader at its first report, and loses the lead during its first order.
+async fn controller_amid_elections() -> ScriptedServer {
+    let has_reported = AtomicBool::new(false);
+    let has_taken_an_order = AtomicBool::new(false);
+    ScriptedServer::start(move |command| {
+        let members = json!({ "1": {}, "2": {}, "3": {} });
+        let group = json!({ "version": 1, "master": 1, "members": members, "set": [1, 3] });
+        let body = match command.code {
+            own_request::GET_CONTROLLERS => {
+                let leads = has_reported.swap(true, Ordering::SeqCst);
+                json!({
+                    "leads": leads,
+                    "leader": leads.then_some("self"),
+                    "controllers": [{ "id": 1, "address": "self", "votes": true }],
+                    "groups": { "a": { "group": group, "living": { "1": { "ready": true }, "3": { "ready": true } } } },
+                })
+            }
+            own_request::ORDER_GROUP if has_taken_an_order.swap(true, Ordering::SeqCst) => group,
+            own_request::ORDER_GROUP => return Some(Response::error(response::SYSTEM_BUSY, "the outcome is unknown")),
+            _ => return Some(Response::error(response::REQUEST_CODE_NOT_SUPPORTED, "unknown")),
+        };
+        Some(Response::success().with_body(body.to_string().into_bytes()))
+    })
+    .await
+}
+
+#[tokio::test]
+async fn an_order_outlasts_elections_of_the_controllers() {
+    for line in ["broker manual a --yes", "broker forget a --id 2 --yes"] {
+        let controller = controller_amid_elections().await;
+        let ran = Tools::new(controller.address.clone()).run_async(line).await;
+        assert_eq!(ran.code, Some(0), "{line}: {ran:?}");
+        assert_eq!(controller.asked(own_request::ORDER_GROUP).len(), 2, "{line}");
+    }
+}
