@@ -84,11 +84,14 @@ pub(crate) fn pending_delay_levels<'a>(running: &Values, saved: &'a Values) -> O
     saved.get(DELAY_LEVELS).filter(|levels| running.get(DELAY_LEVELS) != Some(levels))
 }
 
-/// Whether a member would break a promise of its master. A key that one of them lacks does not count.
+/// Whether a member would break a promise of its master.
 pub(crate) fn is_less(own: &Values, of_master: &Values) -> bool {
-    PROMISES.iter().any(|(key, promise)| {
-        of_master.get(*key).zip(own.get(*key)).is_some_and(|(old, new)| promise.is_broken(old, new))
-    })
+    weaker_keys(own, of_master).next().is_some()
+}
+
+/// The keys in which a member promises less than its master. A key that one of them lacks does not count.
+pub(crate) fn weaker_keys<'a>(own: &'a Values, of_master: &'a Values) -> impl Iterator<Item = &'static str> + 'a {
+    PROMISES.iter().filter_map(|(key, promise)| promise.is_broken(of_master.get(*key)?, own.get(*key)?).then_some(*key))
 }
 
 /// The values of its replica group that differ from a member's `own`, and that a request could change there.

@@ -10,13 +10,14 @@ use super::groups::{because, Change, Groups, Refusal, Step, GROUPS_MAX};
 use crate::env::Millis;
 use crate::maps::CollectMap;
 use crate::proto::controller::Group;
-use crate::proto::standby::{check_name, StandbyAnswer, StandbyHeartbeat, StandbyLag};
+use crate::proto::standby::{check_name, CopyReport, StandbyAnswer, StandbyHeartbeat, StandbyLag};
 
 /// The most standbys of a cluster.
 const STANDBYS_MAX: usize = 8;
 /// A standby counts as running for this long after a heartbeat, in ms.
 const RUNS_FOR_MS: u64 = 3_000;
-const TROUBLE_BYTES_MAX: usize = 2_000;
+/// Of all texts about one copy.
+const TEXT_BYTES_MAX: usize = 4_000;
 
 /// Times are monotonic, except where they are named `wall`.
 pub(crate) struct Standbys {
@@ -36,8 +37,10 @@ impl Standbys {
         now: Millis,
     ) -> Result<StandbyAnswer, Refusal> {
         check_name(&heartbeat.name).map_err(Refusal::Because)?;
-        let is_long = |trouble: &String| trouble.len() > TROUBLE_BYTES_MAX;
-        if heartbeat.copies.len() > GROUPS_MAX || heartbeat.copies.values().flat_map(|it| &it.trouble).any(is_long) {
+        let is_long = |copy: &CopyReport| {
+            copy.trouble.iter().chain(&copy.weaker_settings).map(|text| text.len() + 1).sum::<usize>() > TEXT_BYTES_MAX
+        };
+        if heartbeat.copies.len() > GROUPS_MAX || heartbeat.copies.values().any(is_long) {
             return because("a field of the heartbeat is out of range");
         }
         let listed = listed(groups);
@@ -138,7 +141,7 @@ fn digest(groups: &Groups) -> u64 {
 mod tests {
     use super::*;
     use crate::env::Canaries;
-    use crate::proto::standby::{Completeness, CopyReport};
+    use crate::proto::standby::Completeness;
 
     fn cluster() -> Groups {
         [("broker-a", 7), ("broker-b", 8)]
@@ -150,7 +153,7 @@ mod tests {
     /// It has copied `broker-a` up to position 100, and lacks nothing of it up to the time 5,000.
     fn heartbeat(name: &str, run: u64) -> StandbyHeartbeat {
         let completeness = Completeness { whole_at: Some(Millis(5_000)), offsets_at: None };
-        let copy = CopyReport { group: 7, end: 100, master_end: Some(120), completeness, trouble: None };
+        let copy = CopyReport { group: 7, end: 100, master_end: Some(120), completeness, ..CopyReport::default() };
         StandbyHeartbeat { name: name.to_owned(), run, copies: [("broker-a".to_owned(), copy)].into(), digest: None }
     }
 

@@ -24,6 +24,7 @@ pub mod pages;
 pub(crate) mod proxy;
 pub mod remoting;
 pub(crate) mod roster;
+#[cfg_attr(not(feature = "operations"), allow(dead_code, reason = "only that feature runs a standby"))]
 pub(crate) mod standby;
 pub(crate) mod tier;
 mod units;

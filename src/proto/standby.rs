@@ -51,6 +51,9 @@ pub(crate) struct CopyReport {
     pub completeness: Completeness,
     /// Why it does not catch up.
     pub trouble: Option<String>,
+    /// The keys in which the standby's settings promise less than the master's.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub weaker_settings: Vec<String>,
 }
 
 /// The moments, by the master's clock, up to which a copy lacks nothing. `None` before there is one.
@@ -94,6 +97,7 @@ pub(crate) struct StandbyLag {
     /// For how long the standby and the leading controller have not heard each other.
     pub silent_ms: u64,
     pub trouble: Option<String>,
+    pub weaker_settings: Vec<String>,
 }
 
 impl StandbyLag {
@@ -106,6 +110,7 @@ impl StandbyLag {
             behind_ms: whole_at.map(|at| wall.since(at)),
             offsets_behind_ms: offsets_at.map(|at| wall.since(at)),
             trouble: copy.trouble.clone(),
+            weaker_settings: copy.weaker_settings.clone(),
             ..StandbyLag::default()
         }
     }

@@ -235,7 +235,9 @@ impl<'a> MasterLink<'a> {
             }
             if let Some(base) = taken.begins_at {
                 if let Some(standby) = task.ha.standby() {
-                    standby.check_not_outrun(task.ha.store(), base).map_err(End::Refused)?;
+                    standby
+                        .check_not_outrun(task.ha.store(), base..taken.confirmed.unwrap_or(base))
+                        .map_err(End::Refused)?;
                 }
                 task.operate(Change::BeginAnew(PhysicalOffset(base))).await?;
             }

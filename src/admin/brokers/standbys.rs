@@ -55,6 +55,8 @@ record! {
     /// The standby itself has responded, not the cluster.
     is_local: bool, "";
     trouble: Option<String>, "TROUBLE";
+    /// The keys in which the standby's settings promise less than the master's.
+    weaker_settings: Vec<String>, "";
 }
 
 pub async fn list(cluster: Cluster, _: NoArgs) -> Result<Vec<StandbyCopy>> {
@@ -95,6 +97,7 @@ fn row(lag: &StandbyLag, is_local: bool) -> StandbyCopy {
         silent_millis: lag.silent_ms,
         is_local,
         trouble: lag.trouble.clone(),
+        weaker_settings: lag.weaker_settings.clone(),
     }
 }
 
@@ -111,14 +114,16 @@ pub async fn wait(cluster: Cluster, WaitArgs { name, timeout }: WaitArgs) -> Res
         return Err(failure.hint(format!("list them with {}", cluster.command("standby list"))).into());
     }
     let awaited = times_of_masters(&cluster).await?;
+    let completeness = |all: &Controllers, broker: &str| {
+        lags_of(all, standby).find(|lag| lag.broker == broker).map(|lag| lag.completeness).unwrap_or_default()
+    };
+    let before = BTreeMap::from_iter(awaited.keys().map(|broker| (broker, completeness(&all, broker))));
     let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(250)).within(timeout);
     loop {
         let has_caught_up = |broker: &String, time: Millis| {
-            let Completeness { whole_at, offsets_at } = lags_of(&all, standby)
-                .find(|lag| lag.broker == *broker)
-                .map(|lag| lag.completeness)
-                .unwrap_or_default();
-            whole_at.min(offsets_at) > Some(time)
+            let Completeness { whole_at, offsets_at } = completeness(&all, broker);
+            // An unchanged time may be that of a former master, whose clock was ahead.
+            whole_at.min(offsets_at) > Some(time) && whole_at != before[broker].whole_at
         };
         let behind = Vec::from_iter(awaited.iter().filter(|(broker, time)| !has_caught_up(broker, **time)));
         if behind.is_empty() {

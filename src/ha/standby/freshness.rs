@@ -13,6 +13,7 @@ pub(crate) struct Freshness {
     ahead: VecDeque<(Millis, u64)>,
     master_end: Option<u64>,
     whole_at: Option<Millis>,
+    has_gap: bool,
 }
 
 impl Freshness {
@@ -30,12 +31,23 @@ impl Freshness {
         while let Some(&(time, _)) = self.ahead.front().filter(|(_, confirmed)| *confirmed <= end) {
             self.ahead.pop_front();
             self.whole_at = Some(time);
+            self.has_gap = false;
         }
     }
 
     /// After a forced election, the new master's log may never reach the old one's positions.
     pub(crate) fn on_master_left(&mut self) {
         self.ahead.clear();
+    }
+
+    /// The standby may delete what it was whole with. It is whole again once it reaches a later sample.
+    pub(crate) fn on_gap(&mut self) {
+        *self = Freshness { master_end: self.master_end, has_gap: true, ..Freshness::default() };
+    }
+
+    /// Whether what was known of the store before, also from an earlier process, no longer holds.
+    pub(crate) fn has_gap(&self) -> bool {
+        self.has_gap
     }
 
     pub(crate) fn whole_at(&self) -> Option<Millis> {
@@ -71,6 +83,18 @@ mod tests {
         assert!(freshness.ahead.len() <= SAMPLES_MAX);
         freshness.on_log(9_900);
         assert!((9_800..=9_900).contains(&freshness.whole_at().unwrap().0));
+    }
+
+    #[test]
+    fn after_a_gap_only_a_later_sample_makes_a_copy_whole() {
+        let mut freshness = Freshness::default();
+        freshness.on_tables_saved(Millis(1), 100);
+        freshness.on_gap();
+        freshness.on_tables_saved(Millis(2), 200);
+        freshness.on_log(100);
+        assert_eq!((freshness.whole_at(), freshness.has_gap()), (None, true));
+        freshness.on_log(200);
+        assert_eq!((freshness.whole_at(), freshness.has_gap()), (Some(Millis(2)), false));
     }
 
     #[test]

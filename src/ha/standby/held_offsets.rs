@@ -44,6 +44,13 @@ impl HeldOffsets {
         at_once
     }
 
+    /// Drops the held offsets of the keys whose topic was deleted. They say nothing of a new topic of that name.
+    pub(crate) fn forget(&mut self, is_deleted: impl Fn(&str) -> bool) {
+        for held in self.oldest.iter_mut().chain(&mut self.newest) {
+            held.offsets.offset_table.retain(|key, _| !is_deleted(key));
+        }
+    }
+
     /// The master's offsets at `time` were still those that were fetched last.
     pub(crate) fn on_unchanged(&mut self, time: Option<Millis>) {
         match self.newest.as_mut().or(self.oldest.as_mut()) {
@@ -126,6 +133,15 @@ mod tests {
         assert_eq!(shown(at_once), "new=0 reset=2");
         assert_eq!(held.release(100).map(shown).unwrap(), "new=0 reset=2");
         assert_eq!(held.release(200).map(shown).unwrap(), "new=9 reset=2");
+    }
+
+    #[test]
+    fn a_topic_that_was_created_again_gets_no_offset_before_its_own_log() {
+        let mut held = HeldOffsets::default();
+        held.hold(fetched(100, &[("a", 1_000)]), |_, _| 900);
+        held.forget(|key| key == "a");
+        held.hold(fetched(200, &[("a", 500)]), |_, _| 0);
+        assert_eq!([100, 200].map(|safe| held.release(safe).map(shown).unwrap()), ["a=0", "a=500"]);
     }
 
     #[test]

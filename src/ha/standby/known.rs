@@ -27,6 +27,8 @@ pub(crate) struct KnownGroup {
     pub group: Group,
     /// Of the store that a take-over would use.
     pub completeness: Completeness,
+    /// Where that store's confirmed log ends.
+    pub end: u64,
 }
 
 impl KnownGroup {
@@ -61,7 +63,7 @@ impl KnownCluster {
                     known.group = group;
                 }
                 Some(_) => {}
-                None => drop(self.groups.insert(name, KnownGroup { group, completeness: Completeness::default() })),
+                None => drop(self.groups.insert(name, KnownGroup { group, ..KnownGroup::default() })),
             }
         }
         Ok(())
@@ -70,7 +72,7 @@ impl KnownCluster {
     /// The same, but no copy is more complete than in `earlier`.
     pub(crate) fn with_completeness_of(&self, earlier: &KnownCluster) -> KnownCluster {
         let mut known = self.clone();
-        for (name, KnownGroup { group, completeness }) in &mut known.groups {
+        for (name, KnownGroup { group, completeness, .. }) in &mut known.groups {
             let before = earlier.groups.get(name).filter(|it| it.group.id == group.id);
             let before = before.map(|it| it.completeness).unwrap_or_default();
             completeness.whole_at = completeness.whole_at.min(before.whole_at);

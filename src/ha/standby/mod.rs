@@ -3,8 +3,8 @@
 
 pub(crate) mod freshness;
 pub(crate) mod held_offsets;
-#[cfg(feature = "operations")]
 pub(crate) mod known;
+pub(crate) mod pin;
 
 use crate::proto::controller::{Group, Member};
 

@@ -417,6 +417,7 @@ export const FINDINGS = new Map([
     "{0}；它已失联 {1} 秒：请启动它、检查其网络，或用 {2} 移除它"],
   ["the standby does not copy this replica group, because it has no automatic failover",
     "该副本组未启用自动切换，备用节点不会复制它"],
+  ["{0}; its {1} promises less than the master's: give it the nodes' settings", "{0}；它的 {1} 所承诺的低于主节点：请为它配置与各节点相同的设置"],
   ["the standby hears its cluster", "备用节点与集群通信正常"],
   ["the standby does not hear its cluster: {0}", "备用节点联系不上集群：{0}"],
   ["its cluster has no replica group to copy", "其集群没有可复制的副本组"],

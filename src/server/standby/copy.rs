@@ -2,7 +2,6 @@
 //! what it lacks.
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -111,35 +110,64 @@ impl Copy {
         lock(&self.shared.freshness).master_end().is_some()
     }
 
-    /// Brings `known` up to date.
-    pub(super) fn report(&self, env: &Env, known: &mut KnownGroup) -> CopyReport {
+    /// Brings `known` up to date. The report is about the store that a take-over would use.
+    pub(super) fn report(&self, site: &Site, known: &mut KnownGroup) -> CopyReport {
         let own = self.completeness();
         if !self.is_replacement {
-            known.completeness.whole_at = own.whole_at.or(known.completeness.whole_at);
+            let earlier = known.completeness.whole_at.filter(|_| !lock(&self.shared.freshness).has_gap());
+            known.completeness.whole_at = own.whole_at.or(earlier);
             known.completeness.offsets_at = own.offsets_at.or(known.completeness.offsets_at);
+            known.end = self.broker.backend().log.store.confirmed().0;
         }
-        let is_old = own.whole_at.is_none_or(|at| env.clock.now().since(at) >= TROUBLE_MS);
-        let failure = lock(&self.shared.failure).clone();
-        let failure = failure.filter(|(_, at)| is_old && env.clock.monotonic_ms().since(*at) < TROUBLE_MS);
-        let failure = failure.map(|(why, _)| why.chars().take(TROUBLE_CHARS_MAX).collect::<String>());
-        let replacing =
-            "the master has deleted messages that this copy lacks, so it is kept as it is until a new one is whole";
+        let master_end = lock(&self.shared.freshness).master_end();
+        let weaker_settings = lock(&self.shared.weaker_settings).iter().map(|key| (*key).to_owned()).collect();
         CopyReport {
             group: known.group.id,
-            end: self.broker.backend().log.store.confirmed().0,
-            master_end: lock(&self.shared.freshness).master_end(),
+            end: known.end,
+            master_end,
             completeness: known.completeness,
-            trouble: match failure {
-                Some(why) if self.is_replacement => Some(format!("{replacing}; the new one fails: {why}")),
-                None if self.is_replacement => Some(replacing.to_owned()),
-                failure => failure,
-            },
+            trouble: self.trouble(site, own),
+            weaker_settings,
         }
     }
 
+    fn trouble(&self, site: &Site, own: Completeness) -> Option<String> {
+        const OUTRUN: &str = "the master has deleted messages that this copy lacks";
+        if let Some(bytes) = self.missing_room(site).filter(|bytes| *bytes > 0) {
+            let folder = site.folder.store(&self.name);
+            return Some(format!(
+                "{OUTRUN}, and the disk lacks {bytes} bytes for a new one beside it: add space, or stop the standby and remove {}",
+                folder.display()
+            ));
+        }
+        let clock = &site.env.clock;
+        let is_old = own.whole_at.is_none_or(|at| clock.now().since(at) >= TROUBLE_MS);
+        let failure = lock(&self.shared.failure).clone();
+        let failure = failure.filter(|(_, at)| is_old && clock.monotonic_ms().since(*at) < TROUBLE_MS);
+        let failure = failure.map(|(why, _)| why.chars().take(TROUBLE_CHARS_MAX).collect::<String>());
+        let replacing = format!("{OUTRUN}, so it is kept as it is until a new one is whole");
+        match failure {
+            Some(why) if self.is_replacement => Some(format!("{replacing}; the new one fails: {why}")),
+            None if self.is_replacement => Some(replacing),
+            failure => failure,
+        }
+    }
+
+    /// Once the master has deleted what this store lacks: how many more free bytes a new store would need. It must not
+    /// fill the disk that the other replica groups' copies share.
+    fn missing_room(&self, site: &Site) -> Option<u64> {
+        let log_bytes = (*lock(&self.shared.outrun_by))?;
+        if self.is_replacement {
+            return Some(0);
+        }
+        // A quarter more for queues and the index.
+        let needed = log_bytes + log_bytes / 4 + 2 * self.broker.backend().log.store.segment_size();
+        Some(site.env.disk.space(site.folder.root()).map_or(0, |space| needed.saturating_sub(space.available)))
+    }
+
     /// Whether [`Copy::change_stores`] is due.
-    pub(super) fn has_to_change_stores(&self) -> bool {
-        self.shared.is_outrun.load(Ordering::Acquire) || self.is_whole_replacement()
+    pub(super) fn has_to_change_stores(&self, site: &Site) -> bool {
+        self.missing_room(site) == Some(0) || self.is_whole_replacement()
     }
 
     fn is_whole_replacement(&self) -> bool {
@@ -168,7 +196,7 @@ impl Copy {
         );
         let new = folder.new_store(name);
         if env.disk.exists(&new) {
-            folder.remove(new.clone()).await?;
+            folder.remove(&new).await?;
         }
         env.disk.create_dir_all(&new).with_context(|| format!("cannot create {}", new.display()))
     }

@@ -6,6 +6,7 @@
 //! | `stores/NAME` | the store of a replica group, which a take-over uses |
 //! | `new/NAME` | the store that replaces it once that has caught up |
 //! | `old/NAME` | the replaced store, until it is deleted |
+//! | `trash` | a store that is being deleted |
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -111,16 +112,23 @@ impl Folder {
         }
         // Quarantined messages are nowhere else.
         move_entries(disk, &parked::directory(&old), &parked::directory(&store)).await?;
-        self.remove(old).await
+        self.remove(&old).await
     }
 
-    pub(super) async fn remove(&self, store: PathBuf) -> io::Result<()> {
+    /// An interruption leaves no part of the store under its name.
+    pub(super) async fn remove(&self, store: &Path) -> io::Result<()> {
+        self.empty_trash().await?;
+        move_path(&*self.disk, store, &self.root.join("trash")).await?;
+        self.empty_trash().await
+    }
+
+    pub(super) async fn empty_trash(&self) -> io::Result<()> {
         let disk = Arc::clone(&self.disk);
-        offload(&*self.disk, async move {
-            disk.remove_dir_all(&store)?;
-            disk.sync_dir(parent(&store)).await
-        })
-        .await
+        let trash = self.root.join("trash");
+        if !disk.exists(&trash) {
+            return Ok(());
+        }
+        offload(&*self.disk, async move { disk.remove_dir_all(&trash) }).await
     }
 }
 

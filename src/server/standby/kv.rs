@@ -1,11 +1,12 @@
-//! Copies the KV config of the leading controller's NameServer to the file that a NameServer here reads after a
-//! take-over.
+//! Copies the NameServers' KV config to the file that a NameServer here reads after a take-over.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{anyhow, ensure, Result};
+use futures::future::join_all;
 
 use super::links::{Links, LIMIT};
 use crate::env::Env;
@@ -22,37 +23,48 @@ const COPY_EVERY: Duration = Duration::from_secs(1);
 /// Runs until the standby stops.
 pub(super) async fn keep_copying(links: Arc<Links>, file: PathBuf) {
     let env = &links.env;
-    let mut leader = None::<Remote>;
+    let mut remotes = BTreeMap::new();
     let mut copied = None;
     let mut trouble = Trouble::default();
     while !links.is_stopped() {
-        if let Some(address) = links.leader() {
-            let known = leader.take().filter(|remote| remote.address() == address);
-            let remote =
-                leader.insert(known.unwrap_or_else(|| Remote::new(env, &address, RemoteLimits::connect_within(LIMIT))));
-            trouble.note("copy the NameServers' KV config", &copy(env, remote, &file, &mut copied).await);
+        let addresses = links.own_controllers();
+        remotes.retain(|address, _| addresses.contains(address));
+        for address in addresses {
+            remotes
+                .entry(address)
+                .or_insert_with_key(|address| Remote::new(env, address, RemoteLimits::connect_within(LIMIT)));
+        }
+        let answers =
+            join_all(remotes.values().map(async |remote| Some((remote, digests_at(remote).await.ok()?)))).await;
+        let answers = Vec::from_iter(answers.into_iter().flatten());
+        // NameServers do not copy from each other. One on a new disk has nothing, so it loses a tie.
+        let rank =
+            |digests: &KvTable| (answers.iter().filter(|(_, other)| other == digests).count(), digests.table.len());
+        let best = answers.iter().max_by_key(|(_, digests)| rank(digests));
+        if let Some((nameserver, digests)) = best.filter(|(_, digests)| copied.as_ref() != Some(digests)) {
+            let saved = copy(env, nameserver, digests, &file).await;
+            trouble.note("copy the NameServers' KV config", &saved);
+            copied = saved.ok().map(|()| digests.clone());
         }
         env.clock.sleep(COPY_EVERY).await;
     }
 }
 
-/// `copied` has the checksum of each namespace in the file.
-async fn copy(env: &Env, nameserver: &Remote, file: &Path, copied: &mut Option<KvTable>) -> Result<()> {
+/// The checksum of each namespace, except for those about the first site's servers and commands.
+async fn digests_at(nameserver: &Remote) -> Result<KvTable> {
     let mut digests = ask(nameserver, list("").with(KV_DIGESTS, "true")).await?;
-    // Those describe the first site's servers and commands.
     digests.table.retain(|namespace, _| !namespace.starts_with(OWN_KV_PREFIX));
-    if copied.as_ref() == Some(&digests) {
-        return Ok(());
-    }
+    Ok(digests)
+}
+
+async fn copy(env: &Env, nameserver: &Remote, digests: &KvTable, file: &Path) -> Result<()> {
     let mut config = KvConfig::default();
     for namespace in digests.table.keys() {
         for (key, value) in ask(nameserver, list(namespace)).await?.table {
             config.put(namespace, &key, &value, usize::MAX)?;
         }
     }
-    private_file::save(&*env.disk, file, config.to_text().as_bytes()).await?;
-    *copied = Some(digests);
-    Ok(())
+    Ok(private_file::save(&*env.disk, file, config.to_text().as_bytes()).await?)
 }
 
 fn list(namespace: &str) -> Command {

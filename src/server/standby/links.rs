@@ -37,8 +37,7 @@ struct State {
     copies: BTreeMap<String, CopyReport>,
     /// By address.
     controllers: BTreeMap<String, Controller>,
-    /// The leader's address, and when it last responded.
-    leader: Option<(String, Millis)>,
+    leader_heard: Option<Millis>,
     rival_since: Option<Millis>,
 }
 
@@ -49,6 +48,8 @@ struct Controller {
     /// Why the last heartbeat has failed.
     trouble: Option<String>,
     knows_no_standbys: bool,
+    /// The groups that it sent last were accepted, and there were some.
+    is_of_cluster: bool,
 }
 
 impl Links {
@@ -86,20 +87,35 @@ impl Links {
         self.state().copies = copies;
     }
 
-    /// The lists of replica groups that controllers have sent since the last call.
-    pub(super) fn take_groups(&self) -> Vec<BTreeMap<String, Group>> {
-        self.state().controllers.values_mut().filter_map(|controller| controller.groups.take()).collect()
+    /// Gives `take` each list of replica groups that a controller has sent since the last call.
+    pub(super) fn take_groups<E>(
+        &self,
+        mut take: impl FnMut(BTreeMap<String, Group>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        for controller in self.state().controllers.values_mut() {
+            if let Some(groups) = controller.groups.take() {
+                let has_groups = !groups.is_empty();
+                take(groups)?;
+                controller.is_of_cluster = has_groups;
+            }
+        }
+        Ok(())
     }
 
-    /// The address of the controller that has last responded as the leader.
-    pub(super) fn leader(&self) -> Option<String> {
-        self.state().leader.as_ref().map(|(address, _)| address.clone())
+    /// The addresses of the controllers that respond, and have the replica groups of this standby's cluster.
+    pub(super) fn own_controllers(&self) -> Vec<String> {
+        let is_own = |it: &Controller| it.is_of_cluster && it.trouble.is_none();
+        self.state().controllers.iter().filter(|(_, it)| is_own(it)).map(|(address, _)| address.clone()).collect()
+    }
+
+    pub(super) fn has_heard_leader(&self) -> bool {
+        self.state().leader_heard.is_some()
     }
 
     /// Why this standby cannot go on.
     pub(super) fn refusal(&self) -> Option<String> {
         let state = self.state();
-        if state.leader.is_none() && state.controllers.values().all(|controller| controller.knows_no_standbys) {
+        if state.leader_heard.is_none() && state.controllers.values().all(|controller| controller.knows_no_standbys) {
             let why =
                 "the NameServers of --peers serve no standby: they need automatic failover, and release 0.7.0 or later";
             return Some(why.to_owned());
@@ -115,14 +131,14 @@ impl Links {
 
     pub(super) fn status(&self) -> StandbyStatus {
         let state = self.state();
-        let silent_ms = self.env.clock.monotonic_ms().since(state.leader.as_ref().map_or(self.began, |(_, at)| *at));
+        let silent_ms = self.env.clock.monotonic_ms().since(state.leader_heard.unwrap_or(self.began));
         let lag = |(broker, copy): (&String, &CopyReport)| StandbyLag {
             standby: self.name.clone(),
             broker: broker.clone(),
             silent_ms,
             ..StandbyLag::of(copy, None, self.env.clock.now())
         };
-        let trouble = (state.leader.is_none() || silent_ms >= UNHEARD_MS).then(|| {
+        let trouble = (state.leader_heard.is_none() || silent_ms >= UNHEARD_MS).then(|| {
             let failed =
                 state.controllers.iter().filter_map(|(at, it)| Some(format!("{at}: {}", it.trouble.as_ref()?)));
             match Vec::from_iter(failed).join("; ") {
@@ -159,14 +175,19 @@ impl Links {
         let now = self.env.clock.monotonic_ms();
         let mut state = self.state();
         if answer.leads {
-            state.leader = Some((address.to_owned(), now));
+            state.leader_heard = Some(now);
             state.rival_since = state.rival_since.or(Some(now)).filter(|_| answer.has_rival);
         }
         let controller = state.controllers.entry(address.to_owned()).or_default();
         if controller.trouble.is_some() {
             tracing::info!(controller = address, "the controller responds again");
         }
-        *controller = Controller { groups: answer.groups.or(controller.groups.take()), ..Controller::default() };
+        controller.trouble = None;
+        controller.knows_no_standbys = false;
+        if answer.groups.is_some() {
+            controller.groups = answer.groups;
+            controller.is_of_cluster = false;
+        }
     }
 
     fn on_failure(&self, address: &str, code: Option<i32>, why: String) {

@@ -101,6 +101,7 @@ impl Standby {
         env.disk.create_dir_all(folder.root()).with_context(|| format!("cannot create {}", folder.root().display()))?;
         let _lock = folder.lock()?;
         let saved = folder.read()?;
+        folder.empty_trash().await.context("cannot delete a replaced store")?;
         let known = KnownCluster { first_name: settings.config.broker_name.clone(), ..saved.clone() };
 
         let own_site = security::Site { folder: &data, names: settings.host_names(), member_cas: "" };
@@ -136,7 +137,7 @@ impl Standby {
 
     /// Whether the controllers and all masters have responded, and found nothing to refuse.
     pub fn has_begun(&self) -> bool {
-        self.links.leader().is_some() && !self.copies.is_empty() && self.copies.values().all(Copy::has_begun)
+        self.links.has_heard_leader() && !self.copies.is_empty() && self.copies.values().all(Copy::has_begun)
     }
 
     /// Acts on what the controllers have sent, updates the heartbeats, and pauses for a moment. Do not cancel it.
@@ -148,10 +149,9 @@ impl Standby {
         if let Some(failure) = self.links.refusal().map(StandbyFailure::Refused) {
             return Err(failure);
         }
-        for groups in self.links.take_groups() {
-            let has_store = |name: &str| self.site.folder.best_store(name).is_some();
-            self.known.on_groups(groups, has_store).map_err(|misfit| self.refusal(&misfit))?;
-        }
+        let has_store = |name: &str| self.site.folder.best_store(name).is_some();
+        let taken = self.links.take_groups(|groups| self.known.on_groups(groups, has_store));
+        taken.map_err(|misfit| self.refusal(&misfit))?;
         self.save().await?;
         for name in Vec::from_iter(self.known.groups.keys().cloned()) {
             self.tend(&name).await?;
@@ -159,7 +159,7 @@ impl Standby {
         let mut reports = BTreeMap::new();
         for (name, known) in &mut self.known.groups {
             if let Some(copy) = self.copies.get(name) {
-                reports.insert(name.clone(), copy.report(&self.site.env, known));
+                reports.insert(name.clone(), copy.report(&self.site, known));
             }
         }
         self.links.report(reports);
@@ -180,7 +180,7 @@ impl Standby {
                 );
                 copy.stop().await?;
             }
-            Some(copy) if copy.has_to_change_stores() => copy.change_stores(&self.site, known).await?,
+            Some(copy) if copy.has_to_change_stores(&self.site) => copy.change_stores(&self.site, known).await?,
             Some(mut copy) => {
                 copy.follow(&known.group);
                 self.copies.insert(name.to_owned(), copy);
@@ -250,7 +250,7 @@ impl Standby {
         let mut stopped = Ok(());
         for (name, copy) in self.copies {
             if let Some(known) = self.known.groups.get_mut(&name) {
-                copy.report(&self.site.env, known);
+                copy.report(&self.site, known);
             }
             stopped = stopped.and(copy.stop().await);
         }

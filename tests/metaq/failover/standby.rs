@@ -134,6 +134,17 @@ fn a_standby_refuses_another_segment_size_another_cluster_and_one_without_failov
 }
 
 #[test]
+#[ignore = "long tier"]
+fn health_names_a_setting_in_which_a_standby_promises_less() {
+    let trio = Trio::start(&["fileReservedTime=720"]);
+    let site = SecondSite { settings: Vec::new(), ..SecondSite::of(&trio) };
+    let _standby = site.caught_up_standby(&trio);
+    trio.until("cluster health", |ran| ran.code == Some(0) && ran.says("its fileReservedTime promises less"));
+    trio.done("cluster config set all fileReservedTime=800");
+    trio.until("cluster health", |ran| ran.says("0 bytes behind") && !ran.says("promises less"));
+}
+
+#[test]
 fn a_standby_takes_no_flag_that_is_about_clients() {
     let trio = Trio::new(&[]);
     let site = SecondSite::of(&trio);

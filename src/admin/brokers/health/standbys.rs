@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::findings::{Finding, State};
-use super::phrases::reported;
+use super::phrases::{named, reported};
 use super::HealthCheck;
 use crate::admin::brokers::standbys::BEHIND_WARNS_MS;
 use crate::admin::text::{sentence, words, Sentence, Value};
@@ -49,6 +49,18 @@ pub fn of_own_site(status: &StandbyStatus) -> Vec<HealthCheck> {
 }
 
 fn of_copy(lag: &StandbyLag, if_failing: State) -> Finding {
+    let (state, what) = of_lag(lag, if_failing);
+    match named(lag.weaker_settings.iter().map(String::as_str)) {
+        Some(keys) => {
+            let what =
+                sentence!("{0}; its {1} promises less than the master's: give it the nodes' settings", what, keys);
+            (state.max(State::Warning), what)
+        }
+        None => (state, what),
+    }
+}
+
+fn of_lag(lag: &StandbyLag, if_failing: State) -> Finding {
     let behind = behind(lag.behind_ms, lag.bytes);
     match (&lag.trouble, lag.behind_ms) {
         (Some(trouble), _) => (if_failing, sentence!("{0}; {1}", behind, reported(trouble))),

@@ -8,6 +8,7 @@ mod settings;
 pub(crate) mod stamps;
 mod standby;
 
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::pin;
 use std::sync::atomic::Ordering;
@@ -267,8 +268,10 @@ impl Mirror {
     async fn take_over(&self, fetched: Fetched, epoch: i32, held: &mut HeldProgress) -> Result<Vec<Effect>> {
         let MetadataSyncArguments { node, log, tables, .. } = &self.parts;
         if let Some(copy) = &self.failover.standby {
-            copy.check_not_outrun(&log.store, fetched.news.log_min).map_err(anyhow::Error::msg)?;
-            settings::check_segment_size(&log.store, &self.failover, &fetched.news)?;
+            let news = &fetched.news;
+            let master_end = news.moment.map_or(news.log_min, |(_, confirmed)| confirmed);
+            copy.check_not_outrun(&log.store, news.log_min..master_end).map_err(anyhow::Error::msg)?;
+            settings::check_segment_size(&log.store, &self.failover, news)?;
         }
         let Fetched {
             news,
@@ -288,7 +291,12 @@ impl Mirror {
         let mut effects = Vec::new();
         // Keep the log that the master keeps: only the master knows which timed messages are pending, and which
         // retention applies.
-        log.store.pin(Some(PhysicalOffset(news.log_min)));
+        let pin = self
+            .failover
+            .standby
+            .as_ref()
+            .map_or(news.log_min, |copy| standby::pin(&log.store, &self.failover, copy, &news));
+        log.store.pin(Some(PhysicalOffset(pin)));
         settings::follow(node, tables, &self.failover, &news).await?;
         let ha = &self.parts.replication.ha;
         if ha.settings_copy() != SettingsCopy::InEffect {
@@ -301,7 +309,11 @@ impl Mirror {
         if let Some(users) = users {
             users::replace(node, users).await?;
         }
+        let mut newly_deleted = BTreeSet::new();
         if let Some(deleted) = deleted {
+            if self.failover.standby.is_some() {
+                newly_deleted = standby::newly_deleted(&log.store, &deleted).await;
+            }
             self.delete(deleted).await?;
             effects.push(Effect::PersistOffsets);
         }
@@ -333,7 +345,7 @@ impl Mirror {
         if let Some(mut master) = offsets {
             if let Some(copy) = &self.failover.standby {
                 let fetched = FetchedOffsets { offsets: master.offsets, time, log_end };
-                master.offsets = standby::hold_offsets(&self.parts, copy, fetched);
+                master.offsets = standby::hold_offsets(&self.parts, copy, fetched, &newly_deleted);
             }
             let mut offsets = tables.offsets();
             offsets.mirror(&master.offsets, node.now(), &mut effects);

@@ -7,7 +7,7 @@ use anyhow::{bail, Result};
 
 use crate::actors::failover::Failover;
 use crate::actors::ha::{HaState, SettingsCopy};
-use crate::actors::state::{Node, SettingsError, Tables};
+use crate::actors::state::{lock, Node, SettingsError, Tables};
 use crate::broker::table_copy::TableChanges;
 use crate::config::{promises, properties, retirement};
 use crate::env::Canary;
@@ -36,6 +36,11 @@ pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, ne
     }
     let promises_less = promises::is_less(&node.settings().promises, &news.promises);
     failover.promises_less.store(promises_less, Ordering::Relaxed);
+    if let Some(copy) = &failover.standby {
+        // A take-over starts the store again, with the saved values.
+        *lock(&copy.weaker_settings) =
+            promises::weaker_keys(&node.settings().stored_promises, &news.promises).collect();
+    }
     Ok(())
 }
 
