@@ -11,7 +11,7 @@ from pathlib import Path
 from harness import toolchain
 from harness.report import Report
 
-from . import bucket, commands, cuts, figures, keep, lite, procedures, soak, teams, trial
+from . import bucket, commands, cuts, figures, keep, lite, procedures, soak, standby_figures, teams, trial
 from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
 from .cuts import rows
@@ -25,6 +25,7 @@ FOR_HOSTS = {"ip": "iproute2", "nft": "nftables", "haproxy": "haproxy", "nsenter
 FOR_CLIENTS = {"java": "default-jdk-headless", "mvn": "maven"}
 FOR_SOAK = FOR_HOSTS | FOR_CLIENTS | {"curl": "curl"}
 FOR_BUCKET = FOR_SOAK | {"openssl": "openssl"}
+FOR_LONG_LINK = {"wirefilter": "vde2"}
 FOR_MATRIX = FOR_HOSTS | FOR_CLIENTS | {"go": "golang-go", "node": "nodejs", "npm": "npm"}
 ROUTE_POLL_SECONDS = 30
 
@@ -53,7 +54,11 @@ def main() -> int:
         case ["matrix", *words]:
             options, action, programs = parse_for_matrix(words), play_matrix, FOR_MATRIX
         case ["procedures", *words]:
-            options, action, programs = parse_for_procedures(words), play_procedures, FOR_BUCKET
+            options, action = parse_for_procedures(words), play_procedures
+            has_standby = any(run.needs_standby for run in options.runs)
+            programs = FOR_BUCKET | FOR_LONG_LINK if has_standby else FOR_BUCKET
+        case ["standby", *words]:
+            options, action, programs = parse_for_standby(words), measure_standby, FOR_HOSTS | FOR_LONG_LINK
         case ["teams", *words]:
             parser = common_parser("tests/production/run teams", "One user floods and leaks, and another team goes on.")
             options, action, programs = parser.parse_args(words), play_teams, FOR_HOSTS | FOR_CLIENTS
@@ -150,7 +155,7 @@ def play_delivery(options: argparse.Namespace, folder: Path) -> int:
 def play_procedures(options: argparse.Namespace, folder: Path) -> int:
     toolchain.java_sdk()
     report, runs = Report(), []
-    for run in procedures.matching(options.names or (procedures.SHORT if options.short else ["*"])):
+    for run in options.runs:
         if run.needs_last_release and not options.old:
             report.skip(trial.TARGET, run.name, "all", "needs --from OLD_BINARY")
         else:
@@ -158,6 +163,13 @@ def play_procedures(options: argparse.Namespace, folder: Path) -> int:
     procedures.play(runs, plan(options, service_address=True, old=options.old), options.old_commit, report, folder)
     code: int = report.close()
     return code
+
+
+def measure_standby(options: argparse.Namespace, folder: Path) -> int:
+    parts = options.parts or list(standby_figures.PARTS)
+    extent = standby_figures.Extent(options.seconds, options.size)
+    standby_figures.play(parts, plan(options, False, None), extent, folder)
+    return 0
 
 
 def play_teams(options: argparse.Namespace, folder: Path) -> int:
@@ -297,6 +309,19 @@ def parse_for_procedures(words: list[str]) -> argparse.Namespace:
     if unknown := [pattern for pattern in options.names if not procedures.matching([pattern])]:
         names = ", ".join(procedure.name for procedure in procedures.PROCEDURES)
         parser.error(f"no such procedure: {', '.join(unknown)}; there are {names}")
+    options.runs = procedures.matching(options.names or (procedures.SHORT if options.short else ["*"]))
+    return options
+
+
+def parse_for_standby(words: list[str]) -> argparse.Namespace:
+    parser = common_parser("tests/production/run standby", "Measure a standby's lag, its cost, and a lossy link.")
+    add, parts = parser.add_argument, ", ".join(standby_figures.PARTS)
+    add("parts", nargs="*", metavar="PART", help=f"default: all of {parts}")
+    add("--seconds", type=rate, default=50, metavar="S", help="how long `lag` and `lossy` measure (default: 50)")
+    add("--size", type=count, default=1024, metavar="BYTES", help="of a message's body (default: 1024)")
+    options = parser.parse_intermixed_args(words)
+    if unknown := [part for part in options.parts if part not in standby_figures.PARTS]:
+        parser.error(f"no such part: {', '.join(unknown)}; there are {parts}")
     return options
 
 

@@ -61,6 +61,8 @@ class Deployment:
         self.grpc_endpoints = [f"{name}:8081" for name in ([SERVICE] if plan.service_address else GRPC_NAMES)]
         self._balancer: Child | None = None
         self._contexts = 0
+        # The host that the name of the service leads to.
+        self._service_host = SERVICE
         self._zone = names.Zone()
         self._zone_file = directory / "dns/zone.json"
         for name, number in NUMBERS.items():
@@ -210,7 +212,12 @@ class Deployment:
         hosts = self.network.hosts
         self._zone.records = {name: [host.address] for name, host in hosts.items()}
         self._zone.records |= {name: [hosts[node].address for node in order] for name, order in GRPC_NAMES.items()}
+        self._zone.records[SERVICE] = [hosts[self._service_host].address]
         self._zone.save(self._zone_file)
+
+    def point_service_name_at(self, host: str) -> None:
+        self._service_host = host
+        self.publish_names()
 
     def heal(self) -> None:
         """Ends every fault, and starts the nodes that are down."""

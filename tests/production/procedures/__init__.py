@@ -13,12 +13,13 @@ from ..deployment import Plan, hosts_for
 from ..load import JAVA_GRPC, JAVA_REMOTING
 from ..ordered_traffic import Traffic
 from ..trial import TARGET
-from . import failover, growing, guide, recovery, security, upgrading
+from . import failover, growing, guide, recovery, security, standby, upgrading
 from .operator import Operator
 from .procedure import Procedure, State
 
 # In an order in which most find the cluster that they need.
-PROCEDURES = [it for page in (guide, security, recovery, failover, upgrading, growing) for it in page.PROCEDURES]
+_PAGES = (guide, security, recovery, failover, upgrading, growing, standby)
+PROCEDURES = [it for page in _PAGES for it in page.PROCEDURES]
 SHORT = ["new-ca", "survivor"]
 # Between two sends of each of the four producers.
 REST_SECONDS = 0.25
@@ -36,6 +37,10 @@ class Run:
     @property
     def needs_last_release(self) -> bool:
         return State.LAST_RELEASE in (self.procedure.finds, self.procedure.leaves)
+
+    @property
+    def needs_standby(self) -> bool:
+        return self.procedure.finds is State.WITH_STANDBY
 
 
 _SLOW_HOSTS = sorted({host for it in PROCEDURES for host in it.slowed})
@@ -74,7 +79,10 @@ def _hosts(plan: Plan, old_commit: str, directory: Path) -> Iterator[Operator]:
 
 def _set_up(operator: Operator, run: Run, report: Report) -> State | None:
     state = run.procedure.finds
-    return state if _timed(report, run, "set-up", lambda: guide.set_up(operator, state)) else None
+    actions = [lambda: guide.set_up(operator, state)]
+    if state is State.WITH_STANDBY:
+        actions.append(lambda: standby.set_up(operator))
+    return state if _timed(report, run, "set-up", *actions) else None
 
 
 def _play(operator: Operator, run: Run, report: Report) -> State | None:

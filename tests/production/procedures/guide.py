@@ -84,7 +84,7 @@ def check_out(operator: Operator, is_old: bool) -> None:
 
 def install_node(operator: Operator, name: str) -> None:
     operator.follow(INSTALL_NODE, name)
-    _give_bucket_key(operator, name)
+    give_bucket_key(operator, name)
     operator.follow(START_NODE, name)
 
 
@@ -113,14 +113,14 @@ def back_up_to_a_bucket(operator: Operator) -> None:
         bucket.start()
         shutil.copy(bucket.settings["tieredStoreCredentialsFile"], operator.home / "s3.key")
         for name in operator.nodes:
-            _give_bucket_key(operator, name)
+            give_bucket_key(operator, name)
         name_the_bucket(operator)
         operator.follow_at_each(CHANGE_NODE_ENV)
         operator.await_clean_health()
     operator.follow(FIRST_BACKUP)
 
 
-def _give_bucket_key(operator: Operator, name: str) -> None:
+def give_bucket_key(operator: Operator, name: str) -> None:
     """If the cluster has a bucket. Its server's certificate signs itself, so the host needs that too."""
     if operator.bucket:
         machine = operator.machines[name]

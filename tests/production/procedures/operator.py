@@ -13,6 +13,7 @@ from harness.process import Child, wait_until
 
 from ..bucket.servers import Server
 from ..deployment import LIMIT_SECONDS, NODES, SERVICE, Deployment
+from ..long_link import LongLink
 from ..network import Host, address
 from ..ordered_traffic import Traffic
 from .machine import Machine
@@ -46,10 +47,17 @@ class Operator:
         # What `cargo install` gives.
         self.release = deployment.plan.binary
         self.bucket: Server | None = None
+        # To the second site, if there is one.
+        self.link: LongLink | None = None
         self.followed: set[Step] = set()
         # Holds the slowing of a host.
         self._brake = contextlib.ExitStack()
         self._log = deployment.directory / "steps.log"
+
+    def add_machine(self, name: str, number: int) -> None:
+        host = self.deployment.network.add(name, address(number))
+        self.machines[name] = Machine(host, self.deployment.plan.disk_mib)
+        self.deployment.publish_names()
 
     # The manual's lines
 
@@ -59,9 +67,9 @@ class Operator:
         `HOST` stands for the host, and each key of `words` for its value.
         """
         umask, output = "", ""
-        for line in step.lines():
-            for word, value in {"HOST": host, **words}.items():
-                line = re.sub(rf"(?<![\w-]){word}\b", value, line)
+        words = {"HOST": host, **words}
+        for written in step.lines():
+            line = re.sub(rf"(?<![\w-])({'|'.join(words)})\b", lambda found: words[found[0]], written)
             if line.startswith("umask "):
                 umask = f"{line}\n"
             elif line.startswith("sudo systemctl "):

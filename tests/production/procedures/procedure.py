@@ -16,6 +16,7 @@ class State(Enum):
     ONE_GROUP = auto()
     ONE_NODE = auto()
     WITHOUT_SECURITY = auto()
+    WITH_STANDBY = auto()
 
 
 @dataclass(frozen=True)

@@ -35,7 +35,7 @@ SETTING, VALUE = "fileReservedTime", "168"
 
 def from_a_survivor(operator: Operator) -> None:
     """GR-3."""
-    _change_a_setting(operator)
+    change_a_setting(operator)
     _lose(operator, OTHERS)
     operator.follow(RECOVER, FIRST)
     _complete(operator, OTHERS)
@@ -43,7 +43,7 @@ def from_a_survivor(operator: Operator) -> None:
 
 def from_an_archive(operator: Operator) -> None:
     """Of one host, and unpacked on another. The empty nodes start first."""
-    _change_a_setting(operator)
+    change_a_setting(operator)
     copied = time.time()
     archive = _make_archive(operator, OTHERS[0])
     operator.traffic.await_working()
@@ -60,7 +60,7 @@ def from_an_archive(operator: Operator) -> None:
 
 def from_a_snapshot(operator: Operator) -> None:
     """Of a running machine, which starts its node when it boots."""
-    _change_a_setting(operator)
+    change_a_setting(operator)
     machine = operator.machines[FIRST]
     snapshot = str(machine.host.home / "snapshot")
     copied = time.time()
@@ -78,7 +78,7 @@ def from_a_snapshot(operator: Operator) -> None:
 
 
 def with_other_peers(operator: Operator) -> None:
-    _change_a_setting(operator)
+    change_a_setting(operator)
     _lose(operator, OTHERS)
     successors = dict(zip(OTHERS, ("d", "e"), strict=True))
     for old, new in successors.items():
@@ -100,7 +100,7 @@ def with_other_peers(operator: Operator) -> None:
 
 
 def alone(operator: Operator) -> None:
-    _change_a_setting(operator)
+    change_a_setting(operator)
     _lose(operator, OTHERS)
     operator.follow(ALONE, FIRST)
     operator.traffic.await_working()
@@ -109,7 +109,7 @@ def alone(operator: Operator) -> None:
 
 
 def from_the_bucket(operator: Operator) -> None:
-    _change_a_setting(operator)
+    change_a_setting(operator)
     copied = time.time()
     guide.back_up_to_a_bucket(operator)
     operator.traffic.await_working()
@@ -123,7 +123,7 @@ def from_the_bucket(operator: Operator) -> None:
 
 
 def with_a_node_from_before(operator: Operator) -> None:
-    _change_a_setting(operator)
+    change_a_setting(operator)
     gone, old = OTHERS
     operator.machines[old].kill()
     _lose(operator, [gone])
@@ -140,21 +140,28 @@ def with_a_node_from_before(operator: Operator) -> None:
 def rehearse(operator: Operator) -> None:
     """The copy can reach the cluster, and must not disturb it."""
     owed = {send.body for send in operator.traffic.acknowledged[PLAIN] if not send.is_lost}
-    archive = _make_archive(operator, FIRST)
-    machine = operator.machines["f"]
+    operator.follow(ARCHIVE, FIRST)
+    rehearse_with(operator, FIRST, "f", owed)
+
+
+def rehearse_with(operator: Operator, source: str, outsider: str, owed: set[str]) -> None:
+    """Starts one host's archive on another host, where it has to serve these messages."""
+    archive = operator.machines[source].host.home / "node.tgz"
+    machine = operator.machines[outsider]
     machine.host.run("mkdir", "copy")
     machine.host.run("tar", "-C", "copy", "--no-same-owner", "-xzf", str(archive))
-    shutil.copytree(operator.machines[FIRST].file(ETC), machine.file(ETC))
+    shutil.copytree(operator.machines[source].file(ETC), machine.file(ETC))
     operator.follow(REHEARSE, desk=machine.host)
 
-    login = ["--user", "admin", "--secret-file", f"{ETC}/secure/admin.secret", "--tls-ca", f"{ETC}/secure/ca.pem"]
+    secure = operator.home / "secure"
+    login = ["--user", "admin", "--secret-file", f"{secure}/admin.secret", "--tls-ca", f"{secure}/ca.pem"]
     tail = ["metaq", "tail", PLAIN, "--from", "begin", "--format", "{body}", "-n", "localhost:9876", *login]
     operator.wait(lambda: owed <= set(machine.host.run(*tail).splitlines()), "the copy to serve its messages")
     machine.stop()
 
 
 def by_hand(operator: Operator) -> None:
-    _change_a_setting(operator)
+    change_a_setting(operator)
     _lose(operator, OTHERS)
     operator.follow(DELETE_CONTROLLER, FIRST)
     operator.follow_at_each(START_EMPTY, OTHERS)
@@ -172,7 +179,7 @@ def _make_archive(operator: Operator, host: str) -> Path:
     return operator.machines[host].host.home / "node.tgz"
 
 
-def _change_a_setting(operator: Operator) -> None:
+def change_a_setting(operator: Operator) -> None:
     operator.metaq("cluster", "config", "set", "all", f"{SETTING}={VALUE}")
 
 
@@ -186,6 +193,10 @@ def _complete(operator: Operator, empty_hosts: Sequence[str]) -> None:
         operator.follow(START_EMPTY, host)
     operator.await_elections()
     operator.follow(CHECK)
+    check_the_setting(operator)
+
+
+def check_the_setting(operator: Operator) -> None:
     for group in GROUPS:
         if VALUE not in (shown := operator.metaq("cluster", "config", group, "--key", SETTING)).split():
             raise AssertionError(f"{group} has lost its setting: {shown}")

@@ -2,11 +2,11 @@
 
 import unittest
 
-from . import PROCEDURES, guide
+from . import PROCEDURES, guide, standby
 from .pages import DOCS, Section, Step, sections, split
 from .untested import NO_PROCEDURES, UNTESTED
 
-RUN = {*guide.SET_UP, *(step for procedure in PROCEDURES for step in procedure.steps)}
+RUN = {*guide.SET_UP, *standby.START, *(step for procedure in PROCEDURES for step in procedure.steps)}
 TESTED = {(step.page, step.heading) for step in RUN}
 # On these pages, every code block is taken for a procedure.
 OPERATORS_PAGES = {step.page for step in RUN} - {"access-control.md", "reference/failover.md"}
