@@ -9,6 +9,7 @@ from typing import Any
 from ..deployment import BUCKET_HOST, NODES, SERVICE
 from ..long_link import LongLink, Quality
 from ..ordered_traffic import ORDERED, PLAIN
+from ..replica_groups import ReplicaGroups
 from . import guide, recovery
 from .guide import CHANGE_BALANCER, INSTALL_BALANCER, INSTALL_NODE
 from .operator import GROUPS, SPARE_HOSTS, Operator
@@ -202,6 +203,7 @@ def _start_second_site(operator: Operator) -> None:
 def _connect(operator: Operator, site: Site) -> None:
     operator.nodes = list(site.nodes)
     _follow_towards(operator, site, CONNECT)
+    operator.await_elections()
 
 
 def _install_second_balancer(operator: Operator) -> None:
@@ -305,6 +307,8 @@ def _offsets(operator: Operator) -> list[str]:
 
 
 def _epochs(operator: Operator) -> list[str]:
+    """Once the controllers have no reason to move a master."""
+    ReplicaGroups(operator.deployment).await_spread()
     return sorted(set(operator.metaq("cluster", "list", "--format", "{broker} {epoch}").splitlines()))
 
 
@@ -317,6 +321,6 @@ def _objects(operator: Operator) -> set[tuple[str, int]]:
 PROCEDURES = [
     Procedure("standby-watch", watch, WATCH, finds=State.WITH_STANDBY, leaves=State.WITH_STANDBY),
     Procedure("standby-rehearsal", rehearse, [ARCHIVE, REHEARSE], finds=State.WITH_STANDBY, leaves=State.WITH_STANDBY),
-    Procedure("standby-take-over", take_over, TAKE_OVER, finds=State.WITH_STANDBY, leaves=None),
+    Procedure("standby-take-over", take_over, TAKE_OVER, State.WITH_STANDBY, leaves=None, slowed=[STANDBY]),
     Procedure("standby-move", move_and_return, [START_STANDBY, *TAKE_OVER, *MOVE], State.WITH_STANDBY, leaves=None),
 ]
