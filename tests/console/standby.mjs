@@ -16,7 +16,10 @@ describe("with a standby", () => {
   });
   after(() => Promise.all([standby, ...(nodes ?? [])].map((server) => server?.stop())));
 
-  for (const [locale, title, row] of [["en-US", "Log behind", /dbroker-acopying[\d.]+ s0 B/], ["zh-CN", "日志落后", /dbroker-a复制中[\d.]+ 秒0 B/]]) {
+  for (const [locale, title, row] of [
+    ["en-US", "Log behind", /dbroker-acopying[\d.]+ s0 B/],
+    ["zh-CN", "日志落后", /dbroker-a复制中[\d.]+ 秒0 B/],
+  ]) {
     inTab(`the overview says how far it is behind, in ${locale}`, () => nodes[0], async (tab) => {
       await tab.open("/");
       await tab.page.getByRole("table").filter({ hasText: title }).filter({ hasText: row }).waitFor();
