@@ -129,6 +129,12 @@ impl Job {
                 }
             }
         }
+        // A recovered catalog may be old, and the former master may have deleted those objects since. Its policy stays.
+        let is_recovered = self.parts.node.member().and_then(|member| member.group()?.recovered_at).is_some();
+        if missing.is_some() && is_recovered && !self.objects.list_policies().await?.is_empty() {
+            missing.iter().for_each(|it| self.tier.note(Concern::Damage, Some(it)));
+            return Ok(());
+        }
         missing.map_or(Ok(()), |error| {
             Err(TierError::Other(format!(
                 "this is not the bucket that the store has written to ({error}); check tieredStoreUrl, which has to be the same \
