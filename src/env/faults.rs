@@ -525,6 +525,14 @@ pub enum Canary {
     KeptMessageMissed,
     /// A consumer that drops a failed message while it cannot reach the broker goes on where it likes afterwards.
     DroppedFailuresPassed,
+    /// A standby applies its master's consumer offsets before it has their log.
+    StandbyOffsetsAtOnce,
+    /// A standby discards its copy as soon as the master has deleted what that lacks.
+    StandbyDiscardsCopy,
+    /// A recovered replica group leaves its bucket to the brokers from before the recovery.
+    BucketNotTakenOver,
+    /// After a recovery, a consumer that kept running goes on past failed messages whose retries are lost.
+    LostRetriesPassed,
 }
 
 /// Tells which planted bugs are on, for state machines that have no [`Env`](super::Env). None is on in the shipped

@@ -229,7 +229,7 @@ impl Run {
         if backend.node.role.takes_writes() {
             let Backend { node, log, tables, replication, role, .. } = &*backend;
             startup::check_master(node, log, tables, replication, role).await?;
-            if tables.take_over_groups(&log.store, may_reuse) {
+            if tables.take_over_groups(&log.store, may_reuse, false) {
                 // A broker starts on a full disk too, and the periodic save tries again.
                 let _ = tables.apply(vec![Effect::PersistOffsets]).await;
             }

@@ -20,8 +20,9 @@ pub(super) const LOGGED_MAX: usize = 20;
 
 impl Tables {
     /// Call it before a master serves: at its start, and in its promotion. With `may_reuse`, consumers may have read
-    /// more of the log than it has. Returns whether the offsets have to be saved before it stores a message.
-    pub(crate) fn take_over_groups(&self, store: &Store, may_reuse: bool) -> bool {
+    /// more of the log than it has. With `may_lack_retries`, they may also have passed failed messages whose retries it
+    /// lacks. Returns whether the offsets have to be saved before it stores a message.
+    pub(crate) fn take_over_groups(&self, store: &Store, may_reuse: bool, may_lack_retries: bool) -> bool {
         let may_reuse = may_reuse && !self.node.env.canary(Canary::ReusedOffsetsTrusted);
         let mut effects = Vec::new();
         self.begin_in_created_topics(None, &mut effects);
@@ -48,6 +49,7 @@ impl Tables {
         }
         let has_marks = offsets.take_over(TakeOver {
             may_reuse,
+            may_lack_retries: may_lack_retries && !self.node.env.canary(Canary::LostRetriesPassed),
             slaves_serve: self.node.settings().pull.slave_read,
             is_log_empty: store.end().0 == 0,
             end_of: &|topic, id| store.stored_end(topic, id),

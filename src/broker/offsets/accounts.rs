@@ -36,6 +36,8 @@ impl Marks {
 pub(crate) struct TakeOver<'a> {
     /// Consumers may have read more of the log than this master has.
     pub may_reuse: bool,
+    /// The log may lack the retries of messages that it has, so no client's offset counts above its group's (INV-SB-2).
+    pub may_lack_retries: bool,
     /// Consumers may go on reading at a slave until their routes list this master.
     pub slaves_serve: bool,
     pub is_log_empty: bool,
@@ -160,7 +162,8 @@ impl OffsetTable {
     /// Sets each frontier to its queue's end, and marks that end as reused if it may be. Returns whether the table has
     /// changed.
     pub(crate) fn take_over(&mut self, take_over: TakeOver<'_>) -> bool {
-        let TakeOver { may_reuse, slaves_serve, is_log_empty, end_of, broadcasts, now, wall } = take_over;
+        let TakeOver { may_reuse, may_lack_retries, slaves_serve, is_log_empty, end_of, broadcasts, now, wall } =
+            take_over;
         self.log_began = is_log_empty.then_some(wall);
         let mut has_marks = false;
         for (group, topics) in self.groups.iter_mut().filter(|(group, _)| is_accounted(group)) {
@@ -169,11 +172,13 @@ impl OffsetTable {
                 for (queue_id, position) in queues.iter_mut().filter(|(id, _)| **id != LITE_QUEUE) {
                     let end = end_of(topic, *queue_id);
                     position.frontier = if slaves_serve { Frontier::OPEN } else { Frontier::allowing(end) };
+                    let committed = position.committed().filter(|_| may_lack_retries && !broadcasts);
+                    let from = committed.map_or(end, |committed| committed.min(end));
                     let account = position.account();
                     account.misses.end(end..i64::MAX, |_| true);
                     account.provisional.iter_mut().for_each(|it| it.owed_from = it.owed_from.min(end));
                     match &mut account.reuse {
-                        reuse if may_reuse => *reuse = Some(Reuse::mark(reuse.take(), end, broadcasts, now, wall)),
+                        reuse if may_reuse => *reuse = Some(Reuse::mark(reuse.take(), from, broadcasts, now, wall)),
                         Some(reuse) => reuse.resume(now),
                         None => {}
                     }

@@ -107,6 +107,7 @@ impl Master {
         let broadcasts = self.broadcasts;
         self.table.take_over(TakeOver {
             may_reuse,
+            may_lack_retries: false,
             slaves_serve: false,
             is_log_empty: false,
             end_of: &|_, _| end,

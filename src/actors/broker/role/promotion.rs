@@ -254,9 +254,16 @@ impl PromotionArguments {
                      this broker"
             );
         }
-        self.tables.take_over_groups(store, true);
+        self.tables.take_over_groups(store, true, self.is_first_after_recovery());
         // Save even if no offset was lowered now: an earlier attempt may have lowered some and failed to save them.
         Ok(self.tables.apply(vec![Effect::PersistOffsets]).await?)
+    }
+
+    /// Whether the replica group was recovered, and this log is older than the last election that may have lost messages.
+    fn is_first_after_recovery(&self) -> bool {
+        let Some(group) = self.node.member().and_then(|member| member.group()) else { return false };
+        let last = self.replication.ha.epochs().up_to(self.log.store.end()).last_epoch();
+        group.recovered_at.is_some() && last < Some(group.unsure_epoch)
     }
 
     /// Begins a new epoch and raises the tables' state version, so that this broker outranks the old master in both.
