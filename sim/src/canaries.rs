@@ -16,7 +16,7 @@ use crate::kit::promises::{RENEWED, UNTOUCHED};
 use crate::ledger::{NEEDLESS, OWED, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
-use crate::scenarios::failover::{consumers, lite, owed, teams};
+use crate::scenarios::failover::{consumers, lite, owed, standby, teams};
 use crate::scenarios::nameserver::shared_name;
 use crate::scenarios::pop::inside;
 use crate::scenarios::production::{cuts, replica_groups};
@@ -288,6 +288,10 @@ pub const ALL: &[Planted] = &[
     row(Canary::AdoptedBeforeCatchUp, "failover_grow", &[scenarios::failover::growing::SERVES]),
     row(Canary::OpeningNotAwaited, "failover_grow", &[failover::TRUSTED, "a broker keeps running"]),
     row(Canary::EmptyMemberElected, "failover_recover_by_hand", &[scenarios::failover::recovery::ELECTS_SURVIVOR]),
+    row(Canary::StandbyOffsetsAtOnce, "standby_site_lost", &[standby::OWED]),
+    row(Canary::LostRetriesPassed, "standby_site_lost", &[standby::OWED]),
+    row(Canary::StandbyDiscardsCopy, "standby_outrun", &[standby::KEPT]),
+    row(Canary::BucketNotTakenOver, "standby_site_lost", &[standby::HARMLESS]),
     row(Canary::LookUpEndsWithAttempt, "failover_slow_names", &[failover::LIVELY]),
     row(Canary::MisledControllerStays, "failover_stale_names", &[scenarios::failover::names::MESHED]),
     row(Canary::MisledBrokerStays, "failover_stale_names", &[scenarios::failover::names::MESHED]),

@@ -51,6 +51,7 @@ pub mod show;
 pub mod shrink;
 mod small_store;
 pub mod stage;
+mod standby;
 pub mod store_process;
 pub mod sweep;
 #[cfg(test)]

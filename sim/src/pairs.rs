@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::faults::{self, Harm};
 use crate::plan::Plan;
 use crate::scenarios;
+use crate::standby::STANDBY;
 use crate::workload::Work;
 
 /// How many plans of the scenario `production` are sampled to list all features.
@@ -61,6 +62,7 @@ fn features(plan: &Plan) -> Vec<String> {
     };
     let mut all =
         vec![format!("layout {layout}"), format!("groups {}", plan.brokers), format!("security {:?}", plan.security)];
+    all.extend(plan.failover.as_ref().and_then(|layout| layout.standby_round_trip_ms).map(|_| STANDBY.to_owned()));
     for work in &plan.workloads {
         match work {
             Work::Flow(flow) => all.extend([
@@ -83,7 +85,11 @@ fn can_meet(one: &str, other: &str) -> bool {
     let needs_failover =
         is_of_groups || matches!(one, "lasting cut_from_servers" | "lasting disk_fills" | "lasting stall");
     let lacks_failover = matches!(other, "layout single" | "layout slaves");
-    !(is_exclusive || needs_failover && lacks_failover || (one, other) == ("security Open", "work Rights"))
+    let misses_standby = other == STANDBY && matches!(one, "layout single" | "layout slaves");
+    !(is_exclusive
+        || misses_standby
+        || needs_failover && lacks_failover
+        || (one, other) == ("security Open", "work Rights"))
 }
 
 #[cfg(test)]

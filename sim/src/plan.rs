@@ -117,6 +117,9 @@ pub struct Layout {
     /// as a SYNC_MASTER.
     #[serde(skip_serializing_if = "is_default")]
     pub by_hand: bool,
+    /// If set, a standby runs on the machine `standby` at a second site, with this round trip to the first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub standby_round_trip_ms: Option<u64>,
     /// Further settings of all members.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub members: BTreeMap<String, String>,

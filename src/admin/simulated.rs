@@ -9,8 +9,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::brokers::{
-    clean, drain, health, import, inspect, kv, list, may_stop, promote, replica_groups, retire, settings, stats, tier,
-    vacate,
+    clean, drain, health, import, inspect, kv, list, may_stop, promote, replica_groups, retire, settings, standbys,
+    stats, tier, vacate,
 };
 use super::cluster::{Caller, Limits, ScopeArgs, Session};
 use super::definition::{self, ApplyArgs};
@@ -152,6 +152,9 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
         "message find" => line.run(async |it, args| messages::find(it, args).await?.complete()).await,
         "message search" => line.run(search::search).await,
         "offset search" => line.run(offsets::search).await,
+        "standby forget" => line.apply(standbys::forget).await,
+        "standby list" => line.run(standbys::list).await,
+        "standby wait" => line.run(standbys::wait).await,
         "tail" => line.run(tail).await,
         "tier check" => line.run(async |it, args| tier::check(it, args).await?.complete()).await,
         "tier flush" => line.run(tier::flush).await,

@@ -251,8 +251,8 @@ read_only: [
   acl check, acl list, broker lag, broker producers, broker remaining, cluster changes, cluster config, cluster export,
   cluster groups, cluster health, cluster kv list, cluster list, cluster may-stop, cluster stats, dlq export, dlq list, dlq show,
   group explain, group lag, group list, group producers, group show, message explain, message find, message search,
-  message show, message trace, message waiting, offset entries, offset search, ready, tier check, tier status, topic brokers,
-  topic list, topic lite, topic show, topic stats, txn list, txn show, user list, user top]
+  message show, message trace, message waiting, offset entries, offset search, ready, standby list, standby wait, tier check,
+  tier status, topic brokers, topic list, topic lite, topic show, topic stats, txn list, txn show, user list, user top]
 
 excused:
 - reason: It is a producer or a consumer, so a repeat sends or consumes again.
@@ -268,6 +268,8 @@ excused:
   commands: [tier shorten, tier take-over]
 - reason: It removes a finding of health about a broker without failover, which stays until the command is complete.
   commands: [cluster forget]
+- reason: It needs a standby, which these hosts lack. Health warns of that standby until the last replica group has forgotten it.
+  commands: [standby forget]
 - reason: It runs another command of this table.
   commands: [mqadmin]
 - reason: It starts a server, or changes only local files.

@@ -30,6 +30,7 @@ pub(crate) mod service_address;
 mod sets;
 mod settings;
 mod stale_routes;
+pub(crate) mod standby;
 mod starts;
 pub(crate) mod teams;
 mod waiting;
@@ -96,6 +97,9 @@ pub const SUBJECT: Subject = Subject {
         (operations::FORCED, 2),
         (recovery::RECOVER, 18),
         (recovery::BY_HAND, 18),
+        (standby::SITE_LOST, 12),
+        (standby::OUTRUN, 8),
+        (standby::MOVE, 4),
         (sets::LATECOMER, 2),
         (lost_data::DAMAGED, 4),
         (lost_data::SEGMENT_SIZE, 3),
@@ -165,4 +169,10 @@ pub const MARKS: &[&str] = &[
     "a recovered cluster outlived its survivor",
     "a recovered node served alone",
     "a node refused to start after an interrupted recovery",
+    "a take-over was interrupted",
+    "a take-over lost acknowledged messages",
+    "a site was lost between the two renames of a replacement",
+    "a first site returned to a bucket that was taken over",
+    "consumers got all that they were owed at the second site",
+    "a planned move lost nothing",
 ];

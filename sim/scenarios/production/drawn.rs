@@ -7,12 +7,13 @@ use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
 use crate::faults::{
-    bucket_kinds, kinds, outage, ClockFault, DiskFate, DiskFault, End, Fault, Harm, ProcessFault, SiteFault,
+    bucket_kinds, kinds, outage, ClockFault, DiskFate, DiskFault, End, Fault, Harm, NetFault, ProcessFault, SiteFault,
 };
 use crate::plan::MIN_IN_SYNC;
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::Security;
+use crate::standby::{ROUND_TRIPS_MS, STANDBY};
 use crate::triggers::Moment;
 use crate::workload::generated::{focus_of, Choice, Setting};
 use crate::workload::{Consumes, Sends, Tiering, Via, Work, CHANGED};
@@ -30,6 +31,7 @@ pub const PRODUCTION: Scenario =
         if let Some(fault) = survivable(d, random).filter(|_| random.chance(700)) {
             d.never_heals(fault);
         }
+        standby(d);
     })
     .reaches(JUDGED);
 
@@ -242,6 +244,26 @@ fn wrong_clock(d: &mut Draft) {
         for (at_us, by_ms) in std::iter::once((at_us, ahead_ms)).chain(random.chance(500).then_some(correction)) {
             d.push(at_us, None, Fault::Clock(ClockFault::ClockJump { machine: machine.clone(), by_ms }));
         }
+    }
+}
+
+/// A standby at a second site, with faults of its own. Partitions and faults of names hit it too.
+fn standby(d: &mut Draft) {
+    let random = &mut d.random("standby");
+    if d.plan().failover.is_none() || !random.chance(400) {
+        return;
+    }
+    d.failover().standby_round_trip_ms = Some(*random.pick(&ROUND_TRIPS_MS));
+    for _ in 0..random.between(1, 4) {
+        let machine = STANDBY.to_owned();
+        let for_us = random.between(1_000, 5_000_000);
+        let fault = match random.below(5) {
+            0 | 1 => outage(machine, *random.pick(&End::ALL), DiskFate::Kept, for_us),
+            2 => Fault::Process(ProcessFault::Pause { machine, for_us }),
+            3 => Fault::Site(SiteFault::CutFromServers { machine, for_us }),
+            _ => Fault::Net(NetFault::Cut { a: machine, b: MASTER.into(), for_us }),
+        };
+        d.push(random.below(8_000_000), None, fault);
     }
 }
 

@@ -56,6 +56,7 @@ pub const MARKS: &[&str] = &[
     "a replica group was retired",
     "keys were moved in a pause",
     "a host was vacated",
+    "a standby was judged beside other workloads",
     cuts::STOPPED,
     cuts::REPAIRED,
     cuts::NARROWED,

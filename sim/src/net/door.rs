@@ -78,6 +78,9 @@ impl SimNet {
             if !network.link(&mut inner, self.node, peer).is_open() || !inner.is_powered(peer) {
                 return Attempt::Silence;
             }
+            if inner.distant.contains_key(&peer) && !inner.distant.contains_key(&self.node) {
+                return Attempt::Silence;
+            }
             let filter =
                 |drops_responses| PortFilter { client: self.node, server: peer, port: address.port(), drops_responses };
             if inner.filters.contains(&filter(false)) || inner.filters.contains(&filter(true)) {

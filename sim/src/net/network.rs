@@ -48,6 +48,8 @@ pub(super) struct Inner {
     pub(super) narrow_links: BTreeSet<(NodeId, NodeId)>,
     /// The ports whose connections carry no remoting frames, and are exempt from frame rules.
     pub(super) unframed_ports: Vec<u16>,
+    /// The machines at a second site, each with its link to the first.
+    pub(super) distant: BTreeMap<NodeId, LinkSettings>,
 }
 
 /// The network of one simulation.
@@ -72,6 +74,7 @@ impl Network {
             filters: BTreeSet::new(),
             narrow_links: BTreeSet::new(),
             unframed_ports: Vec::new(),
+            distant: BTreeMap::new(),
         };
         Arc::new_cyclic(|me| Network { agenda, trace, me: me.clone(), seed, settings, inner: Mutex::new(inner) })
     }
@@ -112,6 +115,22 @@ impl Network {
     pub fn set_link_settings(&self, from: NodeId, to: NodeId, settings: LinkSettings) {
         let mut inner = self.lock();
         self.link(&mut inner, from, to).settings = settings;
+    }
+
+    /// Moves a machine to a second site behind such a link, or with `None` back. Machines at the first site cannot open
+    /// a connection to it. No healing changes that.
+    pub(crate) fn set_distant(&self, node: NodeId, link: Option<LinkSettings>) {
+        let mut inner = self.lock();
+        match link {
+            Some(link) => inner.distant.insert(node, link),
+            None => inner.distant.remove(&node),
+        };
+        let pairs = Vec::from_iter(inner.links.keys().copied().filter(|(from, to)| (*from == node) != (*to == node)));
+        for (from, to) in pairs {
+            let settings = inner.link_between_sites(from, to).or(self.settings).unwrap_or(LinkSettings::LAN);
+            let link = self.link(&mut inner, from, to);
+            (link.settings, link.healthy) = (settings, settings);
+        }
     }
 
     /// How many sockets a node's process still holds although the peer has closed them or they have failed.
@@ -191,9 +210,10 @@ impl Network {
 
     /// The link between two nodes, made on first use.
     pub(super) fn link<'a>(&self, inner: &'a mut Inner, from: NodeId, to: NodeId) -> &'a mut Link {
+        let between_sites = inner.link_between_sites(from, to);
         inner.links.entry((from, to)).or_insert_with(|| {
             let mut random = Stream::new(self.seed, &format!("link {} {}", from.0, to.0));
-            let settings = match self.settings {
+            let settings = match between_sites.or(self.settings) {
                 _ if from == to => LinkSettings::LOOPBACK,
                 Some(settings) => settings,
                 None => LinkSettings::draw(&mut random),
@@ -262,6 +282,11 @@ fn connection_rest(inner: &mut Inner, id: u64, end: usize) -> Vec<u8> {
 }
 
 impl Inner {
+    /// `None` if both machines are at one site.
+    fn link_between_sites(&self, from: NodeId, to: NodeId) -> Option<LinkSettings> {
+        self.distant.get(&from).xor(self.distant.get(&to)).copied()
+    }
+
     /// Allocates an ephemeral port on which nothing listens.
     pub(super) fn free_port(&mut self, node: NodeId) -> io::Result<u16> {
         let host = self.hosts.get_mut(&node).ok_or(io::ErrorKind::NotConnected)?;

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 use crate::actors::locking::lock;
-use crate::env::Millis;
+use crate::env::{Canary, Millis};
 use crate::ha::standby::freshness::Freshness;
 use crate::ha::standby::held_offsets::HeldOffsets;
 use crate::ha::standby::pin::Pin;
@@ -30,7 +30,8 @@ impl StandbyCopy {
     /// Fails if the master's log begins beyond the end of this one. A slave would discard its log now, but this store
     /// must stay as it is until another has the new copy (INV-SB-4).
     pub(crate) fn check_not_outrun(&self, store: &Store, of_master: Range<u64>) -> Result<(), String> {
-        if store.end() == store.min() || of_master.start <= store.end().0 {
+        let is_outrun = store.end() != store.min() && of_master.start > store.end().0;
+        if !is_outrun || store.env.canary(Canary::StandbyDiscardsCopy) {
             return Ok(());
         }
         *lock(&self.outrun_by) = Some(of_master.end.saturating_sub(of_master.start));

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use metaq::client::ClientOptions;
 use metaq::proto::message::properties::TIMER_DELAY_MS;
 use metaq::proto::remoting::{request, response, Command};
 use serde_json::Value;
@@ -18,7 +17,6 @@ use crate::kit::requests::{self, Pull, SendMessage};
 use crate::kit::transactions::halves::{half, prepared, Prepared};
 use crate::scenarios::failover::owed::ensure;
 use crate::scenarios::Verdict;
-use crate::security;
 use crate::world::NodeId;
 
 const RETRY: Retry = Retry { limit: Duration::from_secs(4), within: Some(WORKS_WITHIN), checker: WORKS };
@@ -46,7 +44,20 @@ impl Contents {
         Contents { nodes: nodes.clone(), node, peers: peers.to_vec(), owed: Default::default(), open: Vec::new() }
     }
 
+    /// From now on the cluster is at another site.
+    pub fn move_to(&mut self, nodes: &Nodes, peers: &[NodeId]) {
+        self.nodes = nodes.clone();
+        self.peers = peers.to_vec();
+    }
+
+    /// Puts the contents in, and waits until every member has saved them.
     pub async fn fill(&mut self) -> Verdict {
+        self.put().await?;
+        self.nodes.world.sleep(OFFSETS_SAVED).await;
+        Ok(())
+    }
+
+    pub async fn put(&mut self) -> Verdict {
         let world = self.nodes.world.clone();
         self.insist("topic create", &format!("{TOPIC} -q 1 --replace")).await?;
         self.insist("group create", &format!("{GROUP} --replace")).await?;
@@ -65,7 +76,6 @@ impl Contents {
             self.open.extend(prepared(undecided, &stored).map(|open| (group, open)));
             self.owed[group].extend([timed, undecided]);
         }
-        world.sleep(OFFSETS_SAVED).await;
         Ok(())
     }
 
@@ -125,14 +135,7 @@ impl Contents {
     }
 
     pub async fn run(&self, command: &str, words: &str) -> anyhow::Result<Value> {
-        let world = self.nodes.world.clone();
-        let node = self.node;
-        let options = security::credentials("admin").into_iter();
-        let options = options.fold(security::client_options(), ClientOptions::credentials);
-        let words = Vec::from_iter(words.split_whitespace());
-        let env = world.env(node);
-        let note = move |line: &str| world.note(node, "history", &[], line);
-        metaq::simulated::run(env, (self.nodes.addresses(&self.peers), options), (command, &words), note).await
+        self.nodes.command(self.node, &self.peers, command, words).await
     }
 
     async fn insist(&self, command: &str, words: &str) -> Result<Value, Violation> {

@@ -2,20 +2,16 @@
 //!
 //! Eighteen seeds in a row take each survivor with each order of starts.
 
-mod contents;
-mod nodes;
+pub(super) mod contents;
+pub(super) mod nodes;
 
-use std::future::{poll_fn, Future};
 use std::path::Path;
-use std::pin::pin;
 use std::sync::Arc;
-use std::task::Poll;
 use std::time::Duration;
 
 use futures::channel::oneshot;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::SyncFlush;
-use metaq::Recovery;
 
 use self::contents::Contents;
 use self::nodes::{store, Nodes, DATA, GROUPS};
@@ -194,32 +190,13 @@ impl Operator {
     async fn recover_with_interruptions(&mut self, serves_alone: bool) -> Verdict {
         let survivor = self.survivor;
         for waits in 0.. {
-            self.world.restart(survivor);
-            let env = self.nodes.env(survivor, "recover");
-            let (ended, outcome) = oneshot::channel();
-            self.world.spawn_local(survivor, move || async move {
-                let stores = Vec::from_iter((0..GROUPS).map(|group| (store(group), store(group).join("commitlog"))));
-                let mut command =
-                    pin!(async { Recovery::plan(&env, Path::new(DATA), stores)?.apply(serves_alone).await });
-                let mut left = waits;
-                let step = poll_fn(|context| match command.as_mut().poll(context) {
-                    Poll::Ready(outcome) => Poll::Ready(Some(outcome)),
-                    Poll::Pending if left == 0 => Poll::Ready(None),
-                    Poll::Pending => {
-                        left -= 1;
-                        Poll::Pending
-                    }
-                });
-                drop(ended.send(step.await));
-                std::future::pending::<()>().await;
-            });
-            let outcome = outcome.await.expect("the machine runs until it has reported");
+            let outcome = self.nodes.recover(survivor, waits, serves_alone).await;
             match self.random.chance(500) {
                 true => self.world.power_cut(survivor),
                 false => self.world.kill(survivor),
             }
             match outcome {
-                Some(outcome) => return outcome.map_err(|error| Violation::new(WORKS, format!("{error:#}"))),
+                Some(outcome) => return outcome.map(drop).map_err(|error| Violation::new(WORKS, format!("{error:#}"))),
                 None => self.check_interrupted().await?,
             }
         }
@@ -304,7 +281,7 @@ impl Operator {
 }
 
 /// Repeats `attempt` until it succeeds. Its last error is the finding of `checker`.
-async fn wait<T>(
+pub(super) async fn wait<T>(
     world: &World,
     checker: &'static str,
     attempt: impl AsyncFn() -> Result<T, String>,

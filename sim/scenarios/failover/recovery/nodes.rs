@@ -1,18 +1,25 @@
 //! Machines that run as `metaq up --peers --groups` does, with its folders and its order of starts.
 
 use std::collections::BTreeMap;
+use std::future::{poll_fn, Future};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::task::Poll;
 use std::time::Duration;
 
+use futures::channel::oneshot;
 use futures::future::select_all;
 use futures::FutureExt;
 use metaq::actors::broker::BrokerHandle;
 use metaq::actors::failover::Phase;
+use metaq::client::ClientOptions;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
+use metaq::Recovery;
+use serde_json::Value;
 
 use crate::cluster::{BROKER_PORT, NAMESERVER_PORT};
 use crate::plan::{broker_name, Plan};
@@ -21,12 +28,14 @@ use crate::security;
 use crate::world::{NodeId, World};
 
 pub const GROUPS: usize = 2;
-pub const DATA: &str = "/data/node";
+pub const DATA: &str = crate::standby::DATA;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// What the machines are told, and what they have shown.
 #[derive(Default)]
 pub struct Board {
+    /// The `--groups` of each start.
+    pub groups: usize,
     /// By machine: its `--peers`.
     pub peers: BTreeMap<NodeId, Vec<NodeId>>,
     /// By machine: how long its first store takes to open.
@@ -40,13 +49,23 @@ pub struct Board {
 #[derive(Clone)]
 pub struct Nodes {
     pub world: World,
+    /// The broker names.
+    pub names: [String; GROUPS],
     plan: Arc<Plan>,
     board: Arc<Mutex<Board>>,
 }
 
 impl Nodes {
     pub fn new(world: &World, plan: &Arc<Plan>) -> Nodes {
-        Nodes { world: world.clone(), plan: plan.clone(), board: Arc::default() }
+        let board = Arc::new(Mutex::new(Board { groups: GROUPS, ..Board::default() }));
+        Nodes { world: world.clone(), names: std::array::from_fn(broker_name), plan: plan.clone(), board }
+    }
+
+    /// With the broker names of `metaq up`, by which a take-over finds each store's folder.
+    pub fn as_up(world: &World, plan: &Arc<Plan>, groups: usize) -> Nodes {
+        let nodes = Nodes { names: ["broker-a", "broker-b"].map(str::to_owned), ..Nodes::new(world, plan) };
+        nodes.board().groups = groups;
+        nodes
     }
 
     pub fn board(&self) -> MutexGuard<'_, Board> {
@@ -56,10 +75,15 @@ impl Nodes {
     /// Adds a machine that is switched off.
     pub fn add(&self, name: &str) -> NodeId {
         let node = self.world.add_node(name);
-        let own = self.clone();
-        self.world.set_program(node, move |world| drop(world.spawn(node, own.clone().run(node))));
+        self.install(node);
         self.world.kill(node);
         node
+    }
+
+    /// Makes a machine one of these from its next start on.
+    pub fn install(&self, node: NodeId) {
+        let own = self.clone();
+        self.world.set_program(node, move |world| drop(world.spawn(node, own.clone().run(node))));
     }
 
     pub fn start(&self, node: NodeId, peers: &[NodeId]) {
@@ -84,6 +108,45 @@ impl Nodes {
         env
     }
 
+    /// Runs a command of the administrator on `node`.
+    pub async fn command(&self, node: NodeId, peers: &[NodeId], command: &str, words: &str) -> anyhow::Result<Value> {
+        let world = self.world.clone();
+        let options = security::credentials("admin").into_iter();
+        let options = options.fold(security::client_options(), ClientOptions::credentials);
+        let words = Vec::from_iter(words.split_whitespace());
+        let env = world.env(node);
+        let note = move |line: &str| world.note(node, "history", &[], line);
+        metaq::simulated::run(env, (self.addresses(peers), options), (command, &words), note).await
+    }
+
+    /// Switches a machine on, and runs `store recover` there. Returns what the folder lacks, or `None` if the command has
+    /// not ended after so many `waits` for the disk. The caller has to end the process.
+    pub async fn recover(&self, node: NodeId, waits: u64, serves_alone: bool) -> Option<anyhow::Result<Vec<String>>> {
+        self.world.restart(node);
+        let env = self.env(node, "recover");
+        let (ended, outcome) = oneshot::channel();
+        self.world.spawn_local(node, move || async move {
+            let stores = Vec::from_iter((0..GROUPS).map(|group| (store(group), store(group).join("commitlog"))));
+            let mut command = pin!(async {
+                let recovery = Recovery::plan(&env, Path::new(DATA), stores)?;
+                let gaps = recovery.gaps.clone();
+                recovery.apply(serves_alone).await.map(|()| gaps)
+            });
+            let mut left = waits;
+            let step = poll_fn(|context| match command.as_mut().poll(context) {
+                Poll::Ready(outcome) => Poll::Ready(Some(outcome)),
+                Poll::Pending if left == 0 => Poll::Ready(None),
+                Poll::Pending => {
+                    left -= 1;
+                    Poll::Pending
+                }
+            });
+            drop(ended.send(step.await));
+            std::future::pending::<()>().await;
+        });
+        outcome.await.expect("the machine runs until it has reported")
+    }
+
     async fn run(self, node: NodeId) {
         let reason = self.serve(node).await.unwrap_or_else(|error| format!("{error:#}"));
         self.world.note(node, "ended", &[], &reason);
@@ -102,7 +165,8 @@ impl Nodes {
         let peers = self.addresses(&self.board().peers[&node]);
         let mut controller = ControllerConfig::default();
         controller.set("controllerPeers", &peers)?;
-        let settings = (0..GROUPS).map(|group| self.settings(node, group, &peers)).collect::<Result<Vec<_>, _>>()?;
+        let groups = self.board().groups;
+        let settings = (0..groups).map(|group| self.settings(node, group, &peers)).collect::<Result<Vec<_>, _>>()?;
         let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
         let env = self.env(node, "controller");
         let of_nameserver = self.plan.nameserver_config()?;
@@ -113,7 +177,7 @@ impl Nodes {
         env.clock.sleep(opens_in).await;
         let mut members = Vec::new();
         for (group, settings) in settings.into_iter().enumerate() {
-            let env = self.env(node, &broker_name(group));
+            let env = self.env(node, &self.names[group]);
             members.push(BrokerHandle::start_with(&env, settings, self.address(node, group)).await?);
         }
         opening.hand_over(&members);
@@ -138,13 +202,14 @@ impl Nodes {
         }
     }
 
-    fn settings(&self, node: NodeId, group: usize, peers: &str) -> anyhow::Result<BrokerSettings> {
+    pub fn settings(&self, node: NodeId, group: usize, peers: &str) -> anyhow::Result<BrokerSettings> {
         let mut settings = BrokerSettings::from(self.plan.config()?);
-        settings.config.broker_name = broker_name(group);
+        settings.config.broker_name.clone_from(&self.names[group]);
         peers.clone_into(&mut settings.config.namesrv_addr);
         settings.config.store_path_root_dir = store(group).display().to_string();
         security::apply(&self.world, node, &mut settings)?;
         settings.apply("enableFailover=true\ngrpcServerPort=0")?;
+        settings.apply(&crate::workload::tier::settings(&self.plan))?;
         Ok(settings)
     }
 }

@@ -146,7 +146,7 @@ impl Stage {
             1.. if plan.expect.contains(&Expect::NoElection) => {
                 Err(Violation::new(STAYS, "there was an election, but no fault befell the master"))
             }
-            _ => Ok(()),
+            _ => self.judge_standby().await,
         }
     }
 

@@ -4,6 +4,7 @@ pub(crate) mod checkers;
 mod ending;
 pub(crate) mod machines;
 mod operator;
+mod standby;
 mod terms;
 
 use std::ops::Range;
@@ -73,6 +74,7 @@ impl Stage {
         stage.servers().into_iter().for_each(|node| stage.launch(node));
         stage.become_whole().await?;
         stage.watch().is_calm = false;
+        stage.launch_standby();
         for broker in 0..plan.brokers {
             stage.cluster().make_topic(broker).await;
         }

@@ -279,6 +279,7 @@ pub const UNDRAWN: &[(&str, &str)] = &[
         "it adds, moves or removes a replica group; the scenario `replica_groups` draws it",
         "MARK_CHANGE, broker init, broker retire, cluster groups, cluster vacate",
     ),
+    ("it needs a standby; the scenarios `standby_*` have one", "STANDBY_HEARTBEAT, GET_STANDBY, standby *"),
     ("it is about hosts; the scenario `may_stop` has it", "cluster may-stop"),
     ("it overrides a safeguard of the bucket; tests over TCP cover it", "tier shorten, tier take-over"),
     ("it asks the HTTP port, which simulated servers lack; tests over TCP cover it", "ready"),

@@ -268,7 +268,8 @@ impl State {
         let node = &self.parts.node;
         let Some(recovered_at) = node.member().and_then(|member| member.group()?.recovered_at) else { return };
         let (_, own) = self.follower.restored();
-        if self.writes() && self.unwritten.is_empty() && own < recovered_at.plus(RESTORE_PAUSE_MS) {
+        let is_due = own < recovered_at.plus(RESTORE_PAUSE_MS) && !node.env.canary(Canary::BucketNotTakenOver);
+        if is_due && self.writes() && self.unwritten.is_empty() {
             crate::sometimes!("a recovered replica group took its bucket over");
             tracing::info!("taking the bucket over after the recovery");
             let paused_until = node.wall().max(recovered_at).plus(RESTORE_PAUSE_MS);

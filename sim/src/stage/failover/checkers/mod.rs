@@ -195,6 +195,7 @@ impl Stage {
     fn on_applied(&self, node: NodeId, group: Arc<Group>) -> Verdict {
         let machine = group.members.keys().find_map(|id| self.machine_of(&group, *id));
         let Some(broker) = machine.and_then(|machine| self.broker_of(machine)) else { return Ok(()) };
+        self.lacks_standby(&group, [])?;
         let (before, is_adoption) = {
             let watched = &mut self.watch().groups[broker];
             let before = watched.newest.clone();
@@ -313,6 +314,7 @@ impl Stage {
 
     fn look_at_master(&self, broker: usize, group: &Group, node: NodeId, status: &FailoverStatus) -> Verdict {
         let Some((epoch, counted)) = &status.counted else { return Ok(()) };
+        self.lacks_standby(group, counted)?;
         let name = || self.world.name(node);
         let start = status.standing.start;
         self.watch().terms.see(broker, *epoch, self.world.now(), node);

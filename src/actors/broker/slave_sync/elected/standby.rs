@@ -7,6 +7,7 @@ use crate::actors::failover::Failover;
 use crate::actors::ha::StandbyCopy;
 use crate::actors::state::lock;
 use crate::broker::table_copy::TableChanges;
+use crate::env::Canary;
 use crate::ha::standby::held_offsets::FetchedOffsets;
 use crate::proto::body::{ConsumerOffsetSerializeWrapper as Offsets, DeletedTopics};
 use crate::proto::controller::Fitness;
@@ -55,7 +56,11 @@ pub(super) fn hold_offsets(
 /// Applies the held offsets whose log is confirmed and fsynced here. Returns whether none are left.
 pub(super) fn release_offsets(parts: &MetadataSyncArguments, copy: &StandbyCopy) -> bool {
     let MetadataSyncArguments { node, log, tables, .. } = parts;
-    let released = lock(&copy.offsets).release(log.store.confirmed().min(log.store.flushed()).0);
+    let safe = match node.env.canary(Canary::StandbyOffsetsAtOnce) {
+        true => u64::MAX,
+        false => log.store.confirmed().min(log.store.flushed()).0,
+    };
+    let released = lock(&copy.offsets).release(safe);
     if let Some(offsets) = released {
         let mut effects = Vec::new();
         tables.offsets().mirror(&offsets, node.now(), &mut effects);
