@@ -176,7 +176,10 @@ impl Operator {
         }
         self.sleep_ms(2_000, 3_000).await;
 
-        let brokers = self.insist(WORKS, "cluster list", "").await?.to_string();
+        // A former node whose peers include a host of the new cluster applies there, and is listed as joining.
+        let rows = self.insist(WORKS, "cluster list", "").await?;
+        let members = rows.as_array().into_iter().flatten().filter(|row| row["state"] != "joining");
+        let brokers = Vec::from_iter(members.map(|row| row["address"].to_string())).join(", ");
         for host in returning {
             let name = self.world.name(*host);
             let is_listed = brokers.contains(&format!("{}:", self.world.ip(*host)));
