@@ -9,13 +9,15 @@ from dataclasses import dataclass
 
 from harness.process import wait_until
 
-from .network import START_SECONDS, WITH_PARENT, Host, Network, address
+from .network import START_SECONDS, Host, Network, address
 
 ROUTERS = {"router1": 61, "router2": 62}
 # Both ends of the wire have it, so the wire needs no ARP.
 MAC = "02:00:00:00:00:01"
 # In packets. A shorter queue would drop some while wirefilter waits for a core.
 QUEUE = 30_000
+# vde's programs end when their input does.
+WITH_OPEN_INPUT = ["sh", "-c", 'mkfifo input.$$; exec "$@" <> input.$$', "sh"]
 FIREWALL = """
 add table ip link
 add counter ip link refused
@@ -74,10 +76,12 @@ class LongLink:
             settings = f"address {MAC} arp off txqueuelen {QUEUE}"
             _ip(near, [f"tuntap add {end} mode tap", f"link set dev {end} {settings} up"])
         delay = ["wirefilter", "--delay", str(quality.round_trip_ms / 2), "--loss", str(quality.loss_percent)]
-        plug = [*WITH_PARENT, "vde_plug"]
-        pipe = ["dpipe", *plug, "tap://wire0", "=", *WITH_PARENT, *delay, "=", *plug, "tap://wire1"]
-        # dpipe makes a process group, which the leader of a session cannot. So it runs as a shell's child.
-        near.start("wire", ["sh", "-c", '"$@"; exit', "sh", *WITH_PARENT, *pipe])
+        # Over pipes, wirefilter loses the packets' boundaries at a few MB/s. So it connects two hubs, by datagrams.
+        near.run("sh", "-c", f"echo {QUEUE} > /proc/sys/net/unix/max_dgram_qlen")
+        for end in ("wire0", "wire1"):
+            near.start(end, [*WITH_OPEN_INPUT, "vde_switch", "--hub", "--tap", end, "--sock", str(near.home / end)])
+            wait_until((near.home / end / "ctl").exists, START_SECONDS, f"the hub of {end}")
+        near.start("wire", [*WITH_OPEN_INPUT, *delay, "--vde-plug", f"{near.home}/wire0:{near.home}/wire1"])
         wait_until(lambda: "NO-CARRIER" not in near.run("ip", "link"), START_SECONDS, "the wire's plugs")
         _ip(near, [f"link set dev wire1 netns {far.pid}"])
         _ip(far, ["link set dev wire1 up"])

@@ -5,6 +5,7 @@ import json
 import math
 import os
 import random
+import re
 import statistics
 import time
 from collections.abc import Iterator, Sequence
@@ -18,7 +19,8 @@ from .network import address
 from .node import Node
 
 STANDBY, TOPIC, GROUP = "d", "Bench", "bench"
-CLEAN = Quality(round_trip_ms=100, loss_percent=0)
+# The wire still drops packets of a burst. At this round trip, CUBIC would need minutes to regain its rate.
+CLEAN = Quality(round_trip_ms=100, loss_percent=0, congestion_control="bbr")
 RATE = 10_000
 WARM_SECONDS = 5
 ROUNDS, ROUND_MESSAGES = 5, 300_000
@@ -87,7 +89,10 @@ def lag(plan: Plan, extent: Extent, directory: Path) -> None:
         if producer.wait(LIMIT_SECONDS) != 0:
             raise RuntimeError(f"the producer has failed: {producer.tail()}")
         queues = json.loads(sites.metaq("group", "lag", GROUP, "--json"))
+        sockets = sites.deployment.master().host.run("ss", "--tcp", "--info", "dst", sites.standby.host.address)
 
+    carried, repeated = (sum(map(int, re.findall(rf"bytes_{key}:(\d+)", sockets))) for key in ("sent", "retrans"))
+    print(f"the master has retransmitted {repeated / carried:.1%} of {carried / 1e6:.0f} MB")
     committed, sent = (sum(queue[key] for queue in queues) for key in ("committed", "end"))
     print(f"the producer: {producer.output().strip()}")
     print(f"the group has committed {committed:,} of {sent:,} messages")
