@@ -79,7 +79,8 @@ fn a_planned_move_to_a_standby_that_has_followed_an_election_loses_nothing() {
     trio.until("group create billing", |ran| ran.code == Some(0));
     trio.done("group reset billing Orders --to end --yes");
     trio.send("last");
-    trio.done("cluster config set all brokerPermission=4");
+    trio.done("cluster config set all --slaves --force startAcceptSendRequestTimeStamp=9999999999999");
+    assert_ne!(trio.run("send Orders refused").code, Some(0));
     trio.done("standby wait d");
     eventually_blocking(|| {
         fs::read_to_string(site.data.join("namesrv/kvConfig.json")).is_ok_and(|it| it.contains("blue"))
@@ -95,7 +96,6 @@ fn a_planned_move_to_a_standby_that_has_followed_an_election_loses_nothing() {
     let unread = site.tools.until("tail Orders --group billing --format {body}", |ran| ran.code == Some(0));
     assert!(unread.says("last") && !unread.out.contains("before"), "{unread:?}");
     assert_eq!(site.tools.rows("cluster kv list shop", "{value}"), "blue");
-    site.tools.done("cluster config set all brokerPermission=6");
     site.tools.until("send Orders new", |ran| ran.code == Some(0));
 
     node.stop();

@@ -24,9 +24,7 @@ WATCH = LIST, ASK_ITSELF, FORGET = steps(
 )
 TAKE_OVER = RECOVER, CONNECT, CHECK = steps(PAGE, "Take over", "sed", "metaq context create", "metaq cluster health")
 (ARCHIVE,) = steps(PAGE, "A rehearsal", "umask")
-MOVE = CLOSE, OPEN, MOVE_ASIDE = steps(
-    PAGE, "A planned move", "metaq cluster config set", "metaq cluster config set", "sudo mv"
-)
+MOVE = CLOSE, MOVE_ASIDE = steps(PAGE, "A planned move", "metaq cluster config set", "sudo mv")
 
 
 @dataclass(frozen=True)
@@ -155,7 +153,7 @@ def move_and_return(operator: Operator) -> None:
     offsets = _leave_things_to_keep(operator)
     _leave(operator, FIRST, SECOND)
     _start_second_site(operator)
-    _open(operator)
+    operator.follow(CHECK)
     _install_second_balancer(operator)
     operator.traffic.await_working()
     operator.traffic.check_log()
@@ -169,7 +167,7 @@ def move_and_return(operator: Operator) -> None:
     _follow_towards(operator, FIRST, RECOVER)
     operator.follow_at_each(START_EMPTY, FIRST.nodes[1:])
     _connect(operator, FIRST)
-    _open(operator)
+    operator.follow(CHECK)
     operator.deployment.point_service_name_at(FIRST.balancer)
     operator.follow(CHANGE_BALANCER, FIRST.balancer)
     _check_things_are_kept(operator, offsets)
@@ -186,11 +184,6 @@ def _leave(operator: Operator, site: Site, target: Site) -> None:
     _follow_towards(operator, target, CLOSE)
     for host in site.nodes:
         operator.machines[host].stop()
-
-
-def _open(operator: Operator) -> None:
-    operator.follow(OPEN)
-    operator.follow(CHECK)
 
 
 def _start_second_site(operator: Operator) -> None:

@@ -24,7 +24,7 @@ const SEND_EVERY: Duration = Duration::from_millis(200);
 /// What a consumer takes for a message while it is slower than the producer.
 const WORK: Duration = Duration::from_millis(300);
 const PAUSE: Duration = Duration::from_millis(300);
-pub const CALL_LIMIT: Duration = Duration::from_secs(2);
+const CALL_LIMIT: Duration = Duration::from_secs(2);
 /// A failed message comes again after 5 s.
 const RETRY_LEVEL: i32 = 2;
 const INVISIBLE_MS: u64 = 5_000;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use metaq::env::Millis;
 
-use super::clients::{CALL_LIMIT, POPPERS, PULLERS, TOPIC};
+use super::clients::{POPPERS, PULLERS, TOPIC};
 use super::log::Log;
 use super::{Operator, HARMLESS, OWED, PREFIX, WORKS};
 use crate::checkers::Violation;
@@ -55,10 +55,8 @@ impl Operator {
     pub(super) async fn move_site(&mut self) -> Verdict {
         let mut contents = Contents::new(&self.site, self.node, &self.hosts);
         contents.put().await?;
-        self.insist(WORKS, "cluster config set", "all brokerPermission=4").await?;
-        // That closes only the routes. Producers leave when they fetch those anew.
-        self.clients.book().is_sending = false;
-        self.world.sleep(CALL_LIMIT).await;
+        self.insist(WORKS, "cluster config set", "all --slaves --force startAcceptSendRequestTimeStamp=9999999999999")
+            .await?;
         self.await_standby().await?;
         self.hosts.clone().into_iter().for_each(|host| self.crash(host));
         self.stop_standby().await?;
@@ -66,8 +64,6 @@ impl Operator {
         ensure(gaps.is_empty(), WORKS, format!("`store recover` needs force: {gaps:?}"))?;
         (0..self.groups()).try_for_each(|group| self.check_log(group, Some(Millis(i64::MAX))))?;
         self.start_second_site(None).await?;
-        self.insist(WORKS, "cluster config set", "all brokerPermission=6").await?;
-        self.clients.book().is_sending = true;
         contents.move_to(&self.site, &self.hosts);
         contents.check().await?;
         self.check_consumers().await?;
