@@ -16,18 +16,24 @@ use crate::proto::standby::{check_name, CopyReport, StandbyAnswer, StandbyHeartb
 const STANDBYS_MAX: usize = 8;
 /// A standby counts as running for this long after a heartbeat, in ms.
 const RUNS_FOR_MS: u64 = 3_000;
+/// A second process of a standby's name is reported for this long after its last heartbeat, in ms.
+const RIVAL_SHOWN_MS: u64 = 10_000;
+const RIVAL: &str =
+    "a second process has this name, so these figures may not be those of the folder that you mean: stop one";
 /// Of all texts about one copy.
 const TEXT_BYTES_MAX: usize = 4_000;
 
 /// Times are monotonic, except where they are named `wall`.
 pub(crate) struct Standbys {
     heard: BTreeMap<String, (StandbyHeartbeat, Millis)>,
+    /// The names that a second process has used, and when it last did.
+    rivals: BTreeMap<String, Millis>,
     began: Millis,
 }
 
 impl Standbys {
     pub(super) fn new(now: Millis) -> Standbys {
-        Standbys { heard: BTreeMap::new(), began: now }
+        Standbys { heard: BTreeMap::new(), rivals: BTreeMap::new(), began: now }
     }
 
     pub(crate) fn on_heartbeat(
@@ -59,7 +65,14 @@ impl Standbys {
             has_rival: self.running(&heartbeat.name, now).is_some_and(|other| other.run != heartbeat.run),
             ..StandbyAnswer::default()
         };
-        if !answer.has_rival {
+        self.rivals.retain(|_, at| now.since(*at) < RIVAL_SHOWN_MS);
+        if answer.has_rival {
+            self.rivals.insert(heartbeat.name, now);
+        } else {
+            // After a crash, the rival was only the next process.
+            if self.heard.get(&heartbeat.name).is_some_and(|(last, _)| last.run != heartbeat.run) {
+                self.rivals.remove(&heartbeat.name);
+            }
             self.heard.insert(heartbeat.name.clone(), (heartbeat, now));
         }
         Ok(answer)
@@ -93,7 +106,7 @@ impl Standbys {
     /// The step that stops expecting a standby. One that runs would be listed again at once.
     pub(super) fn forget(&self, standby: &str, now: Millis) -> Result<Step, Refusal> {
         match self.running(standby, now) {
-            Some(_) => because(format!("the standby {standby} runs; stop it first")),
+            Some(_) => because(format!("the standby {standby} runs: stop it first, and wait 3 s")),
             None => Ok(Step::Standby { standby: standby.to_owned(), is_expected: false }),
         }
     }
@@ -109,14 +122,21 @@ impl Standbys {
         let mut lags = Vec::new();
         for standby in self.names(groups, now) {
             let heard = self.heard.get(standby);
+            let has_rival = self.rivals.get(standby).zip(heard).is_some_and(|(rival, (_, own))| {
+                now.since(*rival) < RIVAL_SHOWN_MS && rival.since(*own) < RUNS_FOR_MS / 3
+            });
             for (name, group) in groups.all_managed() {
                 let copy = heard.and_then(|(it, _)| it.copies.get(name)).filter(|copy| copy.group == group.id);
                 let lag = copy.map(|copy| StandbyLag::of(copy, master_end(name, group), wall));
+                let mut lag = lag.unwrap_or_default();
+                if has_rival {
+                    lag.trouble = Some(RIVAL.to_owned());
+                }
                 lags.push(StandbyLag {
                     standby: standby.to_owned(),
                     broker: name.to_owned(),
                     silent_ms: now.since(heard.map_or(self.began, |(_, at)| *at)),
-                    ..lag.unwrap_or_default()
+                    ..lag
                 });
             }
         }
@@ -199,6 +219,18 @@ mod tests {
             |run, at| standbys.on_heartbeat(&groups, heartbeat("d", run), Millis(at)).unwrap().has_rival;
         assert_eq!([has_rival(2, 1_000), has_rival(1, 2_000), has_rival(2, 4_000)], [true, false, true]);
         assert_eq!([has_rival(2, 5_000), has_rival(1, 5_100)], [false, true]);
+    }
+
+    #[test]
+    fn two_running_processes_of_a_name_are_reported_and_a_restart_is_not() {
+        for (heartbeats, is_reported) in [([(2, 100), (1, 200)], true), ([(2, 2_000), (2, 3_000)], false)] {
+            let (mut standbys, groups) = with_listed_standby();
+            for (run, at) in heartbeats {
+                standbys.on_heartbeat(&groups, heartbeat("d", run), Millis(at)).unwrap();
+            }
+            let lags = standbys.lags(&groups, |_, _| None, Millis(3_000), Millis(0));
+            assert_eq!(lags[0].trouble.is_some(), is_reported);
+        }
     }
 
     #[test]

@@ -74,7 +74,7 @@ impl Recovery {
             Some(of_standby) => {
                 for StandbyStore { name, place, root, log, is_whole } in of_standby {
                     if it.add_store(&former, place, &root, &log)? && !is_whole {
-                        it.gaps.push(format!("the standby has never caught up with {name}"));
+                        it.gaps.push(format!("the standby is not known to have caught up with {name}"));
                     }
                 }
             }

@@ -180,14 +180,14 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         ),
         join4(
             unrouted_rows(cluster, &survey),
-            Box::pin(service::find(cluster, &responding, &survey.all)),
+            Box::pin(service::find(cluster, &responding, &survey)),
             join_all(responding.iter().map(|address| cluster.admin.nameserver_status(address))),
             Box::pin(routes::find(cluster, &responding, &survey.all)),
         ),
     )
     .await;
     let cuts = Box::pin(reports.cuts(cluster, &survey, &running_nameservers(&survey, &reach))).await;
-    Box::pin(service::confirm(cluster, &mut services, &cuts, &reports, &survey.all)).await;
+    Box::pin(service::confirm(cluster, &mut services, &cuts, &reports, &survey)).await;
     let servers = Servers::of(&answers, &survey, &reach);
     let mut names = HostNames::default();
     if !cuts.is_empty() || servers.0.values().any(|responds| !responds) {

@@ -72,7 +72,11 @@ pub async fn list(cluster: Cluster, _: NoArgs) -> Result<Vec<StandbyCopy>> {
     };
     let Some(status) = cluster.admin.own_standby().await else { return Err(error.into()) };
     if let Some(trouble) = &status.trouble {
-        cluster.closing_note(format!("warning: the standby does not hear its cluster: {}", trouble.escape_debug()));
+        let what = format!("the standby does not hear its cluster: {}", trouble.escape_debug());
+        if status.lags.is_empty() {
+            return Err(Failure::unreachable(what).hint("it has copied nothing yet: check its --peers").into());
+        }
+        cluster.closing_note(format!("warning: {what}"));
     }
     Ok(status.lags.iter().map(|lag| row(lag, true)).collect())
 }
@@ -122,8 +126,9 @@ pub async fn wait(cluster: Cluster, WaitArgs { name, timeout }: WaitArgs) -> Res
     loop {
         let has_caught_up = |broker: &String, time: Millis| {
             let Completeness { whole_at, offsets_at } = completeness(&all, broker);
+            let has_trouble = lags_of(&all, standby).any(|lag| lag.broker == *broker && lag.trouble.is_some());
             // An unchanged time may be that of a former master, whose clock was ahead.
-            whole_at.min(offsets_at) > Some(time) && whole_at != before[broker].whole_at
+            whole_at.min(offsets_at) > Some(time) && whole_at != before[broker].whole_at && !has_trouble
         };
         let behind = Vec::from_iter(awaited.iter().filter(|(broker, time)| !has_caught_up(broker, **time)));
         if behind.is_empty() {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::proto::body::route::REPLICA_GROUP_ID;
 use crate::proto::body::{BrokerData, BrokerStatsData, KvTable};
 use crate::proto::remoting::requests::ViewBrokerStatsData;
 use crate::proto::remoting::{request, Command};
@@ -37,8 +38,14 @@ impl Admin {
     /// # Errors
     /// If the broker does not respond.
     pub async fn broker_settings(&self, address: &str) -> Result<String, Error> {
+        Ok(self.settings_and_group_id(address).await?.0)
+    }
+
+    /// A broker's settings, and the id of its replica group if it tells that.
+    pub(crate) async fn settings_and_group_id(&self, address: &str) -> Result<(String, Option<u64>), Error> {
         let answer = self.ask(address, Command::request(request::GET_BROKER_CONFIG)).await?;
-        Ok(String::from_utf8_lossy(&answer.body).into_owned())
+        let group_id = answer.ext(REPLICA_GROUP_ID).and_then(|id| id.parse().ok());
+        Ok((String::from_utf8_lossy(&answer.body).into_owned(), group_id))
     }
 
     /// One of a broker's counters over the last minute, hour and day, such as `TOPIC_PUT_NUMS` of a topic.

@@ -377,6 +377,8 @@ export const FINDINGS = new Map([
     "有 Broker 响应 Remoting 客户端；当前用户无权查询是哪一个"],
   ["remoting clients cannot reach the replica group: {0}; {1}", "Remoting 客户端连不上该副本组：{0}；{1}"],
   ["responds to remoting clients", "可响应 Remoting 客户端"],
+  ["leads to another cluster, such as a former site: correct the DNS record or the balancer",
+    "指向了另一个集群，例如原来的站点：请修正 DNS 记录或负载均衡器"],
   ["leads to {0}: correct the balancer's backend for this port", "指向了 {0}：请修正负载均衡器上该端口的后端"],
   ["leads to a server that is no broker: correct the balancer's backend for this port",
     "指向的服务器不是 Broker：请修正负载均衡器上该端口的后端"],

@@ -43,6 +43,9 @@ pub(crate) const NAMESERVER_ID: &str = "nameServerId";
 /// waits for a restart, `key=value` a line.
 pub(crate) const SETTINGS_IN_EFFECT: &str = "inEffect";
 
+/// A field of the response to GET_BROKER_CONFIG, from a member with a service address: its replica group's id.
+pub(crate) const REPLICA_GROUP_ID: &str = "replicaGroupId";
+
 /// Ends the write-only broker names that NameServers with `standbyRoutes` add.
 pub(crate) const STANDBY_SUFFIX: &str = "@standby";
 

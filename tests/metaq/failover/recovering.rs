@@ -103,6 +103,7 @@ fn a_log_that_was_cut_short_is_recovered_only_by_force() {
     fs::write(data.join("commitlog/00000000000000000000"), vec![0; 4 << 20]).unwrap();
     let recover = format!("store recover {} --yes", data.display());
     trio.exits(&recover, 1, "lacks a part");
+    assert!(trio.exits(&format!("store recover {} --dry-run", data.display()), 1, "not whole").says("LOG END"));
     assert!(data.join("controller/state").exists());
     trio.done(&(recover + " --force"));
 }

@@ -135,3 +135,15 @@ async fn slaves_that_get_the_log_but_cannot_reach_the_masters_request_port_send_
     })
     .await;
 }
+
+#[test]
+#[ignore = "long tier"]
+fn health_fails_if_the_service_address_leads_to_another_cluster() {
+    let mut former = Trio::new(&[]);
+    let service = format!("serviceAddress={}", former.nodes[0].broker);
+    former.settings.push(service.clone());
+    former.start_all();
+    let trio = Trio::start(&[&service]);
+    former.whole();
+    trio.until("cluster health", |ran| ran.code == Some(1) && ran.says("leads to another cluster"));
+}

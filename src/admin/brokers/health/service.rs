@@ -10,7 +10,7 @@ use futures::future::{join3, join_all};
 use super::findings::{Finding, State};
 use super::HealthCheck;
 use crate::admin::brokers::links::{Cut, Reports};
-use crate::admin::brokers::{host, within, Broker};
+use crate::admin::brokers::{host, within, Broker, Survey};
 use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::Cluster;
 use crate::broker::admin::health::GRPC_PORT;
@@ -27,17 +27,20 @@ const GRPC_LIMIT: Duration = Duration::from_secs(3);
 struct Service<'a> {
     name: &'a str,
     address: String,
+    /// With failover. A cluster that was recovered from this one has the same names, and other ids.
+    group_id: Option<u64>,
 }
 
 /// `nameservers` are those that respond.
-pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Vec<HealthCheck> {
+pub async fn find(cluster: &Cluster, nameservers: &[&str], survey: &Survey) -> Vec<HealthCheck> {
+    let all = &survey.all;
     if cluster.env.canary(Canary::HealthSkipsServiceAddress) {
         return Vec::new();
     }
     // A master that does not respond has a row of its own.
     let masters =
         all.iter().filter(|broker| broker.id == 0 && matches!(broker.state, Ok(_) | Err(Error::Refused { .. })));
-    let services = join_all(masters.map(|master| Service::of(cluster, master, all))).await;
+    let services = join_all(masters.map(|master| Service::of(cluster, master, survey))).await;
     let services = Vec::from_iter(services.into_iter().flatten());
 
     let mut grpc_ports = BTreeSet::new();
@@ -66,9 +69,9 @@ pub async fn confirm(
     rows: &mut [HealthCheck],
     cuts: &BTreeSet<Cut>,
     reports: &Reports<'_>,
-    all: &[Broker],
+    survey: &Survey,
 ) {
-    let is_master = |address: &String| all.iter().any(|broker| broker.id == 0 && broker.address == *address);
+    let is_master = |address: &String| survey.all.iter().any(|broker| broker.id == 0 && broker.address == *address);
     let is_unchecked = |name: &String| {
         cuts.iter().any(|cut| {
             matches!(cut, Cut::Checks { checker, group, to } if group == name && !checker.is_for_any && is_master(to))
@@ -83,7 +86,8 @@ pub async fn confirm(
         } else {
             return;
         };
-        *row = Service { name: &name, address: row.address.clone() }.row(cluster).await;
+        *row =
+            Service { name: &name, address: row.address.clone(), group_id: group_id(survey, &name) }.row(cluster).await;
         if row.state == State::Warning {
             row.add((State::Failed, why));
         }
@@ -91,16 +95,20 @@ pub async fn confirm(
     join_all(rows.iter_mut().map(ask_again)).await;
 }
 
+fn group_id(survey: &Survey, name: &str) -> Option<u64> {
+    Some(survey.controllers.as_ref()?.managed(name)?.0.id)
+}
+
 impl<'a> Service<'a> {
-    async fn of(cluster: &Cluster, master: &'a Broker, all: &[Broker]) -> Option<Service<'a>> {
+    async fn of(cluster: &Cluster, master: &'a Broker, survey: &Survey) -> Option<Service<'a>> {
         let address = cluster.admin.address_for_clients(&master.name).await.ok()?;
-        let is_member = all.iter().any(|broker| broker.name == master.name && broker.address == address);
-        (!is_member).then_some(Service { name: &master.name, address })
+        let is_member = survey.all.iter().any(|broker| broker.name == master.name && broker.address == address);
+        (!is_member).then_some(Service { name: &master.name, address, group_id: group_id(survey, &master.name) })
     }
 
     async fn row(&self, cluster: &Cluster) -> HealthCheck {
-        let finding = match cluster.admin.broker_settings(&self.address).await {
-            Ok(settings) => self.judge(&settings),
+        let finding = match cluster.admin.settings_and_group_id(&self.address).await {
+            Ok((settings, group_id)) => self.judge(&settings, group_id),
             Err(error) if error.code() == Some(response::NO_PERMISSION) => {
                 (State::Ok, sentence!("a broker responds to remoting clients; this user may not ask which"))
             }
@@ -112,8 +120,13 @@ impl<'a> Service<'a> {
         HealthCheck::new("service", Some(self.name), &self.address, finding)
     }
 
-    fn judge(&self, settings: &str) -> Finding {
+    fn judge(&self, settings: &str, group_id: Option<u64>) -> Finding {
+        let is_foreign = self.group_id.zip(group_id).is_some_and(|(own, found)| own != found);
         match properties::parse(settings).into_iter().find(|(key, _)| key == "brokerName") {
+            Some((_, name)) if name == self.name && is_foreign => (
+                State::Failed,
+                sentence!("leads to another cluster, such as a former site: correct the DNS record or the balancer"),
+            ),
             Some((_, name)) if name == self.name => (State::Ok, sentence!("responds to remoting clients")),
             Some((_, name)) => {
                 (State::Failed, sentence!("leads to {0}: correct the balancer's backend for this port", name))

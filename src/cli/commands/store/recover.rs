@@ -74,10 +74,7 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
     let recovery = Recovery::plan(env, &directory, stores)?;
 
     recovery.gaps.iter().chain(&recovery.warnings).for_each(|warning| tell!("warning: {warning}"));
-    if !recovery.gaps.is_empty() && !force && !confirm.dry_run {
-        let failure = Failure::refused(format!("{} is not whole, and was left as it is", directory.display()));
-        return Err(failure.hint("use another node's folder; `--force` recovers what is here").into());
-    }
+    let is_refused = !recovery.gaps.is_empty() && !force;
     let found = recovery.stores.clone();
     let rows = move || Vec::from_iter(found.iter().map(|store| row(store, &roots)));
     let next_steps = if recovery.is_take_over() { after_take_over(&rows()) } else { vec![WHAT_NOW.to_owned()] };
@@ -87,7 +84,14 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
         directory.display()
     );
     let plan = Plan::new(what, rows(), async move { recovery.apply(alone).await.map(|()| rows()) });
-    confirm.apply_and_list(plan).await?;
+    // A dry run shows the plan all the same, so that folders can be compared.
+    if !is_refused || confirm.dry_run {
+        confirm.apply_and_list(plan).await?;
+    }
+    if is_refused {
+        let failure = Failure::refused(format!("{} is not whole, and was left as it is", directory.display()));
+        return Err(failure.hint("use another folder; `--force` recovers what is here").into());
+    }
     if !confirm.dry_run {
         warn_of_owner(&directory);
         next_steps.iter().for_each(|step| tell!("{step}"));

@@ -9,7 +9,7 @@ use crate::config::broker::BrokerSettings;
 use crate::ops::admin::progress::{progress_of, Progress, Wanted};
 use crate::ops::admin::queues::{asked_subscription, entries, EntryQuery};
 use crate::ops::admin::{clients, offsets, progress as consumption, topics};
-use crate::proto::body::route::SETTINGS_IN_EFFECT;
+use crate::proto::body::route::{REPLICA_GROUP_ID, SETTINGS_IN_EFFECT};
 use crate::proto::body::{DataVersion, KvTable};
 use crate::proto::remoting::requests::{
     GetBrokerConfigResponse, GetBrokerConsumeStats, GetConsumeStats, GetConsumerConnectionList,
@@ -24,7 +24,11 @@ pub fn config(call: &Call) -> Result<Response, Refused> {
     let mut settings = call.backend.node.settings().stored.clone();
     // A slave may have taken its master's since the start.
     settings.config.mapped_file_size_commit_log = call.backend.log.store.segment_size();
-    let response = settings_response(&settings, &version);
+    let mut response = settings_response(&settings, &version);
+    let group = call.backend.node.member().and_then(|member| member.group());
+    if let Some(group) = group.filter(|_| !settings.extra.service_address.is_empty()) {
+        response = response.with(REPLICA_GROUP_ID, group.id.to_string());
+    }
     Ok(match call.backend.node.pending_settings().in_effect() {
         Some(values) => response.with(SETTINGS_IN_EFFECT, values),
         None => response,
