@@ -104,7 +104,9 @@ fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_seg
     let shown = trio.until(&show, |ran| ran.code == Some(0)).out;
     assert!(shown.contains("SYNC_FLUSH\"") && shown.contains("1h 1s") && !shown.contains("inEffect\":\""), "{shown}");
     assert!(!shown.contains("ASYNC_FLUSH"), "{shown}");
-    let running = trio.json(&["cluster", "config", &trio.nodes[(wiped + 1) % 3].broker, "-k", "flushDiskType"]);
+    // The NameServer that has just started may not know that member yet.
+    let show = ["cluster", "config", &trio.nodes[(wiped + 1) % 3].broker, "-k", "flushDiskType", "--json"];
+    let running: serde_json::Value = serde_json::from_str(&trio.until(&show, |ran| ran.code == Some(0)).out).unwrap();
     assert_eq!(running[0]["inEffect"], "ASYNC_FLUSH", "a running member does not reopen its store by itself");
 
     assert_late_message_waits_at(&trio, wiped);

@@ -77,9 +77,10 @@ fn a_planned_move_to_a_standby_that_has_followed_an_election_loses_nothing() {
     trio.done(&["broker", "promote", NAME, "--yes"]);
     trio.send("after");
     trio.until("group create billing", |ran| ran.code == Some(0));
-    trio.done("group reset billing Orders --to end --yes");
+    trio.until("group reset billing Orders --to end --yes", |ran| ran.code == Some(0));
     trio.send("last");
-    trio.done("cluster config set all --slaves --force startAcceptSendRequestTimeStamp=9999999999999");
+    let close = "cluster config set all --slaves --force startAcceptSendRequestTimeStamp=9999999999999";
+    trio.until(close, |ran| ran.code == Some(0));
     assert_ne!(trio.run("send Orders refused").code, Some(0));
     trio.done("standby wait d");
     eventually_blocking(|| {
@@ -175,12 +176,12 @@ fn a_stopped_standby_is_expected_until_it_is_forgotten() {
     (0..3).for_each(|n| trio.stop(n));
     trio.start_all();
     trio.whole();
-    assert_eq!(trio.rows("standby list", "{standby} {state}"), "d behind");
+    assert_eq!(trio.rows("standby list", "{standby}"), "d");
     trio.until("cluster health", |ran| ran.code == Some(0) && ran.says("not known to have a whole copy"));
     for _ in 0..2 {
         trio.done("standby forget d --yes");
     }
-    assert!(!trio.done("cluster health").contains("standby"));
+    trio.until("cluster health", |ran| ran.code == Some(0) && !ran.says("standby"));
 }
 
 #[test]

@@ -59,7 +59,7 @@ fn every_described_list_responds() {
     let lists = paths
         .iter()
         .filter(|(path, _)| !path.contains('{') && !["/session", "/messages", "/definition"].contains(&&***path));
-    assert_eq!(lists.map(|(path, _)| assert!(up.http().data("GET", path, "").is_array(), "{path}")).count(), 16);
+    assert_eq!(lists.map(|(path, _)| assert!(up.http().data("GET", path, "").is_array(), "{path}")).count(), 17);
 }
 
 #[test]
