@@ -14,6 +14,9 @@ pub struct LastHourArgs {
     /// Only the lag of this consumer group
     #[arg(long)]
     group: Option<String>,
+    /// Only the rates of this topic; the lag is then 0
+    #[arg(long, conflicts_with = "group")]
+    topic: Option<String>,
 }
 
 record! {
@@ -33,7 +36,8 @@ record! {
 pub async fn samples(cluster: Cluster, args: LastHourArgs) -> Result<Vec<Minute>> {
     let brokers = cluster.admin.brokers().await?;
     let group = args.group.as_deref();
-    let answers = cluster.ask_each(&brokers, |broker| cluster.admin.last_hour(broker, group)).await?;
+    let topic = args.topic.as_deref();
+    let answers = cluster.ask_each(&brokers, |broker| cluster.admin.last_hour(broker, group, topic)).await?;
     let parts = Vec::from_iter(answers.into_iter().map(|(_, samples)| samples));
     let per_second = |messages: i64| group.is_none().then_some(messages as f64 * 1000.0 / MINUTE_MS as f64);
     let row = |Total { sum, replica_groups }: Total| Minute {

@@ -81,14 +81,14 @@ settings! {
     /// Permission of the whole broker: 4 read, 2 write, 6 both.
     broker_permission: i32 = 6, live;
     /// Interval between registrations with the NameServers, in ms.
-    register_name_server_period: u64 = 30_000, clamp(10_000, 60_000);
+    register_name_server_period: u64 = 30_000, clamp(10_000, 60_000), unit("ms");
     /// Timeout of a registration with a NameServer, in ms. The next registration also ends the wait.
     #[serde(rename = "registerBrokerTimeoutMills")]
-    register_broker_timeout_ms: u64 = 24_000, live, min(1);
+    register_broker_timeout_ms: u64 = 24_000, live, min(1), unit("ms");
     /// Compress registrations with zlib.
     compressed_register: bool = false, live;
     /// Close a connection after this many seconds without traffic. 0 means never.
-    server_channel_max_idle_time_seconds: u64 = 120;
+    server_channel_max_idle_time_seconds: u64 = 120, unit("s");
     /// Region id reported for messages (`MSG_REGION`).
     region_id: String = "DefaultRegion".to_owned(), live;
     /// Allow clients that have tracing enabled to write message traces (`TRACE_ON`).
@@ -117,16 +117,16 @@ settings! {
 
     // Sending.
     /// Maximum size of a message body, in bytes; at most 16 MiB.
-    max_message_size: u32 = 4 * 1024 * 1024, live, clamp(0, BODY_BYTES_MAX as u64);
+    max_message_size: u32 = 4 * 1024 * 1024, live, clamp(0, BODY_BYTES_MAX as u64), unit("bytes");
     /// Durations of the delay levels, from level 1 up. Consumer retries use them too.
     message_delay_level: String = crate::proto::message::delay_levels::DEFAULT.to_owned();
     /// Refuse sends before this time, in ms since 1970.
     #[serde(rename = "startAcceptSendRequestTimeStamp")]
-    start_accept_send_request_timestamp: i64 = 0, live;
+    start_accept_send_request_timestamp: i64 = 0, live, unit("ms");
     /// How long a send waits for fsync under `SYNC_FLUSH`, in ms.
-    sync_flush_timeout: u64 = 5_000, live;
+    sync_flush_timeout: u64 = 5_000, live, unit("ms");
     /// How long a send waits for slaves on a `SYNC_MASTER`, in ms.
-    slave_timeout: u64 = 3_000, live;
+    slave_timeout: u64 = 3_000, live, unit("ms");
     /// Replicas that must have a message before a `SYNC_MASTER` acknowledges it, including the master. 0 means 2.
     in_sync_replicas: u32 = 0, live;
     /// A `SYNC_MASTER` refuses sends while fewer replicas are in sync, including the master. With failover the default is
@@ -137,19 +137,19 @@ settings! {
     /// The master's replication address as `host:port`, for a slave. If empty, the slave gets it from the NameServers.
     ha_master_address: String = String::new();
     /// Maximum bytes of commit log in one replication frame.
-    ha_transfer_batch_size: u32 = 256 * 1024, live, min(1);
+    ha_transfer_batch_size: u32 = 256 * 1024, live, min(1), unit("bytes");
     /// Throttle replication to `maxHaTransferByteInSecond`.
     ha_flow_control_enable: bool = false, live;
     /// Maximum bytes per second replicated to one slave, if `haFlowControlEnable` is set. Less than 1,000 counts as 1,000.
-    max_ha_transfer_byte_in_second: u64 = 100 << 20, live, min(1);
+    max_ha_transfer_byte_in_second: u64 = 100 << 20, live, min(1), unit("bytes");
     /// A slave that lags by more than this many bytes is not in sync.
-    ha_max_gap_not_in_sync: u64 = 256 << 20, live;
+    ha_max_gap_not_in_sync: u64 = 256 << 20, live, unit("bytes");
 
     // Messages with a time of their own.
     /// Accept scheduled messages with an arbitrary delivery time. Messages already accepted are delivered either way.
     timer_wheel_enable: bool = true, live;
     /// Maximum delay of a scheduled message, in seconds.
-    timer_max_delay_sec: u64 = 259_200, live;
+    timer_max_delay_sec: u64 = 259_200, live, unit("s");
     /// Allow producers to recall scheduled messages.
     recall_message_enable: bool = false, live;
 
@@ -158,7 +158,7 @@ settings! {
     long_polling_enable: bool = true, live;
     /// How long an empty pull is held if long polling is off, in ms.
     #[serde(rename = "shortPollingTimeMills")]
-    short_polling_time_ms: u64 = 1_000, live;
+    short_polling_time_ms: u64 = 1_000, live, unit("ms");
     /// Serve lite pull consumers (`LITE_PULL_MESSAGE`).
     lite_pull_message_enable: bool = true, live;
     /// Do not register pull consumers (`CONSUME_ACTIVELY`) as group members.
@@ -179,22 +179,22 @@ settings! {
     /// Notify consumers immediately when their group changes. If off, notify them every 15 s.
     real_time_notify_consumer_change: bool = true, live;
     /// How long to keep a subscription that is known only from pulls, in ms.
-    subscription_expired_timeout: u64 = 600_000;
+    subscription_expired_timeout: u64 = 600_000, unit("ms");
     /// Maximum messages per pull from the recent part of the log (see `accessMessageInMemoryMaxRatio`).
     max_transfer_count_on_message_in_memory: u32 = 32, live, min(1);
     /// Maximum bytes per pull from the recent part of the log.
-    max_transfer_bytes_on_message_in_memory: u32 = 256 * 1024, live, min(1);
+    max_transfer_bytes_on_message_in_memory: u32 = 256 * 1024, live, min(1), unit("bytes");
     /// Maximum messages per pull from the older part of the log.
     max_transfer_count_on_message_in_disk: u32 = 32, live, min(1);
     /// Maximum bytes per pull from the older part of the log.
-    max_transfer_bytes_on_message_in_disk: u32 = 256 * 1024, live, min(1);
+    max_transfer_bytes_on_message_in_disk: u32 = 256 * 1024, live, min(1), unit("bytes");
     /// Size of the part of the log that counts as recent for the limits of pulls, in percent of the machine's
     /// memory.
-    access_message_in_memory_max_ratio: u32 = 40, live, clamp(0, 100);
+    access_message_in_memory_max_ratio: u32 = 40, live, clamp(0, 100), unit("%");
     /// Interval between writes of the consumer offsets to disk, in ms.
-    flush_consumer_offset_interval: u64 = 5_000, floor(100);
+    flush_consumer_offset_interval: u64 = 5_000, floor(100), unit("ms");
     /// Interval between writes of the delay levels' offsets to disk, in ms.
-    flush_delay_offset_interval: u64 = 10_000, floor(100);
+    flush_delay_offset_interval: u64 = 10_000, floor(100), unit("ms");
     /// Offset commits per increment of the consumer offsets' data version.
     consumer_offset_update_version_step: u64 = 500, floor(1);
     /// Deliveries per increment of the delay offsets' data version.
@@ -204,11 +204,11 @@ settings! {
     /// Refuse transactional (half) messages.
     reject_transaction_message: bool = false, live;
     /// Age of a half message at its first back-check, in ms, unless the message sets its own.
-    transaction_time_out: u64 = 6_000, live;
+    transaction_time_out: u64 = 6_000, live, unit("ms");
     /// Back-checks of one transaction before the broker gives up on it.
     transaction_check_max: u32 = 15, live;
     /// Interval between back-checks, in ms.
-    transaction_check_interval: u64 = 30_000, live, floor(100);
+    transaction_check_interval: u64 = 30_000, live, floor(100), unit("ms");
 
     // The store.
     /// Store directory. If it is not set, `metaq broker` uses `./store` if that holds a store, otherwise `$HOME/store`.
@@ -217,27 +217,27 @@ settings! {
     store_path_commit_log: String = String::new(), path, store;
     /// Size of a commit log segment, in bytes. If it is not set, a store keeps the size that it has, an empty slave takes its
     /// master's, and a new store takes less than the default on a small disk.
-    mapped_file_size_commit_log: u64 = 1 << 30, store, max(i32::MAX as u64, "below 2 GiB");
+    mapped_file_size_commit_log: u64 = 1 << 30, store, max(i32::MAX as u64, "below 2 GiB"), unit("bytes");
     /// Size of a consume queue file, in bytes; a multiple of 20.
-    mapped_file_size_consume_queue: u64 = 6_000_000, store, max(i32::MAX as u64, "below 2 GiB");
+    mapped_file_size_consume_queue: u64 = 6_000_000, store, max(i32::MAX as u64, "below 2 GiB"), unit("bytes");
     /// `SYNC_FLUSH` acknowledges a send after fsync. `ASYNC_FLUSH` acknowledges it once it is in the page cache.
     flush_disk_type: FlushDiskType = FlushDiskType::AsyncFlush;
     /// Interval between fsyncs of the commit log under `ASYNC_FLUSH`, in ms.
-    flush_interval_commit_log: u64 = 500, live, clamp(10, 10_000);
+    flush_interval_commit_log: u64 = 500, live, clamp(10, 10_000), unit("ms");
     /// Hours of the day at which expired segments are deleted, separated by `;`.
     delete_when: String = "04".to_owned(), live;
     /// Retention: hours that a segment is kept after its last write.
-    file_reserved_time: u64 = 72, live, clamp(0, u32::MAX as u64);
+    file_reserved_time: u64 = 72, live, clamp(0, u32::MAX as u64), unit("h");
     /// Disk usage in percent above which expired segments are deleted at any hour.
-    disk_max_used_space_ratio: u32 = 75, live, clamp(10, 95);
+    disk_max_used_space_ratio: u32 = 75, live, clamp(10, 95), unit("%");
     /// Disk usage in percent above which the oldest segments are deleted before they expire.
-    disk_space_clean_forcibly_ratio: u32 = 85, live, clamp(30, 85);
+    disk_space_clean_forcibly_ratio: u32 = 85, live, clamp(30, 85), unit("%");
     /// Disk usage in percent above which sends are refused.
-    disk_space_warning_level_ratio: u32 = 90, live, clamp(35, 90);
+    disk_space_warning_level_ratio: u32 = 90, live, clamp(35, 90), unit("%");
     /// Allow deleting unexpired segments above `diskSpaceCleanForciblyRatio`.
     clean_file_forcibly_enable: bool = true, live;
     /// Interval between retention checks, in ms.
-    clean_resource_interval: u64 = 10_000, floor(100);
+    clean_resource_interval: u64 = 10_000, floor(100), unit("ms");
     /// Index messages by key.
     message_index_enable: bool = true;
     /// Hash slots per index file.
@@ -248,13 +248,13 @@ settings! {
     // Bounds that RocketMQ has no key for.
     /// Maximum bytes of sends in flight on one connection. Its other requests have a limit of the same size. The
     /// default is lower with less than 4 GiB of memory. metaq only.
-    in_flight_bytes_per_session: usize = 64 << 20, min(1);
+    in_flight_bytes_per_session: usize = 64 << 20, min(1), unit("bytes");
     /// Maximum bytes of sends in flight on all connections. Incomplete incoming frames have a limit of the same size.
     /// The default is lower with less than 4 GiB of memory. metaq only.
-    in_flight_bytes_per_broker: usize = 512 << 20, min(1);
+    in_flight_bytes_per_broker: usize = 512 << 20, min(1), unit("bytes");
     /// Maximum bytes of requests other than sends in flight on all connections. The default is lower with less than
     /// 4 GiB of memory. metaq only.
-    in_flight_request_bytes_per_broker: usize = 128 << 20, min(1);
+    in_flight_request_bytes_per_broker: usize = 128 << 20, min(1), unit("bytes");
     /// Maximum number of client connections. metaq only.
     sessions_max: usize = 50_000, min(1);
     /// Maximum number of pending long polls. metaq only.
@@ -275,7 +275,7 @@ settings! {
     // De-duplication, off unless a window is given here or by a topic's attribute `deduplication.window`.
     /// How long duplicate sends are detected by `UNIQ_KEY`, in ms, in topics without the attribute
     /// `deduplication.window`. 0 turns it off. metaq only.
-    deduplication_window_ms: u64 = 0, live, max(7 * 24 * 3_600_000, "a week");
+    deduplication_window_ms: u64 = 0, live, max(7 * 24 * 3_600_000, "a week"), unit("ms");
     /// Maximum number of de-duplication keys over all topics. The oldest are evicted first. metaq only.
     deduplication_max_keys: usize = 1_000_000, min(1);
 

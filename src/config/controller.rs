@@ -18,7 +18,7 @@ settings! {
     /// overrides it. metaq only.
     controller_peers: String = String::new();
     /// How long a broker may be silent before the controller takes it for dead, in ms.
-    controller_heart_beat_timeout_mills: u64 = 2_000;
+    controller_heart_beat_timeout_mills: u64 = 2_000, unit("ms");
     /// Add a write-only broker name `NAME@standby` to routes, which leads to a slave. Producers whose master is dead
     /// retry there. metaq only.
     standby_routes: bool = false;

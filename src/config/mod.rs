@@ -29,7 +29,7 @@ macro_rules! settings {
                 &[$($crate::config::rows::Row::PLAIN $(.$rule($($($argument),+)?))*),+];
 
             /// The doc comments of the keys, in their order.
-            #[cfg(test)]
+            #[cfg(any(test, feature = "operations"))]
             pub(crate) const DESCRIPTIONS: &[&str] = &[$(concat!($($doc),+)),+];
         }
     };
@@ -40,6 +40,8 @@ pub mod broker;
 pub(crate) mod bucket_url;
 pub mod controller;
 pub(crate) mod encoding;
+#[cfg(any(test, feature = "operations"))]
+pub(crate) mod entries;
 #[cfg(feature = "operations")]
 pub(crate) mod group_layout;
 pub mod keys;

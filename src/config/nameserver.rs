@@ -24,7 +24,7 @@ settings! {
     /// directory.
     config_store_path: PathBuf = "namesrv/namesrv.properties".into(), path;
     /// Interval between scans for brokers whose heartbeat has expired, in ms.
-    scan_not_active_broker_interval: u64 = 5_000, floor(100);
+    scan_not_active_broker_interval: u64 = 5_000, floor(100), unit("ms");
     /// Include the key queues of an ordered topic in its route.
     order_message_enable: bool = false, live;
     /// Return the configuration of ordered topics to brokers when they register.
@@ -40,7 +40,7 @@ settings! {
     /// Refuse route queries for `waitSecondsForService` after the start.
     need_wait_for_service: bool = false, live;
     /// How long `needWaitForService` refuses route queries, in seconds.
-    wait_seconds_for_service: u64 = 45, live;
+    wait_seconds_for_service: u64 = 45, live, unit("s");
     /// Delete the routes of topics that are missing from any master's registration. If off, this applies only to
     /// brokers that mark their topic table as complete, as metaq's do.
     delete_topic_with_broker_registration: bool = false, live;

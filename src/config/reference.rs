@@ -1,14 +1,7 @@
 //! The text of docs/reference/settings.md. `cli::reference` writes and checks the file.
 
-use serde::Serialize;
-
 use super::apache::Server;
-use super::broker::{BrokerConfig, ExtraConfig};
-use super::controller::ControllerConfig;
-use super::keys;
-use super::nameserver::NameServerSettings;
-use super::rows::Row;
-use super::security::{AccessConfig, SecurityConfig};
+use super::entries::{self, Entry};
 
 const INTRODUCTION: &str = "\
 # Settings reference
@@ -27,55 +20,26 @@ The column **Change** says what happens when a request changes the key on a runn
 const KEYS_HEAD: &str = "| Key | Default | Change | Meaning |\n| --- | --- | --- | --- |\n";
 
 pub(crate) fn page() -> String {
-    let of_broker = |key: &str| BrokerConfig::default().is_protected(key);
-    let of_name_server = |key: &str| NameServerSettings::default().protects(key);
     [
         format!("{INTRODUCTION}\n## Broker\n\n{KEYS_HEAD}"),
-        table::<BrokerConfig>(BrokerConfig::ROWS, BrokerConfig::DESCRIPTIONS, of_broker),
-        table::<ExtraConfig>(ExtraConfig::ROWS, ExtraConfig::DESCRIPTIONS, of_broker),
+        table(&entries::broker_only()),
         format!("\n## NameServer\n\n{KEYS_HEAD}"),
-        table::<NameServerSettings>(NameServerSettings::ROWS, NameServerSettings::DESCRIPTIONS, of_name_server),
-        table::<ControllerConfig>(ControllerConfig::ROWS, ControllerConfig::DESCRIPTIONS, of_name_server),
+        table(&entries::name_server_only()),
         format!("\n## TLS and inner credentials\n\nBoth servers take these keys. [Security](../security.md) is the guide.\n\n{KEYS_HEAD}"),
-        table::<SecurityConfig>(SecurityConfig::ROWS, SecurityConfig::DESCRIPTIONS, of_broker),
+        table(&entries::of_both_servers()),
         format!("\n## Access control\n\nOnly brokers take these keys.\n\n{KEYS_HEAD}"),
-        table::<AccessConfig>(AccessConfig::ROWS, AccessConfig::DESCRIPTIONS, of_broker),
+        table(&entries::access_control()),
         refused(),
         ignored(),
     ]
     .concat()
 }
 
-fn table<T: Default + Serialize>(rows: &[Row], descriptions: &[&str], is_protected: fn(&str) -> bool) -> String {
-    let defaults = keys::list(&T::default());
-    assert_eq!(defaults.len(), rows.len(), "serde lists every field, in the order of the table");
-    let line = |(((key, default), row), description): ((&(String, String), &Row), &&str)| {
-        let change = match row.is_live {
-            _ if is_protected(key) || row.locates_store => "startup only",
-            true => "live",
-            false => "restart",
-        };
-        format!("| `{key}` | {} | {change} | {}{}{} |\n", value(default), description.trim(), range(row), used(row))
+fn table(entries: &[Entry]) -> String {
+    let line = |Entry { key, default, change, meaning, .. }: &Entry| {
+        format!("| `{key}` | {} | {change} | {meaning} |\n", value(default))
     };
-    defaults.iter().zip(rows).zip(descriptions).map(line).collect()
-}
-
-fn range(row: &Row) -> String {
-    match (row.min, row.max) {
-        (0, None) => String::new(),
-        (min, None) => format!(" Minimum {min}."),
-        (0, Some((max, in_words))) => format!(" Maximum {max} ({in_words})."),
-        (min, Some((max, in_words))) => format!(" From {min} to {max} ({in_words})."),
-    }
-}
-
-fn used(row: &Row) -> String {
-    match row.used {
-        (0, u64::MAX) => String::new(),
-        (min, u64::MAX) => format!(" Less than {min} counts as {min}."),
-        (0, max) => format!(" More than {max} counts as {max}."),
-        (min, max) => format!(" A value outside of {min} to {max} counts as the nearer bound."),
-    }
+    entries.iter().map(line).collect()
 }
 
 fn value(text: &str) -> String {

@@ -22,12 +22,21 @@ pub(crate) struct Row {
     pub max: Option<(u64, &'static str)>,
     /// The smallest and the largest number that is used.
     pub used: (u64, u64),
+    /// A count has none.
+    pub unit: Option<&'static str>,
 }
 
 impl Row {
     /// A request may change the key, with effect from the next start.
-    pub(super) const PLAIN: Row =
-        Row { is_live: false, is_path: false, locates_store: false, min: 0, max: None, used: (0, u64::MAX) };
+    pub(super) const PLAIN: Row = Row {
+        is_live: false,
+        is_path: false,
+        locates_store: false,
+        min: 0,
+        max: None,
+        used: (0, u64::MAX),
+        unit: None,
+    };
 
     /// A change by request takes effect at once. So the code has to read the key at each use.
     pub(super) const fn live(self) -> Row {
@@ -42,6 +51,11 @@ impl Row {
     /// With another value, the next start would not find the store's files. A request may only repeat the value.
     pub(super) const fn store(self) -> Row {
         Row { locates_store: true, ..self }
+    }
+
+    /// The unit that the console shows beside the number: `ms`, `s`, `h`, `bytes` or `%`.
+    pub(super) const fn unit(self, unit: &'static str) -> Row {
+        Row { unit: Some(unit), ..self }
     }
 
     pub(super) const fn min(self, min: u64) -> Row {

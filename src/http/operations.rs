@@ -74,6 +74,7 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("GET /messages", "message find", "Find messages by key", async |cluster, args| messages::find(cluster, args).await?.complete()),
     Operation::new("GET /messages/{id}", "message show", "Show a message by its id", messages::show),
     Operation::new("GET /messages/{id}/trace", "message trace", "Show which clients sent and consumed a message", trace::trace),
+    Operation::planned("POST /messages/{id}/resend", "message resend", "Send a copy of a message, or deliver it to one consumer", messages::resend::resend),
     Operation::new("GET /groups", "group list", "List consumer groups", groups::list),
     Operation::new("POST /groups", "group create", "Create a group on every broker", groups::change::create),
     Operation::new("GET /groups/{group}", "group show", "Show a group's settings, members and subscriptions", groups::show),

@@ -9,6 +9,7 @@ use clap::Args;
 
 use super::{master, target};
 use crate::admin::{note, record, Cluster};
+use crate::config::entries::{self, Entry};
 use crate::config::properties;
 use crate::maps::CollectMap;
 use crate::proto::remoting::request;
@@ -34,7 +35,18 @@ record! {
     /// Only while `value` is saved and waits for a restart: the value that the server uses until then.
     #[serde(skip_serializing_if = "Option::is_none")]
     in_effect: Option<String>, "";
+    /// As in the settings reference. It is null at a server that is not metaq's, and so are the fields below.
+    meaning: Option<String>, "";
+    /// `ms`, `s`, `h`, `bytes` or `%`; null for a count or a text.
+    unit: Option<&'static str>, "";
+    default: Option<String>, "";
+    /// What a change by request does: `live`, `restart`, or `startup only` if it is refused.
+    change: Option<&'static str>, "";
 }
+
+/// Every release of metaq lists these keys, and Apache's servers do not. Theirs have other defaults and rules for a change.
+const OWN_BROKER_KEY: &str = "sessionsMax";
+const OWN_NAME_SERVER_KEY: &str = "maxRouteEntries";
 
 pub async fn show(cluster: Cluster, args: ShowSettings) -> Result<Vec<Setting>> {
     let word = args.broker.unwrap_or_default();
@@ -72,14 +84,46 @@ async fn of_broker(cluster: &Cluster, word: &str, wanted: &str) -> Result<Vec<Se
 /// The saved pairs whose key contains `wanted`, sorted.
 fn matching(address: Option<&String>, saved: &str, in_effect: &str, wanted: &str) -> Vec<Setting> {
     let in_effect = properties::parse(in_effect).collect_map();
-    let pairs = saved.lines().filter_map(|line| line.split_once('='));
-    let mut pairs: Vec<_> = pairs.filter(|(key, _)| key.to_lowercase().contains(wanted)).collect();
+    let mut pairs = Vec::from_iter(saved.lines().filter_map(|line| line.split_once('=')));
+    let entries = entries_of(&pairs);
+    pairs.retain(|(key, _)| key.to_lowercase().contains(wanted));
     pairs.sort_unstable();
-    let setting = |(key, value): (&str, &str)| Setting {
-        address: address.cloned(),
-        key: key.to_owned(),
-        value: value.to_owned(),
-        in_effect: in_effect.get(key).cloned(),
+    let setting = |(key, value): (&str, &str)| {
+        let entry = entries.iter().find(|entry| entry.key == key);
+        Setting {
+            address: address.cloned(),
+            key: key.to_owned(),
+            value: value.to_owned(),
+            in_effect: in_effect.get(key).cloned(),
+            meaning: entry.map(|it| it.meaning.clone()),
+            unit: entry.and_then(|it| it.unit),
+            default: entry.map(|it| it.default.clone()),
+            change: entry.map(|it| it.change),
+        }
     };
     pairs.into_iter().map(setting).collect()
+}
+
+/// The reference's entries for the server that has listed these settings.
+fn entries_of(pairs: &[(&str, &str)]) -> Vec<Entry> {
+    let lists = |wanted: &str| pairs.iter().any(|(key, _)| *key == wanted);
+    if lists(OWN_BROKER_KEY) {
+        entries::of_broker()
+    } else if lists(OWN_NAME_SERVER_KEY) {
+        entries::of_name_server()
+    } else {
+        Vec::new()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_setting_of_apaches_broker_is_not_described_as_metaqs() {
+        let change = |saved: &str| matching(None, saved, "", "filereservedtime")[0].change;
+        assert_eq!(change("fileReservedTime=48\nsessionsMax=9"), Some("live"));
+        assert_eq!(change("fileReservedTime=48"), None);
+    }
 }

@@ -173,6 +173,8 @@ record! {
     write: i32, "WRITE";
     perm: &'static str, "PERM";
     attributes: Pairs, "";
+    /// For how long the broker keeps a message, unless its disk fills. Null if it does not say.
+    retention_hours: Option<i64>, "";
 }
 
 record! {
@@ -210,7 +212,9 @@ pub async fn show(cluster: Cluster, OneTopic { topic }: OneTopic) -> Result<Topi
         let read = config.read_queue_nums;
         let write = config.write_queue_nums;
         let attributes = Pairs(config.attributes.clone().into_iter().collect());
-        brokers.push(TopicOnBroker { broker: broker.clone(), read, write, perm: perm_text(config.perm), attributes });
+        let retention_hours = figures.as_ref().and_then(|it| it.retention_hours);
+        let perm = perm_text(config.perm);
+        brokers.push(TopicOnBroker { broker: broker.clone(), read, write, perm, attributes, retention_hours });
         let Some(figures) = figures else { continue };
         groups.extend(figures.groups.iter().filter(|group| !is_system_group(group)).cloned());
         queues.extend((0..).zip(&figures.queues).map(|(id, offsets)| Queue::new(broker, id, offsets)));

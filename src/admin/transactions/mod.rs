@@ -37,6 +37,7 @@ record! {
     group: Option<String>, "GROUP";
     id: String, "ID";
     topic: Option<String>, "TOPIC";
+    keys: Vec<String>, "";
     broker: String, "BROKER";
     /// The number of back-checks so far.
     asked: i64, "CHECKS";
@@ -50,6 +51,7 @@ impl Transaction {
             group: message.property(properties::PRODUCER_GROUP).map(str::to_owned),
             id: message.message_id(),
             topic: message.property(properties::REAL_TOPIC).map(str::to_owned),
+            keys: message.keys().map(str::to_owned).collect(),
             broker: message.queue.broker_name.clone(),
             asked: message
                 .property(properties::TRANSACTION_CHECK_TIMES)

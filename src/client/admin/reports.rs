@@ -67,9 +67,16 @@ impl Admin {
         Ok(Rows { rows: groups.map(summary).buffered(IN_FLIGHT).try_collect::<Vec<_>>().await?, is_partial: false })
     }
 
-    /// The samples of the last hour, of one group or of all that the caller may see. Other kinds of broker have none.
-    pub(crate) async fn last_hour(&self, broker: &BrokerData, group: Option<&str>) -> Result<Vec<MinuteSample>, Error> {
-        let header = GetGroupSummaries { last_hour: Some(true), group: group.map(Into::into) };
+    /// The samples of the last hour, of one group, of one topic, or of all that the caller may see. Other kinds of broker
+    /// have none.
+    pub(crate) async fn last_hour(
+        &self,
+        broker: &BrokerData,
+        group: Option<&str>,
+        topic: Option<&str>,
+    ) -> Result<Vec<MinuteSample>, Error> {
+        let header =
+            GetGroupSummaries { last_hour: Some(true), group: group.map(Into::into), topic: topic.map(Into::into) };
         // Release 0.4.0 ignores that header. The smallest page spares it a summary of every group.
         let page = TablePage { page_bytes: Some(1), after: None };
         let request = Command::request(own_request::GET_GROUP_SUMMARIES).with_ext(&header).with_ext(&page);
@@ -77,7 +84,8 @@ impl Admin {
         if is_unknown(&own) {
             return Ok(Vec::new());
         }
-        Ok(read_body::<MinuteSamples>(&own?)?.samples)
+        let found = read_body::<MinuteSamples>(&own?)?;
+        Ok(if found.topic.as_deref() == topic { found.samples } else { Vec::new() })
     }
 
     /// A report with only the settings, the topics with offsets, and the last refusal.
@@ -249,6 +257,7 @@ impl Admin {
         Ok(TopicFigures {
             messages: queues.iter().map(|queue| queue.max_offset - queue.min_offset).sum(),
             estimated_bytes: None,
+            retention_hours: None,
             newest: queues.iter().map(|queue| queue.last_update_timestamp).max().unwrap_or(0),
             in_per_second: traffic.in_per_second,
             out_per_second: traffic.out_per_second,

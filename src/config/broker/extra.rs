@@ -35,11 +35,11 @@ settings! {
 
     /// Maximum bytes of responses that clients have not read yet, over all connections. Above it, pulls and queries
     /// wait. The default is lower with less than 4 GiB of memory. metaq only.
-    unwritten_bytes_per_broker: usize = 256 << 20, min(1);
+    unwritten_bytes_per_broker: usize = 256 << 20, min(1), unit("bytes");
 
     /// While memory for responses or frames is short, close a connection that transfers less than a tenth of its
     /// pending data in this many ms. metaq only.
-    stalled_connection_millis: u64 = 3_000, min(1);
+    stalled_connection_millis: u64 = 3_000, min(1), unit("ms");
 
     /// The line of a `metaq broker retire` that has closed this replica group. While it is set, a drained broker refuses all
     /// sends. `metaq broker undrain` clears it. metaq only.
@@ -51,14 +51,14 @@ settings! {
 
     /// The largest segment size that a new store chooses, in bytes. Unlike `mappedFileSizeCommitLog`,
     /// it does not concern an existing store. metaq only.
-    new_segment_size_max: u64 = 1 << 30, min(32 << 20);
+    new_segment_size_max: u64 = 1 << 30, min(32 << 20), unit("bytes");
 
     /// Hours that the record of changes keeps a change, whatever `fileReservedTime` is. 0 records none. metaq only.
-    changes_reserved_time: u32 = 720, live;
+    changes_reserved_time: u32 = 720, live, unit("h");
 
     /// While this many bytes are free, the three disk ratios do not apply. 0: they always do. `auto` is 16 GiB, and
     /// becomes 0 when a ratio is set; `up` and `Embedded` begin with it. metaq only.
-    disk_space_enough_bytes: String = "0".to_owned(), live;
+    disk_space_enough_bytes: String = "0".to_owned(), live, unit("bytes");
 
     /// Threads that serve client connections: 1 to 256, or `auto`. With 1, the log writer's thread does. `auto` is 1
     /// below four cores, else two fewer than the cores, 16 at most. metaq only.
@@ -75,7 +75,7 @@ settings! {
     max_lite_subscription_count: usize = 2_000_000, live;
 
     /// Milliseconds for which an idle lite topic stays at least, whatever its parent's `lite.topic.expiration` is.
-    min_lite_t_tl: u64 = 900_000, live;
+    min_lite_t_tl: u64 = 900_000, live, unit("ms");
 
     /// `PULL` or `POP`: how a consumer that leaves the assignment to the broker gets messages, unless `metaq group mode`
     /// has set that for its group and topic.
@@ -91,22 +91,22 @@ settings! {
     grpc_server_port: u16 = 0;
 
     /// How far ahead, in ms, the delivery time of a message from a gRPC client may be. `timerMaxDelaySec` applies too.
-    max_delay_time_mills: u64 = 86_400_000, live;
+    max_delay_time_mills: u64 = 86_400_000, live, unit("ms");
 
     /// Shortest invisible time, in ms, that a gRPC receive may ask for.
-    min_invisible_time_mills_for_recv: u64 = 10_000, live, max(INVISIBLE_MS_MAX, "12 hours"), floor(1);
+    min_invisible_time_mills_for_recv: u64 = 10_000, live, max(INVISIBLE_MS_MAX, "12 hours"), floor(1), unit("ms");
 
     /// Longest invisible time, in ms, that a gRPC client may ask for.
-    max_invisible_time_mills: u64 = INVISIBLE_MS_MAX, live, min(1), max(INVISIBLE_MS_MAX, "12 hours");
+    max_invisible_time_mills: u64 = INVISIBLE_MS_MAX, live, min(1), max(INVISIBLE_MS_MAX, "12 hours"), unit("ms");
 
     /// Maximum bytes of the user properties, tag and keys of a message from a gRPC client.
-    max_user_property_size: usize = 16 << 10, live, min(1);
+    max_user_property_size: usize = 16 << 10, live, min(1), unit("bytes");
 
     /// Maximum number of user properties of a message from a gRPC client.
     user_property_max_num: usize = 128, live;
 
     /// Limit, in bytes, for the message group of a message from a gRPC client.
-    max_message_group_size: usize = 64, live, min(1);
+    max_message_group_size: usize = 64, live, min(1), unit("bytes");
 
     /// Refuse a message from a gRPC client if its topic is of another type.
     enable_topic_message_type_check: bool = true, live;
@@ -135,13 +135,13 @@ settings! {
     controller_addr: String = String::new();
 
     /// With failover, the time between two heartbeats to each controller, in ms.
-    broker_heartbeat_interval: u64 = 250;
+    broker_heartbeat_interval: u64 = 250, unit("ms");
 
     /// With failover, a master that is silent for this many ms counts as lost. The NameServers have the same key.
-    controller_heart_beat_timeout_mills: u64 = 2_000;
+    controller_heart_beat_timeout_mills: u64 = 2_000, unit("ms");
 
     /// With failover, a slave that lacks a message or a change of a table for this many ms leaves the in-sync set.
-    ha_max_time_slave_not_catchup: u64 = 2_000;
+    ha_max_time_slave_not_catchup: u64 = 2_000, unit("ms");
 
     /// With failover, this broker copies the log, but never joins the in-sync set and is never elected.
     async_learner: bool = false;
@@ -175,13 +175,13 @@ settings! {
     tiered_store_proxy: String = String::new();
     /// Hours that messages stay in the bucket, unless their topic has the attribute `reserve.time`. Only a change by request
     /// shortens that time, a day later.
-    tiered_store_file_reserved_time: u32 = 72, live;
+    tiered_store_file_reserved_time: u32 = 72, live, unit("h");
     /// Time between two backups, in ms. None is made while nothing changes. metaq only.
-    tiered_backup_interval: u64 = 60_000, live, min(100);
+    tiered_backup_interval: u64 = 60_000, live, min(100), unit("ms");
     /// A backup of each hour stays for this many hours after the next one has replaced it. The newest always does. metaq only.
-    tiered_backup_hours: u32 = 24, live, max(8_760, "a year");
+    tiered_backup_hours: u32 = 24, live, max(8_760, "a year"), unit("h");
     /// Memory for what was read from the bucket, in bytes. metaq only.
-    tiered_store_cache_bytes: usize = 64 << 20, min(1);
+    tiered_store_cache_bytes: usize = 64 << 20, min(1), unit("bytes");
     /// For a copy of a store: the broker neither writes nor deletes objects. metaq only.
     tiered_store_read_only: bool = false;
 }

@@ -30,3 +30,8 @@ pub(crate) fn of_group(node: &Node, tables: &Tables, group: &str) -> Vec<MinuteS
     }
     tables.last_hour().samples(node.wall(), &[Arc::<str>::from(group)], &[])
 }
+
+/// Returns one topic's per-minute samples of the last hour.
+pub(crate) fn of_topic(node: &Node, tables: &Tables, topic: &str) -> Vec<MinuteSample> {
+    tables.last_hour().samples(node.wall(), &[], &[Arc::<str>::from(topic)])
+}

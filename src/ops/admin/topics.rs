@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::actors::state::{lite, Log, Node, Tables};
 use crate::broker::clients::Clients;
 use crate::broker::offsets::OffsetTable;
+use crate::broker::tier::HOUR_MS;
 use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::BrokerError;
 use crate::proto::body::reports::TopicFigures;
@@ -35,6 +36,15 @@ pub(crate) fn topic_stats(
         stats.offset_table.insert(message_queue(broker, topic, id), queue_offsets(store, topic, id)?);
     }
     Ok(stats)
+}
+
+/// The longer of the log's retention and the topic's own. With a bucket, a topic without its own has the bucket's.
+fn retention_hours(node: &Node, store: &Store, topic: &TopicView) -> i64 {
+    let settings = node.settings();
+    let in_log = settings.config.file_reserved_time as i64;
+    let in_bucket = store.tier.has_bucket().then_some(i64::from(settings.extra.tiered_store_file_reserved_time));
+    let own = topic.reserve_ms().map(|ms| ms / HOUR_MS);
+    own.or(in_bucket).map_or(in_log, |hours| hours.max(in_log))
 }
 
 /// Returns a topic's traffic, message count and estimated size. With `in_detail`, also lists its queues and consumer
@@ -67,6 +77,7 @@ pub(crate) fn topic_figures(
         (all, sampled) => Some((sampled_bytes / sampled as f64 * all as f64).round() as i64),
     };
     if in_detail {
+        figures.retention_hours = Some(retention_hours(node, &log.store, topic));
         figures.groups = all_groups_of_topic(tables, name).group_list.into_iter().collect();
         let stored = log.store.queues_of(name);
         for id in stored.iter().map(|queue| queue.id() as i32).filter(|id| *id >= topic.queues()) {

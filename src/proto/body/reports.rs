@@ -44,6 +44,9 @@ pub(crate) struct GroupSummary {
 pub(crate) struct MinuteSamples {
     /// Oldest first, and at most one in each minute of the wall clock.
     pub samples: Vec<MinuteSample>,
+    /// The topic that was asked for. A release before 0.7.0 ignores that header, and responds with the sums of all topics.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
 }
 
 pub(crate) const MINUTE_MS: i64 = 60_000;
@@ -76,6 +79,9 @@ pub(crate) struct TopicFigures {
     /// Of their records. Absent if the broker cannot estimate it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub estimated_bytes: Option<i64>,
+    /// For how long retention keeps a message. Only of a topic that was asked for by name, and absent before release 0.7.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retention_hours: Option<i64>,
     /// When the newest message was stored; 0 if there is none.
     pub newest: i64,
     pub in_per_second: f64,

@@ -72,6 +72,48 @@ fn the_last_hour_begins_at_the_start() {
     let of_group = port.data("GET", "/stats/last-hour?group=billing", "");
     let expected = json!({ "at": at, "inPerSecond": null, "outPerSecond": null, "lag": 0, "isPartial": false });
     assert_eq!(of_group[0], expected);
+    assert_eq!(port.data("GET", "/stats/last-hour?topic=Orders", "")[0], first);
+}
+
+#[test]
+fn a_setting_has_its_entry_of_the_reference() {
+    let up = Server::with_http(&[]);
+    let reference = include_str!("../../../docs/reference/settings.md");
+    for (server, key, unit, default, change) in [
+        ("broker-a", "fileReservedTime", json!("h"), "72", "live"),
+        ("broker-a", "listenPort", json!(null), "10911", "restart"),
+        ("broker-a", "authenticationEnabled", json!(null), "false", "startup only"),
+        ("nameserver", "scanNotActiveBrokerInterval", json!("ms"), "5000", "restart"),
+    ] {
+        let all = up.http().data("GET", &format!("/brokers/{server}/settings"), "");
+        let row = all.as_array().unwrap().iter().find(|row| row["key"] == key).unwrap();
+        assert_eq!([&row["unit"], &row["default"], &row["change"]], [&unit, &json!(default), &json!(change)]);
+        let line = format!("| `{key}` | `{default}` | {change} | {} |", row["meaning"].as_str().unwrap());
+        assert!(reference.contains(&line), "{line}");
+    }
+}
+
+#[test]
+fn a_topics_retention_is_the_longer_of_its_own_and_the_logs() {
+    let up = Server::with_http(&[]);
+    up.done("topic create T");
+    for (own, hours) in [(0, 72), (168, 168), (1, 72)] {
+        up.done(&format!("topic update T --attribute reserve.time={own}"));
+        assert_eq!(up.http().data("GET", "/topics/T", "")["brokers"][0]["retentionHours"], hours);
+    }
+}
+
+#[test]
+fn a_message_is_resent_but_not_by_a_dry_run() {
+    let up = Server::with_http(&[]);
+    let port = up.http();
+    up.done("topic create T");
+    port.data("POST", "/topics/T/messages", r#"{"body":"x"}"#);
+    let stored = port.data("GET", "/topics/T/messages", "");
+    let route = format!("/messages/{}/resend", stored[0]["offsetId"].as_str().unwrap());
+    assert_eq!(port.data("POST", &route, r#"{"dryRun":true}"#)[0]["body"], "x");
+    assert_eq!(port.data("POST", &route, "{}")["topic"], "T");
+    eventually_blocking(|| port.data("GET", "/topics/T", "")["messages"] == 2);
 }
 
 #[test]

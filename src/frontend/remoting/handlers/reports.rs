@@ -43,7 +43,8 @@ pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetGroupSummaries::decode(&ext)?;
     if header.last_hour == Some(true) {
-        return Ok(json(&MinuteSamples { samples: visible_samples(call, header.group.as_deref()) }));
+        let samples = visible_samples(call, &header);
+        return Ok(json(&MinuteSamples { samples, topic: header.topic.map(Into::into) }));
     }
     let names: Vec<_> = call.backend.tables.groups().iter().map(|group| Arc::clone(group.name())).collect();
     let reporter = call.backend.group_reporter();
@@ -51,15 +52,16 @@ pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
 }
 
 /// `Get` on the cluster shows the broker's rates, and so the traffic of all topics.
-fn visible_samples(call: &Call, only: Option<&str>) -> Vec<MinuteSample> {
+fn visible_samples(call: &Call, wanted: &GetGroupSummaries<'_>) -> Vec<MinuteSample> {
     let backend = &call.backend;
     let sees_all_traffic = call.may(&Need::cluster(Actions::GET));
     let sees_group = |group: &str| call.may(&Need::group(group, Actions::WATCH));
     let sees_topic = |topic: &str| sees_all_traffic || call.may(&Need::topic(topic, Actions::WATCH | Actions::PUB));
-    match only {
-        None => last_hour::of_all(&backend.node, &backend.tables, sees_group, sees_topic),
-        Some(group) if sees_group(group) => last_hour::of_group(&backend.node, &backend.tables, group),
-        Some(_) => Vec::new(),
+    match (wanted.group.as_deref(), wanted.topic.as_deref()) {
+        (None, None) => last_hour::of_all(&backend.node, &backend.tables, sees_group, sees_topic),
+        (Some(group), None) if sees_group(group) => last_hour::of_group(&backend.node, &backend.tables, group),
+        (None, Some(topic)) if sees_topic(topic) => last_hour::of_topic(&backend.node, &backend.tables, topic),
+        _ => Vec::new(),
     }
 }
 

@@ -11,6 +11,8 @@ ext_fields! {
         last_hour: Option<bool> = "lastHour",
         /// With `lastHour`: only this group's lag.
         group: Option<Cow<'a, str>> = "group",
+        /// With `lastHour`: only this topic's traffic.
+        topic: Option<Cow<'a, str>> = "topic",
     }
 }
 

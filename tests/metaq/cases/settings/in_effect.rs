@@ -144,7 +144,8 @@ fn op_4_health_names_each_saved_value_until_the_restart() {
     server.stop();
 
     let server = Server::in_directory(data.path(), &[]);
-    assert_eq!(flush(&server), serde_json::json!({ "key": "flushDiskType", "value": "SYNC_FLUSH", "inEffect": null }));
+    let restarted = flush(&server);
+    assert_eq!([&restarted["value"], &restarted["inEffect"]], [&serde_json::json!("SYNC_FLUSH"), &serde_json::Value::Null]);
     assert!(!server.run("cluster health").says("wait for a restart"));
 }
 
