@@ -292,6 +292,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::LostRetriesPassed, "standby_site_lost", &[standby::OWED]),
     row(Canary::StandbyDiscardsCopy, "standby_outrun", &[standby::KEPT]),
     row(Canary::BucketNotTakenOver, "standby_site_lost", &[standby::HARMLESS]),
+    row(Canary::PauseIgnored, "failover_throttle", &[scenarios::failover::throttle::PAUSED]),
+    row(Canary::EachMasterTakesWholeRate, "failover_throttle", &[scenarios::failover::throttle::AT_MOST]),
     row(Canary::LookUpEndsWithAttempt, "failover_slow_names", &[failover::LIVELY]),
     row(Canary::MisledControllerStays, "failover_stale_names", &[scenarios::failover::names::MESHED]),
     row(Canary::MisledBrokerStays, "failover_stale_names", &[scenarios::failover::names::MESHED]),

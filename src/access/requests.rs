@@ -280,6 +280,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | WAIT_TABLE_CHANGE
         | GET_QUEUE_LOCKS
         | CHECK_MASTER
+        | SHARE_RATES
         | GET_KEPT_OFFSETS
         | GET_DELETED_TOPICS
         | GET_EXPIRED_QUEUES

@@ -144,6 +144,8 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
         "group list" => line.run(groups::list).await,
         "group missed" => line.run(missed).await,
         "group mode" => line.run(groups::mode::mode).await,
+        "group pause" => line.run(groups::limit::pause).await,
+        "group resume" => line.run(groups::limit::resume).await,
         "group reset" => line.apply(groups::reset::reset).await,
         "group show" => line.run(groups::show).await,
         "group update" => line.run(groups::change::update).await,

@@ -3,13 +3,14 @@
 use super::groups::start::{self, StartPolicy};
 use std::collections::BTreeMap;
 
-use super::lite;
+use super::{lite, throttle};
 use crate::access::User;
 use crate::maps::CollectMap;
 pub(crate) use crate::proto::body::topic::ATTRIBUTE_CREATOR as CREATOR;
 use crate::proto::key_pause::{self, Pause};
 use crate::proto::key_queues;
 use crate::proto::message::names;
+use crate::proto::remoting::beginning;
 use crate::store::deduplication::WINDOW_MS_MAX;
 
 /// Why a change is refused. The texts are RocketMQ's where it has one.
@@ -65,6 +66,7 @@ impl AttributeError {
                     PRIORITY_FACTOR => "a percentage from 0 to 100".to_owned(),
                     lite::EXPIRATION => format!("-1, or up to {} minutes", lite::EXPIRATION_MINUTES_MAX),
                     start::ATTRIBUTE => "`begin`, `end`, or a time in milliseconds since 1970".to_owned(),
+                    throttle::RATE => format!("a whole number of messages a second, from 1 to {}", throttle::RATE_MAX),
                     lite::BIND_TOPIC => "the name of a topic".to_owned(),
                     lite::CLIENT_QUOTA => "a whole number from 1".to_owned(),
                     "lite.sub.client.max.event.cnt" => "a whole number".to_owned(),
@@ -134,10 +136,11 @@ const PRIORITY_FACTOR: &str = "priority.factor";
 /// The attributes that any group can have.
 pub const GROUP_ATTRIBUTES: [Attribute; 1] = [Attribute { key: PRIORITY_FACTOR, changeable: true, values: &[] }];
 
-/// [`GROUP_ATTRIBUTES`], plus the group's start position and the attributes of a lite group.
-pub(crate) const SETTABLE_GROUP_ATTRIBUTES: [Attribute; 9] = [
+/// [`GROUP_ATTRIBUTES`], plus the group's start position, its rate and the attributes of a lite group.
+pub(crate) const SETTABLE_GROUP_ATTRIBUTES: [Attribute; 10] = [
     GROUP_ATTRIBUTES[0],
     Attribute { key: start::ATTRIBUTE, changeable: true, values: &[] },
+    Attribute { key: throttle::RATE, changeable: true, values: &[] },
     Attribute { key: lite::BIND_TOPIC, changeable: true, values: &[] },
     Attribute { key: lite::WILDCARD, changeable: true, values: &[] },
     Attribute { key: lite::CLIENT_QUOTA, changeable: true, values: &[] },
@@ -147,6 +150,13 @@ pub(crate) const SETTABLE_GROUP_ATTRIBUTES: [Attribute; 9] = [
     // Accepted but unused: this attribute sizes an event queue that metaq does not have.
     Attribute { key: "lite.sub.client.max.event.cnt", changeable: true, values: &[] },
 ];
+
+/// [`SETTABLE_GROUP_ATTRIBUTES`], plus the attribute that `metaq group pause` sets.
+pub(crate) const STORED_GROUP_ATTRIBUTES: [Attribute; SETTABLE_GROUP_ATTRIBUTES.len() + 1] = {
+    let mut all = [Attribute { key: throttle::PAUSED, changeable: true, values: &["true"] }; _];
+    all.split_at_mut(SETTABLE_GROUP_ATTRIBUTES.len()).0.copy_from_slice(&SETTABLE_GROUP_ATTRIBUTES);
+    all
+};
 
 /// Why the broker does not support this attribute value; `None` if it does, or if the value is simply invalid.
 fn why_unserved(key: &str, value: &str) -> Option<&'static str> {
@@ -174,25 +184,26 @@ impl Attribute {
             PRIORITY_FACTOR => (0, 100),
             lite::EXPIRATION => (-1, lite::EXPIRATION_MINUTES_MAX),
             lite::CLIENT_QUOTA => (1, i32::MAX.into()),
+            throttle::RATE => (1, throttle::RATE_MAX.into()),
             _ => (0, i64::MAX),
         };
         let fits = match self.values {
             [] if self.key == CREATOR => User::check_name(value).is_ok(),
             [] if self.key == lite::BIND_TOPIC => names::validate_topic(value).is_ok(),
             [] if self.key == lite::WILDCARD => true,
-            [] if self.key == start::ATTRIBUTE => value.parse::<StartPolicy>().is_ok(),
             [] if self.key == key_queues::ATTRIBUTE => key_queues::is_valid(value),
             [] if self.key == key_pause::ATTRIBUTE => {
                 Pause::parse(value).is_some_and(|pause| pause.to_string() == value)
             }
             [] if value.len() > NUMBER_BYTES_MAX => false,
+            [] if self.key == start::ATTRIBUTE => value.parse::<StartPolicy>().is_ok(),
             [] => value.parse::<i64>().is_ok_and(|number| (min..=max).contains(&number)),
             values => values.contains(&value),
         };
         match why_unserved(self.key, value) {
-            Some(why) => Err(AttributeError::Unserved { key: self.key.to_owned(), value: value.to_owned(), why }),
+            Some(why) => Err(AttributeError::Unserved { key: self.key.to_owned(), value: beginning(value), why }),
             None if fits => Ok(()),
-            None => Err(AttributeError::Value { key: self.key.to_owned(), value: value.to_owned() }),
+            None => Err(AttributeError::Value { key: self.key.to_owned(), value: beginning(value) }),
         }
     }
 }
@@ -221,9 +232,11 @@ pub fn alter(
         let (add, name) = match (signed.strip_prefix('+'), signed.strip_prefix('-')) {
             (Some(name), _) => (true, name),
             (_, Some(name)) => (false, name),
-            _ => return Err(AttributeError::Format { key: signed.clone() }),
+            // A tool that has read the attributes sends them back as they are.
+            _ if current.and_then(|current| current.get(signed)) == Some(value) => continue,
+            _ => return Err(AttributeError::Format { key: beginning(signed) }),
         };
-        let key = name.to_owned();
+        let key = beginning(name);
         if seen.contains(&name) {
             return Err(AttributeError::Twice { key });
         }
@@ -242,7 +255,7 @@ pub fn alter(
         }
         if add {
             attribute.check(value)?;
-            altered.insert(key, value.clone());
+            altered.insert(name.to_owned(), value.clone());
         } else if current.is_none() {
             return Err(AttributeError::RemoveOnCreate { key });
         } else if altered.remove(name).is_none() {
@@ -301,6 +314,26 @@ mod tests {
         assert_eq!(topic(Some("message.type=FIFO"), "-message.type"), Ok(String::new()));
         assert_eq!(topic(Some("queue.type=SimpleCQ"), "+queue.type=SimpleCQ"), Ok("queue.type=SimpleCQ".to_owned()));
         assert_eq!(topic(None, ""), Ok(String::new()));
+    }
+
+    #[test]
+    fn attributes_that_come_back_unchanged_stay() {
+        let stored = parse("paused=true,rate=100,start=end");
+        assert_eq!(alter(&STORED_GROUP_ATTRIBUTES, Some(&stored), &stored), Ok(stored.clone()));
+        let changed = alter(&STORED_GROUP_ATTRIBUTES, Some(&stored), &parse("start=end,rate=100,+rate=5,-paused"));
+        assert_eq!(changed, Ok(parse("rate=5,start=end")));
+        let unsigned = alter(&STORED_GROUP_ATTRIBUTES, Some(&stored), &parse("start=begin"));
+        assert_eq!(unsigned, Err(AttributeError::Format { key: "start".to_owned() }));
+    }
+
+    #[test]
+    fn a_long_key_or_value_is_refused_in_one_short_line() {
+        let zeros = "0".repeat(30_000);
+        for change in ["+start=#1", "+rate=#1", "+lite.sub.model=#", "+#=1", "#=1", "-#", "+#=1,-#"] {
+            let changes = parse(&change.replace('#', &zeros));
+            let error = alter(&STORED_GROUP_ATTRIBUTES, None, &changes).unwrap_err().to_string();
+            assert!(error.len() < 200, "{change}: {} bytes", error.len());
+        }
     }
 
     #[test]

@@ -30,6 +30,7 @@ pub mod pull;
 pub mod role;
 pub mod send;
 pub mod send_back;
+pub(crate) mod throttle;
 pub(crate) mod tier;
 pub mod timer;
 pub(crate) mod table_copy;

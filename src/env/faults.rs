@@ -533,6 +533,10 @@ pub enum Canary {
     BucketNotTakenOver,
     /// After a recovery, a consumer that kept running goes on past failed messages whose retries are lost.
     LostRetriesPassed,
+    /// A paused group still gets messages.
+    PauseIgnored,
+    /// Each broker delivers a group's whole rate, whatever the others deliver.
+    EachMasterTakesWholeRate,
 }
 
 /// Tells which planted bugs are on, for state machines that have no [`Env`](super::Env). None is on in the shipped

@@ -79,6 +79,8 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("POST /groups", "group create", "Create a group on every broker", groups::change::create),
     Operation::new("GET /groups/{group}", "group show", "Show a group's settings, members and subscriptions", groups::show),
     Operation::new("PATCH /groups/{group}", "group update", "Change a group's settings", groups::change::update),
+    Operation::new("POST /groups/{group}/pause", "group pause", "Stop delivering messages to a group", groups::limit::pause),
+    Operation::new("POST /groups/{group}/resume", "group resume", "End a group's pause", groups::limit::resume),
     Operation::planned("DELETE /groups/{group}", "group delete", "Delete a group's settings and offsets", groups::remove::delete),
     Operation::new("GET /groups/{group}/lag", "group lag", "Show a group's lag in each queue", async |cluster, args| Ok(groups::lag::lag(cluster, args).await?.queues)),
     Operation::new("GET /groups/{group}/explanation", "group explain", "Say why a group is behind or gets nothing", groups::explain::explain),

@@ -20,6 +20,7 @@ pub(crate) mod resets;
 pub(crate) mod routes;
 pub(crate) mod send;
 pub(crate) mod send_back;
+mod throttle;
 pub(crate) mod transactions;
 
 use crate::actors::state::Node;

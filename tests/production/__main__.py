@@ -11,7 +11,7 @@ from pathlib import Path
 from harness import toolchain
 from harness.report import Report
 
-from . import bucket, commands, cuts, figures, keep, lite, procedures, soak, standby_figures, teams, trial
+from . import bucket, commands, cuts, figures, keep, lite, procedures, rate_figures, soak, standby_figures, teams, trial
 from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
 from .cuts import rows
@@ -59,6 +59,8 @@ def main() -> int:
             programs = FOR_BUCKET | FOR_LONG_LINK if has_standby else FOR_BUCKET
         case ["standby", *words]:
             options, action, programs = parse_for_standby(words), measure_standby, FOR_HOSTS | FOR_LONG_LINK
+        case ["rates", *words]:
+            options, action, programs = parse_for_rates(words), measure_rates, FOR_HOSTS | FOR_CLIENTS
         case ["teams", *words]:
             parser = common_parser("tests/production/run teams", "One user floods and leaks, and another team goes on.")
             options, action, programs = parser.parse_args(words), play_teams, FOR_HOSTS | FOR_CLIENTS
@@ -169,6 +171,13 @@ def measure_standby(options: argparse.Namespace, folder: Path) -> int:
     parts = options.parts or list(standby_figures.PARTS)
     extent = standby_figures.Extent(options.seconds, options.size)
     standby_figures.play(parts, plan(options, False, None), extent, folder)
+    return 0
+
+
+def measure_rates(options: argparse.Namespace, folder: Path) -> int:
+    toolchain.java_sdk()
+    its_plan = replace(plan(options, True, None), groups=len(rate_figures.BROKERS))
+    rate_figures.play(its_plan, options.rates or rate_figures.RATES, options.seconds, folder)
     return 0
 
 
@@ -311,6 +320,13 @@ def parse_for_procedures(words: list[str]) -> argparse.Namespace:
         parser.error(f"no such procedure: {', '.join(unknown)}; there are {names}")
     options.runs = procedures.matching(options.names or (procedures.SHORT if options.short else ["*"]))
     return options
+
+
+def parse_for_rates(words: list[str]) -> argparse.Namespace:
+    parser = common_parser("tests/production/run rates", "Measures how close consumers come to their group's rate.")
+    parser.add_argument("rates", nargs="*", type=count, metavar="RATE", help="messages a second (default: 100 5000)")
+    parser.add_argument("--seconds", type=count, default=60, help="of each measurement (default: 60)")
+    return parser.parse_args(words)
 
 
 def parse_for_standby(words: list[str]) -> argparse.Namespace:

@@ -88,6 +88,14 @@ families:
     prepare: [run: group create pickers --retries 3 --replace]
     views: *pickers
     health_names: pickers
+  - line: group pause pickers
+    prepare: [try: group create pickers, run: group resume pickers]
+    views: *pickers
+    health_names: pickers
+  - line: group resume pickers
+    prepare: [try: group create pickers, run: group pause pickers]
+    views: *pickers
+    health_names: pickers
   - line: group mode pickers Plain pop
     prepare: [try: group create pickers, run: group mode pickers Plain pull]
     views: [masters: GET_ALL_MESSAGE_REQUEST_MODE]

@@ -33,6 +33,7 @@ mod stale_routes;
 pub(crate) mod standby;
 mod starts;
 pub(crate) mod teams;
+pub(crate) mod throttle;
 mod waiting;
 mod voter;
 
@@ -88,6 +89,7 @@ pub const SUBJECT: Subject = Subject {
         (settings::FLUSH, 2),
         (teams::TEAMS, 2),
         (teams::LOST_LINKS, 1),
+        (throttle::THROTTLE, 4),
         (lite::LITE, 4),
         (waiting::WAITING, 2),
         (waiting::SLOW_SCAN, 1),
@@ -175,4 +177,5 @@ pub const MARKS: &[&str] = &[
     "a first site returned to a bucket that was taken over",
     "consumers got all that they were owed at the second site",
     "a planned move lost nothing",
+    "a pause and a rate outlasted their master",
 ];

@@ -10,6 +10,7 @@ pub(crate) mod handle;
 pub(crate) mod log_repair;
 pub(crate) mod members;
 pub(crate) mod reach;
+pub(crate) mod roster;
 pub(crate) mod route_lookup;
 pub(crate) mod metadata_flusher;
 pub(crate) mod other_starts;

@@ -20,6 +20,9 @@ pub(crate) struct Waiting<'a> {
     polls: &'a LongPolls,
 }
 
+/// Keeps a request that waits for something other than one queue in the count of long polls, however the wait ends.
+pub(crate) struct Parked<'a>(&'a LongPolls);
+
 impl LongPolls {
     /// How many pulls wait.
     pub(crate) fn waiting(&self) -> usize {
@@ -37,6 +40,11 @@ impl LongPolls {
         Waiting { queue, id, polls: self }
     }
 
+    pub(crate) fn park(&self) -> Parked<'_> {
+        self.count.fetch_add(1, Ordering::Relaxed);
+        Parked(self)
+    }
+
     /// Wakes the long polls on these queues, so that each checks whether its group was reset.
     pub(crate) fn wake_for_reset(&self, log: &Log, topic: &str, queue_ids: impl Iterator<Item = i32>) {
         self.resets.fetch_add(1, Ordering::SeqCst);
@@ -45,6 +53,12 @@ impl LongPolls {
                 waiter(queue.max());
             }
         }
+    }
+}
+
+impl Drop for Parked<'_> {
+    fn drop(&mut self) {
+        self.0.count.fetch_sub(1, Ordering::Relaxed);
     }
 }
 

@@ -31,6 +31,7 @@ mod replica_group;
 mod replication;
 mod settings;
 mod tables;
+mod throttles;
 pub(crate) mod tier;
 
 pub(crate) use super::locking::lock;
@@ -51,3 +52,4 @@ pub use replica_group::KnownGroup;
 pub(crate) use replication::Replication;
 pub(crate) use settings::Settings;
 pub(crate) use tables::{LoadedTables, Tables};
+pub(crate) use throttles::{Place, Portion, Throttles};

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 
 use super::lite_losses::LostBelow;
-use super::{lock, FlusherHandle, Ledgers, Neighbours, Node, NotApplied};
+use super::{lock, FlusherHandle, Ledgers, Neighbours, Node, NotApplied, Throttles};
 use crate::broker::admin::last_hour::LastHour;
 use crate::broker::admin::recent::{RecentCounts, HOUR_MS};
 use crate::broker::clients::Clients;
@@ -41,6 +41,8 @@ pub(crate) struct Tables {
     pub group_directory: Arc<Directory<GroupView>>,
     /// The state of POP consumers.
     pub ledgers: Ledgers,
+    /// The state of groups that have a rate.
+    pub throttles: Arc<Throttles>,
     pub send_backs: Mutex<SendBacks>,
     /// Carries out what a change of any table requires, such as saving its file or notifying consumers.
     pub flusher: FlusherHandle,
@@ -90,6 +92,7 @@ impl Tables {
             last_hour: Mutex::default(),
             topic_directory: Arc::clone(topics.directory()),
             group_directory: Arc::clone(groups.directory()),
+            throttles: Throttles::new(node, groups.directory()),
             topics: Mutex::new(topics),
             groups: Mutex::new(groups),
             clients: Mutex::new(Clients::new(config.clients_max, config.subscription_expired_timeout)),

@@ -75,6 +75,9 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<Plan<Vec<Mes
         None if args.to_own_topic => "their own topics".to_owned(),
         None => format!("group {}", args.of.group),
     };
+    if args.is_for_group() {
+        groups::limit::mention_rate(&cluster, &args.of.group, found as i64).await;
+    }
     let mut origins = Origins::default();
     listed.iter().for_each(|letter| origins.add(&cluster, &args, &letter.topic));
     let what = format!("send {} to {to}", count(found as i64, "dead letter"));

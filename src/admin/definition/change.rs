@@ -10,7 +10,7 @@ use super::inventory::{Inventory, User};
 use super::user_entry::UserEntry;
 use crate::admin::topics::keys::Move;
 use crate::admin::{record, Cluster, Failure};
-use crate::broker::attributes::{alter, changes, Attribute, SETTABLE_GROUP_ATTRIBUTES, SETTABLE_TOPIC_ATTRIBUTES};
+use crate::broker::attributes::{alter, changes, Attribute, SETTABLE_TOPIC_ATTRIBUTES, STORED_GROUP_ATTRIBUTES};
 use crate::maps::CollectMap;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::key_queues::{self, KeyQueues};
@@ -75,7 +75,7 @@ impl Change {
         }
         for (name, old, new) in change.compare::<GroupEntry>(broker, &has.groups, &wants.groups) {
             let before = old.map(|old| &old.config.attributes);
-            let attributes = change.signed(("group", name), &SETTABLE_GROUP_ATTRIBUTES, before, &new.config.attributes);
+            let attributes = change.signed(("group", name), &STORED_GROUP_ATTRIBUTES, before, &new.config.attributes);
             change.groups.push(SubscriptionGroupConfig { attributes, ..new.config.clone() });
             let forbidden = old.map(|old| old.forbidden.clone()).unwrap_or_default();
             let flipped = forbidden.symmetric_difference(&new.forbidden);

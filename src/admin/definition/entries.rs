@@ -16,6 +16,7 @@ use crate::admin::topics::change::Permission;
 use crate::admin::topics::message_type;
 use crate::broker::attributes::{SETTABLE_GROUP_ATTRIBUTES, SETTABLE_TOPIC_ATTRIBUTES};
 use crate::broker::groups::start::{self, StartPolicy};
+use crate::broker::throttle::{Limit, PAUSED, RATE, RATE_MAX};
 use crate::broker::topics::QUEUES_MAX;
 use crate::maps::CollectMap;
 use crate::proto::body::group::{
@@ -188,6 +189,8 @@ pub struct GroupEntry {
     name: String,
     retries: i32,
     retry_queues: i32,
+    /// Messages a second; 0 is no limit.
+    rate: i64,
     consume: bool,
     broadcast: bool,
     from_min: bool,
@@ -236,9 +239,13 @@ impl Entry for GroupEntry {
             Ok(StartPolicy::Time(time)) => zoned_text(time, Zone::UTC),
             _ => stored,
         });
+        attributes.remove(RATE);
+        // A pause is the state of an incident. A file neither begins nor ends one.
+        attributes.remove(PAUSED);
         GroupEntry {
             name: name.to_owned(),
             start,
+            rate: Limit::of(config).rate.map_or(0, i64::from),
             retries: config.retry_max_times,
             retry_queues: config.retry_queue_nums,
             consume: config.consume_enable,
@@ -273,6 +280,7 @@ impl Entry for GroupEntry {
         }
         check_range("retries", self.retries, i64::MAX)?;
         check_range("retryQueues", self.retry_queues, RETRY_QUEUES_MAX)?;
+        check_range("rate", self.rate, RATE_MAX.into())?;
         check_range("readFrom", self.read_from, i64::MAX)?;
         check_range("readSlowlyFrom", self.read_slowly_from, i64::MAX)?;
         check_range("consumeTimeoutMinutes", self.consume_timeout_minutes, i64::MAX)?;
@@ -282,7 +290,11 @@ impl Entry for GroupEntry {
             None => validate_group(&self.name).map(|()| SubscriptionGroupConfig::new(&self.name))?,
         };
         old.attributes.remove(start::ATTRIBUTE);
+        old.attributes.remove(RATE);
+        let pause = old.attributes.remove_entry(PAUSED);
         let mut attributes = merged(old.attributes, &self.attributes, prunes);
+        attributes.extend(pause);
+        attributes.extend((self.rate > 0).then(|| (RATE.to_owned(), self.rate.to_string())));
         attributes.extend(self.start_policy()?.map(|policy| (start::ATTRIBUTE.to_owned(), policy.to_string())));
         let config = SubscriptionGroupConfig {
             attributes,

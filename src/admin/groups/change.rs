@@ -12,6 +12,7 @@ use crate::admin::text::{count, words, zoned_text, Zone};
 use crate::admin::topics::lite::is_parent;
 use crate::admin::{note, Cluster, Failure};
 use crate::broker::groups::start::{self, StartPolicy};
+use crate::broker::throttle::{RATE, RATE_MAX};
 use crate::broker::{attributes, lite};
 use crate::env::Millis;
 use crate::maps::CollectMap;
@@ -61,7 +62,10 @@ pub struct GroupSettings {
     /// Queues of the retry topic (retryQueueNums); with 0, failed messages are dropped
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..=RETRY_QUEUES_MAX))]
     pub retry_queues: Option<i32>,
-    /// Allow the group to consume (consumeEnable)
+    /// Limit the group to N messages a second over all its members and masters; 0 ends the limit
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=i64::from(RATE_MAX)))]
+    pub rate: Option<u32>,
+    /// Allow the group to consume (consumeEnable). With `false`, clients get errors; `group pause` causes none
     #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
     pub consume: Option<bool>,
     /// Allow broadcast consumption (consumeBroadcastEnable)
@@ -127,6 +131,11 @@ impl GroupSettings {
         set(&mut config.which_broker_when_consume_slowly, self.read_slowly_from);
         if let Some(policy) = &self.retry_policy {
             config.group_retry_policy = policy.clone();
+        }
+        match self.rate {
+            Some(0) => drop(config.attributes.remove(RATE)),
+            Some(rate) => drop(config.attributes.insert(RATE.to_owned(), rate.to_string())),
+            None => {}
         }
         for AttributeChange { key, value } in &self.attributes {
             match value {
@@ -229,30 +238,37 @@ pub async fn update(cluster: Cluster, mut args: UpdateGroup) -> Result<()> {
     args.settings.resolve_start(&cluster)?;
     if args.settings == GroupSettings::default() {
         let failure = Failure::usage("no change was requested");
-        return Err(failure
-            .hint("pass an option such as `--retries N` or `--consume false`; `--help` lists all")
-            .into());
+        return Err(failure.hint("pass an option such as `--retries N` or `--rate N`; `--help` lists all").into());
     }
-    let change = async |broker: &BrokerData, master: &str| {
-        let report = cluster.admin.group_settings(&only_master(broker), &args.group).await?;
-        let Some(mut config) = report.config else { return Ok(false) };
-        let old = config.attributes.clone();
-        args.settings.apply(&mut config);
-        // A request's attributes are changes.
-        config.attributes = attributes::changes(Some(&old), &config.attributes);
-        cluster.admin.put_group_on(master, &config).await?;
-        Ok(true)
-    };
-    let changed =
-        cluster.change_every_group(vec![(Row::Group(args.group.clone()), Edit::Update)], change).await?.len() as i64;
-    if changed == 0 {
-        return Err(cluster.no_group(&args.group).await.into());
-    }
+    let changed = change_settings(&cluster, &args.group, |config| args.settings.apply(config)).await?;
     note!(cluster, "updated group {} on {}", args.group, count(changed, "broker"));
     if sets_start {
         note!(cluster, "note: the start counts only in topics that the group has not begun; `metaq group reset` moves it in the others");
     }
     Ok(())
+}
+
+/// Changes a group's settings at every broker that has them, and returns the number of those brokers.
+pub(super) async fn change_settings(
+    cluster: &Cluster,
+    group: &str,
+    edit: impl Fn(&mut SubscriptionGroupConfig),
+) -> Result<i64> {
+    let change = async |broker: &BrokerData, master: &str| {
+        let report = cluster.admin.group_settings(&only_master(broker), group).await?;
+        let Some(mut config) = report.config else { return Ok(false) };
+        let old = config.attributes.clone();
+        edit(&mut config);
+        // A request's attributes are changes.
+        config.attributes = attributes::changes(Some(&old), &config.attributes);
+        cluster.admin.put_group_on(master, &config).await?;
+        Ok(true)
+    };
+    let changed = cluster.change_every_group(vec![(Row::Group(group.to_owned()), Edit::Update)], change).await?;
+    if changed.is_empty() {
+        return Err(cluster.no_group(group).await.into());
+    }
+    Ok(changed.len() as i64)
 }
 
 /// The replica groups that have settings for a group, without those that have yet to delete them.

@@ -4,6 +4,7 @@ pub mod change;
 pub mod explain;
 pub mod idle;
 pub mod lag;
+pub(crate) mod limit;
 pub(crate) mod missed;
 pub mod mode;
 mod options;
@@ -21,6 +22,7 @@ use clap::Args;
 use crate::admin::text::span;
 use crate::admin::{record, Cluster};
 use crate::broker::lite::LiteGroup;
+use crate::broker::throttle::Limit;
 use crate::maps::CollectMap;
 use crate::proto::body::reports::{GroupReport, GroupSummary, QueueProgress};
 use crate::proto::body::{Connection, MessageModel, SubscriptionGroupConfig};
@@ -111,6 +113,12 @@ record! {
     /// Since any master last saw a consumer of it. Null while members are connected, or if a broker does not say.
     idle_ms: Option<i64>, "";
     idle: Option<String>, "IDLE";
+    /// Whether any broker holds its pulls and receives.
+    paused: bool, "";
+    /// Its limit, in messages a second.
+    rate: Option<i64>, "";
+    /// `paused`, or the rate as in `100/s`.
+    limit: Option<String>, "LIMIT";
 }
 
 pub async fn list(cluster: Cluster, args: ListGroups) -> Result<Vec<Group>> {
@@ -126,7 +134,12 @@ pub async fn list(cluster: Cluster, args: ListGroups) -> Result<Vec<Group>> {
     let row = |(group, parts): (String, Vec<GroupSummary>)| {
         let members = parts.iter().flat_map(|part| &part.members).collect::<BTreeSet<_>>().len();
         let idle_ms = parts.iter().map(|part| part.idle_ms).min().flatten().filter(|_| members == 0);
+        let is_paused = parts.iter().any(|part| part.is_paused);
+        let limit = Limit { is_paused, rate: parts.iter().find_map(|part| part.rate) };
         Group {
+            paused: is_paused,
+            rate: limit.rate.map(i64::from),
+            limit: limit::described(limit),
             members,
             idle_ms,
             idle: idle_ms.map(|ms| span(ms.max(1000))),
@@ -190,6 +203,10 @@ record! {
     failures: Option<i64>, "failures";
     topics: Vec<String>, "topics";
     model: Option<&'static str>, "model";
+    /// Whether any broker holds its pulls and receives.
+    paused: bool, "paused";
+    /// Its limit, in messages a second.
+    rate: Option<i64>, "rate limit per second";
     consume_enabled: Option<bool>, "consume enabled";
     broadcast_enabled: Option<bool>, "broadcast enabled";
     from_min_enabled: Option<bool>, "consume from min offset";
@@ -244,7 +261,10 @@ pub async fn show(cluster: Cluster, args: ShowGroup) -> Result<GroupDetails> {
         kind: it.expression_type.name().to_owned(),
     });
     let set = all().filter_map(|report| report.config.as_ref()).next_back();
+    let limits = || all().filter_map(|report| report.config.as_ref()).map(Limit::of);
     Ok(GroupDetails {
+        paused: limits().any(|limit| limit.is_paused),
+        rate: limits().find_map(|limit| limit.rate).map(i64::from),
         lag: queues().map(QueueProgress::lag).sum(),
         in_flight: queues().map(QueueProgress::in_flight).sum(),
         per_second: topics().fold(0.0, |sum, topic| sum + topic.per_second),

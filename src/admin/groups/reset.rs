@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use clap::Args;
 
+use super::limit::mention_rate;
 use super::retries::{waiting, Retries};
 use super::settings;
 use super::undo::{last_move, name_line};
@@ -140,6 +141,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
     if let Some(name) = continued.and_then(|it| it.recorded_as) {
         cluster.admin = cluster.admin.for_line(name);
     }
+    mention_rate(&cluster, &args.group, repeated).await;
     let group = args.group.clone();
     let topic = format!("topic {}{}", args.topic, cluster.place());
     let to = place.described(&cluster);

@@ -17,11 +17,12 @@ use crate::proto::pages::page_of;
 
 use self::idle::LastUse;
 use self::starts::Starts;
-use super::attributes::{alter, SETTABLE_GROUP_ATTRIBUTES};
+use super::attributes::{alter, STORED_GROUP_ATTRIBUTES};
 use super::changes::Changes;
 use super::directory::Directory;
 use super::metadata_sync::{take_over, Table};
 use super::role::Role;
+use super::throttle::Limit;
 use super::{BrokerError, Effect};
 
 /// An immutable snapshot of one consumer group, which request handlers read without a lock. A change publishes a new
@@ -35,6 +36,8 @@ pub struct GroupView {
     /// Without the starts, which the table keeps.
     history: GroupHistory,
     last_use: LastUse,
+    /// The pause and the rate in `config`.
+    limit: Limit,
 }
 
 impl GroupView {
@@ -49,6 +52,12 @@ impl GroupView {
     /// Whether the group may consume at all.
     pub fn consume_enabled(&self) -> bool {
         self.config.consume_enable
+    }
+
+    /// Whether the group is paused, and its rate.
+    #[inline]
+    pub(crate) fn limit(&self) -> Limit {
+        self.limit
     }
 
     /// Whether the group may consume in broadcasting mode.
@@ -264,7 +273,7 @@ impl GroupTable {
                 names::validate_group(&config.group_name)?;
             }
             let attributes =
-                alter(&SETTABLE_GROUP_ATTRIBUTES, current.map(|found| &found.config.attributes), &config.attributes)
+                alter(&STORED_GROUP_ATTRIBUTES, current.map(|found| &found.config.attributes), &config.attributes)
                     .map_err(|error| BrokerError::GroupConfig { what: error.to_string() })?;
             let config = SubscriptionGroupConfig { attributes, ..config };
             size::check_settings(&config, current.map(|found| &found.config), bytes_max)?;
@@ -514,7 +523,8 @@ impl GroupTable {
 
 fn view(GroupEntry { config, forbidden, history }: GroupEntry) -> GroupView {
     let name = config.group_name.as_str().into();
-    GroupView { name, config, forbidden, history, last_use: LastUse::default() }
+    let limit = Limit::of(&config);
+    GroupView { name, config, forbidden, history, last_use: LastUse::default(), limit }
 }
 
 #[cfg(test)]

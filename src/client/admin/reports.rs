@@ -60,6 +60,8 @@ impl Admin {
                 finished_per_second: None,
                 idle_ms: None,
                 has_missed: false,
+                is_paused: false,
+                rate: None,
                 group,
             })
         };

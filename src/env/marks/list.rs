@@ -43,6 +43,8 @@ pub const MARKS: &[&str] = &[
     "a group that may not broadcast was refused",
     "receivers stood by for a pulling member",
     "a reply found its requester gone",
+    "a pause held a request",
+    "a request waited for its group's rate",
     // docs/deduplication.md
     "a whole batch was a duplicate",
     "a send was repeated after its de-duplication window",

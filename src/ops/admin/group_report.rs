@@ -49,7 +49,11 @@ impl GroupReporter<'_> {
             summary.is_broadcasting = info.message_model == MessageModel::Broadcasting;
         }
         summary.has_missed = tables.offsets().misses(group).next().is_some();
-        let view = tables.group_directory.get(group).filter(|_| tables.is_master());
+        let view = tables.group_directory.get(group);
+        let limit = view.as_ref().map(|view| view.limit()).unwrap_or_default();
+        summary.is_paused = limit.is_paused;
+        summary.rate = limit.rate;
+        let view = view.filter(|_| tables.is_master());
         summary.idle_ms =
             view.map(
                 |view| {
@@ -113,6 +117,7 @@ impl GroupReporter<'_> {
         tables.account(&log.store, group, topic, &mut effects);
         tables.submit(effects);
         misses::report(tables, group, topic, &mut report);
+        report.held_by_rate_ms = tables.throttles.held_ms(group).map(|ms| ms as i64);
         report.finishing = self.finishing(group, &all, &members);
         for dead in log.store.queues_of(&names::dlq_topic(group)) {
             report.new_dead_letters += self.arrivals(&dead, LATELY_MS)? as i64;

@@ -78,6 +78,11 @@ impl Candidates {
         self.queues.iter().any(|candidate| candidate.new_from.is_some() || !candidate.offer.due.is_empty())
     }
 
+    /// The number of new messages, and of those that are due again.
+    pub(super) fn backlog(&self) -> u64 {
+        self.unread + self.queues.iter().map(|candidate| candidate.offer.due.len() as u64).sum::<u64>()
+    }
+
     /// Handles a message that must be delivered alone, because the client may have failed to decode an earlier response
     /// that held it. Keeps either only that message, or only the others. The choice is random, so that neither starves.
     pub(super) fn isolate_suspect(&mut self, rng: &dyn Rng) {

@@ -111,7 +111,7 @@ impl Delivery {
     /// Adds the delivered messages to the statistics of the broker and the group.
     pub(super) fn count(&self, node: &Node, topic: &Arc<str>, group: &Arc<str>) {
         let batches = &self.batches;
-        let messages = batches.iter().map(|batch| batch.offsets.len() as u64).sum();
+        let messages = u64::from(self.len());
         node.statistics.broker.found.add(1);
         node.statistics.broker.gets.add(messages);
         let retried = Volume {
@@ -120,6 +120,10 @@ impl Delivery {
         };
         let bytes = batches.iter().map(|batch| batch.records.len() as u64).sum();
         node.statistics.count_received(topic, group, Volume { messages, bytes }, retried);
+    }
+
+    pub(super) fn len(&self) -> u32 {
+        self.batches.iter().map(|batch| batch.offsets.len() as u32).sum()
     }
 
     pub(crate) fn is_empty(&self) -> bool {

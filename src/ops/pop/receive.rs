@@ -15,8 +15,9 @@ use crate::broker::clients::RetryLimit;
 use crate::broker::flow::SessionFlow;
 use crate::broker::pop::{Hide, Offer, Terms, BATCH_MAX, INVISIBLE_MS_MAX};
 use crate::broker::send_back::is_retry_topic_of;
-use crate::broker::{BrokerError, Effect, Report};
+use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::{debug_invariant, pause_point, Canary, Millis};
+use crate::ops::throttle::{Available, Gate};
 use crate::proto::filter::ExpressionType;
 
 /// The maximum long-polling time of a receive, whatever the request asks for.
@@ -156,6 +157,12 @@ impl<'a> Receive<'a> {
         Ok(candidates)
     }
 
+    /// What the group's throttle has to know of a request that takes up to `messages` of the candidates.
+    fn available(&self, sources: &Sources, candidates: &Candidates, messages: usize) -> Available {
+        let queue = QueueKey::new(Arc::clone(sources.topic.name()), self.request.queue_id.unwrap_or(-1));
+        Available { queue, messages: messages as u32, backlog: candidates.backlog() }
+    }
+
     /// Leases the messages that were read. Returns `None` if none is left, for example because another receive leased
     /// them first.
     fn lease(
@@ -249,20 +256,33 @@ pub(crate) async fn receive(
     let receive = Receive::new(pop_context, lane, request)?;
     let scan_until = receive.deadline.max(node.now().plus(SCAN_MS_MIN));
     let mut turn = None;
+    let mut gate = Gate::new(node.now());
     loop {
         let (sources, terms) = receive.begin().await?;
         let mut candidates = receive.candidates(&sources, &terms).await?;
         if candidates.has_messages() {
+            let mut messages_max = receive.messages_max;
+            // A repeated receive gets the whole batch that it has already leased.
+            if sources.group.limit().is_set() && candidates.repeats.is_none() {
+                let available = receive.available(&sources, &candidates, messages_max);
+                let Some(admitted) = gate.admit(tables, &sources.group, &available) else {
+                    turn = None;
+                    if wait::at_gate(pop_context, &mut gate, &sources.group, &available, receive.deadline).await? {
+                        continue;
+                    }
+                    return Ok(Delivery::default());
+                };
+                messages_max = admitted as usize;
+            }
             candidates.isolate_suspect(&*node.env.rng);
             pause_point!(node.env, ReceiveChosen);
-            let found = candidates
-                .reading(&receive.subscription, receive.messages_max, terms.is_ordered)
-                .run(node, log, lane)
-                .await?;
+            let found =
+                candidates.reading(&receive.subscription, messages_max, terms.is_ordered).run(node, log, lane).await?;
             pause_point!(node.env, ReceiveRead);
             let has_read = !found.is_empty();
             if let Some(delivery) = receive.lease(&sources, &terms, &candidates, found)? {
                 drop(turn);
+                gate.on_read(delivery.len());
                 if !node.env.canary(Canary::PopLeaseEarly) {
                     tables.ledgers.saved().await?;
                 }
@@ -275,6 +295,7 @@ pub(crate) async fn receive(
             // The available messages could not be delivered yet, so check again shortly.
             candidates = Candidates { changes_at: Some(node.now().plus(RESCAN_MS)), ..Candidates::default() };
         }
+        gate.on_read(0);
         if !wait::for_change(pop_context, (request, sources, candidates), &mut turn, receive.deadline).await? {
             return Ok(Delivery::default());
         }
@@ -289,12 +310,22 @@ pub(crate) async fn has_messages(
 ) -> Result<bool, BrokerError> {
     let receive = Receive::new(pop_context, lane, request)?;
     let mut turn = None;
+    let mut gate = Gate::new(pop_context.node.now());
     loop {
         let (sources, terms) = receive.begin().await?;
         let candidates = receive.candidates(&sources, &terms).await?;
         if candidates.has_messages() {
-            return Ok(true);
+            let available = receive.available(&sources, &candidates, 0);
+            if gate.admit(pop_context.tables, &sources.group, &available).is_some() {
+                return Ok(true);
+            }
+            turn = None;
+            if wait::at_gate(pop_context, &mut gate, &sources.group, &available, receive.deadline).await? {
+                continue;
+            }
+            return Ok(false);
         }
+        gate.on_read(0);
         if !wait::for_change(pop_context, (request, sources, candidates), &mut turn, receive.deadline).await? {
             return Ok(false);
         }

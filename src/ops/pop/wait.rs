@@ -1,6 +1,5 @@
 //! Long polling of receives.
 
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,12 +9,10 @@ use super::candidates::Candidates;
 use super::sources::Sources;
 use super::{PopContext, ReceiveRequest};
 use crate::actors::state::receive_lines::{LineKey, Turn, Watch};
-use crate::actors::state::LongPolls;
+use crate::broker::groups::GroupView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::Millis;
-
-/// A guard that keeps a waiting receive in the count of long polls, and removes it however the wait ends.
-struct Parked<'a>(&'a LongPolls);
+use crate::ops::throttle::{Available, Gate};
 
 /// Long-polls until the messages available to a POP receive may differ from `candidates`. Receives that wait for the
 /// same queues are woken one at a time: the woken one holds `turn`, and dropping that wakes the next. Returns `false`
@@ -37,21 +34,17 @@ pub(super) async fn for_change(
 /// or times out. A woken request holds `turn`, and dropping that wakes the next. Returns `false` if `deadline` had
 /// already passed.
 pub(super) async fn in_line(
-    PopContext { node, tables, long_polls, .. }: PopContext<'_>,
+    pop_context: PopContext<'_>,
     line: (&Arc<str>, LineKey),
     watch: Watch,
     turn: &mut Option<Turn>,
     deadline: Millis,
 ) -> Result<bool, BrokerError> {
-    if node.now() >= deadline {
+    let PopContext { node, tables, long_polls, .. } = pop_context;
+    if !may_wait(pop_context, deadline)? {
         return Ok(false);
     }
-    let limit = node.settings().config.parked_pulls_max;
-    if long_polls.waiting() >= limit {
-        return Err(BrokerError::PollingFull { limit });
-    }
-    long_polls.count.fetch_add(1, Ordering::Relaxed);
-    let _parked = Parked(long_polls);
+    let _parked = long_polls.park();
 
     let mut waiting = tables.ledgers.lines.join(node, line, watch, turn.take());
     let timer = node.env.clock.sleep(Duration::from_millis(deadline.since(node.now()).max(1)));
@@ -61,8 +54,29 @@ pub(super) async fn in_line(
     Ok(true)
 }
 
-impl Drop for Parked<'_> {
-    fn drop(&mut self) {
-        self.0.count.fetch_sub(1, Ordering::Relaxed);
+/// Long-polls while the group's pause or rate keeps messages from a request. Returns `false` if `deadline` had already
+/// passed.
+pub(super) async fn at_gate(
+    pop_context: PopContext<'_>,
+    gate: &mut Gate,
+    group: &GroupView,
+    available: &Available,
+    deadline: Millis,
+) -> Result<bool, BrokerError> {
+    if !may_wait(pop_context, deadline)? {
+        return Ok(false);
     }
+    Box::pin(gate.wait(pop_context.tables, pop_context.long_polls, group, available, deadline)).await;
+    Ok(true)
+}
+
+fn may_wait(PopContext { node, long_polls, .. }: PopContext<'_>, deadline: Millis) -> Result<bool, BrokerError> {
+    if node.now() >= deadline {
+        return Ok(false);
+    }
+    let limit = node.settings().config.parked_pulls_max;
+    if long_polls.waiting() >= limit {
+        return Err(BrokerError::PollingFull { limit });
+    }
+    Ok(true)
 }

@@ -18,6 +18,7 @@ use crate::env::BuggifySite;
 use crate::ops::group_start::Starts;
 use crate::ops::mixed_members::hand_over_to_puller;
 use crate::ops::offsets::drops_failures;
+use crate::ops::throttle::Gate;
 use crate::store::{ConsumeQueue, Portion, ReadLimits};
 
 /// The maximum long-polling time of a pull in ms, whatever the request asks for.
@@ -167,6 +168,8 @@ impl Pull {
             has_begun_group,
             resets_seen,
             deadline: request.may_wait().then(|| now.plus(hold_ms)),
+            gate: Gate::new(now),
+            is_held: false,
             settings,
             group,
             topic,

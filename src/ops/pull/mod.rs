@@ -8,6 +8,7 @@ mod begin;
 mod bucket;
 mod cold;
 mod consumed;
+mod held;
 mod wait;
 
 use std::sync::Arc;
@@ -25,6 +26,7 @@ use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
 use crate::ops::group_start::Starts;
+use crate::ops::throttle::Gate;
 use crate::proto::filter::Filter;
 use crate::proto::QueueOffset;
 use crate::store::{self, ConsumeQueue, ReadLimits, StoreError, Wait};
@@ -64,6 +66,9 @@ pub(crate) struct Pull {
     resets_seen: u64,
     /// When long polling ends, in monotonic time. With `None`, the pull does not wait.
     deadline: Option<Millis>,
+    gate: Gate,
+    /// The queue has messages, but the group's pause or rate keeps them from this pull.
+    is_held: bool,
 }
 
 /// The result of a pull. The records are in the caller's buffer.
@@ -139,6 +144,12 @@ impl Pull {
             let read = self.outcome(ReadStatus::OffsetReset, target, min, max, false);
             return Ok(self.conclude(reader, read, pull::verdict(&read, false, false)));
         }
+        self.is_held = false;
+        if self.group.limit().is_set() {
+            if let Some(attempt) = self.hold(reader, woken)? {
+                return Ok(attempt);
+            }
+        }
         let wait = if reader.node.env.canary(Canary::ColdPullBlocks) { Wait::ForDevice } else { Wait::Never };
         let read = self.read_store((reader.node, reader.log), wait, records, woken)?;
         self.judge(reader, read, woken)
@@ -197,7 +208,7 @@ impl Pull {
     /// Reads the pull's records from the store. Returns `None` if they are in object storage, or if the read would
     /// block and `wait` forbids that.
     fn read_store(
-        &self,
+        &mut self,
         (node, log): (&Node, &Log),
         wait: Wait,
         records: &mut Vec<u8>,
@@ -228,12 +239,14 @@ impl Pull {
         let mut matches = Chosen::new(filter, &node.modules)?;
         let before = records.len();
         let begun = node.env.clock.monotonic();
+        let limits = ReadLimits { records: self.gate.portion().unwrap_or(self.limits.records), ..self.limits };
         let (outcome, is_from_device) =
-            match log.store.read_as(wait, queue, QueueOffset(from), &self.limits, &mut matches, records) {
+            match log.store.read_as(wait, queue, QueueOffset(from), &limits, &mut matches, records) {
                 Err(error) if wait == Wait::Never && error.is_cold() => return Ok(None),
                 Err(StoreError::InBucket { .. }) => return Ok(None),
                 read => read.map_err(|error| store_failure(&error))?,
             };
+        self.gate.on_read(outcome.records);
         if is_from_device {
             log.read_ahead(queue, from..outcome.next.0);
         }

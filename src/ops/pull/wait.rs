@@ -20,12 +20,13 @@ const CUT_OFF_WAIT_MS: u64 = 1_000;
 impl Pull {
     /// Waits until the queue grows, the group is reset or the pull's time is up, and reads again.
     pub(super) async fn wait(&mut self, reader: Reader<'_>, records: &mut Vec<u8>) -> Result<Attempt, BrokerError> {
-        let timed_out = self.parked(reader).await?;
+        let timed_out = if self.is_held { Box::pin(self.held(reader)).await? } else { self.parked(reader).await? };
         if timed_out {
             self.deadline = None;
         }
         if let Some(group) = reader.tables.group_directory.get(self.group.name()) {
             pull::check_again(&group, self.topic.name())?;
+            self.group = group;
         }
         self.lead = self.reset_meanwhile(reader).map(Lead::Moved);
         self.renew_filter(reader.tables);
@@ -73,13 +74,18 @@ impl Pull {
         target
     }
 
+    /// A deleted topic has no queue to wait on, and waiting must not create one again.
+    pub(super) fn check_topic(&self, tables: &Tables) -> Result<(), BrokerError> {
+        match tables.topic_directory.get(self.topic.name()) {
+            Some(_) => Ok(()),
+            None => Err(BrokerError::PullTopicNotExist { topic: self.topic.name().to_string() }),
+        }
+    }
+
     /// Suspends the pull. Returns `false` when the queue has grown beyond `from` or a group was reset, and `true` when
     /// the deadline has passed.
     async fn parked(&mut self, Reader { node, log, tables, long_polls }: Reader<'_>) -> Result<bool, BrokerError> {
-        // A deleted topic has no queue to wait on, and waiting must not create one again.
-        if tables.topic_directory.get(self.topic.name()).is_none() {
-            return Err(BrokerError::PullTopicNotExist { topic: self.topic.name().to_string() });
-        }
+        self.check_topic(tables)?;
         let queue = match &self.queue {
             Some(queue) if !queue.is_deleted() => Arc::clone(queue),
             _ => log

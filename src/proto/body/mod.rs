@@ -24,6 +24,7 @@ pub mod offsets;
 pub(crate) mod peers;
 pub mod permission;
 pub mod queue;
+pub(crate) mod rates;
 pub mod register;
 pub(crate) mod reports;
 pub mod route;

@@ -36,6 +36,9 @@ pub(crate) struct GroupSummary {
     pub idle_ms: Option<i64>,
     /// The broker's record has messages that the group has missed.
     pub has_missed: bool,
+    pub is_paused: bool,
+    /// The group's limit, in messages a second.
+    pub rate: Option<u32>,
 }
 
 /// The response to GET_GROUP_SUMMARIES with `lastHour`. Release 0.4.0 responds with rows, which read as no samples.
@@ -142,6 +145,9 @@ pub(crate) struct GroupReport {
     pub missed: Option<Vec<QueueMisses>>,
     /// The number of further missed messages, whose ranges do not fit this report.
     pub missed_unlisted: i64,
+    /// The time since the group's rate last made a request wait at this broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub held_by_rate_ms: Option<i64>,
 }
 
 pub(crate) const LATELY_MS: i64 = 300_000;

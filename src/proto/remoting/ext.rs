@@ -182,7 +182,7 @@ pub(super) fn integer<T: TryFrom<i64>>(
 }
 
 #[cold]
-fn beginning(text: &str) -> String {
+pub(crate) fn beginning(text: &str) -> String {
     text.chars().take(SHOWN_CHARS).collect()
 }
 

@@ -26,6 +26,7 @@ pub use answer::{encode_response, Response, ResponseFrame};
 pub(crate) use binary::with_lossy_values;
 pub use codes::{own_request, request, response};
 pub use command::{Command, EncodeError};
+pub(crate) use ext::beginning;
 pub use ext::{ExtField, ExtFields, ExtSink, FieldError, ToExt, MAX_EXT_FIELDS};
 pub use ext_list::ExtList;
 pub use frame::{FrameError, RawFrame, Serialization};

@@ -14,6 +14,7 @@ mod port;
 mod producing;
 mod proxy;
 mod rights;
+mod throttling;
 
 use std::time::Duration;
 

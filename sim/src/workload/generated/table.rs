@@ -10,7 +10,7 @@ use metaq::proto::remoting::{own_request, request};
 
 use super::client::{Client, Taken};
 use super::rows::{
-    commands, groups, library, lite, members, offsets, operator, popping, reading, sending, servers, topics,
+    commands, groups, library, lite, members, offsets, operator, popping, reading, sending, servers, throttling, topics,
 };
 use super::Script;
 use crate::plan::Plan;
@@ -154,6 +154,7 @@ rows! {
         "command_show_topic", 2, Any, ["send"], commands::show_topic;
         "command_change_group", 3, Any, ["command_show_group"], commands::change_group;
         "command_show_group", 2, Any, [], commands::show_group;
+        "command_throttle_group", 2, Any, ["send"], throttling::throttle_group;
         "command_move_group", 2, Any, ["commit"], commands::move_group;
         "command_forget", 1, Any, ["commit", "read_offsets"], commands::forget;
         "command_lag", 2, Any, ["commit"], commands::lag;
@@ -242,7 +243,7 @@ pub const UNDRAWN: &[(&str, &str)] = &[
         "REGISTER_BROKER, UNREGISTER_BROKER, QUERY_DATA_VERSION, BROKER_HEARTBEAT, NOTIFY_MIN_BROKER_ID_CHANGE, WAIT_*, \
          GET_KEPT_OFFSETS, PROMOTE_BROKER, LEAVE_MASTER, SUPERSEDE, GET_EXPIRED_QUEUES, REPORT_FENCED, CHECK_ACCESS, \
          CONTROLLER_*, CHANGE_GROUP, ORDER_GROUP, GET_CONTROLLERS, REPEAT_ACCESS_CHANGE, RELAY_*, GET_QUEUE_LOCKS, \
-         CHECK_MASTER, COPY_USERS, ORDER_TIER, DELETE_TOPIC_IN_NAMESRV, QUERY_CONSUME_QUEUE, VIEW_BROKER_STATS_DATA, \
+         CHECK_MASTER, SHARE_RATES, COPY_USERS, ORDER_TIER, DELETE_TOPIC_IN_NAMESRV, QUERY_CONSUME_QUEUE, VIEW_BROKER_STATS_DATA, \
          GET_MESSAGE_STATES, GET_WAITING_MESSAGES, FORGET_OFFSETS, GET_LITE_TOPICS, END_MISSES",
     ),
     (

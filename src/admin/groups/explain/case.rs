@@ -148,7 +148,7 @@ impl<'a> Case<'a> {
     pub(super) fn open_queues(&self) -> Vec<Queue<'a>> {
         let is_open =
             |it: &Queue<'_>| it.topic.barrier.is_none() && it.topic.bucket_failure.is_none() && !it.at.is_stranded;
-        self.queues().into_iter().filter(is_open).collect()
+        self.queues().into_iter().filter(|it| is_open(it) && !self.is_paused_at(it.broker)).collect()
     }
 
     pub(super) fn connections(&self) -> impl Iterator<Item = &'a ConsumerConnection> {
@@ -207,8 +207,10 @@ impl<'a> Case<'a> {
             found.extend(self.login_refused(&queues));
         }
         let switched_off = self.switched_off(&queues);
-        let is_open = switched_off.is_none();
+        let paused = self.paused(&queues);
+        let is_open = switched_off.is_none() && paused.is_none();
         found.extend(switched_off);
+        found.extend(paused);
         found.extend(self.bucket_fails(&queues));
         if !self.members().is_empty() {
             found.extend(self.no_topics());
@@ -221,7 +223,9 @@ impl<'a> Case<'a> {
             let behind = open.iter().filter(|queue| self.is_behind(queue) && !self.is_unread(&queue.topic.topic));
             let (unreached, behind): (Vec<_>, _) = behind.partition(|queue| !self.has_members_at(queue.broker));
             found.extend(self.unreached_brokers(&unreached));
+            let (held, behind): (Vec<_>, _) = behind.into_iter().partition(|queue| self.waits_for_rate(queue));
             found.extend(self.of_members(&open, behind));
+            found.extend(self.rate_limit(&held, &open));
             found.extend(self.left_topics());
             found.extend(self.unordered_fifo());
             found.extend(self.no_retries());

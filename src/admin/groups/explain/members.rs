@@ -24,7 +24,7 @@ impl<'a> Case<'a> {
     }
 
     /// Only metaq's brokers report rates and movement.
-    fn is_stalled(&self, queue: &Queue<'_>) -> bool {
+    pub(super) fn is_stalled(&self, queue: &Queue<'_>) -> bool {
         queue.at.in_per_second.is_some() && queue.stalled_ms() >= self.patience_ms
     }
 

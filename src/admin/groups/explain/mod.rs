@@ -4,6 +4,7 @@
 
 mod barriers;
 mod case;
+mod limits;
 mod members;
 mod misses;
 mod modes;
@@ -72,7 +73,7 @@ record! {
     /// One cause. It names a member and a message where one of them is at fault.
     #[derive(Default)]
     Finding, "none";
-    /// `missingRight`, `loginRefused`, `switchedOff`, `bucketFails`, `noMember`, `noTopic`, `subscriptions`, `sameClientId`,
+    /// `missingRight`, `loginRefused`, `switchedOff`, `paused`, `rateLimit`, `bucketFails`, `noMember`, `noTopic`, `subscriptions`, `sameClientId`,
     /// `mixedMembers`, `filterMatchesNothing`, `neverRead`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`, `idleMembers`,
     /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `noRetries`, `deletedUnread`, `passedOver`, `missed`,
     /// `deadLetters`, `retries`, `dropsFailures` or `unknown`.

@@ -13,7 +13,7 @@ impl Case<'_> {
     /// Brokers know only what they refuse to such a group.
     pub(super) fn of_broadcasting(&self) -> Vec<Finding> {
         let refusals = [self.missing_right(&[]), self.login_refused(&[]), self.broadcast_refused()];
-        let mut found = Vec::from_iter(refusals.into_iter().flatten());
+        let mut found = Vec::from_iter(refusals.into_iter().flatten().chain(self.paused(&[])));
         let is_refused = !found.is_empty();
         found.extend(self.no_topics());
         found.extend(self.misses());

@@ -5,7 +5,7 @@ use super::Explanation;
 use crate::env::Millis;
 use crate::proto::body::misses::{Miss, MissCause, QueueMisses};
 use crate::proto::body::reports::{Finishing, GroupReport, QueueProgress, TopicProgress};
-use crate::proto::body::{from_slice, Connection, ConsumerConnection};
+use crate::proto::body::{from_slice, Connection, ConsumerConnection, SubscriptionGroupConfig};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -31,6 +31,9 @@ fn behind(queue: i32) -> QueueProgress {
 struct Told {
     answer: Option<String>,
     finishing: BTreeMap<String, Finishing>,
+    /// The group's attributes, as in `rate=5`.
+    attributes: &'static str,
+    held_by_rate_ms: Option<i64>,
 }
 
 fn explain(queues: Vec<QueueProgress>, silent: &[String]) -> Explanation {
@@ -39,7 +42,10 @@ fn explain(queues: Vec<QueueProgress>, silent: &[String]) -> Explanation {
 
 fn explain_with(queues: Vec<QueueProgress>, silent: &[String], told: Told) -> Explanation {
     let member = Connection { client_id: "a".to_owned(), ..Connection::default() };
+    let attributes = crate::broker::attributes::parse(told.attributes);
     let report = GroupReport {
+        config: Some(SubscriptionGroupConfig { attributes, ..SubscriptionGroupConfig::new("g") }),
+        held_by_rate_ms: told.held_by_rate_ms,
         members: Some(ConsumerConnection { connection_set: vec![member], ..ConsumerConnection::default() }),
         topics: vec![TopicProgress {
             topic: "T".to_owned(),
@@ -66,6 +72,24 @@ fn slow_consumers_are_told_when_retention_catches_them_or_they_catch_up() {
     assert!(losing.evidence[1].starts_with("Retention can delete unread messages in 2h"), "{losing:?}");
     let winning = &explain(vec![QueueProgress { out_per_second: Some(30.0), ..behind(0) }], &[]).findings[0];
     assert!(winning.what.ends_with("catch up in about 30s.") && winning.evidence.len() == 2, "{winning:?}");
+}
+
+#[test]
+fn a_rate_is_the_cause_only_while_it_holds_requests_and_hides_no_stuck_member() {
+    let waiting = QueueProgress { pulled: 100, still_ms: Some(60_000), idle_ms: Some(60_000), ..behind(0) };
+    let stuck = QueueProgress { pulled: 300, ..waiting.clone() };
+    for (attributes, held_by_rate_ms, queue, cause) in [
+        ("rate=5", Some(10), behind(0), "rateLimit"),
+        ("rate=5", Some(10), waiting.clone(), "rateLimit"),
+        ("rate=5", Some(10), stuck, "stuckMember"),
+        ("rate=5", Some(10), QueueProgress { owner: None, ..behind(0) }, "unownedQueues"),
+        ("rate=500", Some(9_000), behind(0), "slowConsumers"),
+        ("", Some(10), behind(0), "slowConsumers"),
+        ("paused=true,rate=5", Some(10), waiting, "paused"),
+    ] {
+        let explained = explain_with(vec![queue], &[], Told { attributes, held_by_rate_ms, ..Told::default() });
+        assert_eq!(Vec::from_iter(explained.findings.iter().map(|it| it.cause)), [cause], "{attributes}");
+    }
 }
 
 #[test]

@@ -13,6 +13,7 @@ use clap::{Args, Subcommand};
 use crate::admin::groups::change::{self, CreateGroup, UpdateGroup};
 use crate::admin::groups::idle::{self, DeleteIdle};
 use crate::admin::groups::lag::{self, Lag, LagArgs, QueueLag};
+use crate::admin::groups::limit::{self, PauseGroup};
 use crate::admin::groups::missed::MissedArgs;
 use crate::admin::groups::mode::{self, ModeArgs};
 use crate::admin::groups::remove::{self, DeleteGroup, DeletionScope, ForgetTopic};
@@ -64,6 +65,14 @@ enum GroupCommand {
     Create(Change<CreateGroup>),
     /// Change a group's settings on every broker; omitted options keep their values
     Update(Change<UpdateGroup>),
+    /// Stop delivering messages to a group, without errors in its clients
+    ///
+    /// Brokers hold the group's pulls and receives as if its queues were empty.
+    /// Members finish, acknowledge or send back what they have already fetched.
+    #[command(verbatim_doc_comment)]
+    Pause(Change<PauseGroup>),
+    /// End a group's pause
+    Resume(Change<PauseGroup>),
     /// Show or set whether a group pulls a topic or receives it by POP
     ///
     /// The mode affects only consumers that let the broker assign their queues: Java's
@@ -131,6 +140,9 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
             if list.is_table() && groups.iter().any(|group| group.lag > 0) {
                 cluster.closing_hint("see which are in trouble with", "group explain");
             }
+            if groups.iter().all(|group| group.limit.is_none()) {
+                return list.print(Listing::from(groups).titled("limit", ""));
+            }
             list.print(groups)
         }),
         GroupCommand::Show(it) => it.run_with(show),
@@ -141,6 +153,8 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
         GroupCommand::Producers(it) => it.run(groups::producers),
         GroupCommand::Create(it) => it.run(change::create),
         GroupCommand::Update(it) => it.run(change::update),
+        GroupCommand::Pause(it) => it.run(limit::pause),
+        GroupCommand::Resume(it) => it.run(limit::resume),
         GroupCommand::Mode(it) => it.run_with(async |cluster, args, list| {
             mode::mode(cluster, args).await?.map_or(Ok(()), |modes| list.print(modes))
         }),
@@ -176,6 +190,8 @@ async fn show(cluster: Cluster, args: ShowGroup, json: JsonArg) -> Result<()> {
     }
     let rare = [
         ("differing", group.differing.is_empty()),
+        ("paused", !group.paused),
+        ("rate", group.rate.is_none()),
         ("liteParent", group.lite_parent.is_none()),
         ("attributes", group.attributes.is_empty()),
     ];

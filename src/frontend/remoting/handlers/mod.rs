@@ -11,6 +11,7 @@ mod modes;
 mod offsets;
 pub(super) mod pop;
 mod probe;
+mod rates;
 mod record;
 mod relays;
 mod replies;
@@ -195,6 +196,7 @@ pub(crate) async fn handle(call: Call) -> Response {
         own_request::WAIT_TABLE_CHANGE => Box::pin(tables::wait_change(&call)).await,
         own_request::GET_QUEUE_LOCKS => tables::locks(&call),
         own_request::CHECK_MASTER => tables::check_master(&call),
+        own_request::SHARE_RATES => rates::share(&call),
         own_request::GET_KEPT_OFFSETS => slaves::kept_offsets(&call),
         own_request::GET_DELETED_TOPICS => slaves::deleted_topics(&call).await,
         own_request::GET_EXPIRED_QUEUES => slaves::expired_queues(&call),

@@ -8,6 +8,7 @@ use crate::actors::state::receive_lines::Watch;
 use crate::actors::state::{store_failure, Lane};
 use crate::broker::pull::ReadStatus;
 use crate::broker::{BrokerError, QueueKey};
+use crate::ops::throttle::{Available, Gate};
 use crate::proto::message::lite;
 use crate::store::lite::LiteReadRequest;
 
@@ -42,7 +43,7 @@ pub(crate) async fn pull(
     lane: &Lane,
     request: &LitePull<'_>,
 ) -> Result<LitePulled, BrokerError> {
-    let PopContext { node, tables, .. } = pop_context;
+    let PopContext { node, log, tables, .. } = pop_context;
     super::refuse_filter(request.expression)?;
     if !lite::is_name(request.name) {
         return Err(BrokerError::LiteRequest { what: lite::NAME_RULE });
@@ -53,14 +54,31 @@ pub(crate) async fn pull(
     let line: Arc<str> = request.name.into();
     let deadline = node.now().plus(request.wait_ms.min(WAIT_MS_MAX) as i64);
     let mut turn = None;
+    let mut gate = Gate::new(node.now());
     loop {
         let wakes = tables.ledgers.lines.wakes(&line);
         let parent = super::parent(pop_context, request.parent)?;
+        let mut messages_max = request.messages_max.max(1) as u32;
         if let Some(group) = tables.group_directory.get(request.group) {
             tables.note_use(&group);
             check_group(&group, request.parent)?;
+            let from = request.from.max(0) as u64;
+            let max = log.store.lite.incarnation(request.parent, request.name);
+            let max = max.map_or(0, |incarnation| log.store.confirmed_lite_end(&incarnation));
+            let queue = QueueKey::new(Arc::clone(parent.name()), -1);
+            let available = Available { queue, messages: messages_max, backlog: max.saturating_sub(from) };
+            let Some(admitted) = gate.admit(tables, &group, &available) else {
+                turn = None;
+                if wait::at_gate(pop_context, &mut gate, &group, &available, deadline).await.unwrap_or(false) {
+                    continue;
+                }
+                return Ok(LitePulled { status: ReadStatus::OffsetOverflowOne, next: from, max, records: Vec::new() });
+            };
+            messages_max = admitted;
         }
-        let pulled = attempt(pop_context, lane, request).await?;
+        let pulled = attempt(pop_context, lane, request, messages_max).await?;
+        let is_found = pulled.status == ReadStatus::Found;
+        gate.on_read(if is_found { pulled.next.saturating_sub(request.from as u64) as u32 } else { 0 });
         if pulled.status != ReadStatus::OffsetOverflowOne {
             return Ok(pulled);
         }
@@ -72,7 +90,12 @@ pub(crate) async fn pull(
     }
 }
 
-async fn attempt(pop_context: PopContext<'_>, lane: &Lane, request: &LitePull<'_>) -> Result<LitePulled, BrokerError> {
+async fn attempt(
+    pop_context: PopContext<'_>,
+    lane: &Lane,
+    request: &LitePull<'_>,
+    messages_max: u32,
+) -> Result<LitePulled, BrokerError> {
     let PopContext { node, log, tables, .. } = pop_context;
     let incarnation = log.store.lite.incarnation(request.parent, request.name).filter(|_| request.queue_id == 0);
     let max = incarnation.as_ref().map_or(0, |incarnation| log.store.confirmed_lite_end(incarnation));
@@ -93,7 +116,7 @@ async fn attempt(pop_context: PopContext<'_>, lane: &Lane, request: &LitePull<'_
         incarnation: incarnation.id,
         from,
         to: max,
-        messages_max: (request.messages_max.max(1) as u32).min(config.max_transfer_count_on_message_in_memory) as usize,
+        messages_max: messages_max.min(config.max_transfer_count_on_message_in_memory) as usize,
         bytes_max: bytes_max.min(config.max_transfer_bytes_on_message_in_memory) as usize,
     };
     let read = super::read(log, lane, lite_read).await.map_err(|error| store_failure(&error))?;

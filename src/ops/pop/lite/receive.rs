@@ -19,6 +19,7 @@ use crate::broker::lite::{LiteGroup, Reader};
 use crate::broker::pop::{Book, Holder, Incarnation, Offer, Pick, Terms, BATCH_MAX};
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::{Canary, Millis};
+use crate::ops::throttle::{Available, Gate};
 use crate::proto::message::receipt::Origin;
 use crate::store::lite::{IncarnationView, LiteRead, LiteReadRequest};
 
@@ -78,6 +79,7 @@ pub(crate) async fn receive(
         tables.ledgers.change(|book| book.on_lite_attempt(&terms, node.now()))?;
     }
     let mut turn = None;
+    let mut gate = Gate::new(node.now());
     loop {
         pop_context.check_journal()?;
         let (group, reader) = reader_of(pop_context, request, client)?;
@@ -85,23 +87,35 @@ pub(crate) async fn receive(
         let is_visiting = visit_incarnations(pop_context, &reader);
         let names = tables.ledgers.subscriptions().take(&reader, BATCH_MAX, node.now());
         if names.is_empty() && !is_visiting {
+            gate.on_read(0);
             match wait_for_names(pop_context, reader, wakes, &mut turn, deadline).await? {
                 true => continue,
                 false => return Ok(Delivery::default()),
             }
         }
+        let available = available_to(&reader, messages_max, names.len());
+        let taken = Taken { tables, reader, unseen: names.into(), later: Vec::new(), found: Vec::new() };
+        let Some(admitted) = gate.admit(tables, &group, &available) else {
+            drop(taken);
+            turn = None;
+            if wait::at_gate(pop_context, &mut gate, &group, &available, deadline).await? {
+                continue;
+            }
+            return Ok(Delivery::default());
+        };
         let attempts_max = group.retry_max_times().max(0) as u32 + 1;
         let scan = Scan {
             pop_context,
             lane,
             group,
             terms: Terms { attempts_max, ..terms },
-            taken: Taken { tables, reader, unseen: names.into(), later: Vec::new(), found: Vec::new() },
-            messages: messages_max,
+            taken,
+            messages: admitted as usize,
             bytes: node.settings().config.max_transfer_bytes_on_message_in_memory as usize,
         };
         if let Some(delivery) = scan.run().await? {
             drop(turn);
+            gate.on_read(delivery.len());
             tables.ledgers.saved().await?;
             return Ok(delivery);
         }
@@ -123,17 +137,34 @@ pub(crate) async fn has_ready_names(
     let PopContext { node, tables, .. } = pop_context;
     let (_, deadline) = request.admit(pop_context)?;
     let mut turn = None;
+    let mut gate = Gate::new(node.now());
     loop {
         pop_context.check_journal()?;
-        let (_, reader) = reader_of(pop_context, request, client)?;
+        let (group, reader) = reader_of(pop_context, request, client)?;
         let wakes = tables.ledgers.lines.wakes(&reader.line());
         if tables.ledgers.subscriptions().has_ready(&reader, node.now()) {
-            return Ok(true);
+            let available = available_to(&reader, 0, 1);
+            if gate.admit(tables, &group, &available).is_some() {
+                return Ok(true);
+            }
+            turn = None;
+            if wait::at_gate(pop_context, &mut gate, &group, &available, deadline).await? {
+                continue;
+            }
+            return Ok(false);
         }
+        gate.on_read(0);
         if !wait_for_names(pop_context, reader, wakes, &mut turn, deadline).await? {
             return Ok(false);
         }
     }
+}
+
+/// What the group's throttle has to know of a request for up to `messages`. Each of the `ready` lite topics is taken to
+/// have a full batch.
+fn available_to(reader: &Reader, messages: usize, ready: usize) -> Available {
+    let queue = QueueKey::new(Arc::clone(&reader.parent), -1);
+    Available { queue, messages: messages as u32, backlog: (ready * BATCH_MAX) as u64 }
 }
 
 /// Long-polls until a lite topic may be ready. `wakes` is the reader's wake-up count from before it found none ready,

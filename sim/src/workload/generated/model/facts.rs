@@ -49,6 +49,9 @@ pub(crate) enum Fact {
     /// A group's `retryMaxTimes`.
     Retries(Name),
     IsDisabled(Name),
+    IsPaused(Name),
+    /// A group's limit in messages a second; 0 without one.
+    Rate(Name),
     /// Whether a group is forbidden to read a topic. Here and in the next four variants, the first two fields are the
     /// group and the topic.
     IsBanned(Name, &'static str),
@@ -242,7 +245,7 @@ fn default_of(fact: &Fact) -> Option<i64> {
         // An offset can be 0 without any commit: when a queue is added to a topic, the topic's groups get the offset 0
         // in it.
         Fact::Offset(..) | Fact::IsDisabled(_) | Fact::IsBanned(..) | Fact::Pops(..) | Fact::Right(_) => Some(0),
-        Fact::IsDrained(_) => Some(0),
+        Fact::IsDrained(_) | Fact::IsPaused(_) | Fact::Rate(_) => Some(0),
         _ => None,
     }
 }

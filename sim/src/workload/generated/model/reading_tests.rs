@@ -61,6 +61,8 @@ fn each_fact_has_to_be_in_its_row() {
         (Fact::Retention(TOPIC), Table::Topics, "apples", json!({ "attributes": { "reserve.time": "1" } })),
         (Fact::Retries(GROUP), Table::Groups, "pullers", json!({ "retryMaxTimes": 1 })),
         (Fact::IsDisabled(GROUP), Table::Groups, "pullers", json!({ "consumeEnable": false })),
+        (Fact::IsPaused(GROUP), Table::Groups, "pullers", json!({ "attributes": { "paused": "true" } })),
+        (Fact::Rate(GROUP), Table::Groups, "pullers", json!({ "attributes": { "rate": "1" } })),
         (Fact::IsBanned(GROUP, "apples"), Table::Bans, "pullers apples", json!(4)),
         (Fact::Pops(GROUP, "apples"), Table::Modes, "apples pullers", json!({ "mode": "POP" })),
         (Fact::Offset(GROUP, "apples", 2), Table::Offsets, "apples@pullers 2", json!(1)),

@@ -28,7 +28,7 @@ impl Server {
             Fact::Queues(topic) | Fact::RefusesSends(topic) | Fact::RefusesReads(topic) | Fact::Retention(topic) => {
                 in_store(topic.broker, Table::Topics, topic.name.to_owned())
             }
-            Fact::Retries(group) | Fact::IsDisabled(group) => {
+            Fact::Retries(group) | Fact::IsDisabled(group) | Fact::IsPaused(group) | Fact::Rate(group) => {
                 in_store(group.broker, Table::Groups, group.name.to_owned())
             }
             Fact::IsBanned(group, topic) => in_store(group.broker, Table::Bans, format!("{} {topic}", group.name)),
@@ -81,6 +81,8 @@ impl Model {
             Fact::Retention(_) => if_present(number(&row["attributes"]["reserve.time"]).max(0)),
             Fact::Retries(_) => number(&row["retryMaxTimes"]),
             Fact::IsDisabled(_) => if_present((row["consumeEnable"] == false).into()),
+            Fact::IsPaused(_) => if_present((row["attributes"]["paused"] == "true").into()),
+            Fact::Rate(_) => if_present(number(&row["attributes"]["rate"]).max(0)),
             Fact::IsBanned(..) => (number(row) > 0).into(),
             Fact::Pops(..) => if_present((row["mode"] == "POP").into()),
             // Skip POP groups, whose offsets the broker advances itself.

@@ -12,6 +12,7 @@ pub(super) mod popping;
 pub(super) mod reading;
 pub(super) mod sending;
 pub(super) mod servers;
+pub(super) mod throttling;
 pub(super) mod topics;
 
 use metaq::proto::body::from_slice;

@@ -1,0 +1,125 @@
+//! `metaq group pause`, `resume` and `update --rate`.
+
+use std::time::Duration;
+
+use futures::future::join;
+use metaq::proto::remoting::{request, response, Command, Language};
+use serde_json::json;
+
+use crate::support::{bodies, commit_offset, create_group, lite, messages, next_offset, pull_command, Server, LIMIT};
+
+/// The group `g` has a backlog of so many messages in the only queue of `Orders`.
+fn with_backlog(count: usize) -> Server {
+    let server = Server::with_http(&[]);
+    server.done("topic create Orders -q 1");
+    server.done("group create g --start begin");
+    let lines = String::from_iter((0..count).map(|number| format!("{number}\n")));
+    assert_eq!(server.run_with("send Orders", lines).code, Some(0));
+    server
+}
+
+#[tokio::test]
+async fn a_pause_holds_pulls_and_lets_work_in_hand_end() {
+    let server = with_backlog(3);
+    let client = server.client().await;
+    let in_hand = client.wait_messages("g", "Orders", 0).await;
+    server.done("send Orders 3");
+    server.done("group pause g");
+    assert!(server.done("group list").contains("paused"));
+    assert_eq!(server.rows("group list", "{paused}"), "true");
+    assert_eq!(server.json("group explain g")["findings"][0]["cause"], "paused");
+
+    let held = client.pull("g", "Orders", 3, Duration::from_millis(50)).await;
+    assert_eq!((held.code, next_offset(&held)), (response::PULL_NOT_FOUND, 3));
+    assert_eq!(client.send_back("g", &in_hand[2], 1, 16).await.code, response::SUCCESS);
+    client.get(commit_offset("g", 3)).await;
+    assert_eq!(client.committed("g").await, 3);
+    assert_eq!(client.wait_messages("other", "Orders", 3).await.len(), 1);
+
+    let waiting = client.pull("g", "Orders", 3, LIMIT);
+    let (resumed, _) = join(waiting, async { server.http().data("POST", "/groups/g/resume", "") }).await;
+    assert_eq!(bodies(&messages(&resumed.body)), ["3"]);
+    assert!(!server.done("group list").contains("LIMIT"));
+
+    server.done("group update g --consume false");
+    server.done("group pause g");
+    assert_eq!(client.pull("g", "Orders", 3, LIMIT).await.code, response::NO_PERMISSION);
+    server.exits("group resume g", 0, "still do not allow it to consume");
+    server.exits("group pause nobody", 1, "not found");
+}
+
+#[tokio::test]
+async fn a_pause_and_a_rate_hold_for_lite_topics() {
+    let server = Server::start();
+    server.done("topic create Chat --type lite");
+    server.done("group create web --lite Chat");
+    let client = server.client().await;
+    client.get(lite::subscribe("web", "COMPLETE_ADD", &["room"])).await;
+    for body in ["a", "b"] {
+        client.get(lite::send("room", body)).await;
+    }
+    let pull = pull_command("web", "Chat", 0, Duration::from_millis(20)).with("liteTopic", "room");
+    server.done("group pause web");
+    assert_eq!(client.ask(lite::receive("web", 32)).await.code, response::POLLING_TIMEOUT);
+    assert_eq!(client.ask(pull).await.code, response::PULL_NOT_FOUND);
+
+    server.done("group update web --rate 1");
+    server.done("group resume web");
+    assert_eq!(bodies(&messages(&client.get(lite::receive("web", 32)).await.body)), ["a"]);
+}
+
+#[tokio::test]
+async fn a_rate_holds_pulls_is_named_as_the_cause_and_ends_with_0() {
+    let server = with_backlog(1_000);
+    let client = server.client().await;
+    server.exits("group reset g Orders --to end --yes", 0, "was reset");
+    server.exits("group reset g Orders --to begin --dry-run", 0, "group update g --rate N");
+    server.done("group update g --rate 5");
+    server.exits("group reset g Orders --to begin --yes", 0, "limited to 5 messages a second");
+    assert_eq!(server.rows("group list", "{rate} {limit}"), "5 5/s");
+
+    client.join("member", "g", "Orders", Language::Java).await;
+    let mut next = 0;
+    while next < 3 {
+        let answer = client.pull("g", "Orders", next, LIMIT).await;
+        assert!(messages(&answer.body).len() <= 1, "{answer:?}");
+        next = next_offset(&answer);
+    }
+    assert!(server.run("group explain g --patience 1ms").out.contains("limited to 5 messages a second"));
+
+    server.done("group update g --rate 0");
+    assert_eq!(client.wait_messages("g", "Orders", next).await.len(), 32);
+    assert_eq!(server.json("group show g")["rate"], json!(null));
+    server.exits("group update g --rate -1", 2, "-1");
+}
+
+#[test]
+fn a_definition_sets_a_rate_and_leaves_a_pause_alone() {
+    let server = Server::start();
+    let apply = |file: &str| server.run_with("cluster apply - --yes --prune", file);
+    assert_eq!(apply("groups: [{name: g, rate: 100}]").code, Some(0));
+    server.done("group pause g");
+    assert!(server.done("cluster export").ends_with("groups:\n- name: g\n  rate: 100\n"));
+    assert!(apply("groups: [{name: g, rate: 100}]").says("nothing to change"));
+    assert!(apply("groups: [{name: g, rate: -1}]").says("at least 0"));
+
+    assert_eq!(apply("groups: [{name: g}]").code, Some(0));
+    assert_eq!(server.rows("group list", "{paused} {limit}"), "true paused");
+    assert_eq!(server.json("group show g")["rate"], json!(null));
+}
+
+#[tokio::test]
+async fn a_dashboard_can_write_back_the_settings_that_it_has_read() {
+    let server = Server::start();
+    server.done("group create g --start end --rate 7");
+    server.done("group pause g");
+    let client = server.client().await;
+    let read = client.get(Command::request(request::GET_SUBSCRIPTIONGROUP_CONFIG).with("group", "g")).await;
+    let mut config: serde_json::Value = serde_json::from_slice(&read.body).unwrap();
+    config["retryMaxTimes"] = json!(3);
+    client.get(create_group(config.to_string())).await;
+
+    let shown = server.json("group show g");
+    assert_eq!(shown["retriesMax"], 3);
+    assert_eq!(shown["attributes"], json!(["paused=true", "rate=7", "start=end"]));
+}
