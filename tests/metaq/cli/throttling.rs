@@ -26,7 +26,7 @@ async fn a_pause_holds_pulls_and_lets_work_in_hand_end() {
     server.done("send Orders 3");
     server.done("group pause g");
     assert!(server.done("group list").contains("paused"));
-    assert_eq!(server.rows("group list", "{paused}"), "true");
+    assert_eq!(server.rows("group list", "{paused}"), "yes");
     assert_eq!(server.json("group explain g")["findings"][0]["cause"], "paused");
 
     let held = client.pull("g", "Orders", 3, Duration::from_millis(50)).await;
@@ -74,18 +74,19 @@ async fn a_rate_holds_pulls_is_named_as_the_cause_and_ends_with_0() {
     let client = server.client().await;
     server.exits("group reset g Orders --to end --yes", 0, "was reset");
     server.exits("group reset g Orders --to begin --dry-run", 0, "group update g --rate N");
-    server.done("group update g --rate 5");
-    server.exits("group reset g Orders --to begin --yes", 0, "limited to 5 messages a second");
-    assert_eq!(server.rows("group list", "{rate} {limit}"), "5 5/s");
+    server.done("group update g --rate 1");
+    server.exits("group reset g Orders --to begin --yes", 0, "limited to 1 message a second");
+    assert_eq!(server.rows("group list", "{rate} {limit}"), "1 1/s");
 
     client.join("member", "g", "Orders", Language::Java).await;
     let mut next = 0;
-    while next < 3 {
+    while next < 2 {
         let answer = client.pull("g", "Orders", next, LIMIT).await;
         assert!(messages(&answer.body).len() <= 1, "{answer:?}");
         next = next_offset(&answer);
     }
-    assert!(server.run("group explain g --patience 1ms").out.contains("limited to 5 messages a second"));
+    client.get(commit_offset("g", next)).await;
+    assert_eq!(server.json("group explain g --patience 1ms")["findings"][0]["cause"], "rateLimit");
 
     server.done("group update g --rate 0");
     assert_eq!(client.wait_messages("g", "Orders", next).await.len(), 32);
@@ -104,7 +105,7 @@ fn a_definition_sets_a_rate_and_leaves_a_pause_alone() {
     assert!(apply("groups: [{name: g, rate: -1}]").says("at least 0"));
 
     assert_eq!(apply("groups: [{name: g}]").code, Some(0));
-    assert_eq!(server.rows("group list", "{paused} {limit}"), "true paused");
+    assert_eq!(server.rows("group list", "{paused} {limit}"), "yes paused");
     assert_eq!(server.json("group show g")["rate"], json!(null));
 }
 

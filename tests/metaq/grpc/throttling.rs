@@ -10,7 +10,7 @@ async fn set(scene: &Scene, key: &str, value: &str) {
 async fn a_pause_holds_receives_and_takes_acknowledgements() {
     for topics in [Topics::Local, Topics::Forwarded, Topics::Both] {
         let scene = Scene::start(topics, "").await;
-        scene.send(plain("in hand")).await;
+        scene.send(plain("first")).await;
         let in_hand = scene.receive(&scene.waiting()).await;
         set(&scene, "+paused", "true").await;
         scene.send(plain("held")).await;
