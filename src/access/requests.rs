@@ -94,7 +94,10 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         HEART_BEAT => heartbeat(from_slice(body)?),
         // It affects only its own connection.
         UNREGISTER_CLIENT => Needs::new(),
-        CHECK_CLIENT_CONFIG => one(Need::group(from_slice::<CheckClientRequestBody>(body)?.group, subscribe)),
+        CHECK_CLIENT_CONFIG => {
+            let CheckClientRequestBody { group, subscription_data, .. } = from_slice(body)?;
+            with_topics(one(Need::group(group, subscribe)), [&*subscription_data.topic], subscribe)
+        }
         GET_CONSUMER_LIST_BY_GROUP => named!(GetConsumerListByGroup: group(consumer_group, read)),
         QUERY_ASSIGNMENT => {
             let QueryAssignmentRequestBody { consumer_group, topic, .. } = from_slice(body)?;
@@ -189,14 +192,16 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             let groups = from_slice::<DeletedGroups>(body)?.group_name_list;
             groups.into_iter().map(|group| Need::group(group, delete)).collect()
         }
-        FORGET_OFFSETS => named!(ForgetOffsets: group(group, update)),
+        FORGET_OFFSETS => named!(ForgetOffsets: group(group, update), topic(topic, read | update)),
         GET_SUBSCRIPTIONGROUP_CONFIG => named!(GetSubscriptionGroupConfig: group(group, read | write)),
         UPDATE_AND_GET_GROUP_FORBIDDEN => {
             let header = header::UpdateAndGetGroupForbidden::decode(ext)?;
-            one(Need::group(header.group, if header.readable.is_some() { update } else { read }))
+            let actions = if header.readable.is_some() { update } else { read };
+            smallvec![Need::group(header.group, actions), Need::topic(header.topic, read | actions)]
         }
         SET_MESSAGE_REQUEST_MODE => {
-            one(Need::group(from_slice::<SetMessageRequestModeRequestBody>(body)?.consumer_group, update))
+            let SetMessageRequestModeRequestBody { consumer_group, topic, .. } = from_slice(body)?;
+            smallvec![Need::group(consumer_group, update), Need::topic(topic, read | update)]
         }
         INVOKE_BROKER_TO_RESET_OFFSET => named!(ResetOffset: group(group, update), topic(topic, read | update)),
         END_MISSES => {
@@ -205,7 +210,11 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             let topics = topics.into_iter().map(|topic| Need::topic(topic, read | update));
             [Need::group(group, update)].into_iter().chain(topics).collect()
         }
-        CLONE_GROUP_OFFSET => named!(CloneGroupOffset: group(dest_group, update), group(src_group, read)),
+        CLONE_GROUP_OFFSET => {
+            let header::CloneGroupOffset { dest_group, src_group, topic, .. } = header::CloneGroupOffset::decode(ext)?;
+            let groups = smallvec![Need::group(dest_group, update), Need::group(src_group, read)];
+            with_topics(groups, topic.as_deref(), read | update)
+        }
         CONSUME_MESSAGE_DIRECTLY => {
             let header = header::ConsumeMessageDirectly::decode(ext)?;
             let message = header.msg_id.map(|id| message(&id, subscribe)).transpose()?;
@@ -213,12 +222,19 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         }
         GET_CONSUMER_CONNECTION_LIST => named!(GetConsumerConnectionList: group(consumer_group, read)),
         GET_CONSUMER_RUNNING_INFO => named!(GetConsumerRunningInfo: group(consumer_group, read)),
-        INVOKE_BROKER_TO_GET_CONSUMER_STATUS => named!(GetConsumerStatus: group(group, read)),
-        GET_CONSUME_STATS => named!(GetConsumeStats: group(consumer_group, read)),
+        INVOKE_BROKER_TO_GET_CONSUMER_STATUS => named!(GetConsumerStatus: group(group, read), topic(topic, read)),
+        GET_CONSUME_STATS => {
+            let header::GetConsumeStats { consumer_group, topic, topic_list } = header::GetConsumeStats::decode(ext)?;
+            let listed = topic_list.iter().flat_map(|list| list.split(';')).map(str::trim);
+            with_topics(one(Need::group(consumer_group, read)), topic.as_deref().into_iter().chain(listed), read)
+        }
         QUERY_CONSUME_TIME_SPAN => named!(QueryConsumeTimeSpan: group(group, read), topic(topic, read)),
         QUERY_CORRECTION_OFFSET => named!(QueryCorrectionOffset: group(compare_group, read), topic(topic, read)),
         QUERY_TOPICS_BY_CONSUMER => named!(QueryTopicsByConsumer: group(group, read)),
-        QUERY_SUBSCRIPTION_BY_CONSUMER => named!(QuerySubscriptionByConsumer: group(group, read)),
+        QUERY_SUBSCRIPTION_BY_CONSUMER => {
+            let header = header::QuerySubscriptionByConsumer::decode(ext)?;
+            with_topics(one(Need::group(header.group, read)), header.topic.as_deref(), read)
+        }
         GET_ALL_SUBSCRIPTIONGROUP_CONFIG | GET_ALL_MESSAGE_REQUEST_MODE => one(Need::every(Kind::Group, Actions::LIST)),
 
         GET_GROUP_REPORT => match header::GetGroupReport::decode(ext)? {
@@ -345,6 +361,13 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | POP_ROLLBACK => return Err(Unfit::NotServed),
         _ => return Err(Unfit::Unlisted),
     })
+}
+
+/// Adds the needs for the topics in optional fields. A blank name is none, as for the handlers.
+fn with_topics<'a, 't>(mut needs: Needs<'a>, topics: impl IntoIterator<Item = &'t str>, actions: Actions) -> Needs<'a> {
+    let named: BTreeSet<&str> = topics.into_iter().filter(|topic| !topic.trim().is_empty()).collect();
+    needs.extend(named.into_iter().map(|topic| Need::topic(topic.to_owned(), actions)));
+    needs
 }
 
 /// What a request changes, for the audit log. `None` if it is no administrative change, or if its handler logs the details.

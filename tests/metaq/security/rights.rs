@@ -134,3 +134,33 @@ async fn whitelists_and_authentication_alone_do_what_apaches_do() {
         .await;
     assert_eq!(nobody.client.ask(send_command("Orders", "unsigned", &[])).await.code, response::NO_PERMISSION);
 }
+
+#[tokio::test]
+async fn a_right_on_a_group_opens_no_topic_that_a_request_names() {
+    let (broker, admin) = protected("").await;
+    admin.get(send_command("Orders", "a book", &[])).await;
+    let user = admin.creates(&broker, "shop", &["Allow All Group:*", "Allow Sub Topic:Own"]).await;
+    let stats = || Command::request(request::GET_CONSUME_STATS).with("consumerGroup", "g");
+    let with_body = |code, body: serde_json::Value| Command::request(code).with_body(body.to_string());
+    let requests = [
+        stats().with("topic", "Orders"),
+        stats().with("topicList", "Own; Orders;"),
+        stats().with("topic", " ").with("topicList", "Orders"),
+        full(request::CLONE_GROUP_OFFSET),
+        full(request::INVOKE_BROKER_TO_GET_CONSUMER_STATUS),
+        full(request::QUERY_SUBSCRIPTION_BY_CONSUMER),
+        full(request::UPDATE_AND_GET_GROUP_FORBIDDEN),
+        full(own_request::FORGET_OFFSETS),
+        with_body(request::SET_MESSAGE_REQUEST_MODE, json!({ "consumerGroup": "g", "topic": "Orders", "mode": "POP" })),
+        with_body(request::CHECK_CLIENT_CONFIG, json!({ "group": "g", "subscriptionData": { "topic": "Orders" } })),
+    ];
+    for request in &requests {
+        user.refused(request.clone(), "on Topic:Orders").await;
+    }
+    user.get(stats().with("topic", "")).await;
+
+    admin.get(policy("shop", &["Allow Sub Topic:Orders"])).await;
+    for request in requests {
+        assert_ne!(user.ask(request.clone()).await.code, response::NO_PERMISSION, "{}", request.code);
+    }
+}

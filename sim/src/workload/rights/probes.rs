@@ -88,7 +88,7 @@ pub(super) fn remoting(Stored { plain, half }: Stored) -> Vec<(Command, Vec<Need
         (query.with("endTimestamp", "1"), &[READ]),
         (requests::max_offset(TOPIC, 0), &[READ]),
         (of_queue(request::QUERY_CONSUMER_OFFSET), &[READ, READ_GROUP]),
-        (of_queue(request::GET_CONSUME_STATS), &[READ_GROUP]),
+        (of_queue(request::GET_CONSUME_STATS), &[READ_GROUP, READ]),
         (
             requests::commit(GROUP, TOPIC, 0, 0),
             &[(&["Sub", "Update"], "Topic:vault"), (&["Sub", "Update"], "Group:keepers")],
