@@ -78,7 +78,7 @@ pub use crate::env::Credentials;
 pub use crate::proto::body::MessageQueue;
 pub use crate::proto::message::trace::{Trace, TraceKind};
 pub use admin::{Admin, GroupLag, ResetTo, TopicTraffic};
-pub(crate) use admin::{Controllers, KnownGroups, RunningInfo, IN_FLIGHT};
+pub(crate) use admin::{Controllers, KnownGroups, RunningInfo, Wanted, IN_FLIGHT};
 pub use compression::{CompressionType, UnpackError};
 pub use consumer::{
     Action, ConsumeFrom, NextPull, OrderlyAction, Position, PullConsumer, PullConsumerBuilder, PushConsumer,

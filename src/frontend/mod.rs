@@ -25,6 +25,7 @@ use crate::net::{Budget, ConnectionHandle};
 use crate::ops::admin::group_report::GroupReporter;
 use crate::ops::admin::retries::RetryCounter;
 use crate::ops::admin::status::Status;
+use crate::ops::admin::whereabouts::counts::WaitingCounter;
 use crate::ops::group_start::Starts;
 use crate::ops::pop::PopContext;
 use crate::ops::pull::Reader;
@@ -57,6 +58,7 @@ pub(crate) struct Backend {
     budget: OnceLock<Arc<Budget>>,
     namespaces: Mutex<LogLimit<String>>,
     retries: RetryCounter,
+    waiting: WaitingCounter,
 }
 
 impl Backend {
@@ -83,6 +85,7 @@ impl Backend {
             remoting,
             budget: OnceLock::new(),
             retries: RetryCounter::default(),
+            waiting: WaitingCounter::default(),
             namespaces: Mutex::new(LogLimit::new(NAMESPACE_EVERY)),
         })
     }

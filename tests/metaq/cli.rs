@@ -38,6 +38,7 @@ mod serving;
 mod shrinking;
 mod throttling;
 mod transactions;
+mod waiting;
 mod whereabouts;
 
 #[tokio::test]

@@ -2,6 +2,7 @@
 
 mod addresses;
 mod command_line;
+mod daily_work;
 mod dead_letters;
 mod members;
 mod notices;

@@ -2,17 +2,16 @@
 
 pub mod discard;
 mod filter;
+mod list;
 mod marks;
 pub mod redrive;
 mod scan;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anyhow::Result;
 use clap::Args;
-use futures::stream::{self, StreamExt, TryStreamExt};
 
 use self::filter::FilterArgs;
+pub use self::list::{list, ListDeadLetters};
 use self::marks::{DeadQueue, State};
 use self::scan::Letters;
 use super::messages::bodies::{unpacked, warn_if_packed, BodyArg, Excerpt};
@@ -20,12 +19,10 @@ use super::messages::cursor::Cursor;
 use super::messages::list::MessageList;
 use super::messages::range::require_all_queues;
 use super::messages::records::Message;
-use crate::admin::record::known_time;
 use crate::admin::text::words;
-use crate::admin::{record, Cluster, Failure};
-use crate::client::{Error, MessageQueue, IN_FLIGHT};
-use crate::env::Millis;
-use crate::proto::message::names::{dlq_topic, group_of_dlq_topic, is_dlq_topic, marks_topic};
+use crate::admin::{Cluster, Failure};
+use crate::client::Error;
+use crate::proto::message::names::dlq_topic;
 
 /// What is listed unless a state is named.
 const KEPT: [State; 2] = [State::Open, State::Redriven];
@@ -105,58 +102,6 @@ impl ListedLetters {
     fn states(&self) -> &[State] {
         self.state.as_ref().map_or(&KEPT[..], std::slice::from_ref)
     }
-}
-
-record! {
-    /// The dead letters of one group.
-    #[derive(Default)]
-    DeadLetterQueue, "no dead letters";
-    group: String, "GROUP";
-    messages: i64, "MESSAGES";
-    /// Those that were neither redriven nor discarded.
-    new: i64, "NOT REDRIVEN";
-    discarded: i64, "DISCARDED";
-    newest: Option<Millis>, "NEWEST";
-}
-
-#[derive(Debug, Default, Args)]
-pub struct ListDeadLetters {
-    /// Only this consumer group
-    group: Option<String>,
-}
-
-pub async fn list(cluster: Cluster, args: ListDeadLetters) -> Result<Vec<DeadLetterQueue>> {
-    let only = args.group.as_deref().map(dlq_topic);
-    let brokers = cluster.admin.brokers().await?;
-    let mut rows = BTreeMap::<String, DeadLetterQueue>::new();
-    let reports = cluster
-        .ask_each(&brokers, |broker| cluster.admin.topic_reports(broker, only.as_deref(), Some(&is_dlq_topic)))
-        .await?;
-    for (broker, topics) in &reports {
-        let names: BTreeSet<&str> = topics.rows.iter().map(|topic| topic.config.topic_name.as_str()).collect();
-        let dead = topics
-            .rows
-            .iter()
-            .filter_map(|topic| Some((group_of_dlq_topic(&topic.config.topic_name)?, topic.figures.as_ref()?)));
-        let queues =
-            dead.flat_map(|(group, figures)| (0..).zip(&figures.queues).map(move |(id, ends)| (group, id, ends)));
-        let read = queues.map(|(group, queue_id, ends)| {
-            let queue = MessageQueue { topic: dlq_topic(group), broker_name: broker.clone(), queue_id };
-            let has_marks = only.is_some() || names.contains(marks_topic(group).as_str());
-            let read = DeadQueue::read(&cluster, group, queue, ends.min_offset..ends.max_offset, has_marks);
-            async move { anyhow::Ok((group, ends, read.await?)) }
-        });
-        for (group, ends, dead) in stream::iter(read).buffered(IN_FLIGHT).try_collect::<Vec<_>>().await? {
-            let row = rows
-                .entry(group.to_owned())
-                .or_insert_with(|| DeadLetterQueue { group: group.to_owned(), ..Default::default() });
-            row.messages += ends.max_offset - ends.min_offset;
-            row.new += dead.count(State::Open);
-            row.discarded += dead.count(State::Discarded);
-            row.newest = row.newest.max(known_time(ends.last_update_timestamp));
-        }
-    }
-    Ok(rows.into_values().collect())
 }
 
 /// One state after the other, each oldest first.

@@ -10,6 +10,7 @@ use crate::client::Error;
 use crate::proto::body::reports::{GroupReport, GroupSummary};
 use crate::proto::body::BrokerData;
 use crate::proto::message::names::is_retry_topic;
+use crate::proto::remoting::response;
 
 /// Adds such queues to the reports on one group.
 pub(super) async fn add_parts(
@@ -27,6 +28,7 @@ pub(super) async fn add_parts(
         for topic in &begun {
             if report.topics.iter().all(|it| it.topic != *topic) {
                 match cluster.admin.group_report(broker, group, Some(topic)).await {
+                    more if is_withheld(&more) => warn_of_hidden(cluster, &broker.broker_name, group, topic),
                     Err(Error::Refused { .. }) => {}
                     more => report.topics.extend(more?.topics),
                 }
@@ -53,23 +55,27 @@ pub(super) async fn lags(
     for (name, outcome) in join_all(asked).await {
         match outcome {
             Ok(parts) => parts.into_iter().for_each(|(group, lag)| *lags.entry(group).or_default() += lag),
-            Err(Error::Refused { .. }) => {}
             Err(error) => note!(cluster, "warning: the lag at {name} may be incomplete: {error}"),
         }
     }
     lags
 }
 
-/// The lag at one broker for each pair of a group and a topic. Pairs that it lacks or refuses are left out.
+/// The lag at one broker for each pair of a group and a topic. Pairs that it lacks are left out.
 async fn lags_at(
     cluster: &Cluster,
     broker: &BrokerData,
     pairs: BTreeSet<(&String, &String)>,
 ) -> Result<Vec<(String, i64)>, Error> {
-    let topics = cluster.admin.topics_on(broker).await?;
+    let listed = cluster.admin.topic_reports(broker, None, Default::default()).await?;
+    let topics: BTreeSet<_> = listed.rows.iter().map(|report| &report.config.topic_name).collect();
     let mut lags = Vec::new();
-    for (group, topic) in pairs.into_iter().filter(|(_, topic)| topics.contains_key(*topic)) {
+    for (group, topic) in pairs.into_iter().filter(|(_, topic)| listed.is_partial || topics.contains(topic)) {
         let report = match cluster.admin.group_report(broker, group, Some(topic)).await {
+            report if is_withheld(&report) => {
+                warn_of_hidden(cluster, &broker.broker_name, group, topic);
+                continue;
+            }
             Err(Error::Refused { .. }) => continue,
             report => report?,
         };
@@ -77,6 +83,16 @@ async fn lags_at(
         lags.push((group.clone(), queues.map(|queue| queue.lag()).sum()));
     }
     Ok(lags)
+}
+
+/// Whether the user lacks a right for the report on one topic.
+fn is_withheld(report: &Result<GroupReport, Error>) -> bool {
+    report.as_ref().map_or_else(|error| error.code() == Some(response::NO_PERMISSION), |report| report.is_partial)
+}
+
+fn warn_of_hidden(cluster: &Cluster, broker: &str, group: &str, topic: &str) {
+    let lack = format!("this user may not watch topic `{topic}`");
+    cluster.closing_note(format!("warning: the lag of group `{group}` lacks its part at {broker}: {lack}"));
 }
 
 /// Each group with each topic in which it has an offset.

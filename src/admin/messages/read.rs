@@ -12,6 +12,7 @@ use super::place::{From, Place};
 use super::range::{ends, named, readable, Range};
 use super::records::Message;
 use crate::admin::text::{count, words};
+use crate::admin::topics::waiting::note_elsewhere;
 use crate::admin::{note, Cluster};
 use crate::client::{Received, Scanner};
 use crate::proto::filter::{ExpressionType, Filter, FilterError};
@@ -107,8 +108,10 @@ pub async fn read(
     let stored: i64 = ranges.iter().map(Range::len).sum();
     if stored == 0 && !waits {
         note!(cluster, "there are no messages to show");
-        let send = words!("send {} 'a first message'", args.topic);
-        cluster.hint("`--from begin` shows all messages, `--follow` waits for more; send one with", &send);
+        if !note_elsewhere(cluster, &args.topic).await {
+            let send = words!("send {} 'a first message'", args.topic);
+            cluster.hint("`--from begin` shows all messages, `--follow` waits for more; send one with", &send);
+        }
         return Ok(Some(ranges));
     }
     let (kind, expression) =
@@ -158,6 +161,7 @@ pub async fn read(
             (None, None) => "matches the tag",
         };
         note!(cluster, "none of the {} in this range {lack}", count(stored, "message"));
+        note_elsewhere(cluster, &args.topic).await;
     }
     Ok(Some(ranges))
 }

@@ -14,6 +14,7 @@ use super::place::From;
 use super::range::Range;
 use super::read::ranges;
 use super::records::Message;
+use crate::admin::topics::waiting::note_elsewhere;
 use crate::admin::{record, Cluster};
 
 /// A page ends after this time, with or without matches, so that its caller can show progress and cancel.
@@ -86,6 +87,9 @@ pub async fn search(cluster: Cluster, args: SearchMessages) -> Result<SearchPage
                 next: (left > 0).then(|| cursor.to_string()),
             });
         }
+    }
+    if found.len() == 0 {
+        note_elsewhere(&cluster, &args.topic).await;
     }
     Ok(SearchPage { messages: found.into_messages(), read, left: 0, next: None })
 }

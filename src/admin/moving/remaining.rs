@@ -304,7 +304,11 @@ impl Round<'_> {
             Ok(groups) => {
                 for of in groups {
                     let blocks = !self.patience.abandon && !self.patience.ignore_group.contains(&of.group);
-                    self.push("dead letters", of.new, blocks, format!("group {}", of.group));
+                    let group = format!("group {}", of.group);
+                    match of.new {
+                        Some(open) => self.push("dead letters", open, blocks, group),
+                        None => self.add("dead letters", "", Err(anyhow::anyhow!("no right to those of {group}"))),
+                    }
                 }
             }
         }

@@ -71,6 +71,7 @@ pub async fn show(cluster: Cluster, args: ShowLite) -> Result<LiteTopics> {
     let brokers = cluster.route(topic).await?.broker_datas;
     let reports =
         cluster.ask_masters(&brokers, async |master| cluster.admin.lite_report(master, &header).await).await?;
+    cluster.hint_if_partial(reports.iter().any(|(_, report)| report.is_partial), "groups");
 
     let mut names = 0;
     let mut unsubscribed = 0;
@@ -108,7 +109,8 @@ pub(in crate::admin) async fn is_parent(cluster: &Cluster, topic: &str) -> Optio
         Err(Error::NoRoute { .. }) => return Some(false),
         route => route.ok()?,
     };
-    let reports = cluster.admin.topic_reports(route.broker_datas.first()?, Some(topic), None).await.ok()?;
+    let reports =
+        cluster.admin.topic_reports(route.broker_datas.first()?, Some(topic), Default::default()).await.ok()?;
     Some(reports.rows.iter().any(|report| is_lite_parent(&report.config)))
 }
 

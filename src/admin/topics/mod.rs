@@ -9,6 +9,7 @@ pub(super) mod removal;
 pub(super) mod routes;
 pub(super) mod shrink;
 pub(super) mod unfinished;
+pub(super) mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +20,7 @@ use crate::admin::moving::rules::named;
 use crate::admin::record::{known_time, Pairs};
 use crate::admin::text::{count, words};
 use crate::admin::{record, Cluster};
+use crate::client::Wanted;
 use crate::env::Millis;
 use crate::proto::body::reports::{TopicFigures, TopicReport};
 use crate::proto::body::stats::TopicOffset;
@@ -71,18 +73,27 @@ record! {
     queues: i32, "QUEUES";
     /// `rw`, `r`, `w` or `none`; several, separated by `,`, if brokers differ.
     perm: String, "PERM";
+    /// Delayed and timed messages that are not due yet. Null if a broker does not say.
+    waiting: Option<i64>, "WAITING";
+    /// When the first of them is due.
+    next_due: Option<Millis>, "NEXT DUE";
+    /// Messages of open transactions. Null if a broker does not say.
+    half_messages: Option<i64>, "";
 }
 
 pub async fn list(cluster: Cluster, args: ListTopics) -> Result<Vec<Topic>> {
-    let mut topics: BTreeMap<String, Vec<TopicConfig>> = BTreeMap::new();
+    let mut topics: BTreeMap<String, Vec<TopicReport>> = BTreeMap::new();
     let brokers = cluster.admin.brokers().await?;
-    let answers = cluster.ask_each(&brokers, |broker| cluster.admin.topic_reports(broker, None, None)).await?;
+    let wanted = Wanted { figures: None, waiting: true };
+    let answers = cluster.ask_each(&brokers, |broker| cluster.admin.topic_reports(broker, None, wanted)).await?;
     cluster.hint_if_partial(answers.iter().any(|(_, answer)| answer.is_partial), "topics");
-    for TopicReport { config, .. } in answers.into_iter().flat_map(|(_, answer)| answer.rows) {
-        topics.entry(config.topic_name.clone()).or_default().push(config);
+    for report in answers.into_iter().flat_map(|(_, answer)| answer.rows) {
+        topics.entry(report.config.topic_name.clone()).or_default().push(report);
     }
     let kinds = Kinds::of(&cluster).await?;
-    let row = |(topic, configs): (String, Vec<TopicConfig>)| {
+    let row = |(topic, reports): (String, Vec<TopicReport>)| {
+        let waiting = waiting::total(&cluster, &reports);
+        let configs: Vec<_> = reports.into_iter().map(|report| report.config).collect();
         let perms: BTreeSet<_> = configs.iter().map(|config| perm_text(config.perm)).collect();
         Topic {
             kind: kinds.kind(&topic),
@@ -91,6 +102,9 @@ pub async fn list(cluster: Cluster, args: ListTopics) -> Result<Vec<Topic>> {
             brokers: configs.len(),
             queues: configs.iter().map(|config| config.read_queue_nums.max(config.write_queue_nums)).sum(),
             perm: Vec::from_iter(perms).join(","),
+            waiting: waiting.map(|it| it.delayed),
+            next_due: waiting.and_then(|it| it.next_due).map(Millis),
+            half_messages: waiting.map(|it| it.half),
         }
     };
     Ok(topics.into_iter().map(row).filter(|topic| args.all || topic.kind == "normal").collect())
@@ -100,10 +114,10 @@ pub(super) fn message_type(config: &TopicConfig) -> Option<String> {
     config.attributes.get(ATTRIBUTE_MESSAGE_TYPE).map(|kind| kind.to_lowercase())
 }
 
-/// Each broker's report on a topic that has to be there. Their figures are missing unless they are wanted.
-async fn reports(cluster: &Cluster, topic: &str, with_figures: bool) -> Result<Vec<(String, TopicReport)>> {
+/// Each broker's report on a topic that has to be there.
+async fn reports(cluster: &Cluster, topic: &str) -> Result<Vec<(String, TopicReport)>> {
     let brokers = cluster.route(topic).await?.broker_datas;
-    let wanted: Option<&dyn Fn(&str) -> bool> = if with_figures { Some(&|_| true) } else { None };
+    let wanted = Wanted { figures: Some(&|_| true), waiting: true };
     let answers = cluster.ask_all(&brokers, |broker| cluster.admin.topic_reports(broker, Some(topic), wanted)).await?;
     let mut reports: Vec<_> =
         answers.into_iter().filter_map(|(broker, mut answer)| Some((broker, answer.rows.pop()?))).collect();
@@ -158,6 +172,12 @@ record! {
     /// Those of its first broker. `brokers` has each one's.
     attributes: Pairs, "attributes";
     messages: i64, "messages";
+    /// Delayed and timed messages that are not due yet. `messages` does not count those. Null if a broker does not say.
+    waiting: Option<i64>, "waiting";
+    /// When the first of them is due.
+    next_due: Option<Millis>, "next due";
+    /// Messages of open transactions. `messages` does not count those. Null if a broker does not say.
+    half_messages: Option<i64>, "half messages";
     groups: Vec<String>, "groups";
     brokers: Vec<TopicOnBroker>, "queues on each broker";
     queues: Vec<Queue>, "messages in each queue";
@@ -199,16 +219,25 @@ impl Queue {
             newest: known_time(offsets.last_update_timestamp),
         }
     }
+
+    /// The queues that the topic no longer has, and that still hold messages.
+    fn removed(reports: &[(String, TopicReport)]) -> Vec<Queue> {
+        let mut queues = Vec::new();
+        for (broker, report) in reports {
+            let removed = report.figures.iter().flat_map(|figures| &figures.removed_queues);
+            queues.extend(removed.map(|(id, offsets)| Queue::new(broker, *id, offsets)));
+        }
+        queues
+    }
 }
 
 pub async fn show(cluster: Cluster, OneTopic { topic }: OneTopic) -> Result<TopicDetails> {
-    let reports = reports(&cluster, &topic, true).await?;
+    let reports = reports(&cluster, &topic).await?;
     let kinds = Kinds::of(&cluster).await?;
     let mut brokers = Vec::new();
     let mut queues = Vec::new();
-    let mut removed_queues = Vec::new();
     let mut groups = BTreeSet::new();
-    for (broker, TopicReport { config, figures }) in &reports {
+    for (broker, TopicReport { config, figures, .. }) in &reports {
         let read = config.read_queue_nums;
         let write = config.write_queue_nums;
         let attributes = Pairs(config.attributes.clone().into_iter().collect());
@@ -218,9 +247,11 @@ pub async fn show(cluster: Cluster, OneTopic { topic }: OneTopic) -> Result<Topi
         let Some(figures) = figures else { continue };
         groups.extend(figures.groups.iter().filter(|group| !is_system_group(group)).cloned());
         queues.extend((0..).zip(&figures.queues).map(|(id, offsets)| Queue::new(broker, id, offsets)));
-        removed_queues.extend(figures.removed_queues.iter().map(|(id, offsets)| Queue::new(broker, *id, offsets)));
     }
-    name_removed_queues(&cluster, &topic, &brokers, &removed_queues);
+    let waiting = waiting::total(&cluster, reports.iter().map(|(_, report)| report));
+    waiting::hint_lists(&cluster, &topic, waiting.unwrap_or_default());
+    let removed_queues = Queue::removed(&reports);
+    name_removed_queues(&cluster, &topic, &reports, &removed_queues);
     if reports.iter().any(|(_, report)| report.figures.is_none()) {
         cluster.closing_note("note: its messages and groups are not shown, for lack of a right".to_owned());
     }
@@ -231,6 +262,9 @@ pub async fn show(cluster: Cluster, OneTopic { topic }: OneTopic) -> Result<Topi
         ordered: reports.iter().any(|(_, report)| report.config.order),
         attributes: brokers.first().map_or(Pairs(Vec::new()), |first| first.attributes.clone()),
         messages: queues.iter().map(|queue| queue.messages).sum(),
+        waiting: waiting.map(|it| it.delayed),
+        next_due: waiting.and_then(|it| it.next_due).map(Millis),
+        half_messages: waiting.map(|it| it.half),
         groups: groups.into_iter().collect(),
         brokers,
         queues,
@@ -238,13 +272,13 @@ pub async fn show(cluster: Cluster, OneTopic { topic }: OneTopic) -> Result<Topi
     })
 }
 
-fn name_removed_queues(cluster: &Cluster, topic: &str, brokers: &[TopicOnBroker], removed: &[Queue]) {
+fn name_removed_queues(cluster: &Cluster, topic: &str, reports: &[(String, TopicReport)], removed: &[Queue]) {
     let Some(last) = removed.iter().map(|it| it.queue).max() else { return };
     let messages = count(removed.iter().map(|it| it.messages).sum(), "message");
     let names = named(removed.iter().map(|it| format!("{}/{}", it.broker, it.queue)));
     cluster.closing_note(format!("note: removed queues still hold {messages}: {names}"));
     // The hint must not lower the read queues of another broker.
-    let read_queues = brokers.iter().map(|it| it.read).fold(last + 1, i32::max);
+    let read_queues = reports.iter().map(|(_, it)| it.config.read_queue_nums).fold(last + 1, i32::max);
     cluster.closing_hint("make them readable with", &words!("topic update {} --read-queues {}", topic, read_queues));
 }
 
@@ -271,14 +305,15 @@ record! {
 
 pub async fn stats(cluster: Cluster, args: StatsTopic) -> Result<Vec<TopicStats>> {
     let reports: Vec<TopicReport> = match &args.topic {
-        Some(topic) => reports(&cluster, topic, true).await?.into_iter().map(|(_, report)| report).collect(),
+        Some(topic) => reports(&cluster, topic).await?.into_iter().map(|(_, report)| report).collect(),
         None => {
             let brokers = cluster.admin.brokers().await?;
             let kinds = Kinds::of(&cluster).await?;
             let is_normal = |topic: &str| kinds.kind(topic) == "normal";
-            let answers = cluster
-                .ask_each(&brokers, |broker| cluster.admin.topic_reports(broker, None, Some(&is_normal)))
-                .await?;
+            let wanted = Wanted { figures: Some(&is_normal), waiting: false };
+            let answers =
+                cluster.ask_each(&brokers, |broker| cluster.admin.topic_reports(broker, None, wanted)).await?;
+            cluster.hint_if_partial(answers.iter().any(|(_, answer)| answer.is_partial), "topics");
             answers
                 .into_iter()
                 .flat_map(|(_, answer)| answer.rows)
@@ -286,8 +321,9 @@ pub async fn stats(cluster: Cluster, args: StatsTopic) -> Result<Vec<TopicStats>
                 .collect()
         }
     };
+    cluster.hint_if_partial(reports.iter().any(|report| report.figures.is_none()), "topics");
     let mut rows = BTreeMap::<String, TopicStats>::new();
-    for TopicReport { config: TopicConfig { topic_name: topic, .. }, figures } in reports {
+    for TopicReport { config: TopicConfig { topic_name: topic, .. }, figures, .. } in reports {
         let bytes = figures.as_ref().and_then(|it| it.estimated_bytes);
         let Some(TopicFigures { messages, newest, in_per_second, out_per_second, in_day, out_day, .. }) = figures
         else {

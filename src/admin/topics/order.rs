@@ -115,7 +115,7 @@ pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> Result<bool>
     };
     let mut outcome = Ok(route.order_topic_conf.is_some());
     for broker in &route.broker_datas {
-        match cluster.admin.topic_reports(broker, Some(topic), None).await {
+        match cluster.admin.topic_reports(broker, Some(topic), Default::default()).await {
             Ok(reports) => return Ok(reports.rows.iter().any(|report| is_ordered(&report.config))),
             Err(error) if matches!(error.code(), Some(response::NO_PERMISSION | response::TOPIC_NOT_EXIST)) => {}
             Err(error) => outcome = Err(error.into()),
@@ -190,7 +190,7 @@ fn refuses_lists(code: i32, remark: &str) -> bool {
 /// Those of the topics that a broker has. For one, the right to that topic is enough.
 pub async fn configs_at(cluster: &Cluster, broker: &BrokerData, topics: &[&String]) -> Result<Vec<TopicConfig>> {
     if let [topic] = topics {
-        return Ok(match cluster.admin.topic_reports(broker, Some(topic), None).await {
+        return Ok(match cluster.admin.topic_reports(broker, Some(topic), Default::default()).await {
             Err(error) if error.code() == Some(response::TOPIC_NOT_EXIST) => Vec::new(),
             reports => reports?.rows.into_iter().map(|report| report.config).collect(),
         });

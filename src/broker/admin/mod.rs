@@ -9,5 +9,6 @@ pub(crate) mod losses;
 pub(crate) mod recent;
 pub mod statistics;
 pub mod timers;
+pub(crate) mod waiting;
 
 pub use crate::compat::admin::*;

@@ -134,6 +134,8 @@ pub struct CheckRules {
 pub struct HalfLedger {
     open: BTreeMap<QueueOffset, Open>,
     ids: BTreeMap<TransactionId, QueueOffset>,
+    /// The number of `ids` by real topic.
+    by_topic: BTreeMap<Arc<str>, usize>,
     /// Maps each half message of an open transaction to that transaction's current half message.
     halves: BTreeMap<QueueOffset, QueueOffset>,
     /// The next offset to read in the half queue.
@@ -188,6 +190,11 @@ impl HalfLedger {
     /// The number of half messages of open transactions, rewritten copies included.
     pub fn open(&self) -> usize {
         self.halves.len()
+    }
+
+    /// The number of open transactions in each topic that has any.
+    pub(crate) fn by_topic(&self) -> &BTreeMap<Arc<str>, usize> {
+        &self.by_topic
     }
 
     /// Records that the half queue was read up to `to`. Earlier entries that were not passed to [`HalfLedger::on_half`]
@@ -423,7 +430,12 @@ impl HalfLedger {
         open.halves.iter().for_each(|known| {
             self.halves.insert(known.offset, half);
         });
-        self.ids.insert(open.id.clone(), half);
+        if self.ids.insert(open.id.clone(), half).is_none() {
+            match self.by_topic.get_mut(open.id.real_topic()) {
+                Some(count) => *count += 1,
+                None => drop(self.by_topic.insert(open.id.real_topic().into(), 1)),
+            }
+        }
         self.open.insert(half, open);
     }
 
@@ -434,6 +446,10 @@ impl HalfLedger {
         });
         if self.ids.get(&open.id) == Some(&half) {
             self.ids.remove(&open.id);
+            match self.by_topic.get_mut(open.id.real_topic()) {
+                Some(count) if *count > 1 => *count -= 1,
+                _ => drop(self.by_topic.remove(open.id.real_topic())),
+            }
         }
         Some(open)
     }

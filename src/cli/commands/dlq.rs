@@ -52,7 +52,7 @@ pub fn run(args: DlqArgs) -> Result<ExitCode> {
     match args.command {
         DlqCommand::List(it) => it.run_with(async |cluster, args, list| {
             let queues = dead_letters::list(cluster.clone(), args).await?;
-            if let Some(first) = queues.first().filter(|_| list.is_table()) {
+            if let Some(first) = queues.iter().find(|queue| !queue.denied).filter(|_| list.is_table()) {
                 cluster.closing_hint("see them with", &words!("dlq show {}", first.group));
             }
             list.print(queues)

@@ -48,7 +48,7 @@ pub use lag::GroupLag;
 #[cfg(feature = "operations")]
 pub(crate) use messages::Search;
 pub use offsets::ResetTo;
-pub(crate) use reports::IN_FLIGHT;
+pub(crate) use reports::{Wanted, IN_FLIGHT};
 pub(crate) use roster::KnownGroups;
 pub use statistics::TopicTraffic;
 #[cfg(feature = "operations")]

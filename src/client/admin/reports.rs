@@ -28,6 +28,14 @@ use crate::proto::remoting::{own_request, request, response, Command};
 /// Requests that a tool has in flight at one broker.
 pub(crate) const IN_FLIGHT: usize = 16;
 
+/// What reports on topics have besides the topics' settings.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Wanted<'a> {
+    /// Picks the topics whose figures another kind of broker is asked for.
+    pub figures: Option<&'a dyn Fn(&str) -> bool>,
+    pub waiting: bool,
+}
+
 fn is_unknown<T>(answer: &Result<T, Error>) -> bool {
     answer.as_ref().is_err_and(|error| error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED))
 }
@@ -62,6 +70,7 @@ impl Admin {
                 has_missed: false,
                 is_paused: false,
                 rate: None,
+                hides_dead_letters: false,
                 group,
             })
         };
@@ -225,14 +234,18 @@ impl Admin {
         Ok(all)
     }
 
-    /// All topics, or the one in `only`. `wants_figures` picks those whose figures another kind of broker is asked for.
+    /// All topics, or the one in `only`.
     pub(crate) async fn topic_reports(
         &self,
         broker: &BrokerData,
         only: Option<&str>,
-        wants_figures: Option<&dyn Fn(&str) -> bool>,
+        wanted: Wanted<'_>,
     ) -> Result<Rows<TopicReport>, Error> {
-        let header = GetTopicReports { topic: only.map(Into::into), with_figures: Some(wants_figures.is_some()) };
+        let header = GetTopicReports {
+            topic: only.map(Into::into),
+            with_figures: Some(wanted.figures.is_some()),
+            with_waiting: Some(wanted.waiting),
+        };
         let request = Command::request(own_request::GET_TOPIC_REPORTS).with_ext(&header);
         let own = self.read_with(broker, |address| self.pages_of(address, &request)).await;
         if !is_unknown(&own) {
@@ -240,14 +253,14 @@ impl Admin {
         }
         let configs = self.topics_on(broker).await?.into_values();
         let report = async |config: crate::proto::body::TopicConfig| {
-            let figures = match wants_figures.is_some_and(|wants| wants(&config.topic_name)) {
+            let figures = match wanted.figures.is_some_and(|wants| wants(&config.topic_name)) {
                 true => unless_refused(self.figures_on(broker, &config.topic_name).await)?,
                 false => None,
             };
-            Ok(TopicReport { config, figures })
+            Ok(TopicReport { config, figures, waiting: None })
         };
-        let wanted = stream::iter(configs.filter(|config| only.is_none_or(|only| only == config.topic_name)));
-        Ok(Rows { rows: wanted.map(report).buffered(IN_FLIGHT).try_collect::<Vec<_>>().await?, is_partial: false })
+        let configs = stream::iter(configs.filter(|config| only.is_none_or(|only| only == config.topic_name)));
+        Ok(Rows { rows: configs.map(report).buffered(IN_FLIGHT).try_collect::<Vec<_>>().await?, is_partial: false })
     }
 
     async fn figures_on(&self, broker: &BrokerData, topic: &str) -> Result<TopicFigures, Error> {

@@ -149,11 +149,12 @@ pub(crate) fn lite_report(
     }
     let mut views = groups_of(tables, parent);
     views.retain(|view| query.group.as_ref().is_none_or(|only| **only == **view.name()));
+    let is_partial = views.iter().any(|view| !may_see(view.name()));
     let groups = views.iter().filter_map(|view| Some((&**view.name(), LiteGroup::of(view.config())?)));
     let groups = Vec::from_iter(groups.filter(|(group, _)| may_see(group)));
 
     let sums = groups.iter().map(|(group, _)| LiteGroupReport { group: (*group).to_owned(), ..Default::default() });
-    let mut report = LiteReport { groups: sums.collect(), ..LiteReport::default() };
+    let mut report = LiteReport { groups: sums.collect(), is_partial, ..LiteReport::default() };
     let mut add = |incarnations: &[IncarnationView]| {
         add_incarnations(&mut report, tables, &of_parent(incarnations, parent), &groups, query)
     };

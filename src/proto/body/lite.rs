@@ -80,6 +80,9 @@ pub(crate) struct LiteReport {
     pub groups: Vec<LiteGroupReport>,
     /// The largest lags first.
     pub rows: Vec<LiteRow>,
+    /// Groups are left out for lack of rights.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_partial: bool,
 }
 
 /// Sums over the names that a lite group consumes.

@@ -39,6 +39,9 @@ pub(crate) struct GroupSummary {
     pub is_paused: bool,
     /// The group's limit, in messages a second.
     pub rate: Option<u32>,
+    /// The caller may not watch the group's dead letters.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub hides_dead_letters: bool,
 }
 
 /// The response to GET_GROUP_SUMMARIES with `lastHour`. Release 0.4.0 responds with rows, which read as no samples.
@@ -73,6 +76,23 @@ pub(crate) struct TopicReport {
     pub config: TopicConfig,
     /// Absent if they were not asked for, or the caller has no right to them.
     pub figures: Option<TopicFigures>,
+    /// Absent in the same cases, and before release 0.7.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waiting: Option<Waiting>,
+}
+
+/// A topic's messages that are accepted, but in none of its queues yet.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Waiting {
+    /// Delayed and timed messages that are not due yet.
+    pub delayed: i64,
+    /// The second in which the first of them is due, in milliseconds since 1970.
+    pub next_due: Option<i64>,
+    /// Messages of open transactions. A slave counts none.
+    pub half: i64,
+    /// The broker has not read all records yet.
+    pub is_cut: bool,
 }
 
 #[derive(Debug, Default, Deserialize, Serialize)]
@@ -148,6 +168,9 @@ pub(crate) struct GroupReport {
     /// The time since the group's rate last made a request wait at this broker.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub held_by_rate_ms: Option<i64>,
+    /// Topics are left out for lack of rights.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_partial: bool,
 }
 
 pub(crate) const LATELY_MS: i64 = 300_000;

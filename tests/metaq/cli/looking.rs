@@ -23,7 +23,7 @@ fn topics_are_made_shown_changed_and_deleted() {
     server.fails(&["topic", "create", "Orders", "--broker", "broker-a"], 1, &["already exists"]);
     assert_eq!(
         server.done(&["topic", "list"]),
-        "TOPIC   KIND    TYPE  BROKERS  QUEUES  PERM\nOrders  normal  -           1       2  rw\n"
+        "TOPIC   KIND    TYPE  BROKERS  QUEUES  PERM  WAITING  NEXT DUE\nOrders  normal  -           1       2  rw          0  -\n"
     );
     assert!(server.done(&["topic", "list", "--all"]).contains("TBW102"));
     assert_eq!(server.done(&["topic", "list", "--format", "{topic}:{queues}"]), "Orders:2\n");
@@ -35,7 +35,7 @@ fn topics_are_made_shown_changed_and_deleted() {
     assert!(shown["queues"][0]["newest"].as_i64().unwrap() > 1_600_000_000_000);
     let text = server.done(&["topic", "show", "Orders"]);
     assert!(
-        text.contains("messages    3\n") && text.contains("BROKER    QUEUE  BEGIN  END  MESSAGES  NEWEST"),
+        text.contains("messages       3\n") && text.contains("BROKER    QUEUE  BEGIN  END  MESSAGES  NEWEST"),
         "{text}"
     );
 

@@ -66,6 +66,7 @@ fn topic_show_names_removed_queues_that_still_hold_messages() {
     server.done("topic update U --queues 2 --force");
     let shown = server.exits("topic show U", 0, "removed queues still hold 4 messages: broker-a/2, broker-a/3");
     assert!(shown.says(RESTORE), "{shown:?}");
+    server.exits("tail U --from end", 0, "removed queues still hold 4 messages");
     let shown = server.http().data("GET", "/topics/U", "");
     assert_eq!(
         [&shown["messages"], &shown["removedQueues"][1]["queue"], &shown["removedQueues"][1]["messages"]],

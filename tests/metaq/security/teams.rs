@@ -42,9 +42,13 @@ impl Site {
 
     /// A user with all rights on the topics and groups that begin with its name.
     pub(super) fn add_team(&self, name: &str, flags: &str) {
+        self.add_user(name, flags);
+        self.admin(&format!("acl grant {name} All Topic:{name}* Group:{name}*"));
+    }
+
+    pub(super) fn add_user(&self, name: &str, flags: &str) {
         let secret = put(self.folder.path(), name, format!("secret of {name}"));
         self.admin(format!("user create {name} --new-secret-file {secret} {flags}").trim_end());
-        self.admin(&format!("acl grant {name} All Topic:{name}* Group:{name}*"));
     }
 
     /// Connections that have had a signed send, until one is refused.
@@ -261,7 +265,7 @@ async fn lite_topics_have_the_rights_and_limits_of_their_parent_and_group() {
     for request in [add("hidden"), lite::receive("hidden", 1)] {
         assert_eq!(code(request).await, response::NO_PERMISSION);
     }
-    let shown = site.says("team", "topic lite Chat", 0, "").out;
+    let shown = site.says("team", "topic lite Chat", 0, "the groups that this user has a right to").out;
     assert!(shown.contains("team-web") && !shown.contains("hidden"), "{shown}");
 
     // A set belongs to a client id of one user.

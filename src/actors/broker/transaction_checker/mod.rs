@@ -14,7 +14,7 @@ mod follow;
 mod given_up;
 pub(crate) mod resumed;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -106,6 +106,8 @@ pub struct HalfMessages {
     open: AtomicUsize,
     /// The actor's next offset to read in the half queue. All half messages from there on count as open.
     next: AtomicU64,
+    /// The number of open transactions by topic, and `next` at that time.
+    by_topic: Mutex<(BTreeMap<Arc<str>, usize>, QueueOffset)>,
     /// The half messages whose back-checks got the response "unknown" since the actor last looked.
     answered: Mutex<BTreeSet<QueueOffset>>,
     pub(crate) given_up: GivenUp,
@@ -116,6 +118,11 @@ impl HalfMessages {
     pub(crate) fn count(&self, max: QueueOffset) -> usize {
         let unread = max.0.saturating_sub(self.next.load(Ordering::Relaxed)) as usize;
         self.open.load(Ordering::Relaxed).saturating_add(unread)
+    }
+
+    /// The number of open transactions by topic, and the offset in the half queue from which on they are not counted.
+    pub(crate) fn by_topic(&self) -> (BTreeMap<Arc<str>, usize>, QueueOffset) {
+        lock(&self.by_topic).clone()
     }
 
     /// Checks that another half message may be stored, given that the half queue ends at `max`.
@@ -144,6 +151,7 @@ impl HalfMessages {
     fn publish(&self, ledger: &HalfLedger) {
         self.open.store(ledger.open(), Ordering::Relaxed);
         self.next.store(ledger.next().0, Ordering::Relaxed);
+        *lock(&self.by_topic) = (ledger.by_topic().clone(), ledger.next());
     }
 }
 

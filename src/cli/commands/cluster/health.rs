@@ -7,6 +7,7 @@ use anyhow::Result;
 use clap::Args;
 
 use crate::admin::brokers::health::{check, probe, HealthArgs, HealthCheck, State};
+use crate::admin::record::Listing;
 use crate::admin::text::{count, seconds};
 use crate::admin::{Cluster, Failure};
 use crate::cli::support::command::List;
@@ -50,7 +51,7 @@ async fn watch(cluster: Cluster, args: WatchedHealth, list: ListArgs) -> Result<
         let healthy = checks.iter().all(|check| check.state != State::Failed);
         let steady = Vec::from_iter(checks.iter().map(HealthCheck::steady_part));
         if shown.replace(steady.clone()) != Some(steady) {
-            list.print(if list.is_table() { indented(&checks) } else { checks.clone() })?;
+            list.print(if list.is_table() { table(&checks) } else { checks.clone().into() })?;
         }
         if !args.watch || healthy && args.exit_when_healthy {
             return Ok(verdict(&checks, &list));
@@ -59,19 +60,32 @@ async fn watch(cluster: Cluster, args: WatchedHealth, list: ListArgs) -> Result<
             if healthy {
                 return Ok(ExitCode::SUCCESS);
             }
+            if is_unknown(&checks) {
+                return Ok(verdict(&checks, &list));
+            }
             return Err(Failure::unreachable("the cluster did not become healthy in time").into());
         }
         retry.pause().await;
     }
 }
 
-/// Sets off the rows that a lost host explains.
-fn indented(checks: &[HealthCheck]) -> Vec<HealthCheck> {
+/// Sets off the rows that a lost host explains. A broker that the user may not ask has not failed.
+fn table(checks: &[HealthCheck]) -> Listing {
     let row = |check: &HealthCheck| match check.host {
         Some(_) => HealthCheck { what: format!("  - {}", check.what), ..check.clone() },
         None => check.clone(),
     };
-    checks.iter().map(row).collect()
+    let mut table = Listing::from(Vec::from_iter(checks.iter().map(row)));
+    for (cells, _) in table.rows.iter_mut().zip(checks).filter(|(_, check)| check.denied) {
+        cells[0] = "unknown".into();
+    }
+    table
+}
+
+/// Whether checks have failed, and all of them for lack of a right.
+fn is_unknown(checks: &[HealthCheck]) -> bool {
+    let failed = || checks.iter().filter(|check| check.state == State::Failed);
+    failed().next().is_some() && failed().all(|check| check.denied)
 }
 
 fn verdict(checks: &[HealthCheck], list: &ListArgs) -> ExitCode {
@@ -79,6 +93,9 @@ fn verdict(checks: &[HealthCheck], list: &ListArgs) -> ExitCode {
     let (text, code) = match (with(State::Failed), with(State::Warning)) {
         (0, 0) => ("healthy".to_owned(), ExitCode::SUCCESS),
         (0, warnings) => (format!("healthy, but with {}", count(warnings, "warning")), ExitCode::SUCCESS),
+        _ if is_unknown(checks) => {
+            ("health unknown: the check needs a user with the right Get on the cluster".to_owned(), EXIT_REFUSED.into())
+        }
         _ => ("NOT HEALTHY".to_owned(), ExitCode::from(EXIT_REFUSED)),
     };
     if !list.json.json {

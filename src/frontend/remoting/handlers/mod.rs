@@ -248,7 +248,7 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::QUERY_CONSUME_QUEUE => blocking(call, statistics::queue_entries).await,
         own_request::GET_GROUP_SUMMARIES => blocking(call, reports::group_summaries).await,
         own_request::GET_GROUP_REPORT => blocking(call, reports::group_report).await,
-        own_request::GET_TOPIC_REPORTS => blocking(call, reports::topic_reports).await,
+        own_request::GET_TOPIC_REPORTS => Box::pin(reports::topic_reports(call)).await,
         request::CLEAN_UNUSED_TOPIC => admin::clean_unused_topics(&call).await,
         request::AUTH_GET_USER => users::user(&call),
         request::AUTH_LIST_USER => users::list_users(&call),

@@ -6,9 +6,11 @@ use super::exports::{asked, page};
 use super::{json, Call, Refused};
 use crate::access::{Actions, Kind, Need};
 use crate::ops::admin::topics::topic_figures;
+use crate::ops::admin::whereabouts::counts::Deletions;
 use crate::ops::admin::{last_hour, usage};
-use crate::proto::body::reports::{MinuteSample, MinuteSamples, Rows, TopicReport};
+use crate::proto::body::reports::{GroupSummary, MinuteSample, MinuteSamples, Rows, TopicReport};
 use crate::proto::body::usage::USAGE_ROWS_MAX;
+use crate::proto::message::names::dlq_topic;
 use crate::proto::remoting::requests::{GetGroupReport, GetGroupSummaries, GetTopicReports};
 use crate::proto::remoting::Response;
 
@@ -48,7 +50,11 @@ pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
     }
     let names: Vec<_> = call.backend.tables.groups().iter().map(|group| Arc::clone(group.name())).collect();
     let reporter = call.backend.group_reporter();
-    rows(call, &names, |group| Ok(call.may(&Need::group(group, Actions::WATCH)).then(|| reporter.summary(group))))
+    let summary = |group: &str| GroupSummary {
+        hides_dead_letters: !call.may(&Need::topic(dlq_topic(group), Actions::WATCH)),
+        ..reporter.summary(group)
+    };
+    rows(call, &names, |group| Ok(call.may(&Need::group(group, Actions::WATCH)).then(|| summary(group))))
 }
 
 /// `Get` on the cluster shows the broker's rates, and so the traffic of all topics.
@@ -87,19 +93,33 @@ pub fn group_report(call: &Call) -> Result<Response, Refused> {
     }
     // The right on a group shows only the topics that it has read.
     let read = &report.known_topics;
+    let all = report.topics.len();
     report.topics.retain(|it| read.contains(&it.topic) || call.may(&Need::topic(&*it.topic, Actions::WATCH)));
+    report.is_partial = report.topics.len() < all;
     Ok(json(&report))
 }
 
 /// 70035
-pub fn topic_reports(call: &Call) -> Result<Response, Refused> {
+pub async fn topic_reports(call: Call) -> Result<Response, Refused> {
+    let wants_waiting = GetTopicReports::decode(&call.ext()?)?.with_waiting == Some(true);
+    let deletions = if wants_waiting { Some(call.backend.log.store.deletions().await) } else { None };
+    let lane = call.lane.clone();
+    let size = |answer: &Result<Response, Refused>| answer.as_ref().map_or(0, |answer| answer.body.len());
+    lane.run_for_response(move || topic_rows(&call, deletions.as_ref()), size).await
+}
+
+/// With `deletions`, the rows count the waiting messages.
+fn topic_rows(call: &Call, deletions: Option<&Deletions>) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let backend = &call.backend;
-    let GetTopicReports { topic: only, with_figures } = GetTopicReports::decode(&ext)?;
+    let GetTopicReports { topic: only, with_figures, .. } = GetTopicReports::decode(&ext)?;
     let names: Vec<Arc<str>> = match &only {
         Some(topic) => vec![(**topic).into()],
         None => backend.tables.topics().iter().map(|topic| Arc::clone(topic.name())).collect(),
     };
+    let count = |deletions| backend.waiting.count(backend.group_reporter(), &backend.half_messages, deletions);
+    // A list is of use also if the waiting messages cannot be read.
+    let waiting = deletions.and_then(|deletions| count(deletions).ok());
     let uses = Actions::WATCH | Actions::PUB;
     let lists_all = call.may(&Need::every(Kind::Topic, Actions::LIST));
     rows(call, &names, |name| {
@@ -108,7 +128,8 @@ pub fn topic_reports(call: &Call) -> Result<Response, Refused> {
         let Some(topic) = backend.tables.topic_directory.get(name).filter(|_| is_listed) else { return Ok(None) };
         let figures = (has_figures && with_figures == Some(true))
             .then(|| topic_figures((&backend.node, &backend.log, &backend.tables), &topic, only.is_some()));
-        Ok(Some(TopicReport { config: topic.config().clone(), figures: figures.transpose()? }))
+        let waiting = waiting.as_ref().filter(|_| has_figures).map(|all| all.of(name));
+        Ok(Some(TopicReport { config: topic.config().clone(), figures: figures.transpose()?, waiting }))
     })
 }
 

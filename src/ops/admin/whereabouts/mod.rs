@@ -1,6 +1,7 @@
 //! Finds a message and its delivery state, from the key index, the consumer offsets and the POP ledgers. All of it
 //! reads the disk.
 
+pub(crate) mod counts;
 mod readers;
 mod records;
 mod waiting;

@@ -1,5 +1,7 @@
 //! The messages of a topic that wait in a delay level or in the timer.
 
+use std::sync::Arc;
+
 use super::records::{Identity, Record};
 use super::Finder;
 use crate::actors::broker::delayed;
@@ -7,11 +9,12 @@ use crate::broker::timer::record::{ROLL_WINDOW_SEC, TIMER_QUEUE};
 use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::ops::admin::filtered::entries;
+use crate::ops::admin::group_report::GroupReporter;
 use crate::ops::admin::unreadable;
 use crate::proto::body::whereabouts::{FoundMessage, MessageState, WaitingMessages};
 use crate::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
 use crate::proto::message::DelayLevels;
-use crate::store::Boundary;
+use crate::store::{Boundary, ConsumeQueue, Store};
 
 /// The maximum number of records read for one page of waiting messages. The next two constants limit the bytes read and
 /// the messages listed.
@@ -22,7 +25,28 @@ const MESSAGES_MAX: usize = 5_000;
 ///
 /// A cursor is a level and the offset below which the listing continues. Pages go from newest to oldest, because most
 /// older timer records are already delivered.
-const TIMER_LEVEL: i32 = i32::MAX;
+pub(super) const TIMER_LEVEL: i32 = i32::MAX;
+
+/// Returns, for each delay level and the timer, the lowest offset that can still hold a waiting message.
+pub(super) fn beginnings(parts: GroupReporter<'_>) -> Result<Vec<(i32, u64)>, BrokerError> {
+    let store = &parts.log.store;
+    let levels = delayed::progress(parts.node, parts.log, parts.tables);
+    let mut all = Vec::from_iter(levels.iter().map(|it| (it.level, it.delivered)));
+    if let Some(timer) = queue_of(store, TIMER_LEVEL) {
+        // A timed message that still has long to wait is appended to the log again every `ROLL_WINDOW_SEC`. So each
+        // waiting message has a recent record, and older records need no scan.
+        let since = parts.node.wall().plus(-2 * ROLL_WINDOW_SEC * 1000);
+        all.push((TIMER_LEVEL, store.offset_by_time(&timer, since, Boundary::Lower).map_err(unreadable)?.0));
+    }
+    Ok(all)
+}
+
+pub(super) fn queue_of(store: &Store, level: i32) -> Option<Arc<ConsumeQueue>> {
+    match level {
+        TIMER_LEVEL => store.queue(TIMER_TOPIC, TIMER_QUEUE),
+        _ => store.queue(SCHEDULE_TOPIC, DelayLevels::queue_id(level) as u32),
+    }
+}
 
 impl Finder<'_> {
     /// When a record of a delay level or of the timer is due.
@@ -48,20 +72,6 @@ impl Finder<'_> {
         newest.found(state, Some(due))
     }
 
-    /// Returns, for each delay level and the timer, the lowest offset that can still hold a waiting message.
-    fn beginnings(&self) -> Result<Vec<(i32, u64)>, BrokerError> {
-        let store = self.store();
-        let levels = delayed::progress(self.parts.node, self.parts.log, self.parts.tables);
-        let mut all = Vec::from_iter(levels.iter().map(|it| (it.level, it.delivered)));
-        if let Some(timer) = store.queue(TIMER_TOPIC, TIMER_QUEUE) {
-            // A timed message that still has long to wait is appended to the log again every `ROLL_WINDOW_SEC`. So each
-            // waiting message has a recent record, and older records need no scan.
-            let since = self.parts.node.wall().plus(-2 * ROLL_WINDOW_SEC * 1000);
-            all.push((TIMER_LEVEL, store.offset_by_time(&timer, since, Boundary::Lower).map_err(unreadable)?.0));
-        }
-        Ok(all)
-    }
-
     /// Returns the page of waiting messages at the cursor `from` (a level and an offset). A page may be empty even
     /// though another follows.
     pub(crate) fn waiting(&self, from: (i32, u64)) -> Result<WaitingMessages, BrokerError> {
@@ -69,12 +79,8 @@ impl Finder<'_> {
         let mut page = WaitingMessages::default();
         let mut records_left = READ_RECORDS_MAX;
         let mut bytes = 0;
-        for (level, first) in self.beginnings()?.into_iter().filter(|(level, _)| *level >= from.0) {
-            let queue = match level {
-                TIMER_LEVEL => store.queue(TIMER_TOPIC, TIMER_QUEUE),
-                _ => store.queue(SCHEDULE_TOPIC, DelayLevels::queue_id(level) as u32),
-            };
-            let Some(queue) = queue else { continue };
+        for (level, first) in beginnings(self.parts)?.into_iter().filter(|(level, _)| *level >= from.0) {
+            let Some(queue) = queue_of(store, level) else { continue };
             let end = queue.max().0.min(if level == from.0 { from.1 } else { u64::MAX });
             let first = first.max(queue.min().0).max(end.saturating_sub(records_left + 1));
             for (offset, entry) in entries(store, &queue, first..end).into_iter().rev() {

@@ -32,6 +32,7 @@ ext_fields! {
         /// Without it, all that the caller may see.
         topic: Option<Cow<'a, str>> = "topic",
         with_figures: Option<bool> = "withFigures",
+        with_waiting: Option<bool> = "withWaiting",
     }
 }
 

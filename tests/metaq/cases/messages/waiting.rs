@@ -285,3 +285,38 @@ async fn mm_6_both_forms_of_the_key_recall_a_message_the_bare_one_within_its_top
     assert_eq!(bodies(&read(&client, "Orders", 0, 1).await), ["kept"]);
     assert_eq!(bodies(&read(&client, "Others", 0, 1).await), ["bare"]);
 }
+
+/// The number of delayed messages that the broker reports for `Orders`.
+async fn counted(client: &Client) -> i64 {
+    let report = Command::request(own_request::GET_TOPIC_REPORTS).with("topic", "Orders").with("withWaiting", "true");
+    let report: serde_json::Value = serde_json::from_slice(&client.get(report).await.body).unwrap();
+    report["rows"][0]["waiting"]["delayed"].as_i64().unwrap()
+}
+
+#[tokio::test]
+async fn a_timed_message_counts_once_also_if_it_is_written_again_or_recalled_twice() {
+    let (env, ahead_ms) = world();
+    let broker = Broker::start_in(env, "timerMaxDelaySec=2592000\nrecallMessageEnable=true\n").await;
+    let client = broker.client().await;
+    let timed = |id| send_command("Orders", "x", &[("TIMER_DELAY_SEC", "864000"), ("UNIQ_KEY", id)]);
+    client.get(timed("K1")).await;
+    let handle = client.get(timed("K2")).await.ext("recallHandle").unwrap().to_owned();
+    eventually(async || counted(&client).await == 2).await;
+    for _ in 0..2 {
+        client
+            .get(Command::request(request::RECALL_MESSAGE).with("topic", "Orders").with("recallHandle", &handle))
+            .await;
+    }
+    eventually(async || counted(&client).await == 1).await;
+
+    // Each restart comes after the timer's window of two days. The first records then leave the range that is read.
+    let mut broker = broker;
+    for rolls in 1..=3 {
+        let timer_end = |broker: &Broker| broker.handle().shared().store.stored_end("rmq_sys_wheel_timer", 0);
+        let before = timer_end(&broker);
+        broker = restarted_at(broker, &ahead_ms, rolls * 49 * HOUR_MS).await;
+        eventually(async || timer_end(&broker) >= before + 4).await;
+        let client = broker.client().await;
+        eventually(async || counted(&client).await == 1).await;
+    }
+}
