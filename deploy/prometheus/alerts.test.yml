@@ -223,7 +223,7 @@ tests:
           - exp_labels: {severity: warning, cluster: c, consumer_group: billing, topic: Orders}
             exp_annotations:
               summary: Group billing is over 5 minutes behind in Orders
-              description: "`metaq group show` lists its members, and `metaq group lag` its queues."
+              description: "`metaq group explain billing` gives the cause and the next step."
 
   - interval: 1m
     input_series:

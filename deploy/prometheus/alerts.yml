@@ -179,7 +179,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Group {{ $labels.consumer_group }} is over 5 minutes behind in {{ $labels.topic }}
-          description: "`metaq group show` lists its members, and `metaq group lag` its queues."
+          description: "`metaq group explain {{ $labels.consumer_group }}` gives the cause and the next step."
 
       - alert: MetaqCertificateExpires
         expr: min by (instance, certificate) (metaq_certificate_expiry_timestamp_seconds) - time() < 21 * 86400

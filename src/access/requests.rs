@@ -210,6 +210,12 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             let topics = topics.into_iter().map(|topic| Need::topic(topic, read | update));
             [Need::group(group, update)].into_iter().chain(topics).collect()
         }
+        // A consumer can do the same, by a send-back and a commit.
+        SKIP_MESSAGE => {
+            let header::SkipMessage { group, topic, .. } = header::SkipMessage::decode(ext)?;
+            let topic = Need::topic(Origin::consumed(&group, &topic).to_owned(), subscribe);
+            smallvec![Need::group(group, subscribe | update), topic]
+        }
         CLONE_GROUP_OFFSET => {
             let header::CloneGroupOffset { dest_group, src_group, topic, .. } = header::CloneGroupOffset::decode(ext)?;
             let groups = smallvec![Need::group(dest_group, update), Need::group(src_group, read)];
@@ -405,6 +411,7 @@ pub(crate) fn is_recorded(code: i32) -> bool {
                 | DELETE_SUBSCRIPTION_GROUP_LIST
                 | FORGET_OFFSETS
                 | END_MISSES
+                | SKIP_MESSAGE
                 | UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
                 | UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST
                 | DELETE_SUBSCRIPTIONGROUP

@@ -148,6 +148,7 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
         "group resume" => line.run(groups::limit::resume).await,
         "group reset" => line.apply(groups::reset::reset).await,
         "group show" => line.run(groups::show).await,
+        "group skip" => line.apply(groups::skip::skip).await,
         "group update" => line.run(groups::change::update).await,
         "message explain" => line.run(messages::explain::explain).await,
         "message waiting" => line.run(messages::waiting::list).await,

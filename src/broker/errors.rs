@@ -233,6 +233,8 @@ pub enum BrokerError {
     ResetNotOnline { group: String, topic: String, timestamp: i64 },
     #[error("THe consumer group <{group}> not exist")]
     ResetGroupWithoutOffsets { group: String },
+    #[error("offset {offset} of queue {queue_id} of {topic} was not skipped: {why}")]
+    NotSkipped { topic: String, queue_id: i32, offset: i64, why: &'static str },
 
     // Clients.
     #[error("no consumer for this group, {group}")]
@@ -383,6 +385,7 @@ impl BrokerError {
             | CommitLocked { .. }
             | CommitReused { .. }
             | ResetOffsetOutOfRange { .. }
+            | NotSkipped { .. }
             | ResetOnSlave
             | ChangeOnSlave { .. }
             | NotAMaster

@@ -63,6 +63,8 @@ impl Keeps {
 pub(crate) struct SendBacks {
     /// The groups whose refused messages a task is storing now.
     pub in_progress: BTreeSet<Arc<str>>,
+    /// The groups for which a message is being skipped now.
+    pub skipping: BTreeSet<Arc<str>>,
     /// By group.
     pub log_limit: LogLimit<String>,
     /// The latest messages that clients which drop failures have sent back: the record's position, the group, the time.
@@ -72,7 +74,7 @@ pub(crate) struct SendBacks {
 impl Default for SendBacks {
     fn default() -> Self {
         let log_limit = LogLimit::new(Duration::from_secs(60));
-        SendBacks { in_progress: BTreeSet::new(), log_limit, taken: VecDeque::new() }
+        SendBacks { in_progress: BTreeSet::new(), skipping: BTreeSet::new(), log_limit, taken: VecDeque::new() }
     }
 }
 

@@ -13,6 +13,10 @@ use super::{mqadmin, Cli};
 /// Stands for every command in [`OTHER_WORDS`].
 const ANY: &str = "*";
 
+const NO_PURGE: &str =
+    "a group drops its backlog with `metaq group reset GROUP TOPIC --to end`; to empty the topic for all \
+     readers, use `metaq topic delete TOPIC`, then `metaq topic create TOPIC`";
+
 /// Words of Kafka's and other tools: the command they follow (empty: none), the word, and what to type instead.
 const OTHER_WORDS: &[(&str, &str, &str)] = &[
     ("", "produce", "send messages with `metaq send TOPIC [BODY]...`"),
@@ -29,6 +33,7 @@ const OTHER_WORDS: &[(&str, &str, &str)] = &[
     ("topic", "describe", "show a topic with `metaq topic show TOPIC`"),
     ("topic", "alter", "change a topic with `metaq topic update TOPIC`"),
     ("topic", "add-partitions", "partitions are called queues in RocketMQ: use `metaq topic update TOPIC --queues N`"),
+    ("topic", "purge", NO_PURGE),
     ("topic", "produce", "send messages with `metaq send TOPIC [BODY]...`"),
     ("topic", "consume", "read messages with `metaq tail TOPIC`"),
     ("topic", "--partitions", "partitions are called queues in RocketMQ: use `--queues N`"),
@@ -186,6 +191,7 @@ mod tests {
             ("metaq consume Orders", "`metaq tail"),
             ("metaq version", "`metaq --version`"),
             ("metaq topic describe Orders", "`metaq topic show"),
+            ("metaq topic purge Orders", "`metaq group reset GROUP TOPIC --to end`"),
             ("metaq -n a:1 group describe billing", "`metaq group show"),
             ("metaq topic create Orders --partitions 4", "`--queues N`"),
             ("metaq topic update Orders --partitions=4", "`--queues N`"),

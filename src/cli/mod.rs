@@ -140,7 +140,7 @@ enum Command {
     Tail(tail::TailArgs),
     /// Topics: list, show, create, update, delete, order, stats, brokers, lite
     Topic(topic::TopicArgs),
-    /// Consumer groups: list, show, lag, explain, missed, create, update, pause, resume, mode, producers, reset, clone, forget, delete
+    /// Consumer groups: list, show, lag, explain, missed, create, update, pause, resume, mode, producers, reset, skip, clone, forget, delete
     Group(group::GroupArgs),
     /// Single messages: show, find, explain, waiting, search, trace, resend, recall
     Message(message::MessageArgs),

@@ -94,6 +94,7 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     }),
     Operation::planned("POST /groups/{group}/forget", "group forget", "Drop a group's offsets in a topic", groups::remove::forget),
     Operation::planned("POST /groups/{group}/reset", "group reset", "Reset a group's offsets in a topic", groups::reset::reset),
+    Operation::planned("POST /groups/{group}/skip", "group skip", "Make a dead letter of the message at which a group is stuck", groups::skip::skip),
     Operation::new("GET /dead-letters", "dlq list", "List groups that have dead letters", dead_letters::list),
     Operation::new("GET /dead-letters/{group}", "dlq show", "Show a group's dead letters", dead_letters::show),
     Operation::planned("POST /dead-letters/{group}/redrive", "dlq redrive", "Redeliver a group's dead letters", async |cluster, args| {

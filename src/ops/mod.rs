@@ -7,6 +7,7 @@
 pub(crate) mod access;
 pub(crate) mod admin;
 pub(crate) mod assignment;
+mod dead_letter;
 pub(crate) mod group_start;
 pub(crate) mod groups;
 pub(crate) mod messages;

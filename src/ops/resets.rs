@@ -245,7 +245,7 @@ fn reset_ledgers(
     }
 }
 
-async fn save(tables: &Tables, mut effects: Vec<Effect>) -> Result<(), BrokerError> {
+pub(super) async fn save(tables: &Tables, mut effects: Vec<Effect>) -> Result<(), BrokerError> {
     effects.push(Effect::PersistOffsets);
     let room = found_room(&effects);
     tables.apply(effects).await?;

@@ -133,7 +133,13 @@ async fn take_back(
     Ok(())
 }
 
-async fn read(log: &Log, lane: &Lane, queue: &Arc<ConsumeQueue>, offset: i64) -> Result<Option<Vec<u8>>, BrokerError> {
+/// The record at an offset of a queue; `None` if it is deleted, corrupt or not confirmed.
+pub(super) async fn read(
+    log: &Log,
+    lane: &Lane,
+    queue: &Arc<ConsumeQueue>,
+    offset: i64,
+) -> Result<Option<Vec<u8>>, BrokerError> {
     let store = Arc::clone(&log.store);
     let queue = Arc::clone(queue);
     let read = move || {

@@ -36,6 +36,7 @@ mod segments;
 mod sending;
 mod serving;
 mod shrinking;
+mod skipping;
 mod throttling;
 mod transactions;
 mod waiting;

@@ -133,6 +133,9 @@ families:
     - run: group reset pickers Plain --to 0
     views: *offsets
     health_names: group clone readers pickers --topic Plain
+  - line: group skip pickers --topic Plain --queue broker-1/0 --offset 0
+    prepare: [try: group create pickers, fill: Plain, fill: Plain, run: group reset pickers Plain --to 0]
+    views: *offsets
   - line: group forget pickers Plain
     prepare: [try: group create pickers, fill: Plain, run: group reset pickers Plain --to 1]
     views: *offsets

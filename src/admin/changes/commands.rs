@@ -8,7 +8,7 @@ use super::{row, summary, Change};
 use crate::admin::limits::rate_text;
 use crate::admin::text::count;
 use crate::admin::topics::perm_text;
-use crate::proto::body::changes::{RecordedChange, Values, GROUP, OFFSETS, SETTINGS, TOPIC, USER};
+use crate::proto::body::changes::{RecordedChange, Values, GROUP, OFFSETS, SETTINGS, SKIPPED, TOPIC, USER};
 use crate::proto::body::permission::{is_writable, WRITE};
 
 /// The longest time between two requests of a command, including the difference between the brokers' clocks.
@@ -191,6 +191,7 @@ fn in_words(kind: &str, key: &str, old: Option<&String>, new: Option<&String>) -
 
     match (kind, key) {
         (USER, "secret") => "a new secret".to_owned(),
+        (GROUP, SKIPPED) => format!("skipped {}", shown(new)),
         (TOPIC, PAUSE) if old.is_none() => "paused".to_owned(),
         (TOPIC, PAUSE) if new.is_none() => "pause ended".to_owned(),
         (SETTINGS, "brokerPermission") if is_drain && bits(new).is_some_and(is_writable) => "undrained".to_owned(),

@@ -11,6 +11,7 @@ mod options;
 pub mod remove;
 pub mod reset;
 pub(in crate::admin) mod retries;
+pub(crate) mod skip;
 mod undo;
 mod unread;
 

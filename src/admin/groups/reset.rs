@@ -166,7 +166,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
 
 /// Whether the group's members keep their own offsets in the topic, so that an offset at a broker says nothing about
 /// them. Without connected members, the way in which the group began there decides.
-async fn broadcasts(cluster: &Cluster, brokers: &[BrokerData], group: &str, topic: &str) -> Result<bool> {
+pub(super) async fn broadcasts(cluster: &Cluster, brokers: &[BrokerData], group: &str, topic: &str) -> Result<bool> {
     let members = cluster.ask_all(brokers, |broker| cluster.admin.members_on(broker, group)).await?;
     let models = Vec::from_iter(members.into_iter().filter_map(|(_, members)| Some(members?.message_model)));
     if !models.is_empty() {
@@ -177,7 +177,7 @@ async fn broadcasts(cluster: &Cluster, brokers: &[BrokerData], group: &str, topi
     Ok(!readers.is_empty() && readers.iter().all(|readers| *readers == Readers::Broadcasting))
 }
 
-fn unknown_positions(group: &str) -> String {
+pub(super) fn unknown_positions(group: &str) -> String {
     format!("group {group} broadcasts, so no broker knows where its members are or were")
 }
 
@@ -194,7 +194,7 @@ fn hint_at_creation(cluster: &Cluster, group: &str, error: anyhow::Error) -> any
 }
 
 /// The replica groups of these names. It fails if one has no master, so that no offset is moved then.
-async fn with_masters(cluster: &Cluster, names: BTreeSet<&String>) -> Result<BTreeMap<String, BrokerData>> {
+pub(super) async fn with_masters(cluster: &Cluster, names: BTreeSet<&String>) -> Result<BTreeMap<String, BrokerData>> {
     let mut brokers = cluster.admin.clusters().await?.broker_addr_table;
     brokers.retain(|name, _| names.contains(name));
     for name in names {

@@ -76,7 +76,7 @@ pub fn named(cluster: &Cluster, topic: &str, mut queues: Vec<MessageQueue>, name
 }
 
 /// Whether a queue is called so: `BROKER/NUMBER` or `NUMBER`.
-fn is_queue(queue: &MessageQueue, name: &str) -> bool {
+pub(crate) fn is_queue(queue: &MessageQueue, name: &str) -> bool {
     let number = queue.queue_id.to_string();
     match name.rsplit_once('/') {
         Some((broker, id)) => broker == queue.broker_name && id == number,

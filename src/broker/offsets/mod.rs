@@ -320,6 +320,11 @@ impl OffsetTable {
         self.get(group, queue).is_some_and(Position::is_resetting)
     }
 
+    /// The target of a reset of this queue, while no pull has come since.
+    pub(crate) fn untold_reset(&self, group: &str, queue: (&str, i32)) -> Option<i64> {
+        self.get(group, queue).filter(|position| position.is_reset_untold())?.pending_reset()
+    }
+
     /// The committed offset of a queue.
     pub fn committed_offset(&self, group: &str, topic: &str, queue_id: i32) -> Option<i64> {
         self.get(group, (topic, queue_id))?.committed()

@@ -280,6 +280,11 @@ impl Position {
         self.reset.is_some()
     }
 
+    /// Whether a reset waits for the first pull that can be told of it.
+    pub(super) fn is_reset_untold(&self) -> bool {
+        self.reset.as_ref().is_some_and(|reset| matches!(reset.phase, Phase::Waiting))
+    }
+
     /// The target offset of a reset, until the group has moved there.
     pub(super) fn pending_reset(&self) -> Option<i64> {
         let reset = self.reset.as_deref()?;

@@ -9,8 +9,8 @@ use crate::client::MessageQueue;
 use crate::env::Millis;
 use crate::proto::body::changes::{COMMAND, LINE};
 use crate::proto::body::ResetOffsetBody;
-use crate::proto::remoting::requests::{CloneGroupOffset, ResetOffset};
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::requests::{CloneGroupOffset, ResetOffset, SkipMessage, SKIPPED};
+use crate::proto::remoting::{own_request, request, Command};
 
 /// The target of an offset reset.
 ///
@@ -148,6 +148,12 @@ impl Admin {
         let header =
             ResetOffset { queue_id: queue.queue_id, offset: Some(offset), ..reset_header(group, &queue.topic, 0) };
         self.tell(master, self.offsets_request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)).await
+    }
+
+    /// Returns `false` if the group was already past the message.
+    pub(crate) async fn skip_on(&self, master: &str, header: &SkipMessage<'_>) -> Result<bool, Error> {
+        let response = self.change(master, self.offsets_request(own_request::SKIP_MESSAGE).with_ext(header)).await?;
+        Ok(response.ext(SKIPPED) == Some("true"))
     }
 
     /// Copies one group's offsets to another, for one topic or for all. Neither group should be running.

@@ -46,6 +46,14 @@ impl Selection {
         matches!(self.filter, Filter::Tags(_))
     }
 
+    fn tested_max(&self) -> u64 {
+        if self.is_of_tags() {
+            ENTRIES_MAX
+        } else {
+            RECORDS_MAX
+        }
+    }
+
     /// Whether the filter matches the message. A message that cannot be read is treated as matching.
     fn accepts(&self, store: &Store, entry: &QueueEntry) -> bool {
         match &self.filter {
@@ -60,8 +68,7 @@ impl Selection {
         // A POP group's delivered but unacknowledged messages have already matched, so start after them.
         let from = if progress.is_shared { progress.pulled.max(progress.begin) } else { progress.resumes_at() } as u64;
         let end = progress.end as u64;
-        let looked_at =
-            entries(store, queue, from..end.min(from + if self.is_of_tags() { ENTRIES_MAX } else { RECORDS_MAX }));
+        let looked_at = entries(store, queue, from..end.min(from + self.tested_max()));
         let Some((last, _)) = looked_at.last() else { return };
         let matching =
             Vec::from_iter(looked_at.iter().filter(|(_, entry)| self.accepts(store, entry)).map(|(at, _)| at.0));
@@ -79,6 +86,13 @@ impl Selection {
         if progress.oldest >= from as i64 {
             progress.oldest = matching.first().map_or(progress.pulled.max(last.0 as i64 + 1), |first| *first as i64);
         }
+    }
+
+    /// Whether the filter excludes every message at `offsets`. More than a report would test count as not excluded.
+    pub(super) fn leaves_out_all(&self, store: &Store, queue: &ConsumeQueue, offsets: Range<u64>) -> bool {
+        let count = offsets.end - offsets.start;
+        let looked_at = entries(store, queue, offsets.start..offsets.start + count.min(self.tested_max()));
+        looked_at.len() as u64 == count && !looked_at.iter().any(|(_, entry)| self.accepts(store, entry))
     }
 
     /// Describes the mismatch if the filter matches none of the newest messages in `queues`. Returns `None` if it

@@ -16,6 +16,7 @@ pub(crate) mod queues;
 pub(crate) mod record;
 pub(crate) mod retries;
 pub(crate) mod runtime;
+pub(crate) mod skip;
 pub(crate) mod status;
 pub(crate) mod topics;
 pub(crate) mod usage;

@@ -53,8 +53,8 @@ pub(crate) struct Recording<'a> {
     /// The name of the request's code, such as `SEND_MESSAGE`.
     request: &'static str,
     pub command: Option<String>,
-    /// The offsets that a reset has set. They are recorded instead of the current offsets, because consumers may
-    /// already have moved on.
+    /// The offsets that a reset has set, or the message that was skipped. They are recorded instead of the current
+    /// offsets, because consumers may already have moved on.
     pub targets: Option<Values>,
     /// For an offset reset, by topic: the group's previous position in the queues in which it had no committed offset.
     pub unstored: BTreeMap<String, Vec<(i32, i64)>>,

@@ -12,12 +12,12 @@ use crate::actors::address::Stopping;
 use crate::actors::state::{store_failure, DeadLetter, Lane, Log, Node, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::pop::{DeadLettering, Handle, Number, Validity};
-use crate::broker::send_back::{dead_letter, failures_of};
+use crate::broker::send_back::failures_of;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
-use crate::env::{pause_point, spawn, Canary};
-use crate::ops::send::tags_code;
+use crate::env::{spawn, Canary};
+use crate::ops::dead_letter::DeadLetterRecord;
 use crate::proto::message::receipt::Origin;
-use crate::proto::message::{encode_record, ids, parse, BodyCrc, NewRecord, Parsed};
+use crate::proto::message::{parse, BodyCrc, Parsed};
 use crate::proto::QueueOffset;
 use crate::store::lite::LiteReadRequest;
 use crate::store::{Presence, StoreError, Wait};
@@ -40,6 +40,26 @@ pub(crate) async fn give_up(
         Ok(None) => Err(BrokerError::Overload),
         Err(Validity::Stale) => confirm_stale(pop_context, handle).await.map(|()| Validity::Stale),
         Err(validity) => ledgers.saved().await.map(|()| validity),
+    }
+}
+
+/// Moves a message to the dead-letter topic at an operator's request, whoever holds it. Returns `false` unless it is the
+/// oldest unacknowledged message of its queue. With `true`, the dead letter is stored.
+pub(crate) async fn skip(
+    pop_context: PopContext<'_>,
+    lane: &Lane,
+    group: &Arc<str>,
+    queue: &QueueKey,
+    offset: u64,
+) -> Result<bool, BrokerError> {
+    pop_context.check_journal()?;
+    match pop_context.tables.ledgers.change(|book| book.skip(group, queue, offset, pop_context.node.now()))? {
+        Ok(Some(dead_lettering)) => {
+            let done = Mover::new(pop_context, lane, Arc::clone(group)).spawn(vec![(queue.clone(), dead_lettering)]);
+            done.await.map_err(|_| Stopping)?.map(|()| true)
+        }
+        Ok(None) => Err(BrokerError::Overload),
+        Err(_) => Ok(false),
     }
 }
 
@@ -179,25 +199,10 @@ impl Mover {
             (Presence::Unconfirmed | Presence::Gone, _) => return Ok(Copied::Never),
         };
         let Ok(Parsed::Record(view)) = parse(&bytes, BodyCrc::Verify) else { return Ok(Copied::Never) };
-        let id = ids::offset_message_id(view.store_host(), view.physical_offset());
         let reconsume_times = failures_of(group, &view).saturating_add(dead_lettering.attempts as i32);
-        let plan = dead_letter(group, &view, (Origin::consumed(group, &from.topic), &id), reconsume_times);
-
-        let mut effects = Vec::new();
-        let made = tables.topics().ensure(&plan.topic, 1, false, 0, node.wall(), &mut effects);
-        tables.topics().ensure_saved(&mut effects);
-        tables.apply(effects).await?;
-        made?;
-        pause_point!(node.env, DeadLetter);
-        let queue = log.store.queue_or_create(&plan.topic, 0).map_err(|error| store_failure(&error))?;
-        let copy = NewRecord {
-            queue_id: 0,
-            reconsume_times,
-            store_host: node.advertised,
-            ..NewRecord::copy_of(&view, &plan.topic, &plan.properties)
-        };
-        let mut record = Vec::new();
-        encode_record(&mut record, &copy).map_err(|_| node.settings().send.illegal())?;
-        Ok(Copied::Letter(DeadLetter { dead_lettering, record, queue, tags_code: tags_code(plan.entry_code), saved }))
+        let origin = Origin::consumed(group, &from.topic);
+        let DeadLetterRecord { bytes: record, queue, tags_code } =
+            DeadLetterRecord::of((node, log, tables), group, &view, origin, reconsume_times).await?;
+        Ok(Copied::Letter(DeadLetter { dead_lettering, record, queue, tags_code, saved }))
     }
 }

@@ -16,7 +16,7 @@ mod wait;
 
 use std::sync::Arc;
 
-pub(crate) use dead_letters::give_up;
+pub(crate) use dead_letters::{give_up, skip};
 pub(crate) use delivery::{Delivery, QueueBatch};
 pub(crate) use handles::{
     ack, change, check_epoch, confirm_stale, handle_of, holder_gone, holder_seen, renew, take_back, Hiding,

@@ -12,6 +12,8 @@ pub(crate) const COMMAND: &str = "commandId";
 pub(crate) const LINE: &str = "line:";
 /// A field of a response: the change is not in the record, or not at all replicas.
 pub(crate) const UNRECORDED: &str = "unrecorded";
+/// The key under which the change of a group names a message that was skipped.
+pub(crate) const SKIPPED: &str = "skipped";
 
 pub(crate) const TOPIC: &str = "topic";
 pub(crate) const GROUP: &str = "group";

@@ -309,6 +309,8 @@ pub mod own_request {
         STANDBY_HEARTBEAT = 70048;
         /// Tool to standby: how far it is behind.
         GET_STANDBY = 70049;
+        /// Tool to master: make a dead letter of a group's oldest unfinished message in a queue, and move the group past it.
+        SKIP_MESSAGE = 70050;
         /// Broker to broker: how much of each consumer group's rate it could use. The response has the same.
         SHARE_RATES = 70051;
     }

@@ -223,6 +223,13 @@ pub fn broker_request(code: i32) -> Option<(&'static [Field], Vec<u8>)> {
         request::AUTH_CREATE_USER | request::AUTH_UPDATE_USER | request::AUTH_DELETE_USER | request::AUTH_GET_USER => {
             &[("username", Text, false, "alice")]
         }
+        own_request::SKIP_MESSAGE => &[
+            ("group", Text, true, "cg"),
+            ("topic", Text, true, "Orders"),
+            ("queueId", Number, true, "0"),
+            ("offset", Number, true, "0"),
+            ("position", Number, true, "0"),
+        ],
         request::AUTH_LIST_USER => &[("filter", Text, false, "a")],
         request::AUTH_CREATE_ACL | request::AUTH_UPDATE_ACL | request::AUTH_DELETE_ACL | request::AUTH_GET_ACL => {
             &[("subject", Text, false, "User:alice"), ("resource", Text, false, "Topic:Orders")]
@@ -472,7 +479,9 @@ fn odd_bodies() -> Vec<Vec<u8>> {
 }
 
 fn codes() -> impl Iterator<Item = i32> {
-    (0..=200_200).filter(|code| request::name(*code).is_some() || *code == own_request::END_MISSES)
+    (0..=200_200).filter(|code| {
+        request::name(*code).is_some() || [own_request::END_MISSES, own_request::SKIP_MESSAGE].contains(code)
+    })
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@ use metaq::client::grpc::GrpcError;
 use metaq::proto::grpc::kinds::filter_type;
 
 use super::*;
+use crate::support::Tools;
 
 #[tokio::test]
 async fn a_handle_acts_only_on_its_own_delivery() {
@@ -192,5 +193,30 @@ async fn a_tool_reads_a_consumers_subscriptions_and_has_it_consume_one_message()
             join(admin.consume_directly(GROUP, "c1", &id), fail).await.0.unwrap().remark.unwrap(),
             "status 60000 no"
         );
+    }
+}
+
+#[tokio::test]
+async fn a_skip_frees_a_fifo_queue_from_a_consumer_that_hangs_with_its_batch() {
+    for topics in BOTH_WAYS {
+        let scene = Scene::start(topics, "").await;
+        scene.group(|group| group.consume_message_orderly = true).await;
+        let _telemetry = introduce(&scene.grpc, consumer()).await;
+        scene.call(&SendMessageRequest { messages: vec![plain("a"), plain("b"), plain("c")] }).await;
+        let held = scene.receive(&ReceiveMessageRequest { batch_size: 2, auto_renew: true, ..scene.receiving() }).await;
+        assert_eq!(bodies(&held), ["a", "b"]);
+
+        let tools = Tools::new(scene.cluster.nameserver());
+        let skip = async || tools.run_async("group skip cg --patience 1s --yes").await;
+        eventually(async || skip().await.says("has skipped offset 0")).await;
+        let repeat = format!("group skip cg --queue {}/0 --offset 0 --yes", scene.holder());
+        assert!(tools.run_async(&repeat).await.says("is already past offset 0"));
+
+        let rest = scene.receive(&scene.receiving()).await;
+        assert_eq!((bodies(&rest), system(&rest[0]).delivery_attempt), (vec!["b"], Some(1)));
+        assert_eq!(scene.code(&acking(&rest)).await, code::OK);
+        assert_eq!(bodies(&scene.receive(&scene.receiving()).await), ["c"]);
+        scene.wait_for_route("%DLQ%cg").await;
+        assert_eq!(tools.run_async("dlq show cg --format {topic}:{body}").await.out, "Orders:a\n");
     }
 }

@@ -90,6 +90,11 @@ pub(super) async fn judge(c: &mut Client) -> Verdict {
     for name in c.run.topics(0).map(|topic| topic.name).chain([RETRIES.1, DEAD_LETTERS.1]) {
         compare_messages(c, name).await?;
     }
+    for (group, number) in c.model(|model| model.required_dead_letters()) {
+        if !dead_letters(c, group).await?.contains(&number) {
+            return Err(Violation::new(KEPT, format!("{group:?} has skipped #{number}, which is no dead letter")));
+        }
+    }
     for topic in Vec::from_iter(c.run.brokers().flat_map(|broker| c.run.topics(broker))) {
         for name in POPPERS {
             c.topic = topic;

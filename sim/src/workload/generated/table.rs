@@ -156,6 +156,7 @@ rows! {
         "command_show_group", 2, Any, [], commands::show_group;
         "command_throttle_group", 2, Any, ["send"], throttling::throttle_group;
         "command_move_group", 2, Any, ["commit"], commands::move_group;
+        "command_skip", 3, Any, ["send", "commit", "receive", "receive_fifo"], commands::skip;
         "command_forget", 1, Any, ["commit", "read_offsets"], commands::forget;
         "command_lag", 2, Any, ["commit"], commands::lag;
         "command_tail", 1, Any, ["send"], commands::tail;
@@ -244,7 +245,7 @@ pub const UNDRAWN: &[(&str, &str)] = &[
          GET_KEPT_OFFSETS, PROMOTE_BROKER, LEAVE_MASTER, SUPERSEDE, GET_EXPIRED_QUEUES, REPORT_FENCED, CHECK_ACCESS, \
          CONTROLLER_*, CHANGE_GROUP, ORDER_GROUP, GET_CONTROLLERS, REPEAT_ACCESS_CHANGE, RELAY_*, GET_QUEUE_LOCKS, \
          CHECK_MASTER, SHARE_RATES, COPY_USERS, ORDER_TIER, DELETE_TOPIC_IN_NAMESRV, QUERY_CONSUME_QUEUE, VIEW_BROKER_STATS_DATA, \
-         GET_MESSAGE_STATES, GET_WAITING_MESSAGES, FORGET_OFFSETS, GET_LITE_TOPICS, END_MISSES",
+         GET_MESSAGE_STATES, GET_WAITING_MESSAGES, FORGET_OFFSETS, GET_LITE_TOPICS, END_MISSES, SKIP_MESSAGE",
     ),
     (
         "a broker sends it to a client",

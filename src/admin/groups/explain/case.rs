@@ -21,7 +21,7 @@ pub(super) struct Case<'a> {
     /// By broker name.
     pub reports: &'a [(String, GroupReport)],
     /// The brokers whose master gave no report.
-    silent: &'a [String],
+    pub silent: &'a [String],
     pub patience_ms: i64,
     command: &'a dyn Fn(&str) -> String,
     /// Whether `command` adds a `--broker`.
@@ -155,6 +155,10 @@ impl<'a> Case<'a> {
         self.reports.iter().filter_map(|(_, report)| report.members.as_ref())
     }
 
+    pub(super) fn is_broadcasting(&self) -> bool {
+        self.connections().any(|members| members.message_model == MessageModel::Broadcasting)
+    }
+
     pub(super) fn is_lite(&self) -> bool {
         self.reports.iter().filter_map(|(_, report)| report.config.as_ref()).any(|it| LiteGroup::of(it).is_some())
     }
@@ -190,14 +194,14 @@ impl<'a> Case<'a> {
         }
     }
 
-    fn has_members_at(&self, broker: &str) -> bool {
+    pub(super) fn has_members_at(&self, broker: &str) -> bool {
         let mut members =
             self.reports.iter().filter(|(name, _)| name == broker).filter_map(|(_, report)| report.members.as_ref());
         members.any(|members| !members.connection_set.is_empty())
     }
 
     fn findings(&self) -> Vec<Finding> {
-        if self.connections().any(|members| members.message_model == MessageModel::Broadcasting) {
+        if self.is_broadcasting() {
             return self.of_broadcasting();
         }
         let queues = self.queues();

@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::case::{expiry, waiting_in, Case, Queue, NAMED_MAX, UNKNOWN};
 use super::pace::hot_queue;
 use super::Finding;
+use crate::admin::groups::skip::skip_line;
 use crate::admin::text::Value::{Members, Messages, Millis, Queues};
-use crate::admin::text::{sentence, words};
+use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::client::RunningInfo;
 use crate::proto::body::ConsumeType;
 
@@ -38,8 +39,7 @@ impl<'a> Case<'a> {
         let (watched, unwatched): (Vec<_>, Vec<_>) = behind.into_iter().partition(|it| it.at.in_per_second.is_some());
         let (owned, unowned): (Vec<_>, Vec<_>) =
             watched.into_iter().partition(|it| pops || it.at.is_shared || it.at.owner.is_some());
-        let (mut stuck, moving): (Vec<_>, Vec<_>) =
-            owned.into_iter().partition(|it| self.is_stalled(it) && !self.waits_its_turn(it, all));
+        let (mut stuck, moving): (Vec<_>, Vec<_>) = owned.into_iter().partition(|it| self.is_stuck(it, all));
         stuck.sort_by_key(|queue| -queue.stalled_ms());
         let mut by_member = BTreeMap::<_, Vec<Queue<'_>>>::new();
         for queue in stuck {
@@ -57,6 +57,11 @@ impl<'a> Case<'a> {
         found.extend(is_slow.then(|| self.slow(all)));
         found.extend((!unwatched.is_empty()).then(|| self.unwatched(&unwatched)));
         found
+    }
+
+    /// Whether a queue that is behind does not get past its oldest message. `all` are the group's open queues.
+    pub(super) fn is_stuck(&self, queue: &Queue<'_>, all: &[Queue<'_>]) -> bool {
+        self.is_stalled(queue) && !self.waits_its_turn(queue, all)
     }
 
     /// Whether the member of a stalled queue is busy with other messages.
@@ -122,25 +127,36 @@ impl<'a> Case<'a> {
             (true, _) => (
                 "orderedQueue",
                 sentence!("The ordered queue {0} has waited for {1} behind the message at offset {2}.", queue, time, offset),
-                sentence!("Its listener fails or hangs at that message: see it with {0}. Fix the listener, or reset the group past it.", command),
+                sentence!("Its listener fails or hangs at that message: see it with {0}. Fix the listener, or reset the group past it.", command.clone()),
             ),
             (false, Some(member)) => (
                 "stuckMember",
                 sentence!("Member {0} has been stuck for {1} at offset {2} of {3}.", member, time, offset, queue),
-                sentence!("See the message with {0}. Take a thread dump of that member, then restart it.", command),
+                sentence!("See the message with {0}. Take a thread dump of that member, then restart it.", command.clone()),
             ),
             (false, None) => (
                 "stuckMember",
                 sentence!("Members are connected, but for {0} none has finished the message at offset {1} of {2}.", time, offset, queue),
-                sentence!("See the message with {0}. Check that the members receive and acknowledge.", command),
+                sentence!("See the message with {0}. Check that the members receive and acknowledge.", command.clone()),
             ),
         };
+        let next = if self.can_skip(first) { self.skip_offer(first, command) } else { next };
         let owner = first.at.owner.as_ref();
         let holder = owner.filter(|_| first.at.is_ordered).map(|member| sentence!("Member {0} has the queue.", member));
         let answer = owner.and_then(|member| self.answers.get(member)).filter(|answer| answer.cached() > 0);
         let cached = answer.map(|answer| sentence!("It has {0} in its cache.", Messages(answer.cached())));
         let evidence = holder.into_iter().chain(waiting_in(queues)).chain(cached).chain(expiry(queues, 1.0));
         first.blamed_in(Finding::new(cause, what, evidence, next))
+    }
+
+    /// The next step at a message that can be skipped. `show` is the command that prints it.
+    fn skip_offer(&self, queue: &Queue<'_>, show: Value) -> Sentence {
+        let skip = self.command(&skip_line(self.group, &queue.topic.topic, &queue.place(), queue.at.oldest));
+        match (queue.at.is_ordered, &queue.at.owner) {
+            (true, _) => sentence!("Its listener fails or hangs at that message: see it with {0}. Fix the listener, or make a dead letter of the message with {1}.", show, skip),
+            (false, Some(_)) => sentence!("See the message with {0}. Take a thread dump of that member, then restart it. Or make a dead letter of the message with {1}.", show, skip),
+            (false, None) => sentence!("See the message with {0}. Check that the members receive and acknowledge. Or make a dead letter of the message with {1}.", show, skip),
+        }
     }
 
     fn unowned(&self, unowned: &[Queue<'_>]) -> Finding {

@@ -4,6 +4,7 @@
 
 mod barriers;
 mod case;
+pub(super) mod heads;
 mod limits;
 mod members;
 mod misses;
@@ -170,7 +171,7 @@ fn member(broker: &BrokerData, id: i64) -> BrokerData {
 }
 
 pub async fn explain(cluster: Cluster, ExplainArgs { group, patience }: ExplainArgs) -> Result<Explanation> {
-    match examine(&cluster, Masters::of(&cluster).await?, &group, patience).await? {
+    match examine(&cluster, Masters::of(&cluster).await?, &group, patience, |case| case.explain()).await? {
         Some(explanation) => Ok(explanation),
         None => Err(cluster.no_group(&group).await.into()),
     }
@@ -191,6 +192,7 @@ pub async fn explain_all(cluster: &Cluster, patience: Patience) -> Result<(Vec<E
             Masters { brokers: masters.brokers.clone(), missing: Vec::new(), lacks_some: !masters.missing.is_empty() },
             group,
             patience,
+            |case| case.explain(),
         )
     });
     let examined: Vec<_> = stream::iter(Vec::from_iter(examined)).buffered(IN_FLIGHT).try_collect().await?;
@@ -203,13 +205,14 @@ pub async fn explain_all(cluster: &Cluster, patience: Patience) -> Result<(Vec<E
     Ok((found, masters.missing))
 }
 
-/// `None` if there is no such group.
-async fn examine(
+/// Gathers the facts about a group, and returns what `judge` makes of them. `None` if there is no such group.
+async fn examine<T>(
     cluster: &Cluster,
     mut masters: Masters,
     group: &str,
     Patience { patience }: Patience,
-) -> Result<Option<Explanation>> {
+    judge: fn(&Case<'_>) -> T,
+) -> Result<Option<T>> {
     let mut reports = masters.ask(async |broker| cluster.admin.group_report(broker, group, None).await).await?;
     let is_named = |report: &GroupReport| {
         report.refusal.is_some() || report.failed_login.as_ref().is_some_and(|it| it.names_group)
@@ -231,7 +234,7 @@ async fn examine(
             case.missing_topics.push(topic);
         }
     }
-    Ok(Some(case.explain()))
+    Ok(Some(judge(&case)))
 }
 
 /// A gRPC client is refused by the member whose port it uses.

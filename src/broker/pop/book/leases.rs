@@ -377,6 +377,30 @@ impl Book {
         self.check(group, handle, now).map(|(number, _)| self.begin_dead_lettering(number, handle.offset))
     }
 
+    /// Begins to dead-letter a queue's oldest unacknowledged message, whoever holds it. Returns `Ok(None)` like
+    /// [`Book::give_up`], and `Err` if `offset` is not that message.
+    ///
+    /// The rest of a FIFO batch is taken back without a counted attempt. Its holder may hang, and the queue would wait
+    /// for those leases too.
+    pub(crate) fn skip(
+        &mut self,
+        group: &str,
+        queue: &QueueKey,
+        offset: u64,
+        now: Millis,
+    ) -> Result<Option<DeadLettering>, Validity> {
+        let ledger = self.get(group, queue).filter(|ledger| ledger.open_offsets().next() == Some(offset));
+        let ledger = ledger.ok_or(Validity::Stale)?;
+        let number = ledger.number;
+        let behind = ledger.open_offsets().skip(1).take_while(|_| ledger.is_ordered());
+        let behind = Vec::from_iter(behind.filter_map(|offset| Some((ledger.get(offset)?.token, offset))));
+        let Some(dead_lettering) = self.begin_dead_lettering(number, offset) else { return Ok(None) };
+        for (token, offset) in behind {
+            self.lease_again(number, (token, &[offset]), u32::MAX, Hide::For(0), now);
+        }
+        Ok(Some(dead_lettering))
+    }
+
     /// Begins to dead-letter a message, if its invisible time is over and it has had `attempts_max` deliveries.
     pub(crate) fn exhaust(
         &mut self,

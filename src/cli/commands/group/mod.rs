@@ -18,13 +18,14 @@ use crate::admin::groups::missed::MissedArgs;
 use crate::admin::groups::mode::{self, ModeArgs};
 use crate::admin::groups::remove::{self, DeleteGroup, DeletionScope, ForgetTopic};
 use crate::admin::groups::reset::{self, CloneArgs, ResetArgs};
+use crate::admin::groups::skip::{self, SkipArgs};
 use crate::admin::groups::{self, ListGroups, ProducersArgs, ShowGroup};
 use crate::admin::record::Listing;
 use crate::admin::text::{count, seconds, words};
 use crate::admin::Cluster;
 use crate::cli::support::command::{Change, Confirm, List, Show};
 use crate::cli::support::output::tell;
-use crate::cli::support::show::{JsonArg, ListArgs};
+use crate::cli::support::show::{message_table, JsonArg, ListArgs};
 
 #[derive(Debug, Args)]
 pub struct GroupArgs {
@@ -94,6 +95,15 @@ enum GroupCommand {
     ///   metaq group reset billing Orders --undo
     #[command(verbatim_doc_comment)]
     Reset(Confirm<ResetArgs>),
+    /// Make a dead letter of the message at which a group is stuck, and let the group go on
+    ///
+    /// A message counts as stuck as in `group explain`. If several queues are stuck,
+    /// choose one. With `--offset`, a repeat of the line skips no further message.
+    ///
+    ///   metaq group skip billing
+    ///   metaq group skip billing --topic Orders --queue broker-a/1 --offset 17 --yes
+    #[command(verbatim_doc_comment)]
+    Skip(Confirm<SkipArgs>),
     /// Copy one group's consumer offsets to another; stop both groups first
     Clone(Confirm<CloneArgs>),
     /// Drop a group's offsets in a topic that it no longer consumes
@@ -162,6 +172,15 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
             let done = confirm.apply(reset::reset(cluster, args).await?, Listing::from).await?;
             // Who was asked has seen it.
             done.filter(|queues| confirm.yes || queues.is_empty()).map_or(Ok(()), |queues| confirm.list.print(queues))
+        }),
+        GroupCommand::Skip(it) => it.run_with(async |cluster, args, confirm| {
+            let body = args.body;
+            let list = &confirm.list;
+            let table = |messages| message_table(messages, body, list);
+            let done = confirm.apply(skip::skip(cluster, args).await?, table).await?;
+            // Who was asked has seen the message.
+            let unseen = done.filter(|messages| list.json.json || confirm.yes && !messages.is_empty());
+            unseen.map_or(Ok(()), |messages| list.print(table(messages)))
         }),
         GroupCommand::Clone(it) => it.run(reset::clone),
         GroupCommand::Forget(it) => it.run_with(async |cluster, args, confirm| {

@@ -45,6 +45,11 @@ pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Respo
         recording.targets =
             Some(moved.iter().map(|(queue, to)| (queue.queue_id.to_string(), to.to_string())).collect_map());
     }
+    if response.ext.iter().any(|(name, value)| name == header::SKIPPED && value == "true") {
+        let [offset, topic, queue] = ["offset", "topic", "queueId"].map(|it| call.command.ext(it).unwrap_or_default());
+        recording.targets =
+            Some([(changes::SKIPPED.to_owned(), format!("offset {offset} of {topic}, queue {queue}"))].into());
+    }
     match recording.finish(error.as_deref()).await || error.is_some() {
         true => response,
         false => response.with(UNRECORDED, "true"),
@@ -118,6 +123,7 @@ fn subjects(call: &Call) -> Result<Vec<Subject>, Refused> {
             let topics = BTreeSet::from_iter(queues.into_iter().filter(|it| !it.misses.is_empty()).map(|it| it.topic));
             Vec::from_iter((!topics.is_empty()).then_some(Subject::Misses { group, topics }))
         }
+        own_request::SKIP_MESSAGE => vec![Subject::Group(header::SkipMessage::decode(ext)?.group.into())],
         UPDATE_AND_GET_GROUP_FORBIDDEN => {
             let header = header::UpdateAndGetGroupForbidden::decode(ext)?;
             header.readable.map(|_| Subject::Group(header.group.into())).into_iter().collect()

@@ -1,26 +1,33 @@
-//! Handlers that reset or clone a consumer group's offsets, or ask its members for theirs.
+//! Handlers that reset or clone a consumer group's offsets, skip a message, or ask the group's members for their offsets.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use tokio::sync::oneshot;
 
 use super::{json, Call, Refused};
+use crate::actors::address::Stopping;
 use crate::actors::state::Node;
-use crate::broker::BrokerError;
-use crate::env::Millis;
+use crate::broker::{BrokerError, QueueKey};
+use crate::env::{spawn, Millis};
 use crate::frontend::Backend;
 use crate::maps::CollectMap;
 use crate::net::ConnectionHandle;
+use crate::ops::admin::skip::{Skip, Skipped};
 use crate::ops::resets::{self, CloneGroup, QueueOffsets, Reset, Target};
 use crate::proto::body::{
     from_slice, to_vec, GetConsumerStatusBody, MessageQueue, ResetOffsetBody, ResetOffsetBodyForC,
 };
-use crate::proto::remoting::requests::{CloneGroupOffset, GetConsumerStatus, ResetConsumerClientOffset, ResetOffset};
+use crate::proto::remoting::requests::{
+    CloneGroupOffset, GetConsumerStatus, ResetConsumerClientOffset, ResetOffset, SkipMessage, SKIPPED,
+};
 use crate::proto::remoting::{request, response, Command, Language, Response};
 
 /// How long a member may take to tell its offsets.
 const STATUS_LIMIT: Duration = Duration::from_secs(5);
+/// A member that has not pulled so long after a skip is taken to have a full cache.
+const NEXT_PULL_LIMIT: Duration = Duration::from_secs(1);
 
 /// 222
 pub async fn reset(call: &Call) -> Result<Response, Refused> {
@@ -60,6 +67,36 @@ pub async fn clone_offsets(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
+/// 70050
+pub async fn skip(call: &Call) -> Result<Response, Refused> {
+    let SkipMessage { group, topic, queue_id, offset, position } = SkipMessage::decode(&call.ext()?)?;
+    let request = Skip { group: group.into(), queue: QueueKey::new(&*topic, queue_id), offset, position };
+    let backend = Arc::clone(&call.backend);
+    let lane = call.lane.unmetered();
+    let (done, outcome) = oneshot::channel();
+    // A task of its own finishes the work even if the caller goes away.
+    spawn(async move {
+        let skipped = request.run(backend.pop_context(), &lane).await;
+        let _ = done.send(skipped.as_ref().map(|it| !matches!(it, Skipped::AlreadyPast)).map_err(Clone::clone));
+        if let Ok(Skipped::ByReset { owner: Some(owner) }) = skipped {
+            tell_unless_it_pulls(&backend, &request, &owner).await;
+        }
+    });
+    let is_skipped = outcome.await.map_err(|_| Stopping)??;
+    Ok(Response::success().with(SKIPPED, is_skipped.to_string()))
+}
+
+/// A push consumer learns of a reset from its next pull, but stops pulling a queue once its cache is full behind a stuck
+/// message. The request that tells it is not sent at once, because Java then suspends all of its queues for 10 s.
+async fn tell_unless_it_pulls(backend: &Backend, Skip { group, queue, .. }: &Skip, owner: &str) {
+    backend.node.env.clock.sleep(NEXT_PULL_LIMIT).await;
+    let target = backend.tables.offsets().untold_reset(group, (&queue.topic, queue.queue_id));
+    if let Some(target) = target.filter(|_| backend.tables.is_master()) {
+        let body = body(&backend.node, &queue.topic, &[(queue.queue_id, target)].into());
+        send_reset(members(backend, group, Some(owner)), (group, &queue.topic), backend.node.wall().0, &body);
+    }
+}
+
 /// Tells the members to move, as brokers before 5.2 do.
 fn tell_members(backend: &Backend, header: &ResetOffset<'_>, body: &ResetOffsetBody) -> Result<(), BrokerError> {
     let group = &*header.group;
@@ -70,11 +107,16 @@ fn tell_members(backend: &Backend, header: &ResetOffset<'_>, body: &ResetOffsetB
         let topic = name.to_owned();
         return Err(BrokerError::ResetNotOnline { group, topic, timestamp: header.timestamp });
     }
+    send_reset(members, (group, name), header.timestamp, body);
+    Ok(())
+}
+
+fn send_reset(members: Vec<Member>, (group, topic): (&str, &str), timestamp: i64, body: &ResetOffsetBody) {
     let command =
         Command::request(request::RESET_CONSUMER_CLIENT_OFFSET).oneway().with_ext(&ResetConsumerClientOffset {
-            topic: name.into(),
+            topic: topic.into(),
             group: group.into(),
-            timestamp: header.timestamp,
+            timestamp,
             // The C++ client takes only numbers for true; the offsets in the body say it all.
             is_force: false,
             queue_id: -1,
@@ -88,7 +130,6 @@ fn tell_members(backend: &Backend, header: &ResetOffset<'_>, body: &ResetOffsetB
             tracing::warn!(group, client = &*member.client, %error, "cannot send the offset reset to a consumer");
         }
     }
-    Ok(())
 }
 
 fn body(node: &Node, topic: &str, targets: &QueueOffsets) -> ResetOffsetBody {

@@ -65,6 +65,21 @@ ext_fields! {
 }
 
 ext_fields! {
+    /// 70050. The response has the field [`SKIPPED`].
+    pub struct SkipMessage<'a> {
+        group: Cow<'a, str> = "group",
+        topic: Cow<'a, str> = "topic",
+        queue_id: i32 = "queueId",
+        offset: i64 = "offset",
+        /// The message's position in the commit log.
+        position: i64 = "position",
+    }
+}
+
+/// `true`, or `false` if the group was already past the message.
+pub const SKIPPED: &str = "skipped";
+
+ext_fields! {
     /// 70046.
     pub struct GetLiteTopics<'a> {
         topic: Cow<'a, str> = "topic",

@@ -145,7 +145,10 @@ fn op_4_health_names_each_saved_value_until_the_restart() {
 
     let server = Server::in_directory(data.path(), &[]);
     let restarted = flush(&server);
-    assert_eq!([&restarted["value"], &restarted["inEffect"]], [&serde_json::json!("SYNC_FLUSH"), &serde_json::Value::Null]);
+    assert_eq!(
+        [&restarted["value"], &restarted["inEffect"]],
+        [&serde_json::json!("SYNC_FLUSH"), &serde_json::Value::Null]
+    );
     assert!(!server.run("cluster health").says("wait for a restart"));
 }
 

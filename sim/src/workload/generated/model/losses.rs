@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use metaq::proto::message::system::{TIMER_TOPIC, TRANS_OP_HALF_TOPIC};
 
-use super::{exactly, Call, Delivery, Fact, Hold, Model, Outcome};
+use super::{exactly, Call, Delivery, Fact, Hold, Model, Name, Outcome};
 use crate::exemptions::{Loss, Losses};
+use crate::history::Message;
 use crate::stage::kept::POP_JOURNAL;
 
 impl Model {
@@ -40,6 +41,12 @@ impl Model {
                 self.calls[id].outcome = Outcome::Unknown;
             }
         }
+    }
+
+    /// The skipped messages whose dead letters no data loss has removed, each with its group.
+    pub fn required_dead_letters(&self) -> Vec<(Name, Message)> {
+        let is_kept = |(group, number): &(Name, Message)| !self.losses.took(&format!("%DLQ%{}", group.name), *number);
+        self.skipped.iter().copied().filter(is_kept).collect()
     }
 
     /// Whether a data loss may have removed the lease of a delivery.

@@ -141,6 +141,8 @@ pub(crate) struct Model {
     users: Vec<rights::User>,
     pub deliveries: Vec<Delivery>,
     pub changes: Vec<Change>,
+    /// The messages of which `metaq group skip` has reported that they are dead letters, each with its group.
+    pub skipped: Vec<(Name, Message)>,
     /// The group and topic of each receive request, by call id.
     pub receives: BTreeMap<usize, Source>,
     /// The index of the broker that each request was meant for, by call id.

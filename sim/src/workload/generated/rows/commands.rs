@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::super::client::{Client, Stop, Taken, TENANT};
 use super::super::intent::Intent;
-use super::super::model::{exactly, Call, Fact, Hold, Kind, Name, Outcome, Place, ABSENT, FACTS, KEPT, TOLD};
+use super::super::model::{exactly, Call, Fact, Hold, Kind, Name, Outcome, Place, ABSENT, ANY, FACTS, KEPT, TOLD};
 use super::super::{HEALTH_IS_TRUE, QUEUES};
 use super::reading::{self, saw_lookup};
 use super::sending::{self, key_of, DEAD_LETTERS};
@@ -134,6 +134,35 @@ pub async fn forget(c: &mut Client) -> Taken {
     let intent =
         queues.fold(Intent::new().may_fail(true), |intent, offset| intent.writes(offset, exactly(ABSENT), hold));
     c.command_with(intent, "group forget", &[group.name, topic]).await.map(drop)
+}
+
+/// Runs `metaq group skip` for a message at which `metaq group lag` shows a group. It may fail, because the group may
+/// have moved, or may not have received the message. The final checks look for its dead letter.
+pub async fn skip(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let group = c.group(&GROUPS);
+    let receives = POPPERS.contains(&group.name);
+    let words = format!("{} --topic {}", group.name, topic.name);
+    let (_, lags) = c.command(Intent::new().may_fail(true), "group lag", &words).await?;
+    let waiting = rows(&lags).filter(|row| number(&row[if receives { "inFlight" } else { "lag" }]) > 0);
+    let Some(row) = c.recent(waiting.collect()) else { return Ok(()) };
+    let queue = number(&row["queue"]) as u32;
+    let offset = number(&row["waitsAt"]);
+
+    let position = Fact::Offset(group, topic.name, queue);
+    let intent = Intent::new().may_fail(true).may_set(position.clone(), exactly(offset + 1));
+    let intent = intent.may_set(Fact::Leases(group, topic.name), ANY);
+    let (call, skipped) =
+        c.command(intent, "group skip", &format!("{words} --queue {queue} --offset {offset}")).await?;
+    let Some(&message) = saw_messages(c, &call, topic.name, &skipped)?.first() else { return Ok(()) };
+    c.trace(&format!("has skipped #{message} for {group:?}"));
+    c.model(|model| {
+        model.skipped.push((group, message));
+        if !receives {
+            model.write(&call, position, exactly(offset + 1), Hold::Saved);
+        }
+    });
+    Ok(())
 }
 
 pub async fn lag(c: &mut Client) -> Taken {
