@@ -393,9 +393,13 @@ impl Cluster {
         }
     }
 
-    /// Nothing is said not to exist while a replica group is down.
+    /// Nothing is said not to exist while a replica group is down, or no broker is registered.
     async fn may_be_elsewhere(&self, kind: &str, name: &str) -> Option<Failure> {
-        let down = self.admin.lost_brokers().await.pop_first().filter(|_| !self.accepts_partial())?;
+        let Some(down) = self.admin.lost_brokers().await.pop_first().filter(|_| !self.accepts_partial()) else {
+            let Err(error @ Error::NoBroker { .. }) = self.admin.brokers().await else { return None };
+            let failure = Failure::unreachable(error.to_string());
+            return Some(super::failure::hints(&error.into()).into_iter().fold(failure, Failure::hint));
+        };
         let failure =
             Failure::unreachable(format!("{kind} `{name}` not found at the brokers that run; {down} is down"));
         Some(failure.hint(format!("{} shows the replica groups", self.command("cluster groups"))))

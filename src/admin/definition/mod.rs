@@ -53,7 +53,7 @@ pub struct ApplyArgs {
     #[arg(long)]
     pub prune: bool,
     /// As --prune, but only for the names that begin with this text; repeatable
-    #[arg(long, value_name = "PREFIX", conflicts_with = "prune", value_parser = NonEmptyStringValueParser::new().try_map(plain_prefix))]
+    #[arg(long, value_name = "PREFIX", conflicts_with = "prune", value_parser = NonEmptyStringValueParser::new().try_map(prune::plain_prefix))]
     pub prune_prefix: Vec<String>,
     /// Remove the rights that a user has beyond its `rights` in the file
     #[arg(long)]
@@ -63,14 +63,6 @@ pub struct ApplyArgs {
     pub is_strict: bool,
     #[command(flatten)]
     pub keys: OrderedArgs,
-}
-
-/// Rights are written as `Ord*`. As a prefix, that would match nothing.
-fn plain_prefix(text: String) -> Result<String, &'static str> {
-    match text.contains('*') {
-        true => Err("a prefix is plain text; leave out the `*`"),
-        false => Ok(text),
-    }
 }
 
 struct Master {
@@ -155,6 +147,7 @@ async fn plan(
     args: ApplyArgs,
     mut secrets: Secrets,
 ) -> Result<Planned> {
+    prune::check_prefixes(&definition, &args.prune_prefix)?;
     check_names(&cluster, &definition).await?;
     let mut masters = Vec::new();
     let mut unnamed = Vec::new();

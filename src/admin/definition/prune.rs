@@ -11,6 +11,7 @@ use super::entries::Entry;
 use super::file::{Definition, List};
 use super::inventory::{is_applications, Inventory};
 use super::Master;
+use crate::access::User;
 use crate::admin::each_broker::REQUESTS_AT_ONCE;
 use crate::admin::groups::retries::{waiting, Retries};
 use crate::admin::text::count;
@@ -19,7 +20,35 @@ use crate::admin::{groups, note, topics, Cluster, Failure};
 use crate::proto::body::access::UserInfo;
 use crate::proto::body::BrokerData;
 use crate::proto::marks::{Edit, Row, PENDING_CHANGES_MAX};
+use crate::proto::message::names::validate_group;
 use crate::proto::remoting::request;
+
+/// Rights are written as `Topic:Ord*`. As a prefix, that would match nothing.
+pub(super) fn plain_prefix(text: String) -> Result<String, &'static str> {
+    let is_kind = |word: &str| ["Topic", "Group", "User", "Cluster"].iter().any(|kind| kind.eq_ignore_ascii_case(word));
+    if text.split_once(':').is_some_and(|(word, _)| is_kind(word)) {
+        return Err("a prefix is the beginning of a name; leave out the kind and its `:`");
+    }
+    if text.contains('*') {
+        return Err("a prefix is plain text; leave out the `*`");
+    }
+    Ok(text)
+}
+
+/// Refuses a prefix with which no name of a kind that the file lists can begin.
+pub(super) fn check_prefixes(definition: &Definition, prefixes: &[String]) -> Result<(), Failure> {
+    for prefix in prefixes {
+        let fits_a_user = definition.users.is_some() && User::check_name(prefix).is_ok();
+        if validate_group(prefix).is_err() && !fits_a_user {
+            let failure = Failure::usage(format!("no name can begin with the prefix `{prefix}`"));
+            return Err(failure.hint(
+                "names of topics and groups have only letters, digits, `%`, `|`, `_` and `-`; repeat `--prune-prefix` \
+                 for several prefixes",
+            ));
+        }
+    }
+    Ok(())
+}
 
 pub(super) fn unnamed(definition: &Definition, master: &Master) -> Vec<Difference> {
     fn rows<'a, E: Entry>(

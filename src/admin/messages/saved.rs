@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use base64::prelude::{Engine, BASE64_STANDARD};
-use serde::de::IgnoredAny;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::resend::is_brokers;
 use crate::client::Message;
@@ -32,12 +33,12 @@ pub struct Content {
 #[serde(rename_all = "camelCase", expecting = "an object with a `body`")]
 struct Saved {
     body: SavedBody,
-    tag: Option<String>,
-    key: Option<String>,
-    keys: Option<Vec<String>>,
+    tag: Option<Value>,
+    key: Option<Value>,
+    keys: Option<Value>,
     properties: Option<SavedProperties>,
-    flag: Option<i32>,
-    body_truncated: Option<bool>,
+    flag: Option<Value>,
+    body_truncated: Option<Value>,
     #[serde(flatten)]
     others: BTreeMap<String, IgnoredAny>,
 }
@@ -86,6 +87,11 @@ pub fn properties_of(json: &str) -> Result<Vec<(String, String)>, String> {
     serde_json::from_str(json).map(SavedProperties::users).map_err(|error| error.to_string())
 }
 
+/// `form` is the error for a value of another type.
+fn typed<T: DeserializeOwned>(value: Option<Value>, form: &str) -> Result<Option<T>, String> {
+    value.map(|value| serde_json::from_value(value).map_err(|_| form.to_owned())).transpose()
+}
+
 pub fn decode_body(base64: &str) -> Result<Vec<u8>, String> {
     BASE64_STANDARD.decode(base64).map_err(|error| format!("the body is not base64: {error}"))
 }
@@ -105,7 +111,7 @@ impl Content {
         if let Some(key) = saved.others.keys().find(|key| !OF_THE_ORIGINAL.contains(&key.as_str())) {
             return Err(format!("unknown key `{key}`; the keys are body, tag, keys, properties and flag"));
         }
-        if saved.body_truncated == Some(true) {
+        if typed(saved.body_truncated, "`bodyTruncated` is true or false")? == Some(true) {
             return Err("its body was cut by `--body-max`".to_owned());
         }
         let body = match saved.body {
@@ -123,8 +129,15 @@ impl Content {
         let tag = take(properties::TAGS);
         let joined_keys = take(properties::KEYS);
         let split = |joined: String| joined.split(' ').filter(|key| !key.is_empty()).map(str::to_owned).collect();
-        let keys = saved.keys.or(saved.key.map(|key| vec![key])).or(joined_keys.map(split)).unwrap_or_default();
-        Ok(Content { body, tag: saved.tag.or(tag), keys, properties: own, flag: saved.flag.unwrap_or(0), had_delay })
+        let keys = match saved.keys {
+            Some(Value::String(key)) => Some(vec![key]),
+            keys => typed(keys, "`keys` is a string, or a list of strings")?,
+        };
+        let key = typed(saved.key, "`key` is a string")?;
+        let keys = keys.or(key.map(|key| vec![key])).or(joined_keys.map(split)).unwrap_or_default();
+        let tag = typed(saved.tag, "`tag` is a string")?.or(tag);
+        let flag = typed(saved.flag, "`flag` is a whole number of 32 bits, without quotes")?.unwrap_or(0);
+        Ok(Content { body, tag, keys, properties: own, flag, had_delay })
     }
 
     pub fn message_group(&self) -> Option<&str> {

@@ -10,7 +10,7 @@ use tokio::sync::Mutex;
 use super::delay;
 use super::range::named;
 use super::saved::Content;
-use crate::admin::text::{duration_of, words, When};
+use crate::admin::text::{duration_of, time_meant_by, words, When, TIME_DIGITS_MIN};
 use crate::admin::topics::order;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer, SendError};
@@ -46,7 +46,7 @@ pub struct SendMessages {
     /// is sent as that level, which a broker crash can deliver twice. Any other duration, and `--at`, is delivered once
     #[arg(long, value_name = "DELAY")]
     pub delay: Option<String>,
-    /// Deliver at a time: `18:30`, `2026-12-24 18:00`, `+10m`, milliseconds since 1970
+    /// Deliver at a time: `18:30`, `tomorrow 09:00`, `2026-12-24 18:00`, `+10m`, milliseconds since 1970
     #[arg(long, value_name = "TIME", conflicts_with = "delay", value_parser = delivery_time)]
     pub at: Option<When>,
     /// Priority in a topic of type `priority`: POP consumers receive higher ones first. It chooses the queue
@@ -70,7 +70,13 @@ pub struct SendMessages {
 fn delivery_time(text: &str) -> Result<When, String> {
     match duration_of(text) {
         Some(1..) => Err(format!("`{text}` is ambiguous; write `--delay {text}` to deliver after that long")),
-        _ => text.parse(),
+        // The error for a long number has no advice about the past.
+        _ if text.len() >= TIME_DIGITS_MIN && text.parse::<i64>().is_ok() => text.parse(),
+        _ => text.parse().map_err(|_| {
+            let forms = "write `+10m`, `18:30`, `tomorrow 09:00`, `2026-12-24 18:00` (the year first) or milliseconds";
+            let meant = text.parse().ok().and_then(time_meant_by);
+            format!("`{text}` is not a time; {}", meant.as_deref().unwrap_or(forms))
+        }),
     }
 }
 

@@ -1,12 +1,14 @@
 //! `metaq message trace`: shows the message traces that clients have written.
 
+use std::net::SocketAddr;
+
 use anyhow::Result;
 use clap::Args;
 
 use super::bodies::unpacked;
 use crate::admin::record::known_time;
 use crate::admin::{record, Cluster, Failure};
-use crate::client::{Search, Trace, TraceKind};
+use crate::client::{Error, Received, Search, Trace, TraceKind};
 use crate::env::Millis;
 use crate::proto::message::system::TRACE_TOPIC;
 use crate::proto::message::trace::RECORD_END;
@@ -17,6 +19,7 @@ record! {
     at: Option<Millis>, "TIME";
     what: &'static str, "EVENT";
     group: Option<String>, "GROUP";
+    /// As the trace names it, or else the address from which the trace came.
     client: Option<String>, "CLIENT";
     took_ms: Option<i64>, "MS";
     result: String, "RESULT";
@@ -40,50 +43,57 @@ pub struct TraceMessage {
 }
 
 pub async fn trace(cluster: Cluster, args: TraceMessage) -> Result<Vec<TraceEvent>> {
-    if cluster.admin.route(&args.trace_topic).await.is_err() {
+    if let Err(Error::NoRoute { .. }) = cluster.admin.route(&args.trace_topic).await {
+        cluster.admin.brokers().await?;
         let failure = Failure::refused(format!("there is no trace topic `{}`", args.trace_topic));
-        return Err(failure.hint("set `traceTopicEnable=true` in broker.conf to create it").into());
+        return Err(failure
+            .hint("set `traceTopicEnable=true` in broker.conf and restart the broker to create it")
+            .into());
     }
     let traces = read(&cluster, &args).await?;
     if traces.is_empty() {
         let failure = Failure::refused(format!("no trace found for `{}`", args.id));
+        let explain = cluster.command("message explain TOPIC --key KEY");
         return Err(failure
             .hint("clients need tracing enabled and write traces with a short delay; search by msgId")
+            .hint(format!("gRPC clients write no traces; {explain} needs none"))
             .into());
     }
     Ok(events(&traces))
 }
 
-/// Oldest first.
-async fn read(cluster: &Cluster, args: &TraceMessage) -> Result<Vec<Trace>> {
+/// Oldest first, each with the address from which it came.
+async fn read(cluster: &Cluster, args: &TraceMessage) -> Result<Vec<(Trace, SocketAddr)>> {
     let mut traces = Vec::new();
     let mut bytes = 0;
-    let take = |message| -> Result<()> {
+    let take = |message: Received| -> Result<()> {
+        let sender = message.born_host;
         for line in unpacked(cluster, message)?.body.split_inclusive(|byte| char::from(*byte) == RECORD_END) {
             let line = String::from_utf8_lossy(line);
             for trace in Trace::decode_all(&line).filter(|trace| trace.is_about(&args.id)) {
                 bytes += line.len() + ROW_BYTES;
                 cluster.limits.check(bytes)?;
-                traces.push(trace);
+                traces.push((trace, sender));
             }
         }
         Ok(())
     };
     cluster.admin.search(&args.trace_topic, Search::all_with(&args.id), take).await?;
-    traces.sort_by_key(Trace::order);
+    traces.sort_by_key(|(trace, _)| trace.order());
     Ok(traces)
 }
 
 /// One row a send, and one a consumption, whose beginning and end come apart.
-fn events(traces: &[Trace]) -> Vec<TraceEvent> {
+fn events(traces: &[(Trace, SocketAddr)]) -> Vec<TraceEvent> {
+    let all = || traces.iter().map(|(trace, _)| trace);
     let mut events = Vec::new();
-    for trace in traces {
+    for (trace, sender) in traces {
         let end_of = |request: &str| {
             let is_end = |end: &&Trace| {
                 matches!(&end.kind, TraceKind::Consumed { request_id, .. } if request_id == request)
                     && end.message_id == trace.message_id
             };
-            traces.iter().find(is_end)
+            all().find(is_end)
         };
         let row = match &trace.kind {
             TraceKind::Sent { topic, store_host, took_ms, success, client_host, message_type, .. } => Row {
@@ -116,7 +126,7 @@ fn events(traces: &[Trace]) -> Vec<TraceEvent> {
                     matches!(&other.kind, TraceKind::Consuming { request_id: begun, .. } if begun == request_id)
                         && other.message_id == trace.message_id
                 };
-                if traces.iter().any(begins) {
+                if all().any(begins) {
                     continue;
                 }
                 let result = outcome(*success, *code);
@@ -127,7 +137,7 @@ fn events(traces: &[Trace]) -> Vec<TraceEvent> {
                 Row { what, result: state, topic, ..Row::default() }
             }
         };
-        events.push(row.event(trace));
+        events.push(row.event(trace, *sender));
     }
     events
 }
@@ -152,13 +162,13 @@ struct Row<'a> {
 }
 
 impl Row<'_> {
-    fn event(&self, trace: &Trace) -> TraceEvent {
+    fn event(&self, trace: &Trace, sender: SocketAddr) -> TraceEvent {
         let known = |text: &str| (!text.is_empty()).then(|| text.to_owned());
         TraceEvent {
             at: known_time(trace.at),
             what: self.what,
             group: known(&trace.group),
-            client: known(self.client),
+            client: known(self.client).or_else(|| Some(sender.to_string())),
             took_ms: self.took_ms,
             result: self.result.to_owned(),
             retries: self.retries,

@@ -82,7 +82,7 @@ pub fn run(args: ContextArgs) -> Result<ExitCode> {
         ContextCommand::Create { name, replace, select, login } => {
             if all.contexts.insert(name.clone(), login.absolute()?).is_some() && !replace {
                 return Err(Failure::refused(format!("context `{name}` exists already"))
-                    .hint("add `--replace`")
+                    .hint("choose another name, or add `--replace` to overwrite that context")
                     .into());
             }
             if select || all.contexts.len() == 1 || all.current.as_ref() == Some(&name) {

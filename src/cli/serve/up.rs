@@ -180,7 +180,7 @@ pub fn up(
         http.lines.iter().for_each(|line| say!("{line}"));
         enforced::announce(&security, Some(&broker.node().settings().stored.access));
         let flags = match secrets {
-            Some(secrets) => secrets.announce(&broker.node().settings().stored, reachable(nameserver.address())),
+            Some(secrets) => secrets.announce(&broker.node().settings().stored, reachable(nameserver.address()), &root),
             None if has_peers => words!(" -n {}", nameservers),
             None => named(reachable(nameserver.address())),
         };

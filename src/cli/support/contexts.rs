@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
 use super::login::Login;
+use crate::admin::text::quoted;
 use crate::admin::Failure;
 use crate::env::real;
 use crate::store::private_file;
@@ -47,6 +48,19 @@ impl Contexts {
         let json = serde_json::to_string_pretty(self)? + "\n";
         let runtime = tokio::runtime::Builder::new_current_thread().build()?;
         Ok(runtime.block_on(private_file::save(&*disk, &disk.resolve(&path)?, json.as_bytes()))?)
+    }
+
+    /// The command that saves `login` and overwrites no other context. The name is `usual` unless another cluster has
+    /// that, and then comes from `folder`.
+    pub fn create_command(login: &Login, usual: &str, folder: &Path) -> String {
+        let saved = Contexts::load().unwrap_or_default().contexts;
+        let own = login.clone().absolute().ok();
+        let is_free = |name: &String| saved.get(name).is_none_or(|other| Some(other) == own.as_ref());
+        let is_plain = |name: &&str| name.starts_with(char::is_alphanumeric) && quoted(name) == *name;
+        let base = folder.file_name().and_then(|name| name.to_str()).filter(is_plain).unwrap_or(usual);
+        let numbered = (2..).map(|number| format!("{base}-{number}"));
+        let name = [usual, base].map(str::to_owned).into_iter().chain(numbered).find(is_free);
+        format!("metaq context create {} --use{}", name.expect("the numbers do not end"), login.flags())
     }
 
     pub fn current(&self) -> Result<Option<&Login>, Failure> {

@@ -108,3 +108,21 @@ fn a_load_says_what_it_cannot_do() {
     assert!(server.run_with("send T --input json", "{\n  \"body\": \"x\"\n}\n").says("each object needs one line"));
     assert!(server.run("message search T --contains y").says("read 1 message, up to the end"));
 }
+
+#[test]
+fn a_prefix_with_which_no_name_can_begin_is_refused() {
+    let server = Server::start();
+    let topics = put(server.directory(), "topics.yaml", "topics: []");
+    let users = put(server.directory(), "users.yaml", "users: []");
+    for (file, prefix, code, says) in [
+        (&topics, "Ord*", 2, "leave out the `*`"),
+        (&topics, "Topic:Ord", 2, "leave out the kind"),
+        (&users, "user:shop", 2, "leave out the kind"),
+        (&topics, "Ord,Pay", 2, "no name can begin"),
+        (&topics, "shop.", 2, "no name can begin"),
+        (&users, "shop ", 2, "no name can begin"),
+        (&users, "shop.", 0, ""),
+    ] {
+        server.exits(&["cluster", "apply", file, "--dry-run", "--check", "--prune-prefix", prefix], code, says);
+    }
+}

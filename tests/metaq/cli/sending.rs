@@ -84,7 +84,7 @@ fn a_message_without_traces_says_so() {
     let server = Server::with(&["--set", "traceTopicEnable=true"]);
     let sent = server.json(&["send", "Orders", "a", "-k", "order-1"]);
     let id = sent["id"].as_str().unwrap();
-    server.fails(&["message", "trace", id], 1, &["no trace found", "need tracing enabled"]);
+    server.fails(&["message", "trace", id], 1, &["no trace found", "need tracing enabled", "gRPC clients write no"]);
     server.fails(
         &["message", "trace", id, "--trace-topic", "Other"],
         1,
@@ -107,7 +107,70 @@ fn a_message_without_traces_says_so() {
     let story = stories.next().expect("a story of two lines").out;
     let lines: Vec<&str> = story.lines().collect();
     assert!(lines[0].ends_with(" sent pg 10.0.0.9 3 stored ") && lines.len() == 2, "{story}");
-    assert!(lines[1].ends_with(" consumed cg  25 timed out 1"), "{story}");
+    assert!(lines[1].contains(" consumed cg 127.0.0.1:") && lines[1].ends_with(" 25 timed out 1"), "{story}");
+}
+
+#[test]
+fn a_trace_without_a_client_field_names_the_address_that_it_came_from() {
+    // As Java's client 5.5.1 writes them, with shorter ids.
+    let bodies = [
+        "Pub|1799130303348|DefaultRegion|shop-tx|Orders|FD05|paid|order-1|127.0.0.1:23011|5|57|1|7F81|true;\
+         EndTransaction|1799130303406|DefaultRegion|shop-tx|Orders|FD05|paid|order-1|127.0.0.1:23011|2|FD05|COMMIT_MESSAGE|false;",
+        "SubBefore|1799130303439|DefaultRegion|billing|FD08|FD05|0|order-1;\
+         SubAfter|FD08|FD05|0|true|order-1|0|1799130303439|billing;",
+    ];
+    let server = Server::with_http(&["--set", "traceTopicEnable=true"]);
+    let [producer, consumer] = bodies.map(|body| {
+        let body = body.replace('|', "\u{1}").replace(';', "\u{2}");
+        let sent = server.json(&["send", "RMQ_SYS_TRACE_TOPIC", &body, "-k", "FD05", "-k", "order-1"]);
+        let stored = server.json(&["message", "show", sent["offsetId"].as_str().unwrap()]);
+        stored["producer"].as_str().unwrap().to_owned()
+    });
+    let story = format!("half message sent {producer}\ntransaction ended {producer}\nconsumed {consumer}\n");
+    server.until(&["message", "trace", "order-1", "--format", "{what} {client}"], |ran| ran.out == story);
+    assert_eq!(server.http().data("GET", "/messages/FD05/trace", "")[2]["client"], consumer);
+}
+
+#[test]
+fn nothing_is_said_not_to_exist_while_no_broker_is_registered() {
+    let server = Server::start_nameserver(&[]);
+    for line in [
+        "topic list",
+        "send Orders x",
+        "tail Orders",
+        "topic show Orders",
+        "topic update Orders -q 2",
+        "topic delete Orders --yes",
+        "message find Orders -k k",
+        "message show FD05 --topic Orders",
+        "message explain Orders --key k",
+        "message waiting Orders",
+        "message trace k",
+        "group show billing",
+        "group update billing --consume false",
+        "group reset billing Orders --to end --yes",
+    ] {
+        server.fails(line, 3, &["no broker is registered", "metaq cluster health"]);
+    }
+}
+
+#[test]
+fn a_bad_value_in_a_line_of_json_is_named_with_its_form() {
+    let server = Server::start();
+    let send = |fields: &str| server.run_with("send Orders --input json", format!(r#"{{"body":"a",{fields}}}"#));
+    for (fields, says) in [
+        (r#""keys":[1]"#, "`keys` is a string, or a list of strings"),
+        (r#""key":1"#, "`key` is a string"),
+        (r#""tag":["a"]"#, "`tag` is a string"),
+        (r#""flag":"0""#, "`flag` is a whole number"),
+        (r#""flag":4294967296"#, "`flag` is a whole number"),
+        (r#""bodyTruncated":"no""#, "`bodyTruncated` is true or false"),
+    ] {
+        let ran = send(fields);
+        assert!(ran.code == Some(2) && ran.err.contains(says), "{fields}: {ran:?}");
+    }
+    assert_eq!(send(r#""keys":"order-1","tag":null"#).code, Some(0));
+    assert_eq!(server.json("tail Orders")["keys"], serde_json::json!(["order-1"]));
 }
 
 #[test]

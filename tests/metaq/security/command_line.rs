@@ -2,7 +2,7 @@
 
 use tempfile::TempDir;
 
-use crate::support::{metaq, put, run, run_command, serve, Process};
+use crate::support::{metaq, put, run, run_command, serve, text, Process};
 
 /// Runs command lines with a file of contexts of its own.
 struct Shell(TempDir);
@@ -128,4 +128,19 @@ fn printed_settings_and_their_errors_show_no_secret() {
         let file = format!("tls.config.file={}", put(folder.path(), "tls.properties", "tls.server.mode=enforcing"));
         assert!(run(&[server, "-p", "--set", &file]).says("tls.server.mode=enforcing"));
     }
+}
+
+#[test]
+fn a_second_clusters_connect_line_names_a_free_context() {
+    let shell = Shell(TempDir::new().unwrap());
+    let connect_line = |mut command: std::process::Command| {
+        command.env("METAQ_CONFIG", shell.0.path().join("contexts.json"));
+        Process::spawn(command).line("connect ").strip_prefix("metaq ").unwrap().to_owned()
+    };
+    let up = |folder: &str| serve::up(&shell.0.path().join(folder), &["--secure"]);
+    let init = |folder: &str| metaq(&["secure", "init", "--hosts", "a,b,c", text(&shell.0.path().join(folder))]);
+    for command in [up("data"), up("copy"), up("other/copy"), init("first"), init("second")] {
+        shell.says(&connect_line(command), 0, "commands use it from now on");
+    }
+    assert_eq!(shell.says("context list --format {context}", 0, ""), "cluster\ncopy\ncopy-2\nlocal\nsecond\n");
 }

@@ -95,7 +95,7 @@ fn a_list_that_rights_have_filtered_says_so() {
 #[test]
 fn health_is_unknown_to_a_user_who_may_not_ask_for_it() {
     let site = site_with(&recipe());
-    for line in ["cluster health", "cluster health --watch --exit-when-healthy --timeout 0"] {
+    for line in ["cluster health", "cluster health --probe", "cluster health --watch --exit-when-healthy --timeout 0"] {
         let ran = site.says("shop", line, 1, "health unknown");
         assert!(ran.out.contains("\nunknown ") && !ran.says("FAILED") && !ran.says("NOT HEALTHY"), "{ran:?}");
     }

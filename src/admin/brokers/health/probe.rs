@@ -8,7 +8,7 @@ use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::Cluster;
 use crate::client::Error;
 use crate::proto::body::peers::TEST_BYTES;
-use crate::proto::remoting::response;
+use crate::proto::remoting::{response, Reason};
 
 /// One row for each replica group that is registered.
 pub async fn probe(cluster: &Cluster) -> Vec<HealthCheck> {
@@ -17,14 +17,19 @@ pub async fn probe(cluster: &Cluster) -> Vec<HealthCheck> {
 }
 
 async fn row(cluster: &Cluster, broker: &str) -> HealthCheck {
-    match cluster.admin.address_for_clients(broker).await {
-        Ok(address) => HealthCheck::new("probe", Some(broker), &address, round_trip(cluster, broker, &address).await),
-        Err(error) => HealthCheck::new("probe", Some(broker), "-", failure(sentence!("clients get no route"), &error)),
+    let address = match cluster.admin.address_for_clients(broker).await {
+        Ok(address) => address,
+        Err(error) => return failed_row(broker, "-", sentence!("clients get no route"), &error),
+    };
+    match round_trip(cluster, broker, &address).await {
+        Ok(finding) => HealthCheck::new("probe", Some(broker), &address, finding),
+        Err((what, error)) => failed_row(broker, &address, what, &error),
     }
 }
 
-/// Every broker has a system topic of its own name, so no other replica group takes this message.
-async fn round_trip(cluster: &Cluster, topic: &str, address: &str) -> Finding {
+/// Every broker has a system topic of its own name, so no other replica group takes this message. The error
+/// has the step that failed.
+async fn round_trip(cluster: &Cluster, topic: &str, address: &str) -> Result<Finding, (Sentence, Error)> {
     let clock = &cluster.env.clock;
     let label = format!("metaq cluster health --probe {:016x}", cluster.env.rng.next_u64());
     let mut body = format!("{label:TEST_BYTES$}");
@@ -35,21 +40,20 @@ async fn round_trip(cluster: &Cluster, topic: &str, address: &str) -> Finding {
         body = label;
         stored = cluster.admin.send_at(address, topic, body.as_bytes()).await;
     }
-    let offset = match stored {
-        Ok(offset) => offset,
-        Err(error) => return failure(sentence!("a send fails"), &error),
-    };
+    let offset = stored.map_err(|error| (sentence!("a send fails"), error))?;
     let sent = clock.monotonic();
-    match cluster.admin.pull_at(address, topic, offset).await {
-        Ok(read) if read == body.as_bytes() => {
-            let [send_ms, read_ms] = [sent - began, clock.monotonic() - sent].map(|time| time.as_secs_f64() * 1e3);
-            (State::Ok, sentence!("sent in {0} ms, read in {1} ms", Value::Rate(send_ms), Value::Rate(read_ms)))
-        }
-        Ok(_) => (State::Failed, sentence!("another message is at offset {0} than the one that was sent", offset)),
-        Err(error) => failure(sentence!("the message was sent, but cannot be read"), &error),
+    let read = cluster.admin.pull_at(address, topic, offset).await;
+    let read = read.map_err(|error| (sentence!("the message was sent, but cannot be read"), error))?;
+    if read != body.as_bytes() {
+        return Ok((State::Failed, sentence!("another message is at offset {0} than the one that was sent", offset)));
     }
+    let [send_ms, read_ms] = [sent - began, clock.monotonic() - sent].map(|time| time.as_secs_f64() * 1e3);
+    Ok((State::Ok, sentence!("sent in {0} ms, read in {1} ms", Value::Rate(send_ms), Value::Rate(read_ms))))
 }
 
-fn failure(what: Sentence, error: &Error) -> Finding {
-    (State::Failed, sentence!("{0}: {1}", what, Value::reported(error)))
+fn failed_row(broker: &str, address: &str, what: Sentence, error: &Error) -> HealthCheck {
+    let finding = (State::Failed, sentence!("{0}: {1}", what, Value::reported(error)));
+    // A broker that refuses all sends has the same code, so only the reason shows a lack of rights.
+    let denied = matches!(error.reason(), Some(Reason::LacksRight | Reason::NoRights | Reason::Unauthenticated));
+    HealthCheck { denied, ..HealthCheck::new("probe", Some(broker), address, finding) }
 }

@@ -69,13 +69,10 @@ fn dashed(digits: &str) -> String {
     format!("{}-{}-{}", &digits[..4], &digits[4..6], &digits[6..8])
 }
 
-/// `now`, `today`, `yesterday`; `5m`, `-5m`, `5m ago`; `+5m`, `in 5m`.
+/// `now`; `5m`, `-5m`, `5m ago`; `+5m`, `in 5m`.
 fn relative(text: &str) -> Option<When> {
-    match text {
-        "now" => return Some(When::Ago(0)),
-        "today" => return Some(When::Today { since_midnight: 0, offset: None }),
-        "yesterday" => return Some(When::Today { since_midnight: -super::DAY_MS, offset: None }),
-        _ => {}
+    if text == "now" {
+        return Some(When::Ago(0));
     }
     match text.strip_prefix('+').or_else(|| text.strip_prefix("in ")) {
         Some(ahead) => duration_of(ahead).map(|millis| When::Ago(-millis)),
@@ -91,17 +88,30 @@ fn since_1970(text: &str) -> Option<When> {
     duration_of(number).or_else(|| duration_of(&format!("{number}s"))).map(|millis| When::At(Millis(millis)))
 }
 
-/// A date, a time of today, or a date and a time; each may end with its offset from UTC.
+/// A day, a time of today, or a day and a time; each may end with its offset from UTC.
 fn calendar(text: &str) -> Option<When> {
     let (text, offset) = without_offset(text)?;
     if let Some(since_midnight) = clock(text) {
         return Some(When::Today { since_midnight, offset });
     }
-    let local = match text.split_once([' ', 'T', '#']) {
-        Some((day, time)) => date(day)? + clock(time.trim_start())?,
-        None => date(text)?,
+    let (day, time) = match text.split_once([' ', 'T', '#']) {
+        Some((day, time)) => (day, clock(time.trim_start())?),
+        None => (text, 0),
     };
+    if let Some(days) = days_from_today(day) {
+        return Some(When::Today { since_midnight: days * super::DAY_MS + time, offset });
+    }
+    let local = date(day)? + time;
     Some(offset.map_or(When::Local(local), |offset| When::At(Millis(local - offset))))
+}
+
+fn days_from_today(word: &str) -> Option<i64> {
+    match word {
+        "yesterday" => Some(-1),
+        "today" => Some(0),
+        "tomorrow" => Some(1),
+        _ => None,
+    }
 }
 
 /// Takes off `Z`, `UTC`, `+08:00`, `+0800` or `+08`, and gives it in milliseconds.

@@ -94,7 +94,7 @@ fn verdict(checks: &[HealthCheck], list: &ListArgs) -> ExitCode {
         (0, 0) => ("healthy".to_owned(), ExitCode::SUCCESS),
         (0, warnings) => (format!("healthy, but with {}", count(warnings, "warning")), ExitCode::SUCCESS),
         _ if is_unknown(checks) => {
-            ("health unknown: the check needs a user with the right Get on the cluster".to_owned(), EXIT_REFUSED.into())
+            ("health unknown: this user lacks a right that the check needs".to_owned(), EXIT_REFUSED.into())
         }
         _ => ("NOT HEALTHY".to_owned(), ExitCode::from(EXIT_REFUSED)),
     };

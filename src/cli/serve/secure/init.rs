@@ -14,6 +14,7 @@ use super::ADMIN;
 use crate::admin::text::quoted;
 use crate::admin::Failure;
 use crate::cli::serve::peers::is_loopback;
+use crate::cli::support::contexts::Contexts;
 use crate::cli::support::login::Login;
 use crate::cli::support::output::{say, tell};
 use crate::config::controller::{check_peer, ControllerConfig};
@@ -241,7 +242,7 @@ impl InitArgs {
             tls_ca: Some(tls_ca),
             ..Login::default()
         };
-        say!("connect     metaq context create {CONTEXT} --use{}", login.flags());
+        say!("connect     {}", Contexts::create_command(&login, CONTEXT, &self.dir));
         tell!("hint: applications need {AUTHORITY} and a user of their own: see `metaq user create`");
         tell!("hint: no node needs {AUTHORITY_KEY}; keep it safe, it can issue certificates");
     }

@@ -13,6 +13,7 @@ use clap::Args;
 
 use self::folder::NodeFolder;
 pub use self::init::{run, SecureCommands};
+use crate::cli::support::contexts::Contexts;
 use crate::cli::support::login::{read_secret, Login, DEFAULT_NAMESERVER};
 use crate::cli::support::output::say;
 use crate::config::broker::BrokerSettings;
@@ -90,7 +91,7 @@ impl Secrets {
     }
 
     /// Prints how to connect, and returns the flags for it.
-    pub fn announce(&self, settings: &BrokerSettings, nameserver: SocketAddr) -> String {
+    pub fn announce(&self, settings: &BrokerSettings, nameserver: SocketAddr, data: &Path) -> String {
         let security = &settings.security;
         let user = settings.access.initial_user().map(|user| user.user);
         let (context, nameservers, trusted) = match self.folder {
@@ -110,7 +111,7 @@ impl Secrets {
         if let Some(file) = &login.secret_file {
             say!("admin       the super user `{ADMIN}`; its secret is in {}", file.display());
         }
-        say!("connect     metaq context create {context} --use{}", login.flags());
+        say!("connect     {}", Contexts::create_command(&login, context, data));
         login.flags()
     }
 }

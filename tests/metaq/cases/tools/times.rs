@@ -93,3 +93,20 @@ fn mo_7_a_misread_time_zone_skips_no_messages() {
         site.exits("group reset g R --to 2021-07-01T12:00", 2, "replay 2 messages");
     }
 }
+
+#[test]
+fn a_time_of_day_may_follow_the_name_of_its_day() {
+    const DAY_MS: i64 = 86_400_000;
+    let (site, _broker) = eight_messages();
+    site.exits(&["group", "reset", "g", "R", "--to", "yesterday 09:00"], 2, " 09:00:00.000 +00:00");
+    site.done(&["send", "R", "x", "--at", "tomorrow 23:00-01:00"]);
+    let waiting = site.until("message waiting R --json", |ran| ran.out.contains("due")).out;
+    let due = serde_json::from_str::<serde_json::Value>(&waiting).unwrap()[0]["due"].as_i64().unwrap();
+    let ahead = due - metaq::env::real::env().clock.now().0;
+    assert!(due % DAY_MS == 0 && (DAY_MS - 7_200_000..=2 * DAY_MS).contains(&ahead), "{due}");
+
+    for wrong in ["soon", "10", "tomorrow 25:00"] {
+        let ran = site.exits(&["send", "R", "x", "--at", wrong], 2, "`tomorrow 09:00`");
+        assert!(!ran.says("ago"), "{ran:?}");
+    }
+}
