@@ -9,6 +9,7 @@ use crate::support::{bodies, metaq, run, serve, set_flags, text, under_ulimit, P
 
 mod apache;
 mod bench;
+mod columns;
 mod containers;
 mod defining;
 mod drifting;

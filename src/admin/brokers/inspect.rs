@@ -8,6 +8,7 @@ use crate::admin::moving::remaining::note_scheduled;
 use crate::admin::record::known_time;
 use crate::admin::{record, Cluster};
 use crate::env::Millis;
+use crate::proto::body::ProducerInfo;
 use crate::proto::remoting::version;
 
 #[derive(Debug, Args)]
@@ -22,7 +23,7 @@ pub struct BrokerLagArgs {
     of: InspectArgs,
     /// Show only queues with at least this lag
     #[arg(long, value_name = "N", default_value_t = 1)]
-    min: i64,
+    pub min: i64,
     /// Show only ordered topics
     #[arg(long)]
     ordered: bool,
@@ -40,27 +41,30 @@ record! {
 }
 
 pub async fn lag(cluster: Cluster, args: BrokerLagArgs) -> Result<Vec<BrokerLag>> {
+    Ok(all_lags(&cluster, &args).await?.into_iter().map(|(row, _)| row).filter(|row| row.lag >= args.min).collect())
+}
+
+/// Every queue whatever its lag, each with the store time of the last message that the group has consumed there.
+pub(crate) async fn all_lags(cluster: &Cluster, args: &BrokerLagArgs) -> Result<Vec<(BrokerLag, Option<Millis>)>> {
     let mut rows = Vec::new();
     let read = async |address: &str| anyhow::Ok(cluster.admin.broker_progress(address, args.ordered).await?);
-    for mut target in target::brokers(&cluster, &args.of.broker, false).await? {
-        let progress = target.read(&cluster, &read).await?;
+    for mut target in target::brokers(cluster, &args.of.broker, false).await? {
+        let progress = target.read(cluster, &read).await?;
         if target.id == Some(0) {
-            note_scheduled(&cluster, &target.name).await;
+            note_scheduled(cluster, &target.name).await;
         }
         for (group, topics) in progress.consume_stats_list.iter().flatten() {
             for (queue, offsets) in topics.iter().flat_map(|topic| &topic.offset_table) {
-                let lag = offsets.broker_offset.saturating_sub(offsets.consumer_offset).max(0);
-                if lag >= args.min {
-                    rows.push(BrokerLag {
-                        broker: target.name.clone(),
-                        group: group.clone(),
-                        topic: queue.topic.clone(),
-                        queue: queue.queue_id,
-                        committed: offsets.consumer_offset,
-                        end: offsets.broker_offset,
-                        lag,
-                    });
-                }
+                let row = BrokerLag {
+                    broker: target.name.clone(),
+                    group: group.clone(),
+                    topic: queue.topic.clone(),
+                    queue: queue.queue_id,
+                    committed: offsets.consumer_offset,
+                    end: offsets.broker_offset,
+                    lag: offsets.broker_offset.saturating_sub(offsets.consumer_offset).max(0),
+                };
+                rows.push((row, known_time(offsets.last_timestamp)));
             }
         }
     }
@@ -79,21 +83,29 @@ record! {
 }
 
 pub async fn producers(cluster: Cluster, args: InspectArgs) -> Result<Vec<ConnectedProducer>> {
-    let mut rows = Vec::new();
+    let row = |(broker, group, producer): (String, String, ProducerInfo)| ConnectedProducer {
+        broker,
+        group,
+        client: producer.client_id,
+        address: producer.remote_ip,
+        language: producer.language,
+        version: version::name(producer.version).to_string(),
+        last_heartbeat: known_time(producer.last_update_timestamp),
+    };
+    Ok(connected_producers(&cluster, &args).await?.into_iter().map(row).collect())
+}
+
+/// Each producer with the names of its broker and its group.
+pub(crate) async fn connected_producers(
+    cluster: &Cluster,
+    args: &InspectArgs,
+) -> Result<Vec<(String, String, ProducerInfo)>> {
+    let mut all = Vec::new();
     let read = async |address: &str| anyhow::Ok(cluster.admin.broker_producers(address).await?);
-    for mut target in target::brokers(&cluster, &args.broker, false).await? {
-        let connected = target.read(&cluster, &read).await?;
-        for (group, producers) in connected.data {
-            rows.extend(producers.into_iter().map(|producer| ConnectedProducer {
-                broker: target.name.clone(),
-                group: group.clone(),
-                client: producer.client_id,
-                address: producer.remote_ip,
-                language: producer.language,
-                version: version::name(producer.version).to_string(),
-                last_heartbeat: known_time(producer.last_update_timestamp),
-            }));
+    for mut target in target::brokers(cluster, &args.broker, false).await? {
+        for (group, producers) in target.read(cluster, &read).await?.data {
+            all.extend(producers.into_iter().map(|producer| (target.name.clone(), group.clone(), producer)));
         }
     }
-    Ok(rows)
+    Ok(all)
 }

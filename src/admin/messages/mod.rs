@@ -121,12 +121,16 @@ fn not_found(cluster: &Cluster, id: &str) -> Failure {
     Failure::not_found(format!("message `{id}` not found{}", cluster.place()))
 }
 
+/// A message by either id, also if it still waits for its time or its transaction.
+pub(crate) async fn by_id(cluster: &Cluster, args: &ShowMessage) -> Result<Received> {
+    match (look_up(cluster, &args.id, args.topic.as_deref()).await, &args.topic) {
+        (Err(error), Some(topic)) => waiting::by_id(cluster, topic, &args.id).await.ok_or(error),
+        (found, _) => found,
+    }
+}
+
 pub async fn show(cluster: Cluster, args: ShowMessage) -> Result<MessageDetails> {
-    let message = match (look_up(&cluster, &args.id, args.topic.as_deref()).await, &args.topic) {
-        (Err(error), Some(topic)) => waiting::by_id(&cluster, topic, &args.id).await.ok_or(error)?,
-        (found, _) => found?,
-    };
-    MessageDetails::of(&cluster, message)
+    MessageDetails::of(&cluster, by_id(&cluster, &args).await?)
 }
 
 /// To find none is a failure.

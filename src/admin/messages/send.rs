@@ -25,6 +25,8 @@ pub const BODY_MAX: usize = MAX_FRAME_LEN;
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// The `durability` of a send that has all that was asked for.
 pub const STORED: &str = "stored";
+pub(crate) const NOT_FLUSHED: &str = "stored, not flushed in time";
+pub(crate) const NOT_REPLICATED: &str = "stored, not replicated in time";
 
 #[derive(Debug, Args)]
 pub struct SendMessages {
@@ -340,8 +342,8 @@ fn template(args: &SendMessages, bodies_have_keys: bool) -> Result<Message> {
 fn durability(durability: Durability) -> &'static str {
     match durability {
         Durability::AsAsked => STORED,
-        Durability::NotFlushed => "stored, not flushed in time",
-        Durability::NotReplicated => "stored, not replicated in time",
+        Durability::NotFlushed => NOT_FLUSHED,
+        Durability::NotReplicated => NOT_REPLICATED,
         Durability::NoReplica => "stored, no replica there",
     }
 }

@@ -1,6 +1,6 @@
 //! `metaq mqadmin`: accepts the commands and options of RocketMQ's `mqadmin`. Each is translated to a `metaq` command
-//! line, so every operation has one implementation, and a hint shows the translation. A few print RocketMQ's output
-//! ([`lines`]).
+//! line, so every operation has one implementation, and a hint shows the translation. Those whose output scripts
+//! parse print RocketMQ's ([`lines`]).
 
 mod access;
 mod lines;
@@ -20,7 +20,6 @@ pub use self::missing::why_missing;
 use self::options::*;
 use self::servers::ServerCommand;
 use self::words::{quoted, Words};
-use crate::admin::cluster::ScopeArgs;
 use crate::admin::text::TIME_DIGITS_MIN;
 use crate::admin::Failure;
 use crate::cli::support::connect::ClusterArgs;
@@ -127,10 +126,9 @@ pub fn run(args: MqadminArgs, run_words: impl FnOnce(Vec<String>) -> Result<Exit
     let words = translate(args)?;
     let Some(lines) = lines else { return run_words(words) };
     if lines.follow_a_change() {
-        run_words(words)?;
+        run_words(words.clone())?;
     }
-    let scope = ScopeArgs::of(lines.cluster.clone(), lines.broker.clone());
-    ClusterArgs::all_at(nameservers)?.within(scope).run(|cluster| lines.print(cluster))
+    lines.print(nameservers, &words)
 }
 
 /// Our own words for a command of Apache's.
@@ -401,12 +399,10 @@ fn reset(args: ResetOffsetByTime) -> Result<Words> {
 }
 
 fn query(args: QueryMsg) -> Words {
+    let words = Words::new(if args.resends() { "message resend --yes" } else { "message show" });
     let words = match (args.group, args.client) {
-        (group @ Some(_), client @ Some(_)) => {
-            Words::new("message resend --yes").option("--group", group).option("--client", client)
-        }
-        _ if args.send == Some(true) => Words::new("message resend --yes"),
-        _ => Words::new("message show"),
+        (group @ Some(_), client @ Some(_)) => words.option("--group", group).option("--client", client),
+        _ => words,
     };
     words.name(args.id).option("--topic", args.topic).cluster(args.shown.cluster)
 }

@@ -252,6 +252,13 @@ pub struct QueryMsg {
     pub shown: Shown,
 }
 
+impl QueryMsg {
+    /// Whether the message is to be sent again, to its topic or to one consumer.
+    pub fn resends(&self) -> bool {
+        self.send == Some(true) || self.group.is_some() && self.client.is_some()
+    }
+}
+
 /// How messages are shown there, and of which cluster.
 #[derive(Debug, Args)]
 pub struct Shown {

@@ -92,7 +92,7 @@ impl Admin {
     }
 
     /// A number that a broker counts; zeros if it does not.
-    async fn counted(&self, broker: &BrokerData, name: &str, key: &str) -> Result<BrokerStatsData, Error> {
+    pub(crate) async fn counted(&self, broker: &BrokerData, name: &str, key: &str) -> Result<BrokerStatsData, Error> {
         match self.read_with(broker, |address| self.broker_stats(address, name, key)).await {
             Err(Error::Refused { .. }) => Ok(BrokerStatsData::default()),
             other => other,

@@ -26,7 +26,7 @@ fn mqadmins_names_and_options_work() {
     assert!(done(&["topicList"]).contains("Orders"));
     done(&["updateTopic", "-t", "Once", "-r", "1", "-w", "1", "-a", "+deduplication.window=600000"]);
     done(&["updateTopic", "-t", "Ordered", "-r", "2", "-w", "2", "-o", "true"]);
-    assert_eq!(done(&["updateOrderConf", "-t", "Ordered", "-m", "get"]), "BROKER    QUEUES\nbroker-a       2\n");
+    assert!(done(&["updateOrderConf", "-t", "Ordered", "-m", "get"]).ends_with("orderConf=[broker-a:2]\n"));
     done(&["updateOrderConf", "-t", "Ordered", "-m", "put", "-v", "broker-a:4;broker-b:4"]);
     assert_eq!(server.json(&["topic", "order", "Ordered"])[1], serde_json::json!({"broker": "broker-b", "queues": 4}));
     done(&["updateOrderConf", "-t", "Ordered", "-m", "delete"]);
@@ -39,9 +39,9 @@ fn mqadmins_names_and_options_work() {
     assert!(done(&["topicRoute", "-t", "Orders", "-l"]).contains("broker-a"));
     assert!(done(&["printMsg", "-t", "Orders", "-s", "tagA"]).contains("-two"));
     server.until(&["message", "find", "Orders", "-k", "k1"], |ran| ran.out.contains("one") && ran.out.contains("-two"));
-    assert!(done(&["queryMsgByKey", "-t", "Orders", "-k", "k1"]).contains("one"));
     let found = server.json(&["message", "find", "Orders", "-k", "k1"]);
     let [id, offset_id] = ["id", "offsetId"].map(|key| found[0][key].as_str().unwrap());
+    assert!(done(&["queryMsgByKey", "-t", "Orders", "-k", "k1"]).contains(id));
     assert!(done(&["queryMsgById", "-t", "Orders", "-i", offset_id]).contains("one"));
     assert!(done(&["queryMsgByUniqueKey", "-t", "Orders", "-i", id, "-a"]).contains("one"));
     let untraced = mqadmin(&["queryMsgTraceById", "-i", id, "-t", "RMQ_SYS_TRACE_TOPIC"]);
@@ -54,19 +54,19 @@ fn mqadmins_names_and_options_work() {
     server.done(&["tail", "Orders", "-g", "billing", "--from", "begin", "--max", "2"]);
     assert!(done(&["consumerProgress"]).contains("billing"));
     assert!(done(&["consumerProgress", "-g", "billing", "-t", "Orders"]).contains("#Consumer Offset"));
-    assert!(done(&["consumerConnection", "-g", "billing"]).contains("no clients are connected"));
+    assert_eq!(server.exits("mqadmin consumerConnection -g billing", 0, "no clients are connected").out, "");
     done(&["consumerStatus", "-g", "billing", "-i", "somebody", "-s"]);
     let sent = done(&["sendMessage", "-t", "Orders", "-p", "three", "-b", "broker-a", "-i", "1"]);
-    assert!(sent.starts_with("broker-a/1@"), "{sent}");
+    assert!(sent.lines().nth(1).unwrap().split_whitespace().take(2).eq(["broker-a", "1"]), "{sent}");
     done(&["resetOffsetByTime", "-g", "billing", "-t", "Orders", "-s", "0"]);
     done(&["resetOffsetByTime", "-g", "billing", "-t", "Orders", "-s", "-1", "-f", "true"]);
     done(&["skipAccumulatedMessage", "-g", "billing", "-t", "Orders"]);
     done(&["cloneGroupOffset", "-s", "billing", "-d", "copy", "-t", "Orders"]);
-    assert!(done(&["clusterList"]).contains("broker-a") && done(&["clusterList", "-m"]).contains("OUT TODAY"));
+    assert!(done(&["clusterList"]).contains("broker-a") && done(&["clusterList", "-m"]).contains("#OutTotalToday"));
     assert!(done(&["brokerStatus", "-c", "DefaultCluster"]).contains("putTps"));
     assert!(done(&["statsAll", "-a"]).contains("Orders"));
     assert!(done(&["getBrokerConfig", "-b", address]).contains("brokerName"));
-    assert!(done(&["producerConnection", "-g", "pg", "-t", "Orders"]).contains("no clients are connected"));
+    assert_eq!(server.exits("mqadmin producerConnection -g pg -t Orders", 0, "no clients are connected").out, "");
     done(&["updateSubGroup", "-c", "DefaultCluster", "-g", "copy", "-s", "false", "-r", "3", "-q", "2"]);
     let copy = server.json(&["group", "show", "copy"]);
     assert_eq!(

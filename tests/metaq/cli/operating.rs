@@ -70,15 +70,15 @@ fn op_16_mqadmin_imports_inspects_and_cleans() {
     server.done(&["mqadmin", "updateSubGroupList", "-b", "broker-a", "-f", &groups]);
     assert_eq!(server.json("group show g")["retriesMax"], 3);
     server.fails(&["cluster", "import", "topics", &groups, "--yes"], 2, &["each with a `topicName`"]);
-    server.until("mqadmin topicClusterList -t T", |ran| ran.out.contains("DefaultCluster  broker-a"));
+    server.until("mqadmin topicClusterList -t T", |ran| ran.out == "DefaultCluster\n");
     said(&server, "send T one two");
     let entries = server.until("mqadmin queryCq -t T -q 0 -i 1", |ran| ran.code == Some(0)).out;
     assert_eq!(entries.lines().nth(1).unwrap().split_whitespace().nth(1), Some("1"), "{entries}");
     said(&server, "group reset g T --to begin --yes");
     assert_eq!(server.done("broker lag all --format {group}/{topic}/{lag}"), "g/T/2\n");
-    assert!(said(&server, "mqadmin brokerConsumeStats -b broker-a -l 3").starts_with("no group has that much lag"));
+    assert!(server.done("mqadmin brokerConsumeStats -b broker-a -l 3").ends_with("#LastTime\n\nDiff Total: 2\n"));
     assert!(said(&server, "mqadmin producer -b broker-a").contains("metaq broker producers"));
-    assert!(said(&server, "mqadmin haStatus -c DefaultCluster").contains("IN SYNC"));
+    assert!(said(&server, "mqadmin haStatus -c DefaultCluster").contains("#InSyncSlaveNum"));
     for command in ["cleanExpiredCQ", "cleanUnusedTopic", "deleteExpiredCommitLog"] {
         assert!(said(&server, &format!("mqadmin {command}")).contains(" is deleting "));
     }
@@ -106,10 +106,11 @@ fn op_16_mqadmin_manages_users_and_prints_no_password() {
     done("createAcl -s User:shop -r Topic:A,Topic:B -a Pub,Sub -d Deny -i 10.0.0.0/8");
     done("deleteAcl -s User:shop -r Topic:A");
     let rights = done("getAcl -s User:shop");
-    assert!(rights.says("Topic:B   Deny      Pub Sub  10.0.0.0/8") && !rights.says("Topic:A"), "{rights:?}");
+    let entries = Vec::from_iter(rights.out.lines().skip(1).flat_map(str::split_whitespace)).join(" ");
+    assert_eq!(entries, "User:shop Custom Topic:B [Pub, Sub] [10.0.0.0/8] Deny");
     done("updateUser -u shop -p shop-secret-2 -t Super");
     let itself = run(("shop", "shop-secret-2"), "mqadmin getUser -u shop");
-    assert!(itself.says("shop  super") && !itself.says("root"), "{itself:?}");
+    assert!(itself.lines_with("shop").any(|line| line.contains(" Super ")) && !itself.says("root"), "{itself:?}");
     done("deleteUser -u shop");
     assert!(!done("listUser").says("shop"));
 }
