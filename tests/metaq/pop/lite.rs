@@ -102,6 +102,31 @@ async fn a_pull_by_name_counts_within_the_name_and_reads_only_queue_0() {
 }
 
 #[tokio::test]
+async fn a_search_by_time_and_name_counts_within_the_name() {
+    let (_broker, client) = start("").await;
+    for name in ["b", "b", "b", "a", "a"] {
+        client.get(lite::send(name, "x")).await;
+    }
+    let search = |name: &str, queue: &str, time: i64, boundary: &str| {
+        let request =
+            Command::request(request::SEARCH_OFFSET_BY_TIMESTAMP).with("topic", "Chat").with("queueId", queue);
+        request.with("liteTopic", name).with("timestamp", &time.to_string()).with("boundaryType", boundary)
+    };
+    for (name, queue, time, boundary, offset) in [
+        ("a", "0", 0, "LOWER", "0"),
+        ("a", "0", i64::MAX, "LOWER", "2"),
+        ("a", "0", 0, "UPPER", "0"),
+        ("a", "0", i64::MAX, "UPPER", "1"),
+        ("a", "1", i64::MAX, "LOWER", "0"),
+        ("unused", "0", i64::MAX, "LOWER", "0"),
+    ] {
+        let found = client.get(search(name, queue, time, boundary)).await;
+        assert_eq!(found.ext("offset"), Some(offset), "{name} {queue} {time} {boundary}");
+    }
+    assert_eq!(client.ask(search("no name", "0", 0, "LOWER")).await.code, response::INVALID_PARAMETER);
+}
+
+#[tokio::test]
 async fn the_bounds_of_pop_hold_back_further_names_until_there_is_room() {
     for (setting, says) in [("offsetsMax=1", "offsetsMax"), ("popOpenMax=10", "")] {
         let (broker, client) = start(setting).await;

@@ -8,9 +8,10 @@ use crate::broker::QueueKey;
 use crate::env::Millis;
 use crate::frontend::Backend;
 use crate::ops::offsets::{self, GroupQueue};
+use crate::ops::pop::lite::{self, LiteSearch};
 use crate::proto::remoting::requests::{
     BoundaryType, GetEarliestMsgStoretime, GetMaxOffset, GetMinOffset, OffsetResponse, QueryConsumerOffset,
-    SearchOffsetByTimestamp, StoretimeResponse, UpdateConsumerOffset, SUBSCRIBED_AT, SUBSCRIBED_MS_AGO,
+    SearchOffsetByTimestamp, StoretimeResponse, UpdateConsumerOffset, LITE_TOPIC, SUBSCRIBED_AT, SUBSCRIBED_MS_AGO,
 };
 use crate::proto::remoting::Response;
 use crate::proto::QueueOffset;
@@ -78,6 +79,11 @@ pub async fn search(call: &Call) -> Result<Response, Refused> {
         BoundaryType::Lower => Boundary::Lower,
         BoundaryType::Upper => Boundary::Upper,
     };
+    if let Some(name) = call.command.ext(LITE_TOPIC).filter(|name| !name.is_empty()) {
+        let search =
+            LiteSearch { parent: &header.topic, name, queue_id: header.queue_id, time: header.timestamp, boundary };
+        return Ok(offset(QueueOffset(lite::at_time(call.backend.pop_context(), &call.lane, &search).await?)));
+    }
     let log = &call.backend.log;
     let time = Millis(header.timestamp);
     let found = offsets::at_time(log, &call.lane, &header.topic, header.queue_id, time, boundary).await?;

@@ -3,12 +3,14 @@
 
 mod pull;
 mod receive;
+mod search;
 mod subscribe;
 
 use std::sync::Arc;
 
 pub(crate) use pull::{pull, LitePull};
 pub(crate) use receive::{has_ready_names, receive};
+pub(crate) use search::{at_time, LiteSearch};
 pub(crate) use subscribe::{subscribe, Subscribe};
 
 use super::sources::readable_topic;

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::super::PopContext;
-use crate::actors::state::{store_failure, Displacement, Lane, Log, Peers};
+use super::search::first_stored_from;
+use crate::actors::state::{Displacement, Lane, Log, Peers};
 use crate::broker::lite::{Action, Changed, Contact, LiteGroup, Names, Reader, Terms};
 use crate::broker::pop::{Book, Holder, Incarnation};
 use crate::broker::BrokerError;
 use crate::env::Canary;
 use crate::proto::body::lite::{LiteAction, Start};
-use crate::proto::message::{lite, record, BodyCrc};
-use crate::store::lite::{IncarnationView, LiteReadRequest};
+use crate::proto::message::lite;
+use crate::store::lite::IncarnationView;
 
 const CLIENT_ID_BYTES_MAX: usize = 255;
 
@@ -143,28 +144,6 @@ async fn targets(
         targets.insert(incarnation.id, (incarnation, target));
     }
     Ok(targets)
-}
-
-async fn first_stored_from(
-    log: &Log,
-    lane: &Lane,
-    incarnation: &IncarnationView,
-    time: i64,
-) -> Result<u64, BrokerError> {
-    let mut low = 0;
-    let mut high = log.store.confirmed_lite_end(incarnation);
-    while low < high {
-        let middle = low + (high - low) / 2;
-        let lite_read =
-            LiteReadRequest { incarnation: incarnation.id, from: middle, to: high, messages_max: 1, bytes_max: 0 };
-        let read = super::read(log, lane, lite_read).await.map_err(|error| store_failure(&error))?;
-        let found = record::iterate(&read.records, BodyCrc::Trust).flatten().next();
-        match found.is_some_and(|record| record.store_timestamp().0 >= time) {
-            true => high = middle,
-            false => low = read.next.clamp(middle + 1, high),
-        }
-    }
-    Ok(low)
 }
 
 fn move_offsets(log: &Log, book: &mut Book, reader: &Reader, targets: impl Iterator<Item = (IncarnationView, Target)>) {
