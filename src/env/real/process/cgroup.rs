@@ -29,7 +29,15 @@ fn limit_in(root: &Path, mount: &str, groups: &str) -> Option<u64> {
     let mount_point = root.join(mount_point.trim_start_matches('/'));
     // Without a limit v2 says `max`, and v1 a number above any machine's memory.
     let limit = |group: &Path| fs::read_to_string(mount_point.join(group).join(file)).ok()?.trim().parse().ok();
-    below.ancestors().filter_map(limit).min()
+    // The groups above the mounted one have no folder here. Only v1 tells their lowest limit.
+    let inherited = if is_v1 { hierarchical_limit(&mount_point.join(below)) } else { None };
+    below.ancestors().filter_map(limit).chain(inherited).min()
+}
+
+/// The lowest limit of a v1 group and all groups above it.
+fn hierarchical_limit(group: &Path) -> Option<u64> {
+    let statistics = fs::read_to_string(group.join("memory.stat")).ok()?;
+    statistics.lines().find_map(|line| line.strip_prefix("hierarchical_memory_limit "))?.parse().ok()
 }
 
 #[cfg(test)]
@@ -70,5 +78,15 @@ mod tests {
         assert_eq!(limit(groups, &format!("{V2}{V1}"), &on_host), Some(8192));
         let in_container = V1.replace(" / ", " /docker/abc ");
         assert_eq!(limit(groups, &in_container, &[("memory/memory.limit_in_bytes", "8192\n")]), Some(8192));
+    }
+
+    #[test]
+    fn version_1_tells_the_limit_of_a_group_above_the_container() {
+        let mounts = V1.replace(" / ", " /ecs/task/abc ");
+        let statistics = "cache 0\nhierarchical_memory_limit 268435456\nhierarchical_memsw_limit 4096\n";
+        for (own, lowest) in [("9223372036854771712\n", 256 << 20), ("8192\n", 8192)] {
+            let files = [("memory/memory.limit_in_bytes", own), ("memory/memory.stat", statistics)];
+            assert_eq!(limit("4:memory:/ecs/task/abc\n", &mounts, &files), Some(lowest));
+        }
     }
 }
