@@ -220,6 +220,8 @@ pub(super) enum End {
     Epochs(#[from] ConfigSaveError),
     #[error("cannot write a lost segment: {0}")]
     Fetched(io::Error),
+    #[error("the lost segments have been fetched")]
+    LostFetched,
     #[error("cannot record the master's segment size: {0}")]
     SegmentSize(io::Error),
     #[error("a record has more than {RECORD_BYTES_MAX} bytes")]
@@ -281,21 +283,30 @@ impl Following {
             if self.is_stopped() {
                 return;
             }
-            let why = end.to_string();
-            if let Some(standby) = self.ha.standby() {
-                standby.on_failure(why.clone(), self.now());
-            }
-            if why != last_logged
-                && (self.followed.is_none() || self.now().since(began) > RETRY_AFTER.as_millis() as u64)
-            {
-                crate::sometimes!("a slave did not follow its master");
-                tracing::warn!(master = self.master.ha_address, why, "this slave does not follow its master; retrying");
-                last_logged = why;
+            // Changing the protocol and fetching lost segments each take a connection of their own, whose end is no failure.
+            if protocol == Protocol::Plain || matches!(end, End::LostFetched) {
+                last_logged.clear();
+            } else {
+                self.report_failure(end.to_string(), began, &mut last_logged);
             }
             self.publish_state(state);
             if !self.ha.env().canary(Canary::SlaveNeverRests) {
                 self.rest(pause).await;
             }
+        }
+    }
+
+    /// Warns that the master is not followed, unless the reason is the one that was logged last. With automatic failover,
+    /// failures are expected just after the task `began`.
+    fn report_failure(&self, why: String, began: Millis, last_logged: &mut String) {
+        if let Some(standby) = self.ha.standby() {
+            standby.on_failure(why.clone(), self.now());
+        }
+        if why != *last_logged && (self.followed.is_none() || self.now().since(began) > RETRY_AFTER.as_millis() as u64)
+        {
+            crate::sometimes!("a slave did not follow its master");
+            tracing::warn!(master = self.master.ha_address, why, "this slave does not follow its master; retrying");
+            *last_logged = why;
         }
     }
 
@@ -372,10 +383,16 @@ impl Following {
                 self.complete_epochs(&handshake).await?;
                 if self.lost_before.load(Ordering::Relaxed) > 0 {
                     self.fetch_lost(link).await?;
-                    return Err(End::Closed);
+                    return Err(End::LostFetched);
                 }
             }
-            Protocol::Plain => may_be_silent = self.reconcile_with_apache().await?,
+            Protocol::Plain => {
+                may_be_silent = self.reconcile_with_apache().await?;
+                tracing::info!(
+                    master = self.master.ha_address,
+                    "this slave follows its master, with Apache's protocol"
+                );
+            }
         }
         link.follow(may_be_silent).await
     }

@@ -14,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::replication::send_many;
-use crate::support::{bodies, eventually, free_port, Broker, ClientService, ANY};
+use crate::support::{bodies, eventually, free_port, set_flags, Broker, ClientService, Server, ANY};
 
 const FILE: usize = 16384;
 const SMALL_FILES: &str = "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n";
@@ -209,4 +209,17 @@ async fn timed_messages_that_an_apache_master_has_delivered_do_not_come_again() 
     let came = client.wait_messages("cg", "Orders", sent.queue_offset + 1).await;
     assert_eq!(bodies(&came), ["waits"]);
     slave.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slave_of_an_apache_master_logs_that_it_follows_and_does_not_warn() {
+    let apache = Apache::start().await;
+    apache.holds(0, &some_log().await);
+    let settings = apache.slave_settings().await;
+    let data = tempfile::TempDir::new().unwrap();
+    let flags = set_flags(&Vec::from_iter(settings.lines()));
+    let slave = Server::spawn(crate::support::serve::broker(data.path(), &flags));
+    slave.process.wait_for("this slave follows its master, with Apache's protocol");
+    let log = slave.process.log();
+    assert!(!log.contains("does not follow"), "{log}");
 }
