@@ -1,4 +1,7 @@
 //! Collects the time series of one Prometheus scrape.
+//!
+//! A series is encoded soon after it is added. As a structure, with two allocations for each label, it takes several times
+//! the memory of its text.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +12,8 @@ use crate::broker::admin::statistics::Distribution;
 
 /// Series of one metric, at most. RocketMQ has the same limit.
 const SERIES_MAX: usize = 50_000;
+/// Series of one metric that are encoded together.
+const BATCH: usize = 64;
 
 /// A metric's name and its help text.
 pub(crate) type Name = (&'static str, &'static str);
@@ -29,7 +34,7 @@ const WITH_UNIT: [(&str, &str); 5] = [
 /// Series by metric.
 #[derive(Default)]
 pub(crate) struct Report {
-    families: BTreeMap<&'static str, MetricFamily>,
+    families: BTreeMap<&'static str, Family>,
     common: Vec<LabelPair>,
     dropped: u64,
 }
@@ -74,35 +79,66 @@ impl Report {
     }
 
     fn add(&mut self, (name, help): Name, kind: MetricType, labels: Labels<'_>, set_value: impl FnOnce(&mut Metric)) {
-        let family = self.families.entry(name).or_insert_with(|| {
-            let mut family = MetricFamily::default();
-            family.set_name(name.to_owned());
-            family.set_help(help.to_owned());
-            family.set_field_type(kind);
-            family
-        });
-        if family.mut_metric().len() >= SERIES_MAX {
+        let family = self.families.entry(name).or_insert_with(|| Family::new((name, help), kind));
+        if family.series >= SERIES_MAX {
             self.dropped += 1;
             return;
         }
         let mut metric = Metric::default();
         metric.set_label(self.common.iter().cloned().chain(labels.iter().map(pair)).collect());
         set_value(&mut metric);
-        family.mut_metric().push(metric);
+        family.push(metric);
     }
 
     pub(crate) fn into_text(mut self) -> String {
         self.gauge(DROPPED, &[], self.dropped as f64);
-        let mut families = Vec::new();
-        for (name, family) in self.families {
-            if let Some((_, unit)) = WITH_UNIT.iter().find(|(known, _)| *known == name) {
-                let mut copy = family.clone();
-                copy.set_name(format!("{name}_{unit}"));
-                families.push(copy);
-            }
-            families.push(family);
+        self.families.values_mut().for_each(Family::encode_batch);
+        let texts = Vec::from_iter(self.families.into_values().flat_map(|family| family.texts).map(|(_, text)| text));
+        let mut all = String::with_capacity(texts.iter().map(String::len).sum());
+        // Each part is freed as soon as it is copied.
+        all.extend(texts);
+        all
+    }
+}
+
+/// The series of one metric.
+struct Family {
+    /// The series that are not encoded yet.
+    batch: MetricFamily,
+    /// Each name of the metric, with the text of the encoded series under that name.
+    texts: Vec<(String, String)>,
+    series: usize,
+}
+
+impl Family {
+    fn new((name, help): Name, kind: MetricType) -> Family {
+        let mut batch = MetricFamily::default();
+        batch.set_help(help.to_owned());
+        batch.set_field_type(kind);
+        let with_unit = WITH_UNIT.iter().find(|(known, _)| *known == name).map(|(_, unit)| format!("{name}_{unit}"));
+        let texts = with_unit.into_iter().chain([name.to_owned()]).map(|name| (name, String::new())).collect();
+        Family { batch, texts, series: 0 }
+    }
+
+    fn push(&mut self, metric: Metric) {
+        if self.batch.mut_metric().len() >= BATCH {
+            self.encode_batch();
         }
-        TextEncoder::new().encode_to_string(&families).expect("each family has a name and a series")
+        self.batch.mut_metric().push(metric);
+        self.series += 1;
+    }
+
+    fn encode_batch(&mut self) {
+        for (name, text) in &mut self.texts {
+            self.batch.set_name(name.clone());
+            let encoded = TextEncoder::new()
+                .encode_to_string(std::slice::from_ref(&self.batch))
+                .expect("each batch has a name and a series");
+            // The comments with the help text and the type may stand only once.
+            let is_first = text.is_empty();
+            text.extend(encoded.split_inclusive('\n').skip_while(|line| !is_first && line.starts_with('#')));
+        }
+        self.batch.mut_metric().clear();
     }
 }
 
@@ -124,6 +160,19 @@ mod tests {
         (0..SERIES_MAX + 3).for_each(|n| report.counter(("b", "B."), &[("n", &n.to_string())], 1.0));
         let text = report.into_text();
         assert!(text.contains(r#"a{group="x\"} 1\n\\"} 2"#) && text.ends_with("metaq_dropped_series 3\n"));
+    }
+
+    #[test]
+    fn series_become_text_in_batches_under_one_header_for_each_name() {
+        let mut report = Report::default();
+        let name = "rocketmq_storage_size";
+        (0..3 * BATCH).for_each(|n| report.gauge((name, "S."), &[("n", &n.to_string())], 1.0));
+        assert_eq!(report.families.get_mut(name).unwrap().batch.mut_metric().len(), BATCH);
+        let family = |name: &str| {
+            let series = String::from_iter((0..3 * BATCH).map(|n| format!("{name}{{n=\"{n}\"}} 1\n")));
+            format!("# HELP {name} S.\n# TYPE {name} gauge\n{series}")
+        };
+        assert!(report.into_text().ends_with(&(family("rocketmq_storage_size_bytes") + &family(name))));
     }
 
     #[test]
