@@ -6,6 +6,8 @@
 //!
 //! The table may change between pages. The copy takes the version of its first page, so a reader that compares versions
 //! will fetch it again.
+//!
+//! RocketMQ's tools after 5.3.3 ask for topics and groups by row numbers instead: see [`NumberedPage`].
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
@@ -187,6 +189,41 @@ where
     (page, None)
 }
 
+/// A page as RocketMQ's tools ask for it. They add up the rows that they have got, until they reach the total that each
+/// response names. They begin anew if the data version changes, so the broker need not compare the one that they send.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NumberedPage {
+    start: usize,
+    rows_max: usize,
+}
+
+impl NumberedPage {
+    /// `None` if a request has neither field, and so wants the whole table.
+    pub(crate) fn of(start: Option<i32>, rows_max: Option<i32>) -> Option<NumberedPage> {
+        let count = |number: i32| usize::try_from(number).unwrap_or(0);
+        let page = NumberedPage { start: start.map_or(0, count), rows_max: rows_max.map_or(usize::MAX, count) };
+        (start.is_some() || rows_max.is_some()).then_some(page)
+    }
+
+    /// The page's rows: one at least, and no more once they fill [`PAGE_BYTES`].
+    ///
+    /// The tools of 5.5.1 stop asking when only one row is left. So the table's last row joins the page before it.
+    pub(crate) fn rows_of<V>(self, table: impl ExactSizeIterator<Item = V>, bytes: impl Fn(&V) -> usize) -> Vec<V> {
+        let total = table.len();
+        let mut page = Vec::new();
+        let mut page_bytes = 0;
+        for (at, row) in table.enumerate().skip(self.start) {
+            let is_full = page.len() >= self.rows_max.max(1) || page_bytes >= PAGE_BYTES;
+            if is_full && at + 1 < total {
+                break;
+            }
+            page_bytes += bytes(&row);
+            page.push(row);
+        }
+        page
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -221,6 +258,12 @@ mod tests {
         let table = BTreeMap::from([("a", 9), ("b", 3 * PAGE_BYTES), ("c", 9)]);
         let next = |after| page_of(&table, (after, PAGE_BYTES), |bytes| *bytes).1;
         assert_eq!([None, Some("a"), Some("b")].map(next), [Some("a".to_owned()), Some("b".to_owned()), None]);
+    }
+
+    #[test]
+    fn a_numbered_page_of_large_rows_ends_early() {
+        let page = NumberedPage::of(Some(1), Some(2000)).unwrap();
+        assert_eq!(page.rows_of(0..10, |_| PAGE_BYTES / 2), [1, 2]);
     }
 
     #[test]

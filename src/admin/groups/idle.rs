@@ -15,6 +15,7 @@ use crate::admin::{note, topics, Cluster, Failure, Plan};
 use crate::client::{Error, IN_FLIGHT};
 use crate::proto::body::reports::GroupSummary;
 use crate::proto::message::system::is_system_group;
+use crate::proto::remoting::requests::NameRange;
 
 /// Groups that are deleted after one more look at their idle times.
 const BATCH: usize = 200;
@@ -42,9 +43,10 @@ pub fn idle_time(text: &str) -> Result<i64, String> {
 }
 
 /// It fails unless every replica group has a master that tells its idle times.
-async fn idle_groups(cluster: &Cluster, for_ms: i64) -> Result<Vec<IdleGroup>> {
+async fn idle_groups(cluster: &Cluster, for_ms: i64, names: &NameRange<'_>) -> Result<Vec<IdleGroup>> {
     let brokers = cluster.every_group_despite_partial().await?;
-    let answers = cluster.ask_masters(&brokers, async |master| cluster.admin.group_summaries(master).await).await?;
+    let answers =
+        cluster.ask_masters(&brokers, async |master| cluster.admin.group_summaries_in(master, names).await).await?;
     cluster.hint_if_partial(answers.iter().any(|(_, answer)| answer.is_partial), "groups");
     let mut groups = BTreeMap::<String, Vec<GroupSummary>>::new();
     for (broker, answer) in answers {
@@ -87,13 +89,14 @@ async fn routed_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
     Ok(routed)
 }
 
-/// Returns how many were still idle. The groups go last, so that a repeat of an interrupted command still finds them.
+/// `groups` are sorted. Returns how many were still idle. The groups go last, so that a repeat of an interrupted command still finds them.
 async fn delete_batch(cluster: &Cluster, groups: &[String], args: &DeleteIdle) -> Result<usize> {
     let routed = async |group: &String| anyhow::Ok((group.clone(), routed_topics(cluster, group).await?));
     let routed = Vec::from_iter(groups.iter().filter(|_| args.scope.with_topics).map(routed));
     let mut routed: BTreeMap<_, _> = stream::iter(routed).buffered(ROUTES_IN_FLIGHT).try_collect().await?;
 
-    let still_idle = idle_groups(cluster, args.idle_ms).await?;
+    let names = NameRange { first: groups.first().map(Into::into), last: groups.last().map(Into::into) };
+    let still_idle = idle_groups(cluster, args.idle_ms, &names).await?;
     let is_idle = |group: &String| still_idle.binary_search_by(|it| it.group.cmp(group)).is_ok();
     let (idle, spared): (Vec<_>, Vec<_>) = groups.iter().cloned().partition(is_idle);
     for group in spared {
@@ -112,7 +115,7 @@ async fn delete_batch(cluster: &Cluster, groups: &[String], args: &DeleteIdle) -
 pub async fn delete(mut cluster: Cluster, args: DeleteIdle) -> Result<Plan<Vec<IdleGroup>>> {
     let DeleteIdle { idle_ms, scope: DeletionScope { keep_offsets, with_topics } } = args;
     name_line(&mut cluster, &args);
-    let planned = idle_groups(&cluster, idle_ms).await?;
+    let planned = idle_groups(&cluster, idle_ms, &NameRange::ALL).await?;
     let idle = span(idle_ms);
     if planned.is_empty() {
         note!(cluster, "nothing was deleted: no group has been idle for {idle}");

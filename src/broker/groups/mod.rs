@@ -7,13 +7,14 @@ pub(crate) mod start;
 mod starts;
 
 use std::collections::BTreeMap;
+use std::ops::Bound::{Included, Unbounded};
 use std::sync::Arc;
 
 use crate::env::Millis;
 use crate::proto::body::group_history::{GroupEntry, GroupHistory, StoredGroups};
 use crate::proto::body::{permission, DataVersion, SubscriptionGroupConfig, SubscriptionGroupWrapper};
 use crate::proto::message::{names, system};
-use crate::proto::pages::page_of;
+use crate::proto::pages::{page_of, NumberedPage};
 
 use self::idle::LastUse;
 use self::starts::Starts;
@@ -431,6 +432,18 @@ impl GroupTable {
     pub fn page(&self, after: Option<&str>, bytes: usize) -> (SubscriptionGroupWrapper, Option<String>) {
         let (page, next) = self.stored_page(after, bytes);
         (page.without_history(), next)
+    }
+
+    /// One of RocketMQ's pages of the snapshot, and the number of all groups.
+    pub(crate) fn numbered_page(&self, page: NumberedPage) -> (SubscriptionGroupWrapper, usize) {
+        let rows = page.rows_of(self.groups.values(), |group| group.name.len() + self.row_bytes(group));
+        (self.stored_of(rows.into_iter()).without_history(), self.groups.len())
+    }
+
+    /// The sorted names from `first` to `last`, or to the end.
+    pub(crate) fn names_between(&self, first: &str, last: Option<&str>) -> Vec<Arc<str>> {
+        let names = self.groups.range::<str, _>((Included(first), Unbounded)).map(|(name, _)| name);
+        names.take_while(|name| last.is_none_or(|last| &***name <= last)).cloned().collect()
     }
 
     /// Like [`GroupTable::page`], including the groups' histories.

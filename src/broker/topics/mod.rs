@@ -24,7 +24,7 @@ use crate::env::Millis;
 use crate::proto::body::{permission, DataVersion, TopicConfig, TopicConfigSerializeWrapper};
 use crate::proto::message::names;
 use crate::proto::message::system::{self, BootOptions};
-use crate::proto::pages::{json_len, page_of};
+use crate::proto::pages::{json_len, page_of, NumberedPage};
 
 use super::attributes::{alter, unserved, CREATOR, STORED_TOPIC_ATTRIBUTES};
 use super::changes::Changes;
@@ -206,6 +206,13 @@ impl TopicTable {
         let (page, next) = page_of(&self.topics, (after, bytes), |topic| json_len(topic.config()));
         let page = page.into_iter().map(|(name, topic)| (name.to_string(), topic.config().clone()));
         (TopicConfigSerializeWrapper { data_version: self.version, topic_config_table: page.collect() }, next)
+    }
+
+    /// One of RocketMQ's pages of the snapshot, and the number of all topics.
+    pub(crate) fn numbered_page(&self, page: NumberedPage) -> (TopicConfigSerializeWrapper, usize) {
+        let rows = page.rows_of(self.topics.iter(), |(name, topic)| name.len() + json_len(topic.config()));
+        let rows = rows.into_iter().map(|(name, topic)| (name.to_string(), topic.config().clone()));
+        (TopicConfigSerializeWrapper { data_version: self.version, topic_config_table: rows.collect() }, self.len())
     }
 
     /// The number of topic changes and deletions so far.

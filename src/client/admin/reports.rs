@@ -20,7 +20,7 @@ use crate::proto::body::{
 };
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::remoting::requests::{
-    GetConsumeStats, GetConsumerConnectionList, GetGroupReport, GetGroupSummaries, GetTopicReports,
+    GetConsumeStats, GetConsumerConnectionList, GetGroupReport, GetGroupSummaries, GetTopicReports, NameRange,
     QueryConsumeTimeSpan, QueryTopicConsumeByWho, QueryTopicsByConsumer, TablePage,
 };
 use crate::proto::remoting::{own_request, request, response, Command};
@@ -50,7 +50,16 @@ fn unless_refused<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
 
 impl Admin {
     pub(crate) async fn group_summaries(&self, broker: &BrokerData) -> Result<Rows<GroupSummary>, Error> {
-        let request = Command::request(own_request::GET_GROUP_SUMMARIES);
+        self.group_summaries_in(broker, &NameRange::ALL).await
+    }
+
+    /// The summaries of the groups in a range of names. Older brokers return those of all groups.
+    pub(crate) async fn group_summaries_in(
+        &self,
+        broker: &BrokerData,
+        names: &NameRange<'_>,
+    ) -> Result<Rows<GroupSummary>, Error> {
+        let request = Command::request(own_request::GET_GROUP_SUMMARIES).with_ext(names);
         let own = self.read_with(broker, |address| self.pages_of(address, &request)).await;
         if !is_unknown(&own) {
             return own;

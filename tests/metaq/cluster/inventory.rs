@@ -4,7 +4,7 @@ use metaq::proto::remoting::requests::ExchangeBrokerHaInfo;
 use metaq::proto::remoting::{request, response, Command};
 
 use super::bad_input::broker_request;
-use crate::support::{eventually, Broker, Client};
+use crate::support::{create_group, eventually, Broker, Client};
 
 /// Requests of RocketMQ to a broker that metaq does not know, each answered with REQUEST_CODE_NOT_SUPPORTED: the
 /// first access control, what a master orders its slaves to do, and the rollback of Apache's RocksDB store for POP.
@@ -129,4 +129,58 @@ async fn a_master_tells_where_slaves_reach_it() {
     };
     let refused = client.ask(Command::request(request::EXCHANGE_BROKER_HA_INFO).with_ext(&order)).await;
     assert_eq!(refused.code, response::REQUEST_CODE_NOT_SUPPORTED, "a broker's master is what the NameServers say");
+}
+
+/// The loop is that of Apache's tools 5.5.1, which end one row before the total.
+#[tokio::test]
+async fn apaches_tools_get_every_topic_and_group_in_numbered_pages() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    for (code, [start, rows_max, total], table) in [
+        (request::GET_ALL_TOPIC_CONFIG, ["topicSeq", "maxTopicNum", "totalTopicNum"], "topicConfigTable"),
+        (
+            request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG,
+            ["groupSeq", "maxGroupNum", "totalGroupNum"],
+            "subscriptionGroupTable",
+        ),
+    ] {
+        let names_in = |answer: &Command| {
+            let body: serde_json::Value = serde_json::from_slice(&answer.body).unwrap();
+            Vec::from_iter(body[table].as_object().unwrap().keys().cloned())
+        };
+        let page = |from: i64, size: i64| {
+            client.get(Command::request(code).with(start, &from.to_string()).with(rows_max, &size.to_string()))
+        };
+        let all = names_in(&client.get(Command::request(code)).await);
+        let count = all.len() as i64;
+        assert!(count > 4, "the broker's own rows fill several pages");
+        for size in [-1, 0, 1, 2, count - 1, count, 2000] {
+            let mut names = Vec::new();
+            while names.len() < all.len() - 1 {
+                let answer = page(names.len() as i64, size).await;
+                assert_eq!(answer.ext(total), Some(&*count.to_string()));
+                let rows = names_in(&answer);
+                assert!((1..=size.max(1) + 1).contains(&(rows.len() as i64)), "{size}: {rows:?}");
+                names.extend(rows);
+            }
+            assert_eq!(names, all, "pages of {size}");
+        }
+        assert!(names_in(&page(count + 5, 2).await).is_empty());
+    }
+}
+
+/// `group delete --idle` asks so for each batch.
+#[tokio::test]
+async fn the_summaries_of_groups_can_be_narrowed_to_a_range_of_names() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    for name in ["a", "b", "c", "d"] {
+        client.get(create_group(serde_json::json!({ "groupName": name }).to_string())).await;
+    }
+    for (first, last, names) in [("b", "c", "bc"), ("aa", "z", "bcd"), ("c", "b", "")] {
+        let answer = client.get(Command::request(70033).with("firstName", first).with("lastName", last)).await;
+        let body: serde_json::Value = serde_json::from_slice(&answer.body).unwrap();
+        let rows = body["rows"].as_array().unwrap();
+        assert_eq!(String::from_iter(rows.iter().map(|row| row["group"].as_str().unwrap())), names);
+    }
 }

@@ -1,7 +1,5 @@
-//! Handlers that return a whole table to a slave or a tool, in the format of its file in `config/`. metaq's nodes ask
-//! for [`pages`](crate::proto::pages), since a table may not fit one frame.
-//!
-//! Tools newer than 5.3.3 ask for pages of another kind; an answer without a total counts as the last one.
+//! Handlers that return a whole table to a slave or a tool, in the format of its file in `config/`. metaq's nodes and
+//! RocketMQ's newer tools ask for [`pages`](crate::proto::pages), since a table may not fit one frame.
 
 use std::collections::BTreeMap;
 
@@ -13,13 +11,18 @@ use crate::maps::CollectMap;
 use crate::proto::body::accounts::WITH_ACCOUNTS;
 use crate::proto::body::group_history::WITH_HISTORY;
 use crate::proto::body::to_vec;
-use crate::proto::pages::{json_len, page_of, ONLY_DECLARED, PAGE_BYTES};
-use crate::proto::remoting::requests::{NextPage, TablePage};
+use crate::proto::pages::{json_len, page_of, NumberedPage, ONLY_DECLARED, PAGE_BYTES};
+use crate::proto::remoting::requests::{GroupsFrom, NextPage, TablePage, TopicsFrom};
 use crate::proto::remoting::Response;
 
 /// 21
 pub fn topics(call: &Call) -> Result<Response, Refused> {
+    let TopicsFrom { start, rows_max } = TopicsFrom::decode(&call.ext()?)?;
     let topics = call.backend.tables.topics();
+    if let Some(page) = NumberedPage::of(start, rows_max) {
+        let (rows, total) = topics.numbered_page(page);
+        return Ok(body(&rows).with("totalTopicNum", total.to_string()));
+    }
     table(call, || topics.snapshot(), |after, bytes| topics.page(after, bytes))
 }
 
@@ -43,7 +46,12 @@ pub fn delay_offsets(call: &Call) -> Response {
 
 /// 201
 pub fn groups(call: &Call) -> Result<Response, Refused> {
+    let GroupsFrom { start, rows_max } = GroupsFrom::decode(&call.ext()?)?;
     let groups = call.backend.tables.groups();
+    if let Some(page) = NumberedPage::of(start, rows_max) {
+        let (rows, total) = groups.numbered_page(page);
+        return Ok(body(&rows).with("totalGroupNum", total.to_string()));
+    }
     if call.command.ext(WITH_HISTORY).is_some() {
         return table(call, || groups.stored(), |after, bytes| groups.stored_page(after, bytes));
     }

@@ -11,7 +11,7 @@ use crate::ops::admin::{last_hour, usage};
 use crate::proto::body::reports::{GroupSummary, MinuteSample, MinuteSamples, Rows, TopicReport};
 use crate::proto::body::usage::USAGE_ROWS_MAX;
 use crate::proto::message::names::dlq_topic;
-use crate::proto::remoting::requests::{GetGroupReport, GetGroupSummaries, GetTopicReports};
+use crate::proto::remoting::requests::{GetGroupReport, GetGroupSummaries, GetTopicReports, NameRange};
 use crate::proto::remoting::Response;
 
 /// About what a row takes, for the size of a page.
@@ -48,7 +48,8 @@ pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
         let samples = visible_samples(call, &header);
         return Ok(json(&MinuteSamples { samples, topic: header.topic.map(Into::into) }));
     }
-    let names: Vec<_> = call.backend.tables.groups().iter().map(|group| Arc::clone(group.name())).collect();
+    let NameRange { first, last } = NameRange::decode(&ext)?;
+    let names = call.backend.tables.groups().names_between(first.as_deref().unwrap_or_default(), last.as_deref());
     let reporter = call.backend.group_reporter();
     let summary = |group: &str| GroupSummary {
         hides_dead_letters: !call.may(&Need::topic(dlq_topic(group), Actions::WATCH)),

@@ -89,3 +89,33 @@ ext_fields! {
         group: Option<Cow<'a, str>> = "group",
     }
 }
+
+ext_fields! {
+    /// Narrows 70033 to the names from `first` to `last`. Release 0.6.0 ignores it, and returns all rows.
+    pub struct NameRange<'a> {
+        first: Option<Cow<'a, str>> = "firstName",
+        last: Option<Cow<'a, str>> = "lastName",
+    }
+}
+
+impl NameRange<'_> {
+    pub(crate) const ALL: Self = NameRange { first: None, last: None };
+}
+
+ext_fields! {
+    /// Asks 21 for one of RocketMQ's numbered pages.
+    pub struct TopicsFrom {
+        /// The number of rows to skip.
+        start: Option<i32> = "topicSeq",
+        rows_max: Option<i32> = "maxTopicNum",
+    }
+}
+
+ext_fields! {
+    /// Asks 201 for one of RocketMQ's numbered pages.
+    pub struct GroupsFrom {
+        /// The number of rows to skip.
+        start: Option<i32> = "groupSeq",
+        rows_max: Option<i32> = "maxGroupNum",
+    }
+}
