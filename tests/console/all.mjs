@@ -2,8 +2,10 @@
 
 import "./pages.mjs";
 import "./daily.mjs";
+import "./details.mjs";
 import "./teams.mjs";
 import "./large.mjs";
 import "./outage.mjs";
 import "./standby.mjs";
 import "./login.mjs";
+import "./team-user.mjs";

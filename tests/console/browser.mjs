@@ -70,6 +70,9 @@ export class Tab {
     await this.page.screenshot({ path: join(process.env.SCREENSHOTS, `${name.replace(/\W+/g, "-") || "overview"}.png`) });
   }
 
+  /** The console's texts that were wanted in Chinese, and have no translation. */
+  untranslated = () => this.page.evaluate(async () => [...(await import("/assets/language.js")).untranslated]);
+
   /** Waits for a figure at the top of a page. @param {string} title @param {string} value */
   hasTile = (title, value) => this.page.locator(".tile").filter({ hasText: new RegExp(`^${title}${value}$`) }).waitFor();
 }

@@ -158,7 +158,7 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
         await tab.page.keyboard.press("Escape");
       }
     }
-    assert.deepEqual(await tab.page.evaluate(async () => [...(await import("/assets/language.js")).untranslated]), []);
+    assert.deepEqual(await tab.untranslated(), []);
     await tab.click("English");
     await tab.isAt("Users");
     assert.equal(await tab.page.locator("html").getAttribute("lang"), "en");

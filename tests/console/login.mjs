@@ -51,7 +51,7 @@ describe("with access control", () => {
       groups: ["billing"],
       "groups/billing": ["No consumer is connected, and the lag is 1 message."],
       "messages?topic=billing": [/^x$/],
-      "dead-letters": ["No dead letters"],
+      "dead-letters": ["Only what you have a right to is shown."],
       transactions: ["You have no right to see this"],
       definition: ["You have no right to see this"],
       users: ["You have no right to see this"],

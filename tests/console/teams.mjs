@@ -102,8 +102,7 @@ describe("teams", () => {
     await tab.click("Orders");
     await tab.sees("变更前");
     await tab.look("change in Chinese");
-    const untranslated = await tab.page.evaluate(async () => [...(await import("/assets/language.js")).untranslated]);
-    assert.deepEqual(untranslated, []);
+    assert.deepEqual(await tab.untranslated(), []);
   }, { locale: "zh-CN" });
 });
 

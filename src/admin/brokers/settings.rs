@@ -45,7 +45,7 @@ record! {
 }
 
 /// Every release of metaq lists these keys, and Apache's servers do not. Theirs have other defaults and rules for a change.
-const OWN_BROKER_KEY: &str = "sessionsMax";
+const OWN_BROKER_KEY: &str = "halfMessagesMax";
 const OWN_NAME_SERVER_KEY: &str = "maxRouteEntries";
 
 pub async fn show(cluster: Cluster, args: ShowSettings) -> Result<Vec<Setting>> {
@@ -123,7 +123,7 @@ mod tests {
     #[test]
     fn a_setting_of_apaches_broker_is_not_described_as_metaqs() {
         let change = |saved: &str| matching(None, saved, "", "filereservedtime")[0].change;
-        assert_eq!(change("fileReservedTime=48\nsessionsMax=9"), Some("live"));
+        assert_eq!(change("fileReservedTime=48\nhalfMessagesMax=9"), Some("live"));
         assert_eq!(change("fileReservedTime=48"), None);
     }
 }

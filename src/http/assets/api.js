@@ -52,3 +52,7 @@ export async function call(method, route, params = {}, signal) {
 /** The notes that say that an answer is incomplete or needs attention.
  * @param {string[]} notes */
 export const warnings = (notes) => notes.filter((note) => /^(warning|note):/.test(note));
+
+/** Whether an answer leaves out what the user has no right to.
+ * @param {string[]} notes */
+export const isFiltered = (notes) => notes.some((note) => /^hint: these are the .* that this user has a right to/.test(note));

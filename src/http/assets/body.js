@@ -82,19 +82,37 @@ export function download(parts, name) {
   URL.revokeObjectURL(href);
 }
 
+/** A page without HTTPS has no `navigator.clipboard`, so this uses the older command.
+ * @param {string} text */
+function copy(text) {
+  /** @param {ClipboardEvent} event */
+  const onCopy = (event) => {
+    event.clipboardData?.setData("text/plain", text);
+    event.preventDefault();
+  };
+  document.addEventListener("copy", onCopy);
+  const isCopied = document.execCommand("copy");
+  document.removeEventListener("copy", onCopy);
+  return isCopied;
+}
+
 /** @param {Body} body @param {string} name of a downloaded file */
 export function bodyViewer(body, name) {
   const data = bytesOf(body);
   const text = typeof body === "string" ? body : new TextDecoder().decode(data);
   const hasJson = text.length <= TEXT_MAX && isJson(text);
   const [output, size] = [h("pre", { tabIndex: 0 }), h("span", "muted grow")];
+  const copier = button("Copy", () => {});
   const first = hasJson ? "JSON" : typeof body === "string" ? "Text" : gbkText(data, false) === null ? "Hex" : "GBK";
   const forms = switcher(["Text", ...(hasJson ? ["JSON"] : []), "GBK", "Hex"], first, (form) => {
     const shown = form === "GBK" ? new TextDecoder("gbk").decode(data) : text;
     const isCut = form === "Hex" ? data.length > HEX_MAX : shown.length > TEXT_MAX;
     output.className = form.toLowerCase();
+    copier.hidden = form === "Hex";
+    copier.onclick = () => fill(copier, t(copy(shown) ? "Copied" : "Failed"));
+    fill(copier, t("Copy"));
     fill(size, isCut ? t("{0}; only the beginning is shown", bytes(data.length)) : bytes(data.length));
     fill(output, form === "JSON" ? indented(text) : form === "Hex" ? hex(data.subarray(0, HEX_MAX)) : shown.slice(0, TEXT_MAX));
   });
-  return h("div", "", h("div", "toolbar", forms, size, button("Download", () => download([data], `${name}.bin`))), output);
+  return h("div", "", h("div", "toolbar", forms, size, copier, button("Download", () => download([data], `${name}.bin`))), output);
 }

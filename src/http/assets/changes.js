@@ -68,11 +68,11 @@ export function changesPage(view) {
   /** @type {Table<Change>} */
   const table = new Table([
     { title: "Time", key: "time", kind: "time" },
-    { title: "User", key: "user", kind: "wrap" },
+    { title: "User", key: "user", kind: "name" },
     { title: "Address", key: "address", kind: "wide" },
     { title: "Brokers", key: "broker", kind: "wrap wide" },
     { title: "Type", key: "kind", kind: "wide", cell: ({ kind }) => badge(kind) },
-    { title: "Name", key: "name", kind: "wrap", cell: (change) => opener(subject(change), () => open(change)) },
+    { title: "Name", key: "name", kind: "name", cell: (change) => opener(subject(change), () => open(change)) },
     { title: "Outcome", key: "what", kind: "wrap", cell: summary },
   ], { empty: "No changes are recorded.", search: "Search changes" });
   const load = async (/** @type {import("./view.js").Get} */ get) =>

@@ -52,11 +52,11 @@ export class Chart {
   }
 
   /** Puts the last hour before the polled values. It asks once, and again at the next call if the cluster did not respond.
-   * @param {(minute: Minute) => (number | null)[]} pick a value for each line @param {string} [group] */
-  async addPast(pick, group) {
+   * @param {(minute: Minute) => (number | null)[]} pick a value for each line @param {{group?: string, topic?: string}} [only] */
+  async addPast(pick, only) {
     if (this.#hasAskedForPast) return;
     this.#hasAskedForPast = true;
-    const answer = await call("GET", "/stats/last-hour", { group }).catch((error) => {
+    const answer = await call("GET", "/stats/last-hour", only).catch((error) => {
       this.#hasAskedForPast = error instanceof ApiError && error.status >= 400 && error.status < 500;
       return null;
     });

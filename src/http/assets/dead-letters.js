@@ -3,7 +3,7 @@
 import { ApiError, call, path } from "./api.js";
 import { download, LISTED_BYTES, preview } from "./body.js";
 import { ask, confirmPlan, toast } from "./dialog.js";
-import { action, badge, button, card, field, fill, h, input, link, mono, select } from "./dom.js";
+import { action, badge, button, card, field, fill, h, input, link, mono, reason, select, tile } from "./dom.js";
 import { number } from "./format.js";
 import { t } from "./language.js";
 import { messageColumns } from "./message.js";
@@ -14,6 +14,8 @@ import { heading, SLOW_POLL_MS } from "./view.js";
 /** @import {Message} from "./message.js" */
 /** @import {View} from "./view.js" */
 /** @typedef {Message & {state: string, cursor: string}} Letter */
+/** @typedef {{group: string, messages: number | null, new: number | null, discarded: number | null, newest: number | null,
+ *   denied: boolean}} Count A group's dead letters. If the user has no right to them, it is `denied` and has no numbers. */
 
 /** The most dead letters that are redriven or discarded at once: a plan lists them all. */
 const LETTERS_MAX = 1000;
@@ -74,13 +76,26 @@ async function exportAll(view, group, filter) {
   throw new Error(t("These are more than 256 MiB. Use `metaq dlq export`."));
 }
 
+/** The tile on a group's page. If the letters cannot be counted, only the tile says why.
+ * @param {View} view @param {string} group */
+export async function deadLettersTile(view, group) {
+  try {
+    const [count] = /** @type {Count[]} */ ((await call("GET", "/dead-letters", { group }, view.signal)).data);
+    if (count?.denied) return tile("Dead letters", "–", t("no access"));
+    return tile("Dead letters", count ? link(path`/dead-letters/${group}`, number(count.new)) : "0");
+  } catch (error) {
+    return tile("Dead letters", "–", reason(error));
+  }
+}
+
 /** @param {View} view */
 export function deadLettersPage(view) {
-  /** @type {Table<{group: string, messages: number, new: number, discarded: number, newest: number | null}>} */
+  /** @type {Table<Count>} */
   const table = new Table([
-    { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => link(path`/dead-letters/${group}`, group) },
+    { title: "Group", key: "group", kind: "name", cell: ({ group }) => link(path`/dead-letters/${group}`, group) },
     { title: "Messages", key: "messages", kind: "number" },
-    { title: "Not redriven", key: "new", kind: "number", cell: (row) => badge(number(row.new), row.new ? "warn" : "") },
+    { title: "Not redriven", key: "new", kind: "number", cell: (row) =>
+      (row.denied ? badge("no access") : badge(number(row.new), row.new ? "warn" : "")) },
     { title: "Discarded", key: "discarded", kind: "number wide" },
     { title: "Newest", key: "newest", kind: "time wide" },
   ], { empty: "No dead letters. A message lands here when a group has failed all its retries.", search: "Search groups" });

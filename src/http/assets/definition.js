@@ -14,7 +14,7 @@ import { heading } from "./view.js";
 /** @type {Column<Difference>[]} */
 const COLUMNS = [
   { title: "Action", key: "action", cell: (row) => badge(row.action, row.action === "delete" ? "bad" : "") },
-  { title: "Name", key: "name", kind: "wrap", cell: (row) => `${t(row.kind)} ${row.name}` },
+  { title: "Name", key: "name", kind: "name", cell: (row) => `${t(row.kind)} ${row.name}` },
   { title: "Change", kind: "wrap", cell: (row) =>
     h("span", "", row.field && `${row.field}: `, mono(row.old), row.field && row.old && " → ", mono(row.new) ?? (row.field && "–")) },
   { title: "Brokers", key: "brokers", kind: "wrap wide" },

@@ -87,7 +87,7 @@ export function ask(title, content, verb, submit, isDestructive = false) {
 
 /** Shows the dry run of a destructive operation, and runs the operation if the user confirms.
  * @param {string} verb @param {[method: string, route: string, params?: Params]} operation
- * @param {Column<any>[]} columns of the plan @param {() => unknown} done */
+ * @param {Column<any>[]} columns of the plan @param {(result: any) => unknown} done */
 export async function confirmPlan(verb, [method, route, params], columns, done) {
   const page = location.hash;
   try {
@@ -101,9 +101,9 @@ export async function confirmPlan(verb, [method, route, params], columns, done) 
     const plan = data?.length > 0 && h("div", "card", new Table(columns, { empty: "" }).show(data));
     const effect = what && h("p", "", t("This will {0}.", sentence(inOwnZone(what))));
     ask(t("{0}?", t(verb)), [effect, ...warnings(notes).map(warning), plan], verb, async () => {
-      await change(method, route, params);
+      const result = await change(method, route, params);
       closeDialogs();
-      done();
+      done(result);
     }, true);
   } catch (error) {
     modal(t(verb), failure(error));

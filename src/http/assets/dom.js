@@ -59,6 +59,15 @@ export const badge = (text, tone = "") => h("span", `badge ${tone}`, t(text));
 /** @param {string | null} text */
 export const mono = (text) => text && h("code", "", text);
 
+/** A name that no line break divides, unless it is very long.
+ * @param {Child} name */
+export const whole = (name) => name && h("span", "whole", name);
+
+/** Names with commas between them. A line breaks only there.
+ * @param {string[]} all */
+export const names = (all) =>
+  all.length > 0 && h("span", "", ...all.flatMap((name, at) => (at < all.length - 1 ? [whole(`${name},`), " "] : [whole(name)])));
+
 /** @param {string} title @param {Child[]} children */
 export const card = (title, ...children) => h("section", "card", title && h("h2", "", t(title)), ...children);
 
@@ -88,6 +97,13 @@ export function failure(error, retry) {
   const message = h("strong", "", ...prose(error instanceof Error ? error.message : String(error)));
   const text = h("div", "", message, ...hints.map((hint) => h("p", "", ...prose(hint))));
   return h("div", { className: "notice bad", role: "alert" }, text, retry && button("Retry", retry));
+}
+
+/** Why one part of a page has no value, in a few words.
+ * @param {unknown} error */
+export function reason(error) {
+  if (!(error instanceof ApiError)) throw error;
+  return error.status === 403 ? t("no access") : sentence(error.message);
 }
 
 /** @param {string} label @param {HTMLElement} control @param {string} [help] */

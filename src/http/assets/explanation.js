@@ -59,7 +59,7 @@ export async function troubledGroups(get) {
 export function troubleCard(view) {
   /** @type {Table<Explanation>} */
   const table = new Table([
-    { title: "Group", kind: "wrap", cell: ({ group }) => link(path`/groups/${group}`, group) },
+    { title: "Group", kind: "name", cell: ({ group }) => link(path`/groups/${group}`, group) },
     { title: "Cause", kind: "wrap", cell: ({ findings }) => h("span", "", ...written(findings[0].sentences.what)) },
     { title: "Lag", key: "lag", kind: "number wide" },
   ], { empty: "" });

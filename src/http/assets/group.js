@@ -2,6 +2,7 @@
 
 import { path } from "./api.js";
 import { Chart } from "./chart.js";
+import { deadLettersTile } from "./dead-letters.js";
 import { ask, change, confirmPlan } from "./dialog.js";
 import { action, card, facts, field, fill, h, input, link, mono, select, tile } from "./dom.js";
 import { explanationPanel, messageAt } from "./explanation.js";
@@ -79,7 +80,7 @@ function reset(group, topics, done) {
 
 /** @param {string} group */
 const remove = (group) => confirmPlan("Delete group", ["DELETE", path`/groups/${group}`], [
-  { title: "Topic", key: "topic", kind: "wrap" },
+  { title: "Topic", key: "topic", kind: "name" },
   QUEUE,
   { title: "Committed", key: "committed", kind: "number" },
   { title: "Lag", key: "lag", kind: "number" },
@@ -92,7 +93,7 @@ export function groupPage(view, _, group) {
   const [tiles, settings, chart] = [h("div", "tiles"), h("div"), new Chart("Lag")];
   /** @type {Table<QueueLag>} */
   const queues = new Table([
-    { title: "Topic", key: "topic", kind: "wrap", cell: ({ topic }) => link(path`/topics/${topic}`, topic) },
+    { title: "Topic", key: "topic", kind: "name", cell: ({ topic }) => link(path`/topics/${topic}`, topic) },
     QUEUE,
     { title: "Client", key: "client", kind: "wrap wide", cell: ({ client }) => mono(client) },
     { title: "Committed", key: "committed", kind: "number wide" },
@@ -123,16 +124,15 @@ export function groupPage(view, _, group) {
     explanationPanel(view, group, missed.load),
     missed.element,
     view.panel([tiles, columns, card("Members", members.element), card("Lag per queue", queues.element)], async (get) => {
+      const deadLetters = await deadLettersTile(view, group);
       details = await get(path`/groups/${group}`);
       const lags = /** @type {QueueLag[]} */ (await get(path`/groups/${group}/lag`));
-      const [dead] = /** @type {{new: number}[]} */ (await get("/dead-letters", { group }));
       const lag = sum(lags, (row) => row.lag);
       const [slowest] = lags.toSorted((a, b) => (b.behindMs ?? 0) - (a.behindMs ?? 0));
       actions.hidden = false;
       fill(tiles, tile("Lag", number(lag)), tile("In flight", number(sum(lags, (row) => row.inFlight))),
         tile("Behind", sentence(slowest?.behind ?? "–")), tile("Consumed/s", number(details.consumedPerSecond)),
-        tile("Members", number(details.members.length)), tile("Waiting for a retry", number(details.retriesWaiting)),
-        tile("Dead letters", dead ? link(path`/dead-letters/${group}`, number(dead.new)) : "0"));
+        tile("Members", number(details.members.length)), tile("Waiting for a retry", number(details.retriesWaiting)), deadLetters);
       fill(settings, facts([
         ["Model", details.model && t(details.model)],
         ["May consume", details.consumeEnabled !== null && t(details.consumeEnabled ? "yes" : "no")],
@@ -142,7 +142,7 @@ export function groupPage(view, _, group) {
         ["Failed deliveries", number(details.failures)],
       ]));
       chart.add(lag);
-      chart.addPast((minute) => [minute.lag], group);
+      chart.addPast((minute) => [minute.lag], { group });
       members.show(details.members);
       queues.show(lags);
     }, POLL_MS),

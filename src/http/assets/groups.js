@@ -2,7 +2,7 @@
 
 import { path } from "./api.js";
 import { ask, change } from "./dialog.js";
-import { action, badge, card, field, h, input, link } from "./dom.js";
+import { action, badge, card, field, h, input, link, names } from "./dom.js";
 import { TROUBLE_POLL_MS, troubledGroups } from "./explanation.js";
 import { groupFields } from "./group.js";
 import { t } from "./language.js";
@@ -44,10 +44,10 @@ export function groupsPage(view) {
   }, TROUBLE_POLL_MS);
   /** @type {Table<Group>} */
   const table = new Table([
-    { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => link(path`/groups/${group}`, group) },
+    { title: "Group", key: "group", kind: "name", cell: ({ group }) => link(path`/groups/${group}`, group) },
     { title: "State", kind: "wrap", cell: state },
     { title: "Topics", key: "topics", kind: "wrap wide", cell: ({ group, topics }) =>
-      topics.filter((topic) => topic !== `%RETRY%${group}`).join(", ") },
+      names(topics.filter((topic) => topic !== `%RETRY%${group}`)) },
     { title: "Members", key: "members", kind: "number wide" },
     { title: "Consumed/s", key: "consumedPerSecond", kind: "number wide" },
     { title: "Lag", key: "lag", kind: "number" },

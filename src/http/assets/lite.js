@@ -16,11 +16,11 @@ export function liteCard() {
   const summary = h("p", "muted");
   /** @type {Table<Lag>} */
   const table = new Table([
-    { title: "Name", key: "name", kind: "wrap" },
+    { title: "Name", key: "name", kind: "name" },
     { title: "Broker", key: "broker", kind: "wide" },
     { title: "End", key: "end", kind: "number wide" },
     { title: "Newest", key: "lastMessage", kind: "time wide" },
-    { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => group && link(path`/groups/${group}`, group) },
+    { title: "Group", key: "group", kind: "name", cell: ({ group }) => group && link(path`/groups/${group}`, group) },
     { title: "Lag", key: "lag", kind: "number" },
     { title: "In flight", key: "inFlight", kind: "number wide" },
     { title: "Subscribers", key: "subscribers", kind: "wrap wide" },

@@ -3,9 +3,10 @@
 import { ApiError, path } from "./api.js";
 import { bodyViewer, preview } from "./body.js";
 import { modal } from "./dialog.js";
-import { badge, card, facts, fill, h, link, mono, opener } from "./dom.js";
+import { action, badge, card, facts, fill, h, link, mono, opener } from "./dom.js";
 import { cut, number, time } from "./format.js";
 import { t } from "./language.js";
+import { resend } from "./resend.js";
 import { written } from "./sentence.js";
 import { Table } from "./table.js";
 import { heading, View } from "./view.js";
@@ -34,7 +35,7 @@ const STATES = {
 function whereaboutsPanel(view, message) {
   /** @type {Table<Progress>} */
   const table = new Table([
-    { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => link(path`/groups/${group}`, group) },
+    { title: "Group", key: "group", kind: "name", cell: ({ group }) => link(path`/groups/${group}`, group) },
     { title: "State", key: "state", cell: ({ state }) => badge(...(STATES[state] ?? ["unknown", ""])) },
     { title: "Details", kind: "wrap", cell: ({ sentence }) => h("span", "", ...written(sentence)) },
   ], { empty: "No group consumes this topic." });
@@ -61,7 +62,7 @@ function tracePanel(view, id) {
   const table = new Table([
     { title: "Time", key: "at", kind: "time" },
     { title: "Event", key: "what" },
-    { title: "Group", key: "group", kind: "wrap" },
+    { title: "Group", key: "group", kind: "name" },
     { title: "Client", key: "client", kind: "wrap wide" },
     { title: "ms", key: "tookMs", kind: "number wide" },
     { title: "Result", key: "result" },
@@ -102,7 +103,8 @@ function messagePanel(view, id, topic) {
   return view.panel([place], async (get) => {
     const message = /** @type {Details} */ (await get(path`/messages/${id}`, { topic }));
     const whereabouts = card("Where it is", whereaboutsPanel(view, message));
-    fill(place, whereabouts, ...contentCards(message), card("Trace", tracePanel(view, message.id)));
+    const actions = h("div", "actions", action("Resend…", () => resend(message)));
+    fill(place, actions, whereabouts, ...contentCards(message), card("Trace", tracePanel(view, message.id)));
   });
 }
 
@@ -116,6 +118,9 @@ export function drawer(title, content) {
   };
 }
 
+/** @param {string} id @param {string} topic */
+export const openMessage = (id, topic) => drawer("Message", (view) => messagePanel(view, id, topic));
+
 /** The columns of a list of messages. The body opens the message.
  * @param {string} topic where they are stored @returns {Column<Message>[]} */
 export const messageColumns = (topic) => [
@@ -125,7 +130,7 @@ export const messageColumns = (topic) => [
   { title: "Tag", key: "tag", kind: "wide", cell: ({ tag }) => tag && h("span", "badge", cut(tag, 16)) },
   { title: "Keys", key: "keys", kind: "wide", cell: ({ keys }) => cut(keys.join(" "), 24) },
   { title: "Body", key: "body", kind: "clip", cell: (row) =>
-    opener(preview(row).trim() || t("(blank)"), () => drawer("Message", (view) => messagePanel(view, row.offsetId, topic))) },
+    opener(preview(row).trim() || t("(blank)"), () => openMessage(row.offsetId, topic)) },
 ];
 
 /** @param {View} view @param {URLSearchParams} params @param {string} id */

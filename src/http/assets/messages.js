@@ -10,6 +10,7 @@ import { contentSearch } from "./search.js";
 import { Table } from "./table.js";
 import { send } from "./topic.js";
 import { go, heading, POLL_MS } from "./view.js";
+import { WAITING_MODE, waitingPanel } from "./waiting.js";
 
 /** @import {Message} from "./message.js" */
 /** @import {Topic} from "./topics.js" */
@@ -60,6 +61,7 @@ function searchForm(params) {
     "By content": [field("Body contains", text("contains", { required: true })), h("div", "break"), ...times, filters[2]],
     "By key": [field("Key", text("key", { required: true })), ...times],
     "By id": [field("Message id", id)],
+    [WAITING_MODE]: [],
   };
   const [row, mode] = [h("div", "row"), input({ type: "hidden", name: "mode" })];
   const [topicField, submit] = [field("Topic", topic), h("button", "primary")];
@@ -102,11 +104,14 @@ export function messagesPage(view, params) {
     search: "Filter these messages",
     tools: [live],
   });
+  const results = () => {
+    if (params.get("mode") === WAITING_MODE) return waitingPanel(view, topic);
+    if (params.get("contains")) return contentSearch(view, topic, params);
+    return view.panel([table.element], async (get) => table.show(await search(get, topic, params)), follows ? POLL_MS : 0);
+  };
   return [
     heading(t("Messages"), [path`/topics/${topic}`, topic], action("Send message", () => send(topic, view.refresh))),
     form,
-    card("", params.get("contains")
-      ? contentSearch(view, topic, params)
-      : view.panel([table.element], async (get) => table.show(await search(get, topic, params)), follows ? POLL_MS : 0)),
+    card("", results()),
   ];
 }

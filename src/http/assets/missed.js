@@ -43,7 +43,7 @@ const firstOffset = (row) =>
 
 /** @param {Column<MissedRange>["cell"]} [from] the cell of the first offset @returns {Column<MissedRange>[]} */
 const columns = (from) => [
-  { title: "Topic", key: "topic", kind: "wrap" },
+  { title: "Topic", key: "topic", kind: "name" },
   { title: "Queue", cell: queueOf },
   { title: "From", key: "from", kind: "number wide", cell: from },
   { title: "To", key: "to", kind: "number wide" },

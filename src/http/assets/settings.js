@@ -2,14 +2,15 @@
 
 import { path } from "./api.js";
 import { ask, change, confirmPlan } from "./dialog.js";
-import { action, card, facts, field, fill, h, input, mono, select } from "./dom.js";
+import { action, badge, card, facts, field, fill, h, input, mono, prose, select } from "./dom.js";
 import { t } from "./language.js";
 import { Table } from "./table.js";
 import { go, heading } from "./view.js";
 
 /** @import {Broker} from "./overview.js" */
 /** @import {View} from "./view.js" */
-/** @typedef {{key: string, value: string, inEffect?: string}} Setting */
+/** @typedef {{key: string, value: string, inEffect?: string, meaning: string | null, unit: string | null,
+ *   default: string | null, change: string | null}} Setting The last four are null at Apache's brokers. */
 
 /** The bit of `brokerPermission` that allows sends. */
 const WRITABLE = 2;
@@ -17,10 +18,43 @@ const WRITABLE = 2;
 /** @param {Broker} broker */
 const label = ({ broker, role, address }) => `${broker} (${t(role ?? "member")}, ${address})`;
 
+/** The badge of each kind of change. @type {Record<string, [string, "" | "good" | "warn"]>} */
+const CHANGES = { live: ["at once", "good"], restart: ["after a restart", "warn"], "startup only": ["only in the file", ""] };
+
+/** @param {Setting} setting */
+const effect = ({ change }) => change && badge(...(CHANGES[change] ?? ["unknown", ""]));
+
+/** @param {Setting} setting */
+const differs = (setting) => setting.default !== null && setting.value !== setting.default;
+
+/** @param {string} value @param {string | null} unit */
+const withUnit = (value, unit) => (unit && /^\d+$/.test(value) ? `${value} ${t(unit)}` : value);
+
+/** @param {Setting} setting */
+function valueOf({ value, inEffect, unit }) {
+  const saved = withUnit(value, unit);
+  return mono(inEffect === undefined ? saved : t("{0} ({1} after a restart)", withUnit(inEffect, unit), saved));
+}
+
+/** @param {Setting} setting */
+const defaultOf = (setting) => setting.default !== null && mono(withUnit(setting.default, setting.unit));
+
+/** @param {Setting} setting */
+const meaningOf = ({ meaning }) => meaning && h("p", { className: "muted", lang: "en" }, ...prose(meaning));
+
 /** @param {Broker} broker @param {Setting} setting @param {() => void} done */
-function edit(broker, { key, value }, done) {
+function edit(broker, setting, done) {
+  const { key, value, unit } = setting;
   const next = input({ value });
-  ask(t("Change {0}", key), [facts([["Broker", label(broker)], ["Current value", mono(value)]]), field("New value", next)], "Save",
+  const known = facts([
+    ["Broker", label(broker)],
+    ["Current value", valueOf(setting)],
+    ["Default", defaultOf(setting)],
+    ["Takes effect", effect(setting)],
+  ]);
+  const entry = field("New value", next);
+  if (unit) entry.append(h("small", "", t("Unit: {0}", t(unit))));
+  ask(t("Change {0}", key), [meaningOf(setting), known, entry], "Save",
     () => change("PATCH", path`/brokers/${broker.address}/settings`, { settings: [`${key}=${next.value}`] }).then(done));
 }
 
@@ -28,8 +62,8 @@ function edit(broker, { key, value }, done) {
 function drainButton({ broker }, isDrained, done) {
   if (!isDrained) return action("Drain", () => confirmPlan("Drain", ["POST", path`/brokers/${broker}/drain`], [], done), "danger");
   const run = () => change("POST", path`/brokers/${broker}/undrain`).then(done);
-  const effect = h("p", "", t("Producers will send to {0} again.", broker));
-  return action("Undrain", () => ask(t("{0}?", t("Undrain")), [effect], "Undrain", run));
+  const outcome = h("p", "", t("Producers will send to {0} again.", broker));
+  return action("Undrain", () => ask(t("{0}?", t("Undrain")), [outcome], "Undrain", run));
 }
 
 /** @param {View} view @param {URLSearchParams} params */
@@ -37,12 +71,13 @@ export function settingsPage(view, params) {
   /** @type {Broker} */
   let broker;
   const [chooser, drain] = [h("div"), h("div")];
-  /** @type {Table<Setting>} */
+  /** @type {Table<Setting & {searched: string}>} */
   const table = new Table([
-    { title: "Key", key: "key", kind: "wrap half" },
-    { title: "Value", key: "value", kind: "wrap", cell: ({ value, inEffect }) =>
-      mono(inEffect === undefined ? value : t("{0} ({1} after a restart)", inEffect, value)) },
-    { title: "", kind: "buttons", cell: (row) =>
+    { title: "Key", key: "searched", kind: "wrap half", cell: (row) => h("div", "", h("strong", "", row.key), meaningOf(row)) },
+    { title: "Value", key: "value", kind: "name", cell: (row) => (differs(row) ? h("b", "", valueOf(row) || "–") : valueOf(row)) },
+    { title: "Default", kind: "name wide", cell: (row) => defaultOf(row) },
+    { title: "Takes effect", key: "change", kind: "wide", cell: (row) => effect(row) },
+    { title: "", kind: "buttons", cell: (row) => row.change !== "startup only" &&
       Object.assign(action("Change", () => edit(broker, row, view.refresh)), { ariaLabel: t("Change {0}", row.key) }) },
   ], { empty: "The broker reports no settings.", search: "Search settings" });
   return [heading(t("Settings"), null, chooser, drain), card("", view.panel([table.element], async (get) => {
@@ -58,6 +93,7 @@ export function settingsPage(view, params) {
     const settings = /** @type {Setting[]} */ (await get(path`/brokers/${address}/settings`));
     const permission = settings.find(({ key }) => key === "brokerPermission");
     fill(drain, broker.id === 0 && permission && drainButton(broker, !(Number(permission.value) & WRITABLE), view.refresh));
-    table.show(settings);
+    const rows = settings.map((setting) => ({ ...setting, searched: `${setting.key} ${setting.meaning ?? ""}` }));
+    table.show(rows.toSorted((a, b) => Number(differs(b)) - Number(differs(a))));
   }))];
 }

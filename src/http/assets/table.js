@@ -1,6 +1,6 @@
 // Tables that sort, search and page in the browser. Only one page of rows is in the document.
 
-import { button, fill, h, input } from "./dom.js";
+import { button, fill, h, input, names, whole } from "./dom.js";
 import { number, time } from "./format.js";
 import { t } from "./language.js";
 
@@ -11,19 +11,26 @@ import { t } from "./language.js";
  * @property {string} title
  * @property {keyof T} [key] the value to sort and search by, and to show if there is no `cell`
  * @property {(row: T) => Child} [cell]
- * @property {string} [kind] classes: `number`, `time`, `clip` (one line), `wrap`, `half`, `wide` (not on narrow screens)
+ * @property {string} [kind] classes: `number`, `time`, `clip` (one line), `wrap`, `name` (wraps only if very long), `half`,
+ *   `wide` (not on narrow screens)
  */
 
 const PAGE_ROWS = 25;
 const ORDER = new Intl.Collator("en", { numeric: true });
 
 /** @template T @param {Column<T>} column @param {T} row @returns {Child} */
-function cell({ key, cell: custom, kind = "" }, row) {
+function content({ key, cell: custom, kind = "" }, row) {
   if (custom) return custom(row);
   const value = key && row[key];
   if (typeof value === "number") return kind.includes("time") ? time(value) : number(value);
   if (typeof value === "boolean") return t(value ? "yes" : "no");
-  return Array.isArray(value) ? value.join(", ") : String(value ?? "");
+  return Array.isArray(value) ? names(value) : String(value ?? "");
+}
+
+/** @template T @param {Column<T>} column @param {T} row */
+function cell(column, row) {
+  const shown = content(column, row) || (column.title && "–");
+  return h("td", column.kind, column.kind?.includes("name") ? whole(shown) : shown);
 }
 
 /** @param {unknown} a @param {unknown} b */
@@ -95,14 +102,14 @@ export class Table {
     this.#page = Math.max(0, Math.min(page, Math.ceil(found.length / this.#pageRows) - 1));
     const first = this.#page * this.#pageRows;
     const shown = found.slice(first, first + this.#pageRows);
-    const rows = shown.map((row) =>
-      h("tr", "", ...this.#columns.map((column) => h("td", column.kind, cell(column, row) || (column.title && "–")))));
+    const rows = shown.map((row) => h("tr", "", ...this.#columns.map((column) => cell(column, row))));
     // A poll that changes nothing keeps the reader's selection. Rows that look alike can stand for different things.
     const [old, data] = [this.#body.children, JSON.stringify(shown)];
     if (data !== this.#shownData || rows.some((row, at) => !row.isEqualNode(old[at]))) fill(this.#body, ...rows);
     this.#shownData = data;
     this.#table.hidden = !found.length;
     this.#nothing.hidden = found.length > 0;
+    this.#nothing.classList.toggle("none", !this.#rows.length);
     fill(this.#nothing, this.#rows.length ? t("Nothing matches the search.") : this.#empty);
     this.#pager.hidden = found.length <= this.#pageRows;
     fill(this.#range, t("{0}–{1} of {2}", number(first + 1), number(first + rows.length), number(found.length)));

@@ -2,20 +2,22 @@
 
 import { path } from "./api.js";
 import { ask, change, confirmPlan, toast } from "./dialog.js";
-import { action, button, card, facts, field, fill, h, input, link, mono, select, tile } from "./dom.js";
+import { action, button, card, facts, field, fill, h, input, link, mono, reason, select, tile } from "./dom.js";
 import { number, sum, time } from "./format.js";
-import { sentence, t } from "./language.js";
+import { t } from "./language.js";
 import { liteCard } from "./lite.js";
 import { Table } from "./table.js";
+import { newestCard, ratesCard } from "./traffic.js";
 import { go, heading, SLOW_POLL_MS } from "./view.js";
+import { waitingTiles } from "./waiting.js";
 
-/** @import {ApiError} from "./api.js" */
 /** @import {QueueLag} from "./group.js" */
 /** @import {Get, View} from "./view.js" */
+/** @import {Counts} from "./waiting.js" */
 /** @typedef {{broker: string, queue: number, begin: number, end: number, messages: number, newest: number | null}} Queue */
-/** @typedef {{broker: string, read: number, write: number, perm: string}} Share */
+/** @typedef {{broker: string, read: number, write: number, perm: string, retentionHours: number | null}} Share */
 /** @typedef {{messages: number, groups: string[], brokers: Share[], queues: Queue[], type: string | null, ordered: boolean,
- *   attributes: Record<string, string>, removedQueues: Queue[]}} Details */
+ *   attributes: Record<string, string>, removedQueues: Queue[]} & Counts} Details */
 
 /** @type {[string, string][]} */
 const PERMISSIONS = [["rw", "Read and write"], ["r", "Read only"], ["w", "Write only"], ["none", "None"]];
@@ -24,6 +26,8 @@ const TYPES = [["", "Any"], ["normal", "Normal"], ["fifo", "FIFO"], ["delay", "D
   ["priority", "With priorities"], ["lite", "With lite topics"], ["mixed", "Mixed"]];
 /** Each group's offsets cost a request; further groups are listed without them. */
 const GROUPS_MAX = 25;
+/** The attribute with a topic's own retention, in hours. 0 and -1 mean the broker's. */
+const RESERVE_TIME = "reserve.time";
 
 /** @param {string} perm */
 export const permission = (perm) => t(PERMISSIONS.find(([value]) => value === perm)?.[1] ?? "Differs between brokers");
@@ -34,8 +38,11 @@ export const typeName = (type) => t(TYPES.find(([value]) => value === type)?.[1]
 /** @param {HTMLTextAreaElement} area */
 const lines = (area) => area.value.split("\n").filter((line) => line.trim());
 
-/** @param {Pick<Share, "write" | "perm">} now @param {string | null} typeNow */
-export function topicFields(now, typeNow) {
+/** @param {Pick<Share, "write" | "perm">} now @param {string | null} typeNow @param {Details["attributes"]} attributesNow */
+export function topicFields(now, typeNow, attributesNow) {
+  const hoursNow = Number(attributesNow[RESERVE_TIME]) > 0 ? attributesNow[RESERVE_TIME] : "";
+  const hours = input({ type: "number", min: "1", value: hoursNow, placeholder: t("As the broker") });
+  const retention = () => (hours.value === hoursNow ? [] : [`${RESERVE_TIME}=${hours.value || 0}`]);
   const queues = input({ type: "number", min: "1", required: true, value: String(now.write) });
   const [perm, attributes] = [select(PERMISSIONS, now.perm), h("textarea", { rows: 2 })];
   // This form cannot take a type away.
@@ -44,15 +51,16 @@ export function topicFields(now, typeNow) {
     fields: [
       field("Queues per broker", queues, "One member of a group reads a queue at a time."),
       h("div", "row", field("Type", type), field("Permission", perm)),
+      field("Retention in hours", hours, "Messages stay at least as long as the broker's fileReservedTime says."),
       field("Attributes", attributes, "One key=value a line, such as deduplication.window=600000"),
     ],
-    values: () => ({ queues: queues.valueAsNumber, perm: perm.value, type: type.value, attribute: lines(attributes) }),
+    values: () => ({ queues: queues.valueAsNumber, perm: perm.value, type: type.value, attribute: [...retention(), ...lines(attributes)] }),
   };
 }
 
 /** @param {string} topic @param {Details} details @param {() => void} done */
-function edit(topic, { brokers: [now], type: typeNow }, done) {
-  const { fields, values } = topicFields(now, typeNow);
+function edit(topic, { brokers: [now], type: typeNow, attributes }, done) {
+  const { fields, values } = topicFields(now, typeNow, attributes);
   const note = h("p", "muted", t("A removed queue stays readable while it holds unconsumed messages."));
   ask(t("Change {0}", topic), [...fields, note], "Save", async () => {
     // Brokers may differ; a value that was left alone stays as it is on each.
@@ -96,11 +104,20 @@ async function offsetsOf(get, topic, groups) {
   const all = [];
   for (const group of groups.slice(0, GROUPS_MAX)) {
     const known = (/** @type {QueueLag[]} */ queues) => ({ group, queues });
-    /** @param {ApiError} error */
-    const unknown = (error) => ({ group, problem: error.status === 403 ? t("no access") : sentence(error.message) });
+    const unknown = (/** @type {unknown} */ error) => ({ group, problem: reason(error) });
     all.push(await get(path`/groups/${group}/lag`, { topic }).then(known, unknown));
   }
   return all.concat(groups.slice(GROUPS_MAX).map((group) => ({ group, problem: t("see the group's page") })));
+}
+
+/** Brokers that differ give a range. One that does not say its retention leaves only the topic's own to show.
+ * @param {Details} details */
+function retentionOf({ brokers, attributes }) {
+  const known = brokers.flatMap((share) => share.retentionHours ?? []);
+  const own = Number(attributes[RESERVE_TIME]);
+  if (known.length < brokers.length || !known.length) return own > 0 ? t("{0} h", number(own)) : t("As the broker");
+  const [least, most] = [Math.min(...known), Math.max(...known)];
+  return t("{0} h", least === most ? number(least) : `${number(least)}–${number(most)}`);
 }
 
 /** @param {View} view @param {URLSearchParams} _ @param {string} topic */
@@ -142,14 +159,17 @@ export function topicPage(view, _, topic) {
   ], { empty: "No broker has the topic." });
   /** @type {Table<{group: string, lag?: number, problem?: string}>} */
   const consumers = new Table([
-    { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => link(path`/groups/${group}`, group) },
+    { title: "Group", key: "group", kind: "name", cell: ({ group }) => link(path`/groups/${group}`, group) },
     { title: "Lag", key: "lag", kind: "number wrap", cell: (row) => row.problem ?? number(row.lag) },
   ], { empty: "No group consumes this topic." });
   const lite = liteCard();
-  const columns = h("div", "columns", card("Consumers", consumers.element), card("Settings", settings, brokers.element));
+  const consumersCard = card("Consumers", consumers.element);
+  const queuesCard = card("Queues", queues.element);
+  const columns = h("div", "columns", ratesCard(view, topic), card("Settings", settings, brokers.element));
+  const content = [tiles, columns, consumersCard, newestCard(view, topic), lite.element, queuesCard, removedCard];
   return [
     heading(topic, ["/topics", t("Topics")], actions),
-    view.panel([tiles, columns, lite.element, card("Queues", queues.element), removedCard], async (get) => {
+    view.panel(content, async (get) => {
       details = await get(path`/topics/${topic}`);
       const offsets = await offsetsOf(get, topic, details.groups);
       await lite.show(get, topic, details.type);
@@ -158,11 +178,16 @@ export function topicPage(view, _, topic) {
       actions.hidden = !details.brokers.length;
       fill(settings, facts([
         ["Type", typeName(details.type)],
+        ["Retention", retentionOf(details)],
         ["Ordered", t(details.ordered ? "yes" : "no")],
         ["Attributes", mono(attributes)],
       ]));
-      fill(tiles, tile("Messages", number(details.messages)), tile("Queues", number(details.queues.length)),
-        tile("Groups", number(details.groups.length)), tile("Newest message", newest.at(-1), newest.at(-2)));
+      // A user who may only create or change the topic gets its settings, and no figures.
+      const hasFigures = details.queues.length > 0;
+      tiles.hidden = consumersCard.hidden = queuesCard.hidden = !hasFigures;
+      fill(tiles, tile("Messages", number(details.messages)), ...waitingTiles(topic, details),
+        tile("Queues", number(details.queues.length)), tile("Groups", number(details.groups.length)),
+        tile("Newest message", newest.at(-1), newest.at(-2)));
       queues.show(details.queues);
       removed.show(details.removedQueues);
       removedCard.hidden = !details.removedQueues.length;

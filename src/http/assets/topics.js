@@ -3,19 +3,21 @@
 import { path } from "./api.js";
 import { ask, change } from "./dialog.js";
 import { action, badge, card, field, h, input, link } from "./dom.js";
-import { bytes } from "./format.js";
+import { bytes, time } from "./format.js";
 import { t } from "./language.js";
 import { Table } from "./table.js";
 import { permission, topicFields, typeName } from "./topic.js";
 import { go, heading } from "./view.js";
+import { waitingLink } from "./waiting.js";
 
 /** @import {View} from "./view.js" */
-/** @typedef {{topic: string, kind: string, type: string | null, brokers: number, queues: number, perm: string}} Topic */
+/** @import {Counts} from "./waiting.js" */
+/** @typedef {{topic: string, kind: string, type: string | null, brokers: number, queues: number, perm: string} & Counts} Topic */
 /** @typedef {{topic: string, messages: number, estimatedBytes: number | null, inPerSecond: number, newest: number | null}} Traffic */
 
 function create() {
   const name = input({ required: true });
-  const { fields, values } = topicFields({ write: 8, perm: "rw" }, null);
+  const { fields, values } = topicFields({ write: 8, perm: "rw" }, null, {});
   ask(t("Create topic"), [field("Name", name, "Letters, digits, _, -, % and |"), ...fields], "Create", async () => {
     await change("POST", "/topics", { topic: name.value, ...values() });
     go(path`/topics/${name.value}`);
@@ -27,13 +29,15 @@ export function topicsPage(view) {
   const all = input({ type: "checkbox", onchange: view.refresh });
   /** @type {Table<Topic & Partial<Traffic>>} */
   const table = new Table([
-    { title: "Topic", key: "topic", kind: "wrap", cell: ({ topic, kind }) =>
+    { title: "Topic", key: "topic", kind: "name", cell: ({ topic, kind }) =>
       h("span", "", link(path`/topics/${topic}`, topic), " ", kind !== "normal" && badge(kind)) },
     { title: "Type", key: "type", kind: "wide", cell: ({ type }) => type && typeName(type) },
     { title: "Permission", kind: "wide", cell: ({ perm }) => permission(perm) },
     { title: "Brokers", key: "brokers", kind: "number wide" },
     { title: "Queues", key: "queues", kind: "number" },
     { title: "Messages", key: "messages", kind: "number counted" },
+    { title: "Waiting", key: "waiting", kind: "number wide", cell: ({ topic, waiting, nextDue }) =>
+      h("span", { title: nextDue ? t("next due {0}", time(nextDue)) : "" }, waitingLink(topic, waiting)) },
     { title: "Size (estimate)", key: "estimatedBytes", kind: "number wide counted", cell: ({ estimatedBytes: size }) =>
       typeof size === "number" && `${size > 0 ? "≈ " : ""}${bytes(size)}` },
     { title: "In/s", key: "inPerSecond", kind: "number wide counted" },

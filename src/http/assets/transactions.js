@@ -9,7 +9,8 @@ import { Table } from "./table.js";
 import { heading, SLOW_POLL_MS } from "./view.js";
 
 /** @import {View} from "./view.js" */
-/** @typedef {{state: string, group: string | null, id: string, topic: string | null, asked: number, sent: number}} Transaction */
+/** @typedef {{state: string, group: string | null, id: string, topic: string | null, keys: string[], asked: number,
+ *   sent: number}} Transaction */
 
 /** @param {string} id */
 const open = (id) => drawer("Half message", (view) => {
@@ -20,8 +21,9 @@ const open = (id) => drawer("Half message", (view) => {
 /** @param {string} verb @param {string} route @param {() => void} done */
 const end = (verb, route, done) => confirmPlan(verb, ["POST", route], [
   { title: "Id", kind: "wrap", cell: ({ id }) => mono(id) },
-  { title: "Topic", key: "topic", kind: "wrap" },
-  { title: "Producer group", key: "group", kind: "wrap" },
+  { title: "Topic", key: "topic", kind: "name" },
+  { title: "Keys", key: "keys", kind: "wrap" },
+  { title: "Producer group", key: "group", kind: "name" },
 ], done);
 
 /** @param {View} view */
@@ -30,8 +32,9 @@ export function transactionsPage(view) {
   const table = new Table([
     { title: "Id", key: "id", kind: "clip", cell: ({ id }) => opener(id, () => open(id)) },
     { title: "State", key: "state", cell: ({ state }) => badge(state, state === "open" ? "warn" : "bad") },
-    { title: "Topic", key: "topic", kind: "wide" },
-    { title: "Producer group", key: "group", kind: "wide wrap" },
+    { title: "Topic", key: "topic", kind: "wide name" },
+    { title: "Keys", key: "keys", kind: "wide wrap" },
+    { title: "Producer group", key: "group", kind: "wide name" },
     { title: "Checks", key: "asked", kind: "number wide" },
     { title: "Sent", key: "sent", kind: "time wide" },
     { title: "", kind: "buttons", cell: ({ id }) => h("div", "",

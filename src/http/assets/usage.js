@@ -32,7 +32,7 @@ const within = (used, limit, show = number, showLimit = show) => (limit === null
 export function usagePage(view) {
   /** @type {Table<Usage>} */
   const table = new Table([
-    { title: "User or address", key: "user", kind: "wrap" },
+    { title: "User or address", key: "user", kind: "name" },
     { title: "Broker", key: "broker", kind: "wide" },
     { title: "Sent per second", key: "bytesPerSecond", kind: "number",
       cell: ({ bytesPerSecond, sendRateLimit }) => within(Math.round(bytesPerSecond), sendRateLimit, bytes, rate) },

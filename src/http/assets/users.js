@@ -100,7 +100,7 @@ function limitsCard(view, user) {
 export function usersPage(view) {
   /** @type {Table<User>} */
   const table = new Table([
-    { title: "User", key: "user", kind: "wrap", cell: ({ user }) => link(path`/users/${user}`, user) },
+    { title: "User", key: "user", kind: "name", cell: ({ user }) => link(path`/users/${user}`, user) },
     { title: "Type", key: "type", cell: ({ type }) => badge(type) },
     { title: "State", cell: ({ enabled, rotating }) =>
       (enabled ? badge(rotating ? "rotating its secret" : "enabled", "good") : badge("disabled", "bad")) },
@@ -116,7 +116,7 @@ export function usersPage(view) {
 /** @param {View} view @param {URLSearchParams} _ @param {string} user */
 export function userPage(view, _, user) {
   const remove = () => confirmPlan("Delete user", ["DELETE", path`/users/${user}`], [
-    { title: "User", key: "user", kind: "wrap" },
+    { title: "User", key: "user", kind: "name" },
     { title: "Type", key: "type" },
     { title: "Brokers", key: "brokers", kind: "wrap" },
   ], () => go("/users"));

@@ -1,6 +1,6 @@
 // The lifetime of a page or a drawer: what it loads and polls stops when it closes.
 
-import { call, warnings } from "./api.js";
+import { call, isFiltered, warnings } from "./api.js";
 import { failure, fill, h, link, warning } from "./dom.js";
 import { escaped } from "./format.js";
 import { t } from "./language.js";
@@ -32,10 +32,12 @@ export class View {
   refresh = () => this.#loaders.forEach((load) => load());
 
   /** Shows `content` once `work` has filled it. If `work` fails, shows the error in its place, or with `keepsContent` above it.
+   * If rights have filtered an answer, the panel says so, and a table that is directly in it omits its text for "none".
    * @param {Child[]} content @param {(get: Get) => Promise<unknown>} work @param {number} [everyMs] */
   panel(content, work, everyMs, { keepsContent = false } = {}) {
     const status = h("div", "status", h("p", "empty loading", t("Loading…")));
-    const body = h("div", { className: "stack", hidden: true }, ...content);
+    const filtered = h("p", { className: "muted foot", hidden: true }, t("Only what you have a right to is shown."));
+    const body = h("div", { className: "stack", hidden: true }, ...content, filtered);
     let [timer, newest, shown] = [0, 0, /** @type {string | null} */ (null)];
     const load = async () => {
       clearTimeout(timer);
@@ -46,15 +48,17 @@ export class View {
       const get = async (route, params) => {
         const answer = await call("GET", route, params, this.#closed.signal);
         if (isStale()) throw new Error("a newer load has begun");
-        notes.push(...warnings(answer.notes));
+        notes.push(...answer.notes);
         return answer.data;
       };
       const error = await work(get).then(() => null, (/** @type {unknown} */ thrown) => thrown);
       if (isStale()) return;
       // An unchanged alert stays in place, or screen readers would announce it at every poll.
-      const summary = String(error ?? notes);
-      if (summary !== shown) fill(status, ...(error ? [failure(error, load)] : [...new Set(notes)].map(warning)));
+      const summary = String(error ?? warnings(notes));
+      if (summary !== shown) fill(status, ...(error ? [failure(error, load)] : [...new Set(warnings(notes))].map(warning)));
       shown = summary;
+      filtered.hidden = !isFiltered(notes);
+      body.classList.toggle("filtered", !filtered.hidden);
       if (!error || !keepsContent) body.hidden = Boolean(error);
       if (everyMs) timer = setTimeout(poll, Math.max(everyMs, PAUSE_PER_LOAD * (performance.now() - began)));
     };

@@ -8,6 +8,7 @@ use futures::future::{join_all, try_join_all};
 
 use super::reach::{self, Chosen};
 use super::stops::{may_stop_sends, why_sends_stop};
+use super::{OWN_BROKER_KEY, OWN_NAME_SERVER_KEY};
 use crate::admin::brokers::target::{self, Target};
 use crate::admin::brokers::tier_orders::on_default_shortened;
 use crate::admin::{note, record, Cluster, Failure};
@@ -210,7 +211,7 @@ async fn send(cluster: &Cluster, target: &Target, chosen: Chosen, changes: &Sett
 
 /// When a saved value counts: `now`, after a `restart`, or `none` for an ignored key. Apache's servers do not say: `unknown`.
 fn effect(target: &Target, before: &Settings, key: &str, remark: &str) -> &'static str {
-    let key_of_metaq = if target.is_nameserver() { "maxRouteEntries" } else { "halfMessagesMax" };
+    let key_of_metaq = if target.is_nameserver() { OWN_NAME_SERVER_KEY } else { OWN_BROKER_KEY };
     let needs_restart = if target.is_nameserver() {
         // A NameServer's response does not name the keys that it reads only at its start.
         !NameServerSettings::is_live(key)
