@@ -12,6 +12,7 @@ const ANY_PORT = "127.0.0.1:0";
 const SMALL_FILES = "mappedFileSizeCommitLog=16777216";
 const START_MS = 30_000;
 const HEART_BEAT = 34;
+const LOCK_BATCH_MQ = 41;
 
 const scratch = mkdtempSync(join(tmpdir(), "metaq-console-"));
 /** Without the developer's contexts and credentials, and however full the disk is. */
@@ -85,6 +86,18 @@ export async function nodesAt(hosts, ...more) {
   return Promise.all(hosts.map((host, at) => up({ nameserver: peers[at], broker: `${host}:0`, flags })));
 }
 
+/** Sends a remoting request with a JSON body, and waits for the broker's next bytes.
+ * @param {import("node:net").Socket} socket @param {number} code @param {object} content */
+async function request(socket, code, content) {
+  const header = Buffer.from(JSON.stringify({ code, language: "JAVA", version: 401, opaque: code, flag: 0 }));
+  const body = Buffer.from(JSON.stringify(content));
+  const lengths = Buffer.alloc(8);
+  lengths.writeUInt32BE(4 + header.length + body.length);
+  lengths.writeUInt32BE(header.length, 4);
+  socket.write(Buffer.concat([lengths, header, body]));
+  await once(socket, "data");
+}
+
 /** Joins a group with a client id and tags that no client library would allow. Returns the connection.
  * @param {string} broker @param {{clientID: string, groupName: string, topic: string, subString: string}} member */
 export async function joinGroup(broker, { clientID, groupName, topic, subString }) {
@@ -96,15 +109,18 @@ export async function joinGroup(broker, { clientID, groupName, topic, subString 
     consumeFromWhere: "CONSUME_FROM_LAST_OFFSET",
     subscriptionDataSet: [subscription],
   };
-  const header = Buffer.from(JSON.stringify({ code: HEART_BEAT, language: "JAVA", version: 401, opaque: 1, flag: 0 }));
-  const body = Buffer.from(JSON.stringify({ clientID, producerDataSet: [], consumerDataSet: [consumer] }));
-  const lengths = Buffer.alloc(8);
-  lengths.writeUInt32BE(4 + header.length + body.length);
-  lengths.writeUInt32BE(header.length, 4);
   const [host, port] = broker.split(":");
   const socket = connect(Number(port), host);
-  socket.write(Buffer.concat([lengths, header, body]));
-  await once(socket, "data");
+  await request(socket, HEART_BEAT, { clientID, producerDataSet: [], consumerDataSet: [consumer] });
+  return socket;
+}
+
+/** Joins a group as an orderly consumer that locks queue 0 of `broker-a`, and never finishes a message. Returns the connection.
+ * @param {string} broker @param {{clientID: string, groupName: string, topic: string}} member */
+export async function hangInGroup(broker, { clientID, groupName, topic }) {
+  const socket = await joinGroup(broker, { clientID, groupName, topic, subString: "*" });
+  const mqSet = [{ topic, brokerName: "broker-a", queueId: 0 }];
+  await request(socket, LOCK_BATCH_MQ, { consumerGroup: groupName, clientId: clientID, mqSet });
   return socket;
 }
 

@@ -1,8 +1,11 @@
 // Why a group is behind, at the top of its page; and the groups that are in trouble.
 
 import { path, query } from "./api.js";
-import { card, fill, h, link, prose } from "./dom.js";
+import { LISTED_BYTES } from "./body.js";
+import { confirmPlan } from "./dialog.js";
+import { action, card, fill, h, link, prose } from "./dom.js";
 import { t } from "./language.js";
+import { PLANNED_MESSAGE } from "./resend.js";
 import { written } from "./sentence.js";
 import { Table } from "./table.js";
 import { SLOW_POLL_MS } from "./view.js";
@@ -16,17 +19,26 @@ import { SLOW_POLL_MS } from "./view.js";
 /** Explaining all groups asks every master about each of them. */
 export const TROUBLE_POLL_MS = 15_000;
 const TROUBLED_MAX = 10;
+/** The causes whose finding names a message that the group does not get past. */
+const STUCK = ["orderedQueue", "stuckMember"];
 
 /** The list of messages that begins with this one.
  * @param {string} topic @param {string} queue @param {number} offset */
 export const messageAt = (topic, queue, offset) => `/messages${query({ topic, queue, start: `offset:${offset}` })}`;
 
-/** @param {Finding} finding */
-function notice({ cause, sentences: { what, evidence, next }, topic, queue, offset }) {
+/** The request names the offset, so it skips no other message than the one that its plan has shown.
+ * @param {string} group @param {Finding} finding @param {() => void} done */
+const skip = (group, { topic, queue, offset }, done) =>
+  confirmPlan("Skip", ["POST", path`/groups/${group}/skip`, { topic, queue, offset, bodyMax: LISTED_BYTES }], PLANNED_MESSAGE, done);
+
+/** @param {string} group @param {Finding} finding @param {() => void} done */
+function notice(group, finding, done) {
+  const { cause, sentences: { what, evidence, next }, topic, queue, offset } = finding;
   const facts = h("ul", "", ...evidence.map((line) => h("li", "", ...written(line))));
   const text = h("div", "", h("strong", "", ...written(what)), facts, h("p", "", h("b", "", t("Next: ")), ...written(next)));
   const message = topic && queue && offset !== null && link(messageAt(topic, queue, offset), t("Open the message"));
-  return h("div", `notice ${cause === "unknown" ? "calm" : "warn"}`, text, message);
+  const actions = message && h("div", "actions", message, STUCK.includes(cause) && action("Skip…", () => skip(group, finding, done)));
+  return h("div", `notice ${cause === "unknown" ? "calm" : "warn"}`, text, actions);
 }
 
 /** @param {View} view @param {string} group
@@ -41,7 +53,8 @@ export function explanationPanel(view, group, loadMore) {
     if (JSON.stringify(found) !== shown) {
       shown = JSON.stringify(found);
       const isWell = found && !found.findings.length;
-      fill(place, isWell && h("div", "notice good", h("strong", "", ...prose(found.summary))), ...(found?.findings ?? []).map(notice));
+      const notices = (found?.findings ?? []).map((finding) => notice(group, finding, view.refresh));
+      fill(place, isWell && h("div", "notice good", h("strong", "", ...prose(found.summary))), ...notices);
     }
     await loadMore(get, found);
   }, SLOW_POLL_MS);

@@ -4,7 +4,7 @@ import { path } from "./api.js";
 import { Chart } from "./chart.js";
 import { deadLettersTile } from "./dead-letters.js";
 import { ask, change, confirmPlan } from "./dialog.js";
-import { action, card, facts, field, fill, h, input, link, mono, select, tile } from "./dom.js";
+import { action, badge, card, facts, field, fill, h, input, link, mono, select, tile } from "./dom.js";
 import { explanationPanel, messageAt } from "./explanation.js";
 import { instant, localTime, number, sum, version } from "./format.js";
 import { sentence, t } from "./language.js";
@@ -21,7 +21,7 @@ import { go, heading, POLL_MS } from "./view.js";
 /** @typedef {{consumedPerSecond: number, topics: string[], model: string | null, consumeEnabled: boolean | null,
  *   retriesMax: number | null, retryQueues: number | null, members: Member[], subscriptions: Subscription[],
  *   orderly: boolean | null, retriesWaiting: number | null, failures: number | null,
- *   differing: {id: string, subscriptions: string[]}[]}} Details */
+ *   differing: {id: string, subscriptions: string[]}[], paused: boolean, rate: number | null}} Details */
 
 const HOUR_MS = 3_600_000;
 
@@ -32,13 +32,21 @@ const QUEUE = { title: "Queue", cell: ({ broker, queue }) => `${broker}/${queue}
 export function groupFields(now) {
   const retries = input({ type: "number", min: "0", required: true, value: String(now?.retriesMax ?? 16) });
   const [consume, orderly] = [now?.consumeEnabled ?? true, now?.orderly ?? false].map((checked) => input({ type: "checkbox", checked }));
+  const rateNow = String(now?.rate ?? "");
+  const rate = input({ type: "number", min: "0", value: rateNow, placeholder: t("No limit") });
   return {
     fields: [
       field("Retries", retries, "Redeliveries before a message becomes a dead letter."),
+      field("Rate limit", rate, "Messages a second, over all members and brokers."),
       field("May consume", consume),
       field("Consumes in order (gRPC)", orderly),
     ],
-    values: () => ({ retries: retries.valueAsNumber, consume: String(consume.checked), orderly: String(orderly.checked) }),
+    values: () => ({
+      retries: retries.valueAsNumber,
+      rate: rate.value !== rateNow && Number(rate.value),
+      consume: String(consume.checked),
+      orderly: String(orderly.checked),
+    }),
   };
 }
 
@@ -47,6 +55,19 @@ function edit(group, now, done) {
   const { fields, values } = groupFields(now);
   ask(t("Change {0}", group), fields, "Save", () => change("PATCH", path`/groups/${group}`, values()).then(done));
 }
+
+/** @param {string} group @param {"Pause" | "Resume"} verb @param {() => void} done */
+function pauseOrResume(group, verb, done) {
+  const effect = verb === "Pause"
+    ? t("The members of {0} will get no more messages until it is resumed. They can finish those that they have.", group)
+    : t("The members of {0} will get messages again.", group);
+  ask(t("{0}?", t(verb)), [h("p", "", effect)], verb, () => change("POST", path`/groups/${group}/${verb.toLowerCase()}`).then(done));
+}
+
+/** The badges of a group that is paused, or has a rate limit.
+ * @param {Pick<Details, "paused" | "rate">} settings */
+export const limitBadges = ({ paused, rate }) =>
+  [paused && badge("paused", "warn"), Boolean(rate) && h("span", "badge", t("at most {0}/s", number(rate)))];
 
 /** @param {string} group @param {string[]} topics @param {() => void} done */
 function reset(group, topics, done) {
@@ -113,7 +134,10 @@ export function groupPage(view, _, group) {
     { title: "Subscriptions", kind: "wrap", cell: ({ id }) => (details.differing.find((member) => member.id === id)?.subscriptions ??
       details.subscriptions.filter(({ topic }) => topic !== `%RETRY%${group}`).map(({ topic, tags }) => `${topic} (${tags})`)).join(", ") },
   ], { empty: "No consumer is connected." });
-  const actions = h("div", { className: "actions", hidden: true },
+  const limits = h("span", "badges");
+  const pause = action("Pause", () => pauseOrResume(group, "Pause", view.refresh));
+  const resume = action("Resume", () => pauseOrResume(group, "Resume", view.refresh));
+  const actions = h("div", { className: "actions", hidden: true }, limits, pause, resume,
     action("Change", () => edit(group, details, view.refresh)),
     action("Delete", () => remove(group), "danger"),
     action("Reset offsets", () => reset(group, details.topics, view.refresh), "primary"));
@@ -130,11 +154,16 @@ export function groupPage(view, _, group) {
       const lag = sum(lags, (row) => row.lag);
       const [slowest] = lags.toSorted((a, b) => (b.behindMs ?? 0) - (a.behindMs ?? 0));
       actions.hidden = false;
+      pause.hidden = details.paused;
+      resume.hidden = !details.paused;
+      fill(limits, ...limitBadges(details));
       fill(tiles, tile("Lag", number(lag)), tile("In flight", number(sum(lags, (row) => row.inFlight))),
         tile("Behind", sentence(slowest?.behind ?? "–")), tile("Consumed/s", number(details.consumedPerSecond)),
         tile("Members", number(details.members.length)), tile("Waiting for a retry", number(details.retriesWaiting)), deadLetters);
       fill(settings, facts([
         ["Model", details.model && t(details.model)],
+        ["Paused", t(details.paused ? "yes" : "no")],
+        ["Rate limit", details.rate ? t("{0} messages a second", number(details.rate)) : t("No limit")],
         ["May consume", details.consumeEnabled !== null && t(details.consumeEnabled ? "yes" : "no")],
         ["Consumes in order (gRPC)", details.orderly !== null && t(details.orderly ? "yes" : "no")],
         ["Retries", number(details.retriesMax)],

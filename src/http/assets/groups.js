@@ -4,7 +4,7 @@ import { path } from "./api.js";
 import { ask, change } from "./dialog.js";
 import { action, badge, card, field, h, input, link, names } from "./dom.js";
 import { TROUBLE_POLL_MS, troubledGroups } from "./explanation.js";
-import { groupFields } from "./group.js";
+import { groupFields, limitBadges } from "./group.js";
 import { t } from "./language.js";
 import { written } from "./sentence.js";
 import { Table } from "./table.js";
@@ -13,7 +13,7 @@ import { go, heading, SLOW_POLL_MS } from "./view.js";
 /** @import {Explanation} from "./explanation.js" */
 /** @import {View} from "./view.js" */
 /** @typedef {{group: string, members: number, model: string | null, topics: string[], consumedPerSecond: number,
- *   lag: number}} Group */
+ *   lag: number, paused: boolean, rate: number | null}} Group */
 
 function create() {
   const name = input({ required: true });
@@ -32,10 +32,11 @@ export function groupsPage(view) {
   /** @type {Map<string, Explanation>} */
   let troubled = new Map();
   /** @param {Group} row */
-  const state = ({ group, members }) => {
-    const finding = troubled.get(group)?.findings[0];
-    if (finding) return h("div", "", badge("in trouble", "warn"), h("p", "muted", ...written(finding.sentences.what)));
-    return members ? badge("online", "good") : badge("offline");
+  const state = (row) => {
+    const finding = troubled.get(row.group)?.findings[0];
+    const presence = row.members ? badge("online", "good") : badge("offline");
+    const badges = h("span", "badges", finding ? badge("in trouble", "warn") : presence, ...limitBadges(row));
+    return h("div", "", badges, finding && h("p", "muted", ...written(finding.sentences.what)));
   };
   const show = () => table.show(groups.toSorted((a, b) => Number(troubled.has(b.group)) - Number(troubled.has(a.group))));
   view.panel([], async (get) => {
