@@ -45,7 +45,7 @@ describe("with access control", () => {
     await tab.open("/");
     await tab.submit({ User: "team", Secret: secret }, "Log in");
     const pages = {
-      "": ["billing · 1", "Of the topics that you have a right to"],
+      "": ["billing · 1", "The topics' averages over the last minute."],
       topics: ["billing"],
       "topics/billing": ["no access"],
       groups: ["billing"],

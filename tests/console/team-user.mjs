@@ -98,8 +98,14 @@ describe("a team's user", () => {
     }, { refused: /^40[13] |^404 GET .*\/trace$/ });
   }
 
-  inTab("the manual's rights suffice for a redrive", () => metaq, async (tab) => {
+  inTab("the manual's rights suffice for a pause and a redrive", () => metaq, async (tab) => {
     await logIn(tab, "shop");
+    await tab.open("/groups/shop-shipping");
+    for (const [verb, result] of [["Pause", "paused group"], ["Resume", "resumed group"]]) {
+      await tab.click(verb);
+      await tab.click(verb, tab.page.getByRole("dialog"));
+      await tab.sees(result);
+    }
     await tab.open("/dead-letters/shop-shipping");
     await tab.click("Redrive", tab.rows("undeliverable"));
     await tab.click("Redrive", tab.page.getByRole("dialog"));

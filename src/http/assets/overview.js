@@ -50,7 +50,7 @@ function rate(now, before, seconds, way) {
 function ratesPanel(view) {
   const chart = new Chart("In", "Out");
   let before = { at: 0, stats: /** @type {Stats[]} */ ([]) };
-  const note = h("p", "muted foot", t("Of the topics that you have a right to, over the last minute."));
+  const note = h("p", "muted foot", t("The topics' averages over the last minute."));
   return view.panel([chart.element, note], async (get) => {
     const [stats, at] = [/** @type {Stats[]} */ (await get("/stats")), performance.now()];
     chart.addPast((minute) => [minute.inPerSecond, minute.outPerSecond]);

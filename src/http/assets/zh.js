@@ -191,7 +191,7 @@ export const TEXTS = new Map([
   ["Not healthy", "异常"],
   ["Not redriven", "未重投"],
   ["Nothing matches the search.", "没有匹配的结果。"],
-  ["Of the topics that you have a right to, over the last minute.", "仅统计你有权限的主题，取最近一分钟的平均值。"],
+  ["The topics' averages over the last minute.", "各主题最近一分钟的平均值。"],
   ["Offset", "位点"],
   ["Offset id", "位点 ID"],
   ["Offset {0}", "位点 {0}"],
