@@ -231,6 +231,6 @@ fn dp_11_an_expiration_may_be_a_duration() {
 
 #[test]
 fn dp_11_a_prefix_with_a_star_is_refused() {
-    assert!(super::plain_prefix("Ord*".to_owned()).is_err());
-    assert!(super::plain_prefix("Ord".to_owned()).is_ok());
+    assert!(super::prune::plain_prefix("Ord*".to_owned()).is_err());
+    assert!(super::prune::plain_prefix("Ord".to_owned()).is_ok());
 }
