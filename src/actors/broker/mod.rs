@@ -16,6 +16,7 @@ pub(crate) mod metadata_flusher;
 pub(crate) mod other_starts;
 pub(crate) mod pop_journal;
 pub(crate) mod promotion_record;
+pub(crate) mod rate_exchange;
 pub(crate) mod registration;
 mod restore;
 pub(crate) mod role;

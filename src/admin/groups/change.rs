@@ -1,5 +1,6 @@
 //! Creates and updates consumer groups.
 
+use std::cell::{Cell, OnceCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
@@ -12,7 +13,7 @@ use crate::admin::text::{count, words, zoned_text, Zone};
 use crate::admin::topics::lite::is_parent;
 use crate::admin::{note, Cluster, Failure};
 use crate::broker::groups::start::{self, StartPolicy};
-use crate::broker::throttle::{RATE, RATE_MAX};
+use crate::broker::throttle::{Limit, RATE, RATE_MAX};
 use crate::broker::{attributes, lite};
 use crate::env::Millis;
 use crate::maps::CollectMap;
@@ -248,17 +249,26 @@ pub async fn update(cluster: Cluster, mut args: UpdateGroup) -> Result<()> {
     Ok(())
 }
 
-/// Changes a group's settings at every broker that has them, and returns the number of those brokers.
+/// Changes a group's settings at every broker that has them, and returns the number of changed brokers. A group with a
+/// pause or a rate is also created at the other brokers: its first request there would create it without them.
 pub(super) async fn change_settings(
     cluster: &Cluster,
     group: &str,
     edit: impl Fn(&mut SubscriptionGroupConfig),
 ) -> Result<i64> {
+    let is_missing = Cell::new(false);
+    let limited = OnceCell::new();
     let change = async |broker: &BrokerData, master: &str| {
         let report = cluster.admin.group_settings(&only_master(broker), group).await?;
-        let Some(mut config) = report.config else { return Ok(false) };
+        let Some(mut config) = report.config else {
+            is_missing.set(true);
+            return Ok(false);
+        };
         let old = config.attributes.clone();
         edit(&mut config);
+        if Limit::of(&config).is_set() {
+            limited.get_or_init(|| config.clone());
+        }
         // A request's attributes are changes.
         config.attributes = attributes::changes(Some(&old), &config.attributes);
         cluster.admin.put_group_on(master, &config).await?;
@@ -268,7 +278,24 @@ pub(super) async fn change_settings(
     if changed.is_empty() {
         return Err(cluster.no_group(group).await.into());
     }
-    Ok(changed.len() as i64)
+    match limited.into_inner().filter(|_| is_missing.get()) {
+        Some(config) => add_where_missing(cluster, config).await,
+        None => Ok(changed.len() as i64),
+    }
+}
+
+/// Returns the number of brokers that have the group afterwards.
+async fn add_where_missing(cluster: &Cluster, mut config: SubscriptionGroupConfig) -> Result<i64> {
+    config.attributes = attributes::changes(None, &config.attributes);
+    let group = &config.group_name;
+    let add = async |broker: &BrokerData, master: &str| {
+        if cluster.admin.group_settings(&only_master(broker), group).await?.config.is_none() {
+            cluster.admin.put_group_on(master, &config).await?;
+        }
+        Ok(true)
+    };
+    let holders = cluster.change_every_group(vec![(Row::Group(group.clone()), Edit::Add)], add).await?;
+    Ok(holders.len() as i64)
 }
 
 /// The replica groups that have settings for a group, without those that have yet to delete them.

@@ -118,7 +118,10 @@ impl SkipArgs {
             1 => {
                 silent.iter().for_each(|broker| note!(cluster, "warning: the data of {broker} is missing: it is down"))
             }
-            _ => return Err(self.refuse_several(cluster, &meant).into()),
+            queues => {
+                let what = format!("group {group} waits at a message in {}; choose one", count(queues as i64, "queue"));
+                return Err(self.refuse_with_choices(cluster, what, Vec::from_iter(&meant)).into());
+            }
         }
         Ok(meant.pop())
     }
@@ -150,6 +153,11 @@ impl SkipArgs {
             selected.iter().for_each(|head| note_past(cluster, group, &head.queue, offset));
             return Ok(());
         }
+        let paused = Vec::from_iter(selected.iter().filter(|it| it.is_paused && it.progress.lag() > 0));
+        if !paused.is_empty() {
+            let what = format!("cannot tell whether group {group} is stuck, because it is paused; choose a message");
+            return Err(self.refuse_with_choices(cluster, what, paused));
+        }
         // Only metaq's brokers report rates and movement.
         if let Some(head) = selected.iter().find(|it| it.progress.lag() > 0 && it.progress.in_per_second.is_none()) {
             return Err(refuse_broker(&head.queue.broker_name));
@@ -161,11 +169,12 @@ impl SkipArgs {
         Ok(())
     }
 
-    fn refuse_several(&self, cluster: &Cluster, heads: &[Head]) -> Failure {
+    /// A refusal with the line that skips the message at each of `heads`. Those that a member has in hand come first.
+    fn refuse_with_choices(&self, cluster: &Cluster, what: String, mut heads: Vec<&Head>) -> Failure {
         let group = &self.group;
-        let queues = count(heads.len() as i64, "queue");
-        let mut failure = Failure::refused(format!("group {group} waits at a message in {queues}; choose one"));
-        for Head { queue, progress, .. } in heads.iter().take(CHOICES_SHOWN_MAX) {
+        heads.sort_by_key(|head| head.progress.in_flight() == 0);
+        let mut failure = Failure::refused(what);
+        for Head { queue, progress, .. } in heads.into_iter().take(CHOICES_SHOWN_MAX) {
             failure = failure.hint(cluster.command(&skip_line(group, &queue.topic, &place_of(queue), progress.oldest)));
         }
         failure

@@ -11,8 +11,9 @@ const ENTRIES_MAX: usize = 500_000;
 #[derive(Debug, Default)]
 pub(crate) struct DueCounts {
     topics: BTreeMap<String, Tally>,
-    /// The due second and the name of each recalled message, so that a repeated recall counts once.
-    recalls: BTreeSet<(Millis, String)>,
+    /// The due second and the hash of the name of each recalled message, so that a repeated recall counts once. A
+    /// producer chooses the name, which can be long.
+    recalls: BTreeSet<(Millis, u32)>,
     /// The number of due seconds in all tallies.
     seconds: usize,
 }
@@ -35,7 +36,7 @@ impl DueCounts {
     }
 
     pub(crate) fn on_recall(&mut self, topic: &str, name: &str, due: Millis, position: PhysicalOffset) {
-        if self.recalls.insert((due, name.to_owned())) {
+        if self.recalls.insert((due, crc32fast::hash(name.as_bytes()))) {
             self.add(topic, due, position, -1);
         }
     }
@@ -51,7 +52,7 @@ impl DueCounts {
 
     /// Drops the messages that are due at `now`, and those of topics that were deleted after they had been counted.
     pub(crate) fn expire(&mut self, now: Millis, deleted_at: impl Fn(&str) -> PhysicalOffset) {
-        self.recalls = self.recalls.split_off(&(now.plus(1), String::new()));
+        self.recalls = self.recalls.split_off(&(now.plus(1), 0));
         self.topics.retain(|topic, tally| {
             tally.by_second = tally.by_second.split_off(&now.plus(1));
             !tally.by_second.is_empty() && tally.position >= deleted_at(topic)

@@ -26,6 +26,8 @@ pub(super) struct LastUse {
     /// 0 before the first use or scan.
     wall: AtomicI64,
     monotonic: AtomicI64,
+    /// When the group's pause last held a request, in monotonic time.
+    held_by_pause: AtomicI64,
 }
 
 impl LastUse {
@@ -50,7 +52,8 @@ impl LastUse {
 impl Clone for LastUse {
     fn clone(&self) -> LastUse {
         let wall = AtomicI64::new(self.wall.load(Ordering::Acquire));
-        LastUse { wall, monotonic: AtomicI64::new(self.monotonic().0) }
+        let held_by_pause = AtomicI64::new(self.held_by_pause.load(Ordering::Relaxed));
+        LastUse { wall, monotonic: AtomicI64::new(self.monotonic().0), held_by_pause }
     }
 }
 
@@ -69,6 +72,15 @@ impl GroupView {
             self.last_use.set(wall, now());
         }
         self.history.idle_since.is_some()
+    }
+
+    pub(crate) fn note_held_by_pause(&self, now: Millis) {
+        self.last_use.held_by_pause.store(now.0, Ordering::Relaxed);
+    }
+
+    /// The time since a pause last held a request of the group, or else since the monotonic clock began.
+    pub(crate) fn unpaused_ms(&self, now: Millis) -> u64 {
+        now.since(Millis(self.last_use.held_by_pause.load(Ordering::Relaxed)))
     }
 
     /// The time since the group was last used, by the wall clock alone. A group with connected members is marked as

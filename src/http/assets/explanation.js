@@ -13,14 +13,12 @@ import { SLOW_POLL_MS } from "./view.js";
 /** @import {View} from "./view.js" */
 /** @import {Sentence} from "./sentence.js" */
 /** @typedef {{cause: string, sentences: {what: Sentence, evidence: Sentence[], next: Sentence}, topic: string | null,
- *   queue: string | null, offset: number | null}} Finding */
+ *   queue: string | null, offset: number | null, canSkip: boolean}} Finding */
 /** @typedef {{group: string, state: string, summary: string, lag: number, findings: Finding[]}} Explanation */
 
 /** Explaining all groups asks every master about each of them. */
 export const TROUBLE_POLL_MS = 15_000;
 const TROUBLED_MAX = 10;
-/** The causes whose finding names a message that the group does not get past. */
-const STUCK = ["orderedQueue", "stuckMember"];
 
 /** The list of messages that begins with this one.
  * @param {string} topic @param {string} queue @param {number} offset */
@@ -33,11 +31,11 @@ const skip = (group, { topic, queue, offset }, done) =>
 
 /** @param {string} group @param {Finding} finding @param {() => void} done */
 function notice(group, finding, done) {
-  const { cause, sentences: { what, evidence, next }, topic, queue, offset } = finding;
+  const { cause, sentences: { what, evidence, next }, topic, queue, offset, canSkip } = finding;
   const facts = h("ul", "", ...evidence.map((line) => h("li", "", ...written(line))));
   const text = h("div", "", h("strong", "", ...written(what)), facts, h("p", "", h("b", "", t("Next: ")), ...written(next)));
   const message = topic && queue && offset !== null && link(messageAt(topic, queue, offset), t("Open the message"));
-  const actions = message && h("div", "actions", message, STUCK.includes(cause) && action("Skip…", () => skip(group, finding, done)));
+  const actions = message && h("div", "actions", message, canSkip && action("Skip…", () => skip(group, finding, done)));
   return h("div", `notice ${cause === "unknown" ? "calm" : "warn"}`, text, actions);
 }
 

@@ -225,6 +225,7 @@ impl GroupReporter<'_> {
         let topic = progress.view();
         let mut queues = Vec::new();
         let mut needs_bucket = false;
+        let unpaused_ms = tables.group_directory.get(group).map_or(i64::MAX, |it| it.unpaused_ms(node.now()) as i64);
         for (mut queue, stored) in progress.queues(&log.store) {
             needs_bucket |= queue.lag() > 0 && stored.as_ref().is_some_and(|it| queue.committed < it.min().0 as i64);
             queue.note_ages(&log.store, stored.as_deref(), node.wall());
@@ -235,6 +236,8 @@ impl GroupReporter<'_> {
                 true => self.add_ledger(&mut queue, group, &key, members),
                 false => self.add_owner(&mut queue, group, &key, members),
             }
+            // A queue that stood still during a pause is not stuck.
+            queue.still_ms = queue.still_ms.map(|ms| ms.min(unpaused_ms));
             let arrivals = stored.map_or(Ok(0), |stored| self.arrivals(&stored, PACE_WINDOW_MS as i64))?;
             queue.in_per_second = Some(arrivals as f64 * 1000.0 / PACE_WINDOW_MS as f64);
             queues.push(queue);

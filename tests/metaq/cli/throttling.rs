@@ -95,6 +95,40 @@ async fn a_rate_holds_pulls_is_named_as_the_cause_and_ends_with_0() {
 }
 
 #[test]
+fn a_limit_also_reaches_the_brokers_that_lack_the_group() {
+    let server = Server::start();
+    let _second = server.start_broker("b", &["--set", "brokerName=broker-b"]);
+    server.until("cluster list", |ran| ran.out.contains("broker-b"));
+    for (group, line, limit) in [("p", "group pause p", "paused"), ("r", "group update r --rate 7", "7/s")] {
+        server.done(&format!("group create {group} -b broker-a --retries 3"));
+        server.exits(&format!("group update {group} --retries 4"), 0, "on 1 broker");
+        server.exits(line, 0, "on 2 brokers");
+        assert!(server.rows("group list -b broker-b", "{group} {limit}").contains(&format!("{group} {limit}")));
+    }
+}
+
+#[tokio::test]
+async fn a_pause_is_not_taken_for_a_stuck_member_and_allows_a_skip_by_offset() {
+    let server = with_backlog(3);
+    let client = server.client().await;
+    client.join("member", "g", "Orders", Language::Java).await;
+    client.wait_messages("g", "Orders", 0).await;
+    client.get(commit_offset("g", 1)).await;
+    server.until("group explain g --patience 2s --json", |ran| ran.out.contains(r#""canSkip":true"#));
+
+    server.done("group pause g");
+    let line = "group skip g --topic Orders --queue broker-a/0 --offset 1";
+    server.fails("group skip g --patience 2s --yes", 1, &["because it is paused", line]);
+    server.exits(&format!("{line} --dry-run"), 0, "offset 1");
+
+    client.pull("g", "Orders", 1, Duration::from_millis(1)).await;
+    let began = std::time::Instant::now();
+    server.done("group resume g");
+    let ran = server.run("group skip g --patience 2s --dry-run");
+    assert!(ran.says("is not stuck") || began.elapsed() > Duration::from_millis(1_900), "{ran:?}");
+}
+
+#[test]
 fn a_definition_sets_a_rate_and_leaves_a_pause_alone() {
     let server = Server::start();
     let apply = |file: &str| server.run_with("cluster apply - --yes --prune", file);

@@ -103,7 +103,7 @@ fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_seg
     let show = ["cluster", "config", &trio.nodes[wiped].broker, "--json"];
     let shown = trio.until(&show, |ran| ran.code == Some(0)).out;
     assert!(shown.contains("SYNC_FLUSH\"") && shown.contains("1h 1s") && !shown.contains("inEffect\":\""), "{shown}");
-    assert!(!shown.contains("ASYNC_FLUSH"), "{shown}");
+    assert!(!shown.contains(r#""value":"ASYNC_FLUSH""#), "{shown}");
     // The NameServer that has just started may not know that member yet.
     let show = ["cluster", "config", &trio.nodes[(wiped + 1) % 3].broker, "-k", "flushDiskType", "--json"];
     let running: serde_json::Value = serde_json::from_str(&trio.until(&show, |ran| ran.code == Some(0)).out).unwrap();

@@ -16,7 +16,7 @@ fn full(code: i32) -> Command {
                  statsName statsKey defaultTopic namespace value peer extraInfo";
     let numbers = "queueId offset queueOffset maxMsgNums maxMsgNum sysFlag commitOffset suspendTimeoutMillis subVersion timestamp maxNum \
                    beginTimestamp endTimestamp delayLevel readQueueNums writeQueueNums perm index count tranStateTableOffset \
-                   commitLogOffset commitOrRollback defaultTopicQueueNums bornTimestamp flag invisibleTime";
+                   commitLogOffset commitOrRollback defaultTopicQueueNums bornTimestamp flag invisibleTime position";
     command.ext.extend(
         names.split_whitespace().map(|name| (name, "Orders")).chain(numbers.split_whitespace().map(|name| (name, "0"))),
     );

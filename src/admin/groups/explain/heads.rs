@@ -14,6 +14,8 @@ pub(in crate::admin::groups) struct Head {
     pub progress: QueueProgress,
     /// A member does not get past the message at `progress.oldest`.
     pub is_stuck: bool,
+    /// The group is paused at the queue's broker, so `is_stuck` says nothing.
+    pub is_paused: bool,
 }
 
 pub(in crate::admin::groups) struct Heads {
@@ -52,6 +54,7 @@ impl Case<'_> {
             },
             progress: queue.at.clone(),
             is_stuck: is_stuck(queue),
+            is_paused: self.is_paused_at(queue.broker),
         };
         Heads {
             queues: self.queues().iter().filter(|queue| !queue.at.is_stranded).map(head).collect(),

@@ -42,8 +42,9 @@ impl Case<'_> {
             limit_in(report).rate.is_some() && report.held_by_rate_ms.is_some_and(|ms| ms < HELD_LATELY_MS)
         };
         let is_read = queue.at.is_shared || queue.at.owner.is_some();
-        // A single message may be finished, and only its commit be late.
-        let is_stuck = self.is_stalled(queue) && (queue.at.in_flight() > 1 || queue.at.is_oldest_retried);
+        // A single pulled message may be finished, and only its commit be late.
+        let finished_max = if queue.at.is_shared { 0 } else { 1 };
+        let is_stuck = self.is_stalled(queue) && (queue.at.in_flight() > finished_max || queue.at.is_oldest_retried);
         is_read && !is_stuck && self.report_of(queue.broker).is_some_and(is_held)
     }
 

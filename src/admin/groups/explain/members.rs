@@ -140,13 +140,14 @@ impl<'a> Case<'a> {
                 sentence!("See the message with {0}. Check that the members receive and acknowledge.", command.clone()),
             ),
         };
-        let next = if self.can_skip(first) { self.skip_offer(first, command) } else { next };
+        let can_skip = self.can_skip(first);
+        let next = if can_skip { self.skip_offer(first, command) } else { next };
         let owner = first.at.owner.as_ref();
         let holder = owner.filter(|_| first.at.is_ordered).map(|member| sentence!("Member {0} has the queue.", member));
         let answer = owner.and_then(|member| self.answers.get(member)).filter(|answer| answer.cached() > 0);
         let cached = answer.map(|answer| sentence!("It has {0} in its cache.", Messages(answer.cached())));
         let evidence = holder.into_iter().chain(waiting_in(queues)).chain(cached).chain(expiry(queues, 1.0));
-        first.blamed_in(Finding::new(cause, what, evidence, next))
+        first.blamed_in(Finding { can_skip, ..Finding::new(cause, what, evidence, next) })
     }
 
     /// The next step at a message that can be skipped. `show` is the command that prints it.

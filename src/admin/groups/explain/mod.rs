@@ -87,6 +87,8 @@ record! {
     /// `BROKER/NUMBER`.
     queue: Option<String>, "";
     offset: Option<i64>, "";
+    /// Whether the message at `offset` is to blame, so that `group skip` helps.
+    can_skip: bool, "";
     sentences: Sentences, "";
 }
 

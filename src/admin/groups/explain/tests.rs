@@ -82,6 +82,8 @@ fn a_rate_is_the_cause_only_while_it_holds_requests_and_hides_no_stuck_member() 
         ("rate=5", Some(10), behind(0), "rateLimit"),
         ("rate=5", Some(10), waiting.clone(), "rateLimit"),
         ("rate=5", Some(10), stuck, "stuckMember"),
+        ("rate=5", Some(10), QueueProgress { pulled: 101, ..waiting.clone() }, "rateLimit"),
+        ("rate=5", Some(10), QueueProgress { pulled: 101, is_shared: true, ..waiting.clone() }, "stuckMember"),
         ("rate=5", Some(10), QueueProgress { owner: None, ..behind(0) }, "unownedQueues"),
         ("rate=500", Some(9_000), behind(0), "slowConsumers"),
         ("", Some(10), behind(0), "slowConsumers"),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 
-use crate::actors::broker::roster;
+use super::roster;
 use crate::actors::state::{Node, Throttles};
 use crate::env::Millis;
 use crate::net::{Remote, RemoteLimits};
@@ -23,7 +23,7 @@ const LIMIT: Duration = Duration::from_millis(700);
 const ROSTER_MS: u64 = 5_000;
 
 /// Ends when no throttle is left, or the broker has stopped.
-pub(super) async fn run(throttles: Weak<Throttles>) {
+pub(crate) async fn run(throttles: Weak<Throttles>) {
     let mut others = Others::default();
     while let Some(throttles) = throttles.upgrade() {
         let Some(own) = throttles.next_demands() else { return };

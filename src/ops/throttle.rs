@@ -1,11 +1,10 @@
 //! Holds the pulls and receives of a consumer group that is paused, or has used up its rate. A held request is a long
 //! poll: if its time runs out, it gets the response for an empty queue, which no client takes for an error.
 
-mod exchange;
-
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::actors::broker::rate_exchange;
 use crate::actors::state::{LongPolls, Place, Portion, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::throttle::Wish;
@@ -43,6 +42,7 @@ impl Gate {
         let limit = group.limit();
         if limit.is_paused && !tables.throttles.node().env.canary(Canary::PauseIgnored) {
             crate::sometimes!("a pause held a request");
+            group.note_held_by_pause(tables.throttles.node().now());
             self.portion = None;
             return None;
         }
@@ -92,7 +92,7 @@ impl Gate {
         let wish = Wish { queue: queue.clone(), arrived: self.arrived, messages: *messages, backlog: *backlog };
         let place = tables.throttles.join(group.name(), rate, wish);
         if tables.throttles.begin_sharing() {
-            spawn(exchange::run(Arc::downgrade(&tables.throttles)));
+            spawn(rate_exchange::run(Arc::downgrade(&tables.throttles)));
         }
         place
     }
