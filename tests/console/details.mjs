@@ -114,7 +114,7 @@ describe("details", () => {
       settings: ["立即生效", "修改 transactionCheckMax"],
       "topics/shop-orders": ["未决事务中", "修改"],
       "topics/shop-timeouts": ["等待投递"],
-      "messages?topic=shop-timeouts": [/有 2 条消息尚未到期/],
+      "messages?topic=shop-timeouts": [/尚未到期的延时消息：2 条/],
       "messages?topic=shop-timeouts&mode=Waiting": ["到期时间"],
       "messages?topic=shop-orders": ["order-1", hostile("order"), "复制", "重新发送…", "预览"],
     };

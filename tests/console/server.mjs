@@ -13,6 +13,7 @@ const SMALL_FILES = "mappedFileSizeCommitLog=16777216";
 const START_MS = 30_000;
 const HEART_BEAT = 34;
 const LOCK_BATCH_MQ = 41;
+const PULL_MESSAGE = 11;
 
 const scratch = mkdtempSync(join(tmpdir(), "metaq-console-"));
 /** Without the developer's contexts and credentials, and however full the disk is. */
@@ -87,9 +88,9 @@ export async function nodesAt(hosts, ...more) {
 }
 
 /** Sends a remoting request with a JSON body, and waits for the broker's next bytes.
- * @param {import("node:net").Socket} socket @param {number} code @param {object} content */
-async function request(socket, code, content) {
-  const header = Buffer.from(JSON.stringify({ code, language: "JAVA", version: 401, opaque: code, flag: 0 }));
+ * @param {import("node:net").Socket} socket @param {number} code @param {object} content @param {object} extFields */
+async function request(socket, code, content, extFields = {}) {
+  const header = Buffer.from(JSON.stringify({ code, language: "JAVA", version: 401, opaque: code, flag: 0, extFields }));
   const body = Buffer.from(JSON.stringify(content));
   const lengths = Buffer.alloc(8);
   lengths.writeUInt32BE(4 + header.length + body.length);
@@ -115,12 +116,14 @@ export async function joinGroup(broker, { clientID, groupName, topic, subString 
   return socket;
 }
 
-/** Joins a group as an orderly consumer that locks queue 0 of `broker-a`, and never finishes a message. Returns the connection.
+/** Joins a group as an orderly consumer that locks and pulls queue 0 of `broker-a`, and never finishes a message. Returns the connection.
  * @param {string} broker @param {{clientID: string, groupName: string, topic: string}} member */
 export async function hangInGroup(broker, { clientID, groupName, topic }) {
   const socket = await joinGroup(broker, { clientID, groupName, topic, subString: "*" });
   const mqSet = [{ topic, brokerName: "broker-a", queueId: 0 }];
   await request(socket, LOCK_BATCH_MQ, { consumerGroup: groupName, clientId: clientID, mqSet });
+  const pull = { consumerGroup: groupName, topic, queueId: "0", queueOffset: "0", maxMsgNums: "32" };
+  await request(socket, PULL_MESSAGE, {}, { ...pull, sysFlag: "0", commitOffset: "0", suspendTimeoutMillis: "0", subVersion: "1" });
   return socket;
 }
 

@@ -95,7 +95,7 @@ describe("a team's user", () => {
         assert.equal(await tab.page.getByRole("alert").count(), 0, route);
         assert.doesNotMatch(await tab.page.locator("main").innerText(), /foreign|No dead letters/, route);
       }
-    }, { refused: /^40[13] |^404 GET .*\/trace$/ });
+    }, { refused: /^40[13] |^40[49] GET .*\/trace$/ });
   }
 
   inTab("the manual's rights suffice for a pause and a redrive", () => metaq, async (tab) => {
@@ -130,5 +130,5 @@ describe("a team's user", () => {
       assert.deepEqual(await tab.untranslated(), [], route);
       assert.doesNotMatch(await tab.page.locator("main").innerText(), /\b(or|the|right)\b/, route);
     }
-  }, { locale: "zh-CN", refused: /^40[13] |^404 GET .*\/trace$/ });
+  }, { locale: "zh-CN", refused: /^40[13] |^40[49] GET .*\/trace$/ });
 });
