@@ -59,10 +59,10 @@ settings! {
     broker_cluster_name: String = "DefaultCluster".to_owned();
     /// Name shared by a master and its slaves. If empty, the host name; `metaq up` uses `broker-a`.
     broker_name: String = String::new();
-    /// 0 for the master, above 0 for a slave.
+    /// 0 for the master, above 0 for a slave. With automatic failover, it does not say which member is the master.
     broker_id: u64 = 0;
     /// `ASYNC_MASTER`, `SYNC_MASTER` (a send waits for slaves) or `SLAVE`. A running master can switch between the
-    /// first two without a restart.
+    /// first two without a restart. With automatic failover, it is `SLAVE` at every member, and elections decide.
     broker_role: BrokerRole = BrokerRole::AsyncMaster;
     /// Address advertised to clients. If empty, the listen address, or one of the machine's addresses if that is a
     /// wildcard. Without failover, a change by request reaches the routes at once.

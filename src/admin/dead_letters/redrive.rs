@@ -95,7 +95,9 @@ async fn refuse_orderly(cluster: &Cluster, group: &str) -> Result<()> {
     let failure = Failure::refused(format!(
         "members of group `{group}` consume in order, so the messages would be dead letters again at once"
     ));
-    Err(failure.hint("redrive while its members are stopped, or send the messages anew with `--to-own-topic`").into())
+    let failure =
+        failure.hint("redrive while its members are stopped, or send the messages anew with `--to-own-topic`");
+    Err(failure.hint("a member that has ended without a shutdown keeps its queue locks for up to a minute").into())
 }
 
 /// The topics in which the letters failed, up to the second.

@@ -70,6 +70,9 @@ pub(crate) async fn skip(cluster: Cluster, args: SkipArgs) -> Result<Plan<Vec<Me
     if later > 0 && !progress.is_shared && !progress.is_ordered {
         note!(cluster, "warning: the group gets {} after it again", count(later, "message"));
     }
+    if progress.is_shared && progress.is_ordered && progress.owner.is_some() {
+        note!(cluster, "warning: its member may go on with its old copies of this message and the following ones; a restart of the member ends that");
+    }
     let name = name_of(&queue);
     let what =
         format!("make a dead letter of the message at offset {offset} of {name}, and move group {group} past it");
@@ -153,10 +156,10 @@ impl SkipArgs {
             selected.iter().for_each(|head| note_past(cluster, group, &head.queue, offset));
             return Ok(());
         }
-        let paused = Vec::from_iter(selected.iter().filter(|it| it.is_paused && it.progress.lag() > 0));
-        if !paused.is_empty() {
-            let what = format!("cannot tell whether group {group} is stuck, because it is paused; choose a message");
-            return Err(self.refuse_with_choices(cluster, what, paused));
+        if let Some(doubt) = selected.iter().find_map(|head| head.doubt) {
+            let what = format!("cannot tell whether group {group} is stuck, because {doubt}; choose a message");
+            let doubtful = selected.iter().filter(|head| head.doubt.is_some());
+            return Err(self.refuse_with_choices(cluster, what, doubtful.collect()));
         }
         // Only metaq's brokers report rates and movement.
         if let Some(head) = selected.iter().find(|it| it.progress.lag() > 0 && it.progress.in_per_second.is_none()) {

@@ -74,8 +74,8 @@ export function settingsPage(view, params) {
   /** @type {Table<Setting & {searched: string}>} */
   const table = new Table([
     { title: "Key", key: "searched", kind: "wrap half", cell: (row) => h("div", "", h("strong", "", row.key), meaningOf(row)) },
-    { title: "Value", key: "value", kind: "name", cell: (row) => (differs(row) ? h("b", "", valueOf(row) || "–") : valueOf(row)) },
-    { title: "Default", kind: "name wide", cell: (row) => defaultOf(row) },
+    { title: "Value", key: "value", kind: "wrap", cell: (row) => (differs(row) ? h("b", "", valueOf(row) || "–") : valueOf(row)) },
+    { title: "Default", kind: "wrap wide", cell: (row) => defaultOf(row) },
     { title: "Takes effect", key: "change", kind: "wide", cell: (row) => effect(row) },
     { title: "", kind: "buttons", cell: (row) => row.change !== "startup only" &&
       Object.assign(action("Change", () => edit(broker, row, view.refresh)), { ariaLabel: t("Change {0}", row.key) }) },

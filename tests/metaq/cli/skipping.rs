@@ -195,3 +195,18 @@ async fn only_the_oldest_unfinished_message_of_a_group_that_shares_its_offsets_i
     assert_eq!(server.rows("group lag g", "{committed}"), "2");
     assert_eq!(server.json("dlq list").as_array().unwrap().len(), 0);
 }
+
+#[tokio::test]
+async fn a_master_that_has_only_begun_to_watch_a_group_does_not_call_it_unstuck() {
+    let server = Server::start();
+    prepare(&server, 1);
+    server.done("send Orders poison");
+    server.until("group lag g --json", |ran| {
+        serde_json::from_str::<serde_json::Value>(&ran.out).unwrap()[0]["behindMs"].as_i64() > Some(3_000)
+    });
+    let client = server.client().await;
+    client.join("member", "g", "Orders", metaq::proto::remoting::Language::Java).await;
+    client.wait_messages("g", "Orders", 0).await;
+    let ran = server.run("group skip g --patience 3s");
+    assert!(ran.says("has not watched it for long enough") || ran.says("this would make a dead letter"), "{ran:?}");
+}

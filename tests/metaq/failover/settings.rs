@@ -145,6 +145,18 @@ fn a_member_that_restarts_after_its_master_keeps_that_masters_delays() {
     assert_late_message_waits_at(&trio, late);
 }
 
+#[test]
+#[ignore = "long tier"]
+fn a_setting_creates_its_built_in_topic_also_if_no_master_has_started_with_it() {
+    let mut trio = Trio::start(&[]);
+    let slave = (trio.master() + 1) % 3;
+    trio.settings.push("traceTopicEnable=true".to_owned());
+    restart(&mut trio, slave);
+    trio.send("copied");
+    promote(&trio, slave);
+    trio.until("topic show RMQ_SYS_TRACE_TOPIC", |ran| ran.code == Some(0));
+}
+
 fn restart(trio: &mut Trio, node: usize) {
     trio.stop(node);
     trio.start_node(node);

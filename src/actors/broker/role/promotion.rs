@@ -31,6 +31,7 @@ use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
 use crate::actors::broker::slave_sync::SlaveSyncHandle;
 use crate::actors::broker::transaction_checker::TransactionHandle;
 use crate::actors::failover::{Failover, Phase};
+use crate::actors::state::options::boot_options;
 use crate::actors::state::{sent_lately, Log, Node, Replication, Tables};
 use crate::broker::role::{Step, MASTER_ID};
 use crate::broker::Effect;
@@ -273,6 +274,8 @@ impl PromotionArguments {
         if !node.env.canary(Canary::DeletionBeyondTheLog) {
             log.store.end_deletions_at(log.store.end()).await.map_err(|error| error.to_string())?;
         }
+        // The table is a copy of the former master's, whose settings may have called for fewer built-in topics.
+        tables.topics().add_boot_topics(&boot_options(&node.settings().config));
         if node.member().is_some() {
             let (_, group) = self.election()?;
             replication.ha.begin_elected_epoch(log.store.end(), group.epoch).await?;

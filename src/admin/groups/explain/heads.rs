@@ -14,8 +14,8 @@ pub(in crate::admin::groups) struct Head {
     pub progress: QueueProgress,
     /// A member does not get past the message at `progress.oldest`.
     pub is_stuck: bool,
-    /// The group is paused at the queue's broker, so `is_stuck` says nothing.
-    pub is_paused: bool,
+    /// Why the queue may be stuck although `is_stuck` is false.
+    pub doubt: Option<&'static str>,
 }
 
 pub(in crate::admin::groups) struct Heads {
@@ -54,7 +54,7 @@ impl Case<'_> {
             },
             progress: queue.at.clone(),
             is_stuck: is_stuck(queue),
-            is_paused: self.is_paused_at(queue.broker),
+            doubt: self.doubt(queue),
         };
         Heads {
             queues: self.queues().iter().filter(|queue| !queue.at.is_stranded).map(head).collect(),
@@ -62,6 +62,19 @@ impl Case<'_> {
             is_lite: self.is_lite(),
             is_broadcasting: self.is_broadcasting(),
         }
+    }
+
+    fn doubt(&self, queue: &Queue<'_>) -> Option<&'static str> {
+        let at = queue.at;
+        if at.lag() > 0 && self.is_paused_at(queue.broker) {
+            return Some("it is paused");
+        }
+        let has_moved = at.idle_ms.is_some();
+        let is_watched_briefly = at.owner.is_some() && at.still_ms.is_none_or(|ms| ms < self.patience_ms);
+        if self.is_behind(queue) && !has_moved && is_watched_briefly {
+            return Some("its master has not watched it for long enough");
+        }
+        None
     }
 
     /// Whether the oldest message of a stuck queue is to blame: a member has got it, and the broker has seen the group
