@@ -1,4 +1,4 @@
-//! Finds the commit that `metaq --version` prints, and lets the linker fold identical code if it can.
+//! Finds the commit that `metaq --version` prints, chooses the system calls, and lets the linker fold identical code if it can.
 
 use std::env;
 use std::io::Write;
@@ -16,6 +16,13 @@ fn main() {
     }
     let commit = packaged_commit().or_else(checked_out_commit);
     println!("cargo::rustc-env=METAQ_COMMIT={}", commit.as_deref().and_then(|id| id.get(..12)).unwrap_or("unknown"));
+
+    // With this variable, a build for Linux takes the branches for other systems, so that they can be tested there.
+    println!("cargo::rerun-if-env-changed=METAQ_POSIX_ONLY");
+    println!("cargo::rustc-check-cfg=cfg(linux_calls)");
+    if env::var("CARGO_CFG_TARGET_OS").is_ok_and(|os| os == "linux") && env::var_os("METAQ_POSIX_ONLY").is_none() {
+        println!("cargo::rustc-cfg=linux_calls");
+    }
 
     let is_release = env::var("PROFILE").is_ok_and(|profile| profile == "release");
     if is_release && link_empty_program(FOLD_IDENTICAL_CODE).is_some() {

@@ -150,6 +150,12 @@ pub trait Disk: Send + Sync + 'static {
         false
     }
 
+    /// Whether the file system of `file` takes names that differ only in case for the same. The file has to exist, and
+    /// have a name in lower case.
+    fn ignores_case(&self, _file: &Path) -> bool {
+        false
+    }
+
     /// True if a file or directory of this name exists.
     fn exists(&self, path: &Path) -> bool {
         self.metadata(path).is_ok()

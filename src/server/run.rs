@@ -41,7 +41,7 @@ use crate::frontend::Backend;
 use crate::ha::member::record::CleanStop;
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::PhysicalOffset;
-use crate::store::Opened;
+use crate::store::{paths, Opened};
 
 /// What all runs of a broker start from.
 pub(super) struct Setup {
@@ -179,6 +179,7 @@ impl Run {
         let mut loaded = LoadedTables {
             delays: delayed::restored(&store, config, files.delays.1, &mut effects),
             topics: TopicTable::new(topic_rules(config), &boot_options(config), files.topics.1, wall, &mut effects)
+                .with_case_ignored(env.disk.ignores_case(&paths::lock(Path::new(&config.store_path_root_dir))))
                 .with_role(role.clone()),
             groups: GroupTable::load(group_rules(config), files.groups.1, wall, &mut effects).with_role(role.clone()),
             offsets: OffsetTable::load(offsets, config.consumer_offset_update_version_step, config.offsets_max)

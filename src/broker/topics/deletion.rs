@@ -30,6 +30,7 @@ impl TopicTable {
                 names::validate_topic(topic)?;
             }
             self.refuse_system(topic)?;
+            self.refuse_other_spelling(topic, [])?;
         }
         let retry_topics = self.retry_topics_of(topics);
         let before = self.changes.count();

@@ -11,6 +11,7 @@ mod pause;
 mod routed;
 mod rows;
 mod shared;
+mod spelling;
 mod unconfirmed;
 #[cfg(test)]
 mod tests;
@@ -92,6 +93,8 @@ pub struct TopicTable {
     unconfirmed: unconfirmed::Unconfirmed,
     shared: shared::Shared,
     creators: creators::Creators,
+    /// See [`spelling`].
+    is_case_ignored: bool,
 }
 
 /// Logs each unsupported attribute of a topic that was loaded from a file or copied from a master.
@@ -125,6 +128,7 @@ impl TopicTable {
             unconfirmed: unconfirmed::Unconfirmed::default(),
             shared: shared::Shared::default(),
             creators: creators::Creators::default(),
+            is_case_ignored: false,
         };
         for (name, config) in loaded.topic_config_table {
             if name.len() <= STORED_NAME_MAX && !name.is_empty() {
@@ -346,9 +350,10 @@ impl TopicTable {
         wall: Millis,
         out: &mut Vec<Effect>,
     ) -> Result<(), BrokerError> {
-        let mut new = Vec::new();
+        let mut new = Vec::<TopicConfig>::new();
         for config in requested {
             let config = self.checked(config)?;
+            self.refuse_other_spelling(&config.topic_name, new.iter().map(|it| it.topic_name.as_str()))?;
             if self.topics.get(config.topic_name.as_str()).is_none_or(|found| *found.config() != config) {
                 new.push(config);
             }
@@ -423,6 +428,7 @@ impl TopicTable {
 
     fn check_new(&self, topic: &str) -> Result<(), BrokerError> {
         self.refuse_deleting(topic)?;
+        self.refuse_other_spelling(topic, [])?;
         // The retry topic of a group with a very long name can exceed this limit.
         if topic.len() > STORED_NAME_MAX {
             return Err(names::NameError { kind: names::NameKind::Topic, fault: names::NameFault::Length }.into());

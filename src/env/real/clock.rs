@@ -23,9 +23,9 @@ impl Clock for SystemClock {
     }
 
     fn steady(&self) -> Millis {
-        #[cfg(target_os = "linux")]
+        #[cfg(linux_calls)]
         const WITH_SLEEP: libc::clockid_t = libc::CLOCK_BOOTTIME;
-        #[cfg(not(target_os = "linux"))]
+        #[cfg(not(linux_calls))]
         const WITH_SLEEP: libc::clockid_t = libc::CLOCK_MONOTONIC;
         // SAFETY: clock_gettime writes into the `timespec` we own; an all-zero one is a valid value.
         let time = unsafe {

@@ -5,7 +5,7 @@ mod lock;
 use std::ffi::CString;
 use std::fs::{self, OpenOptions};
 use std::io;
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{chown, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
@@ -14,7 +14,7 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::UNIX_EPOCH;
 
 use self::lock::{DirectoryLock, RecordLock};
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 use super::file_system::{is_copy_on_write, writes_in_place};
 use super::mapping::SharedMapping;
 use crate::env::{BoxFuture, DirEntry, Disk, File, FileLock, Mapping, Metadata, Millis, OpenMode, Space};
@@ -133,6 +133,12 @@ impl Disk for FileDisk {
         fs::metadata(path).is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
     }
 
+    fn ignores_case(&self, file: &Path) -> bool {
+        let identity = |path: &Path| fs::metadata(path).ok().map(|found| (found.dev(), found.ino()));
+        let in_capitals = file.with_file_name(file.file_name().unwrap_or_default().to_ascii_uppercase());
+        identity(file).is_some_and(|own| identity(&in_capitals) == Some(own))
+    }
+
     fn copy_permissions(&self, from: &Path, to: &Path) -> io::Result<()> {
         let from = fs::metadata(from)?;
         let now = fs::metadata(to)?;
@@ -225,7 +231,7 @@ impl File for OpenFile {
 
     fn sync(&self) -> BoxFuture<'static, io::Result<()>> {
         let file = Arc::clone(&self.file);
-        // fdatasync also writes the length where it changed.
+        // fdatasync also writes the length where it changed. On macOS, Rust uses F_FULLFSYNC, which empties the drive's cache too.
         Box::pin(blocking(move || file.sync_data()))
     }
 
@@ -238,23 +244,23 @@ impl File for OpenFile {
 }
 
 /// Assumes copy-on-write, which is right for APFS and safe for any other file system.
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(linux_calls))]
 fn is_copy_on_write(_: &fs::File) -> bool {
     true
 }
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(linux_calls))]
 fn writes_in_place(_: &fs::File) -> bool {
     false
 }
 
 /// Sets the length without preallocating, so a later write may fail on a full disk.
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(linux_calls))]
 fn allocate(file: &fs::File, len: u64) -> io::Result<()> {
     file.set_len(len)
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 fn allocate(file: &fs::File, len: u64) -> io::Result<()> {
     let length = libc::off_t::try_from(len).map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?;
     // SAFETY: the descriptor is open for the whole call; no memory is passed.

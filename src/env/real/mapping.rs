@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io;
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 use std::os::fd::AsRawFd;
 use std::sync::{Arc, Weak};
 
@@ -103,7 +103,7 @@ impl Mapping for SharedMapping {
     }
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 fn start_writing(file: &File, at: usize, len: usize) {
     // SAFETY: the descriptor is open for the whole call; no memory is passed. Without a flag that waits the call takes no
     // error away from the next sync.
@@ -111,10 +111,10 @@ fn start_writing(file: &File, at: usize, len: usize) {
 }
 
 /// Does nothing: without `sync_file_range`, the next fsync writes everything.
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(linux_calls))]
 fn start_writing(_: &File, _: usize, _: usize) {}
 
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 fn load(raw: &MmapRaw, at: usize, len: usize) -> io::Result<()> {
     // Huge pages cut the CPU time to a tenth where the file system has them; otherwise read-ahead halves it. The advice
     // starts at 0, since each range with its own advice counts against `vm.max_map_count`.
@@ -124,7 +124,7 @@ fn load(raw: &MmapRaw, at: usize, len: usize) -> io::Result<()> {
 }
 
 /// Starts read-ahead, and returns `Unsupported`, because this system cannot tell whether the range is readable.
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(linux_calls))]
 fn load(raw: &MmapRaw, at: usize, len: usize) -> io::Result<()> {
     raw.advise_range(Advice::WillNeed, at, len)?;
     Err(io::ErrorKind::Unsupported.into())
@@ -144,7 +144,7 @@ fn unmap(raw: &MmapRaw, at: usize, len: usize) {
 
 /// Prefaults a range for writing with one system call. Before Linux 5.14 the call fails, and the writer takes one page
 /// fault for each page.
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 fn populate(raw: &MmapRaw, from: usize, to: usize) -> bool {
     const MADV_POPULATE_WRITE: libc::c_int = 23;
     let first = from / PAGE * PAGE;
@@ -152,7 +152,7 @@ fn populate(raw: &MmapRaw, from: usize, to: usize) -> bool {
     unsafe { libc::madvise(raw.as_mut_ptr().add(first).cast(), to - first, MADV_POPULATE_WRITE) == 0 }
 }
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(linux_calls))]
 fn populate(_: &MmapRaw, _: usize, _: usize) -> bool {
     false
 }

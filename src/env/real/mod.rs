@@ -5,7 +5,7 @@
 
 mod clock;
 mod disk;
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 mod file_system;
 mod mapping;
 mod net;

@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io;
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::sync::LazyLock;
@@ -26,7 +26,7 @@ pub(super) fn cached_len(raw: &MmapRaw, at: usize, len: usize) -> usize {
         if unsafe { libc::mincore(from as _, bytes, pages.as_mut_ptr().cast()) } != 0 {
             break;
         }
-        if let Some(cached) = memchr::memchr(0, &pages[..((bytes - 1) >> bits) + 1]) {
+        if let Some(cached) = first_missing(&pages[..((bytes - 1) >> bits) + 1]) {
             from += cached << bits;
             break;
         }
@@ -35,8 +35,17 @@ pub(super) fn cached_len(raw: &MmapRaw, at: usize, len: usize) -> usize {
     from.saturating_sub(start)
 }
 
+/// The index of the first page that `mincore` reports as not in memory.
+fn first_missing(states: &[u8]) -> Option<usize> {
+    if cfg!(linux_calls) {
+        return memchr::memchr(0, states);
+    }
+    // macOS sets further bits, also for a page that is not in memory.
+    states.iter().position(|state| state & 1 == 0)
+}
+
 /// See [`File::read_cached_at`](crate::env::File::read_cached_at).
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 pub(super) fn read(file: &File, at: u64, into: &mut [u8]) -> io::Result<usize> {
     let fd = file.as_raw_fd();
     let len = into.len();
@@ -58,7 +67,7 @@ pub(super) fn read(file: &File, at: u64, into: &mut [u8]) -> io::Result<usize> {
     }
 }
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(linux_calls))]
 pub(super) use read_after_asking as read;
 
 /// The fallback without `RWF_NOWAIT`: checks the range with `mincore`, and reads it only if it is all cached.
@@ -72,7 +81,7 @@ pub(super) fn read_after_asking(file: &File, at: u64, into: &mut [u8]) -> io::Re
 }
 
 /// See [`File::prefetch`](crate::env::File::prefetch).
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 pub(super) fn prefetch(file: &File, at: u64, len: u64) {
     /// The default read-ahead of a device. The kernel shortens longer requests to it.
     const PIECE: u64 = 128 << 10;
@@ -83,7 +92,7 @@ pub(super) fn prefetch(file: &File, at: u64, len: u64) {
     }
 }
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(linux_calls))]
 pub(super) fn prefetch(_: &File, _: u64, _: u64) {}
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Non-blocking sockets without an async runtime, for `metaq bench`. Its load generator must cost less than the broker
 //! that it measures, and its baseline server, the ceiling probe, must add no overhead.
 
-#[cfg_attr(target_os = "linux", path = "poll/epoll.rs")]
-#[cfg_attr(not(target_os = "linux"), path = "poll/unsupported.rs")]
+#[cfg_attr(linux_calls, path = "poll/epoll.rs")]
+#[cfg_attr(not(linux_calls), path = "poll/unsupported.rs")]
 mod poller;
 
 use std::io::{self, Read, Write};

@@ -3,12 +3,12 @@
 //!
 //! Most of it needs Linux. Elsewhere those functions return an error or nothing.
 
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 mod cgroup;
 #[cfg(feature = "tokio")]
 pub(crate) mod files;
-#[cfg_attr(target_os = "linux", path = "process/linux.rs")]
-#[cfg_attr(not(target_os = "linux"), path = "process/other.rs")]
+#[cfg_attr(linux_calls, path = "process/linux.rs")]
+#[cfg_attr(not(linux_calls), path = "process/other.rs")]
 mod system;
 
 use std::fs;
@@ -130,13 +130,13 @@ fn bytes_of(list: &str, name: &str) -> io::Result<u64> {
 /// are still reused.
 pub fn give_back_large_buffers() {
     /// Allocations of at least this size get their own `mmap`.
-    #[cfg(target_env = "gnu")]
+    #[cfg(all(linux_calls, target_env = "gnu"))]
     const LARGE_BYTES: libc::c_int = 4 << 20;
     /// The heap is trimmed when more than this is free at its end.
-    #[cfg(target_env = "gnu")]
+    #[cfg(all(linux_calls, target_env = "gnu"))]
     const FREE_BYTES_MAX: libc::c_int = 8 << 20;
     // SAFETY: changes two numbers of the allocator; either call may be refused, which only leaves things as they are.
-    #[cfg(target_env = "gnu")]
+    #[cfg(all(linux_calls, target_env = "gnu"))]
     unsafe {
         libc::mallopt(libc::M_MMAP_THRESHOLD, LARGE_BYTES);
         libc::mallopt(libc::M_TRIM_THRESHOLD, FREE_BYTES_MAX);
@@ -150,7 +150,7 @@ pub(crate) async fn keep_trimming_heap() {
     loop {
         tokio::time::sleep(std::time::Duration::from_secs(60)).await;
         // SAFETY: touches only memory that is free.
-        #[cfg(target_env = "gnu")]
+        #[cfg(all(linux_calls, target_env = "gnu"))]
         unsafe {
             libc::malloc_trim(0);
         }
@@ -170,8 +170,8 @@ pub fn raise_open_files() -> io::Result<u64> {
     if unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) } != 0 {
         return Err(io::Error::last_os_error());
     }
-    // macOS calls its hard limit infinite and refuses more than OPEN_MAX.
-    let most = if cfg!(target_os = "macos") { limit.rlim_max.min(10_240) } else { limit.rlim_max };
+    // macOS calls its hard limit infinite, and its manual says to ask for at most OPEN_MAX.
+    let most = if cfg!(linux_calls) { limit.rlim_max } else { limit.rlim_max.min(10_240) };
     if limit.rlim_cur < most {
         limit.rlim_cur = most;
         // SAFETY: the kernel only reads the structure, which outlives the call.

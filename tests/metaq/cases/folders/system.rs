@@ -35,7 +35,7 @@ async fn a_full_disk_refuses_sends(shows_copy_on_write: bool) {
 }
 
 /// The way to the store leads through procfs, whose folders have no fsync, as those of a squashfs.
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 #[tokio::test]
 async fn mm_13_a_store_below_folders_that_cannot_be_synced_opens() {
     let unsynced = fs::File::open("/proc/self").unwrap().sync_all().unwrap_err();
@@ -44,7 +44,7 @@ async fn mm_13_a_store_below_folders_that_cannot_be_synced_opens() {
     assert_whole(Path::new(&format!("/proc/self/root{}", root.path().display()))).await;
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(linux_calls)]
 #[test]
 fn mm_15_the_bench_polls_without_epoll_pwait2() {
     use metaq::env::real::poll::{Acceptor, Poller, Socket};
