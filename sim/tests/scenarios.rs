@@ -1,7 +1,7 @@
 //! Each scenario, and each plan that is kept in `plans/`, as a test of its own name.
 //!
-//! `runs.txt` lists the seeds and plans. `METAQ_TEST_LONG=1` adds its long tier, and so does a filter that is a test's whole
-//! name, if the quick tier lacks that test.
+//! `runs.txt` lists the seeds and plans. Those of its long tier show as ignored. `--include-ignored` or `METAQ_TEST_LONG=1`
+//! runs them, and so does a filter that is a test's whole name, if the quick tier lacks that test.
 //!
 //! `METAQ_SIM_SEED=7` or `METAQ_SIM_SEED=0..500` chooses the seeds. `METAQ_SIM_CANARY=NoDirectorySync` switches a
 //! planted bug on, to see what a failure looks like. With `METAQ_SIM_FULL=1`, each scenario runs all seeds that its subject lists.
@@ -46,10 +46,10 @@ fn main() -> ExitCode {
 
 fn run_tests(arguments: &Arguments) -> anyhow::Result<ExitCode> {
     let reach = Reach::read()?;
-    let (trials, whole_tier) = trials(arguments.filter.as_deref())?;
-    let count = trials.len() as u64;
+    let (trials, whole_tier) = trials(arguments)?;
+    let count = trials.iter().filter(|trial| !trial.has_ignored_flag()).count() as u64;
     let mut conclusion = libtest_mimic::run(arguments, trials);
-    if let Some(tier) = whole_tier.filter(|_| conclusion.num_passed == count) {
+    if let Some(tier) = whole_tier.filter(|_| conclusion.num_passed == count && !arguments.ignored) {
         let last = Trial::test("every_mark_is_reached", move || every_mark_is_reached(&reach, tier));
         conclusion = libtest_mimic::run(arguments, vec![last]);
     }
@@ -57,39 +57,59 @@ fn run_tests(arguments: &Arguments) -> anyhow::Result<ExitCode> {
 }
 
 /// The tests, and their tier unless a variable has changed its runs.
-fn trials(filter: Option<&str>) -> anyhow::Result<(Vec<Trial>, Option<Tier>)> {
+fn trials(arguments: &Arguments) -> anyhow::Result<(Vec<Trial>, Option<Tier>)> {
+    let filter = arguments.filter.as_deref();
     let chosen = variable("METAQ_SIM_SEED", seeds)?;
     let canary = variable("METAQ_SIM_CANARY", |name| {
         serde_json::from_value::<Canary>(name.into()).ok().context("no planted bug has this name; see sim/canaries.txt")
     })?;
     let is_full = variable("METAQ_SIM_FULL", |_| Ok(()))?.is_some();
-    let tier = if is_full { Tier::Long } else { forms::short_or_long(Tier::Quick, Tier::Long) };
+    let is_long = is_full || arguments.include_ignored || forms::short_or_long(false, true);
+    let tier = if is_long { Tier::Long } else { Tier::Quick };
     let list = List::read()?;
 
     let mut trials = Vec::new();
     for (scenario, count) in SUBJECTS.iter().flat_map(|subject| subject.scenarios) {
         let listed = list.seeds(scenario.name, tier);
+        let mut left_out = list.seeds(scenario.name, Tier::Long);
         let seeds = match chosen.clone() {
             Some(chosen) => chosen.collect(),
             None if is_full => (0..*count).collect(),
-            None if listed.is_empty() && filter == Some(scenario.name) => list.seeds(scenario.name, Tier::Long),
-            None if listed.is_empty() => continue,
+            None if listed.is_empty() && filter == Some(scenario.name) => left_out.clone(),
             None => listed,
         };
-        trials.push(scenario_trial(scenario, seeds, chosen.is_some(), BTreeSet::from_iter(canary)));
+        left_out.retain(|seed| chosen.is_none() && !is_full && !seeds.contains(seed));
+        let canaries = BTreeSet::from_iter(canary);
+        let mut name = scenario.name.to_owned();
+        if !seeds.is_empty() {
+            trials.push(scenario_trial(&name, scenario, seeds, chosen.is_some(), canaries.clone()));
+            name += "::further_seeds";
+        }
+        if !left_out.is_empty() {
+            trials.push(scenario_trial(&name, scenario, left_out, false, canaries).with_ignored_flag(true));
+        }
     }
     // A plan has its own seed and planted bugs.
     let is_as_listed = chosen.is_none() && canary.is_none();
     if is_as_listed {
         let plans = files::kept_plans()?;
         ensure!(!plans.is_empty(), "there are no plans in {}", files::plans().display());
-        let is_run = |name: &str| list.has_plan(name, tier) || filter == Some(name);
-        trials.extend(plans.into_iter().filter(|path| is_run(&files::plan_name(path))).map(kept_plan));
+        for path in plans {
+            let name = files::plan_name(&path);
+            let is_run = list.has_plan(&name, tier) || filter == Some(&name);
+            trials.push(kept_plan(path).with_ignored_flag(!is_run));
+        }
     }
     Ok((trials, is_as_listed.then_some(tier)))
 }
 
-fn scenario_trial(scenario: &'static Scenario, seeds: Vec<u64>, is_chosen: bool, canaries: BTreeSet<Canary>) -> Trial {
+fn scenario_trial(
+    name: &str,
+    scenario: &'static Scenario,
+    seeds: Vec<u64>,
+    is_chosen: bool,
+    canaries: BTreeSet<Canary>,
+) -> Trial {
     let label = match seeds[..] {
         [seed] => format!("seed {seed}"),
         _ => format!("{} seeds", seeds.len()),
@@ -102,7 +122,7 @@ fn scenario_trial(scenario: &'static Scenario, seeds: Vec<u64>, is_chosen: bool,
         }
         reach_the_mark(scenario, reached, seeds, &canaries)
     };
-    Trial::test(scenario.name, test).with_kind(label)
+    Trial::test(name, test).with_kind(label)
 }
 
 /// A plan that once failed must pass. If it names a planted bug, it must also go on failing with that bug, by its checker.

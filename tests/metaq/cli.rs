@@ -44,7 +44,6 @@ mod waiting;
 mod whereabouts;
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn up_stops_cleanly_when_asked_and_keeps_what_was_sent() {
     let directory = TempDir::new().unwrap();
     for (signal, before) in [(libc::SIGINT, 0), (libc::SIGTERM, 1)] {

@@ -9,6 +9,8 @@ mod admin;
 mod any_bytes;
 #[cfg(feature = "tokio")]
 mod audit;
+#[cfg(feature = "tokio")]
+mod basic;
 mod bodies;
 #[cfg(feature = "tokio")]
 mod cases;

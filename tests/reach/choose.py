@@ -9,6 +9,7 @@ from .runs import ROOT, Test
 from .suites import RUN
 
 KILLS = ROOT / "sim/kills.txt"
+BASIC = ROOT / "tests/basic.txt"
 # A cheaper test over TCP stays in README's tests whatever it kills.
 SLOW_CPU_S = 1.0
 # A slow one stays if it needs no more than this for each kill.
@@ -41,8 +42,9 @@ def runs(every: list[Mutant], sample: list[Mutant], options: Options) -> None:
 def tests(every: list[Mutant], sample: list[Mutant], options: Options) -> None:
     """Prints the tier that each slow test over TCP belongs in."""
     result = score.measure(every, sample, ("unit", "sim", "all-tcp"), options)
+    basic = {f"metaq:{line.split('|')[1].strip()}" for line in BASIC.read_text().splitlines() if "|" in line}
     print(f"{'tier':<5} {'CPU s':>6} {'kills':>5}  test")
     for test, cpu_s, kills in _added_kills(result, "all-tcp"):
         if cpu_s >= SLOW_CPU_S:
-            tier = "quick" if cpu_s <= kills * CPU_S_FOR_A_KILL else "long"
+            tier = "quick" if test.name in basic or cpu_s <= kills * CPU_S_FOR_A_KILL else "long"
             print(f"{tier:<5} {cpu_s:>6.1f} {kills:>5}  {test.name}")

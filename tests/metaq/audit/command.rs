@@ -21,7 +21,6 @@ fn outcome_of<'a>(verdict: &'a Value, promise: &str) -> &'a str {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_run_proves_that_nothing_is_lost_and_finds_what_is() {
     let server = Server::start();
     let directory = TempDir::new().unwrap();

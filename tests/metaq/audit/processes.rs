@@ -58,7 +58,6 @@ fn check(plan: &Plan, played: &Played) {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn killed_stopped_and_cut_off_sync_flush_keeps_its_promises() {
     let (plan, played, folder) = kept("processes-sync.json", session_threads()).await;
     check(&plan, &played);

@@ -37,7 +37,6 @@ fn messages_are_found_shown_and_sent_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long tier"]
 async fn dead_letters_are_shown_and_consumed_again() {
     let server = Server::start();
     assert_eq!(server.json(&["dlq", "list"]), serde_json::json!([]));

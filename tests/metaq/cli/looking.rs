@@ -5,12 +5,11 @@ use std::sync::{Arc, OnceLock};
 use metaq::client::{Action, Client};
 use metaq::env::real;
 use metaq::proto::body::{to_vec, BrokerData, ClusterInfo, TopicConfig, TopicConfigSerializeWrapper};
-use metaq::proto::remoting::{request, Response};
+use metaq::proto::remoting::{request, Command, Response};
 
-use crate::support::{metaq, run, ScriptedServer, Server};
+use crate::support::{metaq, run, Peer, ScriptedServer, Server};
 
 #[test]
-#[ignore = "long tier"]
 fn topics_are_made_shown_changed_and_deleted() {
     let server = Server::start();
     let none = server.run(&["topic", "list"]);
@@ -113,7 +112,6 @@ fn a_cluster_is_listed_and_checked() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn groups_are_shown_moved_cloned_and_deleted() {
     let server = Server::start();
     server.done(&["topic", "create", "Orders", "--queues", "1"]);
@@ -262,4 +260,25 @@ fn a_group_is_watched_until_it_has_caught_up() {
     let shown = server.done(&watch(&[]));
     let lines: Vec<_> = shown.lines().collect();
     assert!(lines.len() == 2 && lines[0].starts_with("TIME ") && lines[1].ends_with("  -"), "{shown}");
+}
+
+#[test]
+fn where_the_file_system_ignores_case_no_topic_shares_the_folder_of_another() {
+    let data = tempfile::tempdir().unwrap();
+    let server = Server::in_directory(data.path(), &[]);
+    for line in ["topic create Orders", "topic create ORDERS", "topic delete ORDERS --yes", "send Orders kept"] {
+        server.done(line);
+    }
+    server.stop();
+
+    // The broker then finds its lock file under both names, as on a Mac.
+    std::os::unix::fs::symlink("lock", data.path().join("LOCK")).unwrap();
+    let server = Server::in_directory(data.path(), &[]);
+    server.fails("topic create orders", 1, &["differs from Orders only in case"]);
+    assert!(server.run("send orders lost").says("differs from Orders only in case"));
+    let deletion = Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", "orders");
+    let refusal = Peer::connect(server.broker()).ask(&deletion).unwrap();
+    assert!(refusal.remark.unwrap().contains("only in case"));
+    server.done("topic update Orders -q 8");
+    assert_eq!(server.rows("tail Orders", "{body}"), "kept");
 }

@@ -35,7 +35,6 @@ async fn load(producer: Arc<Producer>, name: usize, acknowledged: Arc<Mutex<BTre
 
 /// SYNC_MASTER with two copies: kill -9 of the master under load, promotion, and nothing that was acknowledged is lost.
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_master_is_killed_under_load_and_nothing_acknowledged_is_lost() {
     let mut group = Group::start(&[]);
     let client = group.client();

@@ -174,7 +174,6 @@ fn a_bad_value_in_a_line_of_json_is_named_with_its_form() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn lines_and_files_become_messages() {
     let server = Server::start();
     let directory = TempDir::new().unwrap();

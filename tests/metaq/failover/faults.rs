@@ -14,7 +14,6 @@ use crate::support::trio::{Trio, NAME};
 use crate::support::{eventually_blocking, run, LIMIT};
 
 #[test]
-#[ignore = "long tier"]
 fn a_killed_master_is_replaced_and_rejoins_with_the_same_line() {
     let mut trio = Trio::start(&[]);
     trio.send("before");
@@ -112,7 +111,6 @@ async fn load(nameservers: &str, count: &AtomicUsize, stop: &AtomicBool) -> BTre
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_switch_over_and_a_stop_of_the_master_fail_no_send() {
     static COUNT: AtomicUsize = AtomicUsize::new(0);
     static STOP: AtomicBool = AtomicBool::new(false);

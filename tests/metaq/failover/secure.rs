@@ -20,7 +20,6 @@ async fn relays_with_the_rights_of(user: &Credentials, slave: &str) {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
     let mut trio = Trio::new(&["tls.server.mode=enforcing", "tls.enable=true"]);
     let folder = trio.directory.path().to_owned();
