@@ -44,3 +44,9 @@ cargo_deny() {
   install_from_conda target/cargo-deny cargo-deny=0.19.0
   target/cargo-deny/bin/cargo-deny --locked "$@"
 }
+
+# Puts a Rust on the PATH that has the libraries for ARM and macOS.
+use_cross_rust() {
+  install_from_conda target/rust-cross rust=1.94 rust-std-aarch64-unknown-linux-gnu rust-std-{aarch64,x86_64}-apple-darwin
+  PATH=$PWD/target/rust-cross/bin:$PATH
+}

@@ -1,6 +1,6 @@
 # deploy/kubernetes.md has examples.
 
-# The image is not published. Push it to your registry, and name it here.
+# A release's chart names its image here. For the chart of a clone, push the image to your registry, and name it.
 image:
   repository: metaq
   # Empty: the chart's appVersion.

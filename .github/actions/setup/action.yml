@@ -1,0 +1,11 @@
+name: Set up
+description: Gives Rust's image what the scripts in .ci need and do not install themselves.
+runs:
+  using: composite
+  steps:
+    # The runner's user owns the checkout, and the container runs as root.
+    - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      shell: bash
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
