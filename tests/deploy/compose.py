@@ -33,9 +33,10 @@ class Project:
 
 
 class Run:
-    def __init__(self, stack: contextlib.ExitStack, binary: Path, directory: Path, file: str) -> None:
+    def __init__(self, stack: contextlib.ExitStack, binary: Path, directory: Path, file: Path) -> None:
         self.engine = Engine(stack, binary, directory)
-        self.project = Project(self.engine, FILES / file)
+        self.project = Project(self.engine, file)
+        self.folder = file.parent
         self.clients = stack.enter_context(Clients())
 
     def node(self) -> DockerContainer:
@@ -52,7 +53,8 @@ class Run:
         # Compose would try to pull an image of another name.
         expect("the images", set(self.project.compose("config", "--images").split()), {self.engine.image.name})
         for start in lines:
-            run([*self.engine.host.prefix, "env", f"--chdir={FILES}", "sh", "-c", pages.command("compose.md", start)])
+            line = pages.command("compose.md", start)
+            run([*self.engine.host.prefix, "env", f"--chdir={self.folder}", "sh", "-c", line])
         self.node().metaq("send", TOPIC, "a pen")
 
     def open_consoles(self) -> None:
@@ -115,11 +117,11 @@ class Run:
 
 
 def one_node(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
-    one = Run(stack, binary, directory, "compose.yaml")
+    one = Run(stack, binary, directory, DEPLOY.parent / "compose.yaml")
     return one.checks(["docker compose up", "docker compose exec"], [("killed-node", one.kill_and_start)])
 
 
 def three_nodes(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
-    three = Run(stack, binary, directory, "three-nodes.yaml")
+    three = Run(stack, binary, directory, FILES / "three-nodes.yaml")
     lines = ["docker compose -f three-nodes.yaml up", "docker compose -f three-nodes.yaml exec"]
     return three.checks(lines, [("killed-master", three.kill_master)])

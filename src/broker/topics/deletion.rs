@@ -30,11 +30,12 @@ impl TopicTable {
                 names::validate_topic(topic)?;
             }
             self.refuse_system(topic)?;
-            self.refuse_other_spelling(topic, [])?;
         }
-        let retry_topics = self.retry_topics_of(topics);
+        // Such a topic does not exist, and dropping its queues would drop those of the other one.
+        let topics = topics.iter().copied().filter(|topic| self.refuse_other_spelling(topic, []).is_ok()).collect();
+        let retry_topics = self.retry_topics_of(&topics);
         let before = self.changes.count();
-        for name in topics.iter().map(|topic| Arc::<str>::from(*topic)).chain(retry_topics) {
+        for name in topics.into_iter().map(Arc::<str>::from).chain(retry_topics) {
             if self.withdraw(&name).is_some() {
                 self.unconfirmed.on_deleted(&name);
                 self.shared.unseeded.remove(&name);

@@ -276,9 +276,10 @@ fn where_the_file_system_ignores_case_no_topic_shares_the_folder_of_another() {
     let server = Server::in_directory(data.path(), &[]);
     server.fails("topic create orders", 1, &["differs from Orders only in case"]);
     assert!(server.run("send orders lost").says("differs from Orders only in case"));
-    let deletion = Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", "orders");
-    let refusal = Peer::connect(server.broker()).ask(&deletion).unwrap();
-    assert!(refusal.remark.unwrap().contains("only in case"));
+    let other_name = data.path().join("consumequeue/orders");
+    std::os::unix::fs::symlink("Orders", &other_name).unwrap();
+    Peer::connect(server.broker()).get(&Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", "orders"));
+    assert!(other_name.exists());
     server.done("topic update Orders -q 8");
     assert_eq!(server.rows("tail Orders", "{body}"), "kept");
 }
