@@ -34,6 +34,9 @@ async fn old_records_are_loaded_ahead_of_their_reader_and_still_verified() {
     world.disk.faults.log_reads_fail.store(true, Ordering::SeqCst);
     assert_eq!(read(50), None);
     store.preload_job(&queue, 4..6).expect("a reader goes through the log").await;
+    if !cfg!(linux_calls) {
+        return assert_eq!(read(50), None, "only Linux says whether a mapping is readable, so others read the file");
+    }
     assert_eq!(read(50), Some(vec![50, 51]));
     assert_eq!(read(60), Some(vec![60, 62]), "nobody gets a damaged record");
     assert_eq!(read(90), None, "it lies beyond what is loaded");
