@@ -99,6 +99,8 @@ pub enum BrokerError {
     TopicLimit { user: String, limit: i64, created: usize },
     #[error("topic[{topic}] is being deleted: try again")]
     TopicBeingDeleted { topic: String },
+    #[error("topic {topic} differs from {other} only in case, which this broker's file system ignores")]
+    TopicSpelling { topic: String, other: String },
     #[error("broker unable to service, until {until_ms}")]
     NotAcceptingYet { until_ms: i64 },
     #[error("{disk}; service not available now")]
@@ -310,6 +312,7 @@ impl BrokerError {
             | LiteParent { .. }
             | LiteRequest { .. }
             | LiteBody { .. }
+            | TopicSpelling { .. }
             | SystemTopic { .. } => code::INVALID_PARAMETER,
             LiteTopicsFull { .. } => code::LMQ_QUOTA_EXCEEDED,
             LiteSubscriptionsFull { .. } => code::LITE_SUBSCRIPTION_QUOTA_EXCEEDED,

@@ -22,11 +22,7 @@ impl TopicTable {
         }
         let mut others = self.topics.keys().chain(self.deleting.keys()).map(|name| &**name).chain(added);
         match others.find(|other| *other != topic && other.eq_ignore_ascii_case(topic)) {
-            Some(other) => Err(BrokerError::TopicConfig {
-                what: format!(
-                    "topic {topic} differs from {other} only in case, which this broker's file system ignores"
-                ),
-            }),
+            Some(other) => Err(BrokerError::TopicSpelling { topic: topic.to_owned(), other: other.to_owned() }),
             None => Ok(()),
         }
     }

@@ -134,9 +134,8 @@ impl Disk for FileDisk {
     }
 
     fn ignores_case(&self, file: &Path) -> bool {
-        let identity = |path: &Path| fs::metadata(path).ok().map(|found| (found.dev(), found.ino()));
-        let in_capitals = file.with_file_name(file.file_name().unwrap_or_default().to_ascii_uppercase());
-        identity(file).is_some_and(|own| identity(&in_capitals) == Some(own))
+        // Inodes are not compared: under FUSE, each spelling can have its own.
+        file.with_file_name(file.file_name().unwrap_or_default().to_ascii_uppercase()).exists()
     }
 
     fn copy_permissions(&self, from: &Path, to: &Path) -> io::Result<()> {
