@@ -9,6 +9,7 @@ UNTESTED = {
     ("failover.md", "Start three nodes"): ANOTHER_START,
     ("failover.md", "One address for a group"): ANOTHER_START,
     ("failover.md", "Separate masters and slaves"): "The production set-up has no separate NameServers and brokers.",
+    ("messages.md", "Traces"): "Its steps have no commands. A test in tests/metaq/failover turns traces on.",
     ("monitoring.md", "Monitoring"): "The hosts have no Prometheus. `.ci/monitoring` tests the metrics and the rules.",
     ("security.md", "Try it"): ANOTHER_START,
     ("security.md", "A secure cluster"): ANOTHER_START,
