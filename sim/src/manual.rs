@@ -50,7 +50,7 @@ mod tests {
     const RETENTION: &str = include_str!("../../docs/retention.md");
 
     #[test]
-    fn sm_4_each_bound_stands_in_the_manual() {
+    fn each_bound_stands_in_the_manual() {
         for (bound, page, sentence) in [
             (RECOVERY, FAILOVER, "| the group takes sends | {} s |"),
             (REMOTING_GOES_ON, FAILOVER, "| a Java client with default settings sends | {} s,"),

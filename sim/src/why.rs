@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn sm_2_a_fault_on_a_role_is_the_one_that_struck_its_holder() {
+    fn a_fault_on_a_role_is_the_one_that_struck_its_holder() {
         let (mut plan, outcome) = failed_run();
         let kill = |down_us| Fault::Process(ProcessFault::Kill { machine: "@master".into(), down_us });
         plan.faults[0].fault = kill(700);

@@ -48,7 +48,7 @@ mod tests {
     use crate::proto::remoting::{frame, Command, Serialization};
 
     #[test]
-    fn fld_5_a_voucher_holds_for_one_cluster_address_user_and_code() {
+    fn a_voucher_holds_for_one_cluster_address_user_and_code() {
         let inner = |secret| Arc::new(Credentials::new("inner", secret));
         let [server, caller] = ["10.0.0.1:1", "[fd00::9]:9"].map(|address| address.parse().unwrap());
         let named = |secret| {

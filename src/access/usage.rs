@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn gp_9_a_connection_does_not_count_while_it_is_silent() {
+    fn a_connection_does_not_count_while_it_is_silent() {
         let usage = Usage::default();
         let enter = |id| usage.enter(&Party::User("shop".into()), ConnectionId(id), Some(1));
         let link = enter(1).unwrap();

@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn sh_13_an_election_leaves_the_history_of_the_other_replica_groups() {
+    fn an_election_leaves_the_history_of_the_other_replica_groups() {
         let older = vec![sample(100, 1), sample(MINUTE_MS + 100, 2)];
         let elected = vec![sample(MINUTE_MS + 900, 5)];
         assert_eq!(add_up(&[older.clone(), Vec::new()]), [total(100, 1, 1), total(MINUTE_MS + 100, 2, 1)]);

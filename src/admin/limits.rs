@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn dp_11_a_rate_takes_short_units_and_no_count_of_messages() {
+    fn a_rate_takes_short_units_and_no_count_of_messages() {
         assert_eq!(["10M", "10mb", "10Mi"].map(|text| rate(text).unwrap()), [10_000_000, 10_000_000, 10 << 20]);
         for messages in ["5000/s", "5k/s"] {
             assert!(rate(messages).unwrap_err().contains("messages"), "{messages}");

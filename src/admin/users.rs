@@ -209,7 +209,7 @@ mod tests {
     use super::new_secret_in;
 
     #[test]
-    fn dj_9_a_comment_or_heading_is_no_secret() {
+    fn a_comment_or_heading_is_no_secret() {
         for file in ["#prod\nhunter2\n", "[default]\r\nsecret=hunter2", "\nhunter2"] {
             assert!(new_secret_in(file.as_bytes()).is_err(), "{file}");
         }
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn dp_11_white_space_around_a_new_secret_is_refused() {
+    fn white_space_around_a_new_secret_is_refused() {
         for file in ["hunter2  \n", "\thunter2"] {
             assert!(new_secret_in(file.as_bytes()).is_err(), "{file}");
         }

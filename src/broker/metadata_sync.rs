@@ -175,7 +175,7 @@ mod tests {
 
     /// OTH-2: a master that came back with an empty disk must not empty its slaves.
     #[test]
-    fn oth_2_a_master_that_has_forgotten_takes_nothing_away() {
+    fn a_master_that_has_forgotten_takes_nothing_away() {
         let own = table(&[("a", "a1"), ("b", "b1")]);
         let wiped = table(&[("b", "b0"), ("x", "x1")]);
         assert_eq!(changes((&own, 5), None, (&wiped, 1)), (strings(&["x1"]), vec![], false));

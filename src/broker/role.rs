@@ -249,7 +249,7 @@ mod tests {
 
     /// ROL-10: messages that came while a node changed its role were lost.
     #[test]
-    fn rol_10_nothing_is_taken_before_all_is_ready() {
+    fn nothing_is_taken_before_all_is_ready() {
         let role = Role::slave(2);
         let mut promotion = Promotion::begin(&role, false).unwrap();
         let mut steps = vec![promotion.step()];

@@ -345,7 +345,7 @@ mod tests {
 
     /// DLY-9: the last retry went to the dead letters only after another two hours.
     #[test]
-    fn dly_9_the_last_failure_goes_to_the_dead_letters_at_once() {
+    fn the_last_failure_goes_to_the_dead_letters_at_once() {
         for (request, group) in [
             (request(0, Some(1)), group(1, 16)),
             (request(0, None), group(1, 1)),
@@ -362,7 +362,7 @@ mod tests {
     /// RTY-1: a refused send-back is an error, so that the client tries again. Only a group without retries has its
     /// message dropped.
     #[test]
-    fn rty_1_refusals_are_errors() {
+    fn refusals_are_errors() {
         let check = |rules: &SendRules, group: Option<&GroupView>| precheck(rules, &request(0, None), group);
         let code = |result: Result<Option<RetryQueues>, BrokerError>| result.unwrap_err().code();
         let known = group(4, 16);

@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn op_16_words_of_other_tools_get_a_tip() {
+    fn words_of_other_tools_get_a_tip() {
         for (line, tip) in [
             ("metaq produce Orders", "`metaq send"),
             ("metaq consume Orders", "`metaq tail"),
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn op_16_shared_options_can_precede_the_command() {
+    fn shared_options_can_precede_the_command() {
         for (before, behind) in [
             ("metaq -n a:1 topic list", "metaq topic list -n a:1"),
             ("metaq --namesrv=a:1 send topic -- -n", "metaq send -n a:1 topic -- -n"),

@@ -255,7 +255,7 @@ mod tests {
 
     /// DOC-37: `metaq --help` left out four subcommands.
     #[test]
-    fn doc_37_the_help_lists_the_subcommands_of_each_noun() {
+    fn the_help_lists_the_subcommands_of_each_noun() {
         let cli = Cli::command();
         let has_no_list = ["audit", "bench", "mqadmin"];
         for noun in cli.get_subcommands().filter(|it| it.has_subcommands() && !has_no_list.contains(&it.get_name())) {

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pro_5_keys_do_not_repeat_across_a_clock_set_back_or_a_month() {
+    fn keys_do_not_repeat_across_a_clock_set_back_or_a_month() {
         let one = MessageKeys::new(Ipv4Addr::LOCALHOST.into(), 1);
         let other = MessageKeys::new(Ipv4Addr::LOCALHOST.into(), 2);
         let end_of_november = 1_701_388_800_000;

@@ -183,7 +183,7 @@ mod tests {
     use crate::config::security::SecurityConfig;
 
     #[test]
-    fn op_1_no_key_is_in_two_lists() {
+    fn no_key_is_in_two_lists() {
         for (server, served) in [
             (Server::Broker, keys::list(&BrokerSettings::default())),
             (

@@ -372,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn sec_1_settings_that_cannot_hold_a_protection_refuse_it() {
+    fn settings_that_cannot_hold_a_protection_refuse_it() {
         assert!(BrokerConfig::default().apply("aclEnable=true").is_err());
         assert!(NameServerSettings::default().apply("tls.server.mode=enforcing").is_err());
         assert_eq!(BrokerConfig::default().apply("aclEnable=false\ntls.client.authServer=false"), Ok(vec![]));

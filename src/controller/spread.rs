@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn gp_6_a_member_that_promises_less_gets_a_master_only_if_no_other_can() {
+    fn a_member_that_promises_less_gets_a_master_only_if_no_other_can() {
         assert_is_last_resort(|promises_less| Report { promises_less, ..Report::default() });
     }
 

@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn gr_10_two_controllers_outvote_a_member_from_the_moment_of_its_step() {
+    fn two_controllers_outvote_a_member_from_the_moment_of_its_step() {
         let (machine, clock) = clock();
         ["a", "b", "c"].iter().for_each(|name| clock.on_reading(name, peer(name), Millis(0), 3));
         machine.error.store(WEEK, Ordering::Relaxed);
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn bk_17_a_step_forward_counts_after_an_hour_or_when_it_is_confirmed() {
+    fn a_step_forward_counts_after_an_hour_or_when_it_is_confirmed() {
         let (machine, clock) = clock();
         machine.error.store(WEEK, Ordering::Relaxed);
         assert_eq!(clock.doubt(), Some(Doubt { step_ms: WEEK, left_ms: DOUBT_MS }));

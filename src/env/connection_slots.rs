@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn gr_5_a_new_connection_takes_a_slot_from_the_party_that_holds_the_most() {
+    fn a_new_connection_takes_a_slot_from_the_party_that_holds_the_most() {
         let slots = Arc::<ConnectionSlots>::default();
         let bounds = SlotBounds { server: slots.add_server(4), of_process: 100, provisional: 2 };
         let enter = || slots.enter([10, 0, 0, 1].into(), bounds).0;

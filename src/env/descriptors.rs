@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn opn_10_connections_get_what_the_stores_leave() {
+    fn connections_get_what_the_stores_leave() {
         let process = Descriptors::new(|| 1024);
         let sockets = || [SocketUse::Client, SocketUse::Replication].map(|usage| process.sockets_max(usage));
         assert_eq!(sockets(), [992, 0]);

@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn gp_13_a_switch_over_keeps_the_queues_in_the_route() {
+    fn a_switch_over_keeps_the_queues_in_the_route() {
         let mut table = group();
         table.note_if_master_leaves(Millis(0), "a", "x");
         table.unregister(ConnectionId(1), "a", 0, "x", &mut Vec::new());

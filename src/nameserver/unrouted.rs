@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn op_8_a_lost_broker_is_remembered_until_its_place_is_filled() {
+    fn a_lost_broker_is_remembered_until_its_place_is_filled() {
         let mut unrouted = Unrouted::default();
         unrouted.note(Millis(0), broker("lost:1", true));
         unrouted.note(Millis(0), broker("displaced:1", false));

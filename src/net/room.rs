@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn op_12_only_bytes_that_arrived_count_until_room_is_short() {
+    fn only_bytes_that_arrived_count_until_room_is_short() {
         let room = Room::new(20 * MIB);
         let mut stalled: Vec<_> = (0..33).map(|_| room.for_connection()).collect();
         assert!(stalled.iter_mut().all(|each| feed(each, 16 * MIB, 70_000) == 70_000));

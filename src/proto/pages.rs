@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn st_4_an_entry_that_is_larger_than_a_page_comes_alone() {
+    fn an_entry_that_is_larger_than_a_page_comes_alone() {
         let table = BTreeMap::from([("a", 9), ("b", 3 * PAGE_BYTES), ("c", 9)]);
         let next = |after| page_of(&table, (after, PAGE_BYTES), |bytes| *bytes).1;
         assert_eq!([None, Some("a"), Some("b")].map(next), [Some("a".to_owned()), Some("b".to_owned()), None]);

@@ -216,7 +216,7 @@ mod tests {
     use super::sts_url;
 
     #[test]
-    fn os_5_sts_is_asked_in_the_domain_of_its_region() {
+    fn sts_is_asked_in_the_domain_of_its_region() {
         assert_eq!(sts_url("cn-north-1"), "https://sts.cn-north-1.amazonaws.com.cn/");
         assert_eq!(sts_url("eu-west-1"), "https://sts.eu-west-1.amazonaws.com/");
     }

@@ -288,7 +288,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn io_3_an_error_keeps_its_first_path_and_its_kind() {
+    fn an_error_keeps_its_first_path_and_its_kind() {
         let log = Path::new("/log/0");
         let root = Path::new("/root");
         let failed = || at_path(log)(io::Error::new(io::ErrorKind::StorageFull, "full"));

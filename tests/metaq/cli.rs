@@ -61,7 +61,7 @@ async fn up_stops_cleanly_when_asked_and_keeps_what_was_sent() {
 }
 
 #[test]
-fn op_16_log_lines_name_no_actor_ids() {
+fn log_lines_name_no_actor_ids() {
     let directory = TempDir::new().unwrap();
     let ended = Server::in_directory(directory.path(), &[]).end(libc::SIGTERM);
     // The NameServer logs the broker's registration from inside its actor.

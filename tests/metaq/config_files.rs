@@ -56,7 +56,7 @@ fn what_is_saved_is_loaded_and_the_version_before_is_kept() {
 
 /// CFG-2: a config file vanished after the host went down.
 #[test]
-fn cfg_2_at_every_cut_the_old_or_the_new_version_loads() {
+fn at_every_cut_the_old_or_the_new_version_loads() {
     let disk = MemDisk::new();
     let (mut file, _) = open(&disk).unwrap();
     now(file.save(b"{1}")).unwrap();
@@ -76,7 +76,7 @@ fn cfg_2_at_every_cut_the_old_or_the_new_version_loads() {
 
 /// CFG-1: power loss during a save destroyed both the config file and its backup.
 #[test]
-fn cfg_1_a_bad_main_never_replaces_a_good_backup() {
+fn a_bad_main_never_replaces_a_good_backup() {
     for bad in [&b""[..], b"{torn", &[0; 64], &[b' '; LEN_MAX as usize + 1]] {
         let disk = MemDisk::new();
         disk.put(backup(), b"{1}");
@@ -148,7 +148,7 @@ fn a_refusing_disk_costs_the_save_and_nothing_else() {
 
 /// CFG-3: the error says which file and what the disk said.
 #[test]
-fn cfg_3_a_failed_save_says_why() {
+fn a_failed_save_says_why() {
     let disk = MemDisk::new();
     let (mut file, _) = open(&disk).unwrap();
     disk.refuse(|op| matches!(op, Op::Write { .. }).then_some(io::ErrorKind::ReadOnlyFilesystem));

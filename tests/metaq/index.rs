@@ -62,7 +62,7 @@ pub fn write(index: &IndexService) {
 
 /// IDX-1: a query by key returned a message of another topic; and collisions must not use up the number asked for.
 #[test]
-fn idx_1_candidates_are_verified_before_they_count() {
+fn candidates_are_verified_before_they_count() {
     let (index, _) = load(&MemDisk::new(), None);
     index.put(&record("AaTopic", "", "Aa", 100, T0), Millis(T0)).unwrap();
     for at in [200, 300] {
@@ -77,7 +77,7 @@ fn idx_1_candidates_are_verified_before_they_count() {
 
 /// IDX-2: a message listing the same key twice was returned twice.
 #[test]
-fn idx_2_one_message_is_found_once_and_two_with_one_id_twice() {
+fn one_message_is_found_once_and_two_with_one_id_twice() {
     let (index, _) = load(&MemDisk::new(), None);
     index.put(&record("T", "id", "k k id", 100, T0), Millis(T0)).unwrap();
     index.put(&record("T", "id", "", 200, T0), Millis(T0)).unwrap();
@@ -87,7 +87,7 @@ fn idx_2_one_message_is_found_once_and_two_with_one_id_twice() {
 
 /// IDX-3: "not found", because index time is kept in seconds.
 #[test]
-fn idx_3_the_range_is_widened_to_the_index_resolution() {
+fn the_range_is_widened_to_the_index_resolution() {
     for stored_at in [T0, T0 + 999, T0 + 61_900] {
         let (index, _) = load(&MemDisk::new(), None);
         put(&index, "first", 0, T0);
@@ -104,7 +104,7 @@ fn idx_3_the_range_is_widened_to_the_index_resolution() {
 
 /// IDX-4: a key whose hash is the smallest 32-bit number crashed the indexer.
 #[test]
-fn idx_4_the_smallest_hash_is_indexed_and_found() {
+fn the_smallest_hash_is_indexed_and_found() {
     let (index, _) = load(&MemDisk::new(), None);
     index.put(&record("TopicTest", "", "vlsoaerz", 100, T0), Millis(T0)).unwrap();
     let query = KeyQuery { topic: "TopicTest", key: "vlsoaerz", max: 1, begin: Millis(0), end: Millis(i64::MAX) };

@@ -197,7 +197,7 @@ fn message<'a>(body: &'a [u8], properties: &'a str, edits: &'a [Edit<'a>]) -> Ne
 
 /// STO-7: messages whose checksum is exactly 0 were reported as corrupt.
 #[test]
-fn sto_7_a_checksum_of_zero_is_a_checksum() {
+fn a_checksum_of_zero_is_a_checksum() {
     let body = [0x9D, 0x0A, 0xD9, 0x6D];
     assert_eq!(record::body_crc(&body), 0);
     let mut bytes = Vec::new();
@@ -210,7 +210,7 @@ fn sto_7_a_checksum_of_zero_is_a_checksum() {
 
 /// PRO-3: a message with 40 000 bytes of properties was stored damaged.
 #[test]
-fn pro_3_properties_that_do_not_fit_are_refused() {
+fn properties_that_do_not_fit_are_refused() {
     let of_length = |bytes: usize| format!("a\u{1}{}", "x".repeat(bytes - 2));
     let mut out = b"before".to_vec();
     let size = encode_record(&mut out, &message(b"b", &of_length(32_767), &[])).unwrap();

@@ -49,7 +49,7 @@ pub const SILENT: Scenario = Scenario {
         let at_us = d.random("silence").below(30_000_000);
         d.push(at_us, None, Fault::Process(pause));
     },
-    play: |world, plan| nsr_6_a_silent_broker_leaves_all_routes_in_time(world, plan).boxed_local(),
+    play: |world, plan| a_silent_broker_leaves_all_routes_in_time(world, plan).boxed_local(),
 };
 
 const GROWN: &str = "the slaves have the new queues";
@@ -94,7 +94,7 @@ async fn grows(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 /// The client gets 36 s to drop the silent broker.
-async fn nsr_6_a_silent_broker_leaves_all_routes_in_time(world: World, plan: Arc<Plan>) -> Verdict {
+async fn a_silent_broker_leaves_all_routes_in_time(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     routes_are_true(&cluster, Bounds::of(&plan).registered).await?;
     let client = client(&cluster);

@@ -82,7 +82,7 @@ pub(super) fn stall(for_us: u64) -> Fault {
 
 async fn rules(world: World, plan: Arc<Plan>) -> Verdict {
     let (group, mut script) = PopGroup::begin(&world, &plan, Terms::default()).await?;
-    ack_3_exactly_the_others_return(&group, &mut script).await?;
+    exactly_the_others_return(&group, &mut script).await?;
     a_change_can_be_repeated(&group, &mut script).await?;
     ack_or_receive_wins(&group).await?;
     a_cancelled_receive_keeps_nothing(&group, &mut script).await?;
@@ -90,7 +90,7 @@ async fn rules(world: World, plan: Arc<Plan>) -> Verdict {
     group.end().await
 }
 
-async fn ack_3_exactly_the_others_return(group: &PopGroup, script: &mut Script) -> Verdict {
+async fn exactly_the_others_return(group: &PopGroup, script: &mut Script) -> Verdict {
     let world = &group.cluster.world;
     let [mut first, mut second, _] = group.consumers();
     group.send(0, 8, 8).await?;

@@ -107,7 +107,7 @@ pub const DELAYED: Scenario = Scenario {
         (1..=4).for_each(|nth| at_step(d, FOLLOW, nth, random.below(6_000_000), kill(MASTER)));
         power_cuts_at_return(d, 4);
     },
-    play: |world, plan| dly_4_new_masters_repeat_nothing_that_is_done(world, plan).boxed_local(),
+    play: |world, plan| new_masters_repeat_nothing_that_is_done(world, plan).boxed_local(),
 };
 
 const PROMOTIONS: u32 = 2;
@@ -226,7 +226,7 @@ async fn rolling(world: World, plan: Arc<Plan>) -> Verdict {
     }
 }
 
-async fn dly_4_new_masters_repeat_nothing_that_is_done(world: World, plan: Arc<Plan>) -> Verdict {
+async fn new_masters_repeat_nothing_that_is_done(world: World, plan: Arc<Plan>) -> Verdict {
     let mut cluster = begin_in_sync(&world, &plan).await?;
     let mut random = world.random("succession");
     let workload = Workload::start(&cluster, &plan);

@@ -186,7 +186,7 @@ mod tests {
     use crate::testing::simulate;
 
     #[test]
-    fn sd_5_a_step_counts_only_before_a_process_has_heard_two_controllers_agree() {
+    fn a_step_counts_only_before_a_process_has_heard_two_controllers_agree() {
         simulate(0, |world| async move {
             let node = world.add_node("broker-0");
             let is_ahead = || went_days_ahead(&world, node, world.now());

@@ -26,7 +26,7 @@ async fn machine(world: &World, name: &str, content: &[u8]) -> NodeId {
 }
 
 #[test]
-fn sim_5_only_records_behind_a_hole_may_miss_the_quarantine() {
+fn only_records_behind_a_hole_may_miss_the_quarantine() {
     simulate(0, |world| async move {
         for (content, excused) in [("abc", [false; 3]), ("ab-", [false; 3]), ("a-c", [false, false, true])] {
             let drive = world.disk(machine(&world, content, content.as_bytes()).await);
@@ -36,7 +36,7 @@ fn sim_5_only_records_behind_a_hole_may_miss_the_quarantine() {
 }
 
 #[test]
-fn sm_9_a_start_that_dies_before_its_recovery_leaves_the_hole() {
+fn a_start_that_dies_before_its_recovery_leaves_the_hole() {
     simulate(0, |world| async move {
         for (content, excused) in [("abc", [false, false]), ("a-c", [false, true])] {
             let drive = world.disk(machine(&world, content, content.as_bytes()).await);
@@ -47,7 +47,7 @@ fn sm_9_a_start_that_dies_before_its_recovery_leaves_the_hole() {
 }
 
 #[test]
-fn sim_5_a_corrupt_record_needs_its_queue_entry_and_one_of_a_lost_segment_does_not() {
+fn a_corrupt_record_needs_its_queue_entry_and_one_of_a_lost_segment_does_not() {
     simulate(0, |world| async move {
         let drive = world.disk(machine(&world, "broker", b"a-c").await);
         let excused = || [0, 1, 2].map(|index| drive.ledger().records[index].is_lost_with_segment(&drive));

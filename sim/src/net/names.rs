@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn as_2_a_slow_look_up_serves_later_attempts_and_errors_name_their_step() {
+    fn a_slow_look_up_serves_later_attempts_and_errors_name_their_step() {
         simulate(1, |world| async move {
             let (client, server, _listener) = nodes(&world).await;
             let env = world.env(client);

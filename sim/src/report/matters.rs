@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn sim_6_a_timed_message_is_due_after_its_delay() {
+    fn a_timed_message_is_due_after_its_delay() {
         let mut events = vec![noted(10_000, PRODUCER, "history", &[], "timed #10001, due in 2.300 s")];
         events.extend(power_cuts(BROKER));
         assert_has(
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn sim_6_a_report_shows_the_elections_around_the_message() {
+    fn a_report_shows_the_elections_around_the_message() {
         let mut events = vec![noted(5_100, PRODUCER, "sending", &[10_001], "")];
         for epoch in 1..20 {
             events.push(noted(epoch * 1_000, BROKER, "group:", &[], &format!("epoch {epoch},")));

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn sm_12_a_mark_is_owed_unless_it_names_a_test_or_a_later_tier() {
+    fn a_mark_is_owed_unless_it_names_a_test_or_a_later_tier() {
         let reach = three_lines();
         assert_eq!(Vec::from_iter(reach.required_marks(Tier::Quick).take(2)), [ALL[0], ALL[3]]);
         assert_eq!(Vec::from_iter(reach.required_marks(Tier::Long).take(3)), [ALL[0], ALL[1], ALL[3]]);

@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn sm_10_the_long_tier_leaves_nothing_uncovered() {
+    fn the_long_tier_leaves_nothing_uncovered() {
         let measured = [
             seed("ping", 0, UNIT),
             reaching("rare", seed("ping", 1, DEAR)),

@@ -111,7 +111,7 @@ fn a_plan_and_its_seed_are_the_same_run() {
 }
 
 #[test]
-fn sim_3_a_plan_without_its_faults_misses_their_marks() {
+fn a_plan_without_its_faults_misses_their_marks() {
     const OF_FAILOVER: [&str; 3] =
         ["another master was elected", "a doubted member was elected", "the in-sync set shrank"];
     for name in ["failover_kill", "replication_all_cut", "half_open"] {
@@ -127,7 +127,7 @@ fn sim_3_a_plan_without_its_faults_misses_their_marks() {
 }
 
 #[test]
-fn sim_3_sends_go_on_at_the_successor_of_a_stuck_master() {
+fn sends_go_on_at_the_successor_of_a_stuck_master() {
     let scenario = scenarios::find("failover_stuck").expect("a scenario");
     let run = child(binary(), scenario.name, 0, &BTreeSet::new());
     assert!(run.passed && run.report.marks.contains_key(scenario.mark), "{run:?}");

@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn dp_8_a_name_that_resolves_to_loopback_is_this_machine_unless_all_hosts_are_loopback() {
+    fn a_name_that_resolves_to_loopback_is_this_machine_unless_all_hosts_are_loopback() {
         let here = "10.0.0.2".parse().unwrap();
         let known = vec![at("a", "10.0.0.1"), at("b", "127.0.1.1"), at("10.0.0.2", "10.0.0.2")];
         for name in [at("b", "127.0.1.1"), at("10.0.0.2", "10.0.0.2")] {
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn dp_8_a_nameserver_that_has_just_started_hides_no_broker_and_replaces_no_other() {
+    fn a_nameserver_that_has_just_started_hides_no_broker_and_replaces_no_other() {
         let full = Table::from([("broker-a".to_owned(), BrokerData::default())]);
         let [new, old] = ["a:9876", "b:9876"].map(str::to_owned);
         let mut table = Table::new();

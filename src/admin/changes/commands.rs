@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn dp_10_the_requests_of_a_command_are_one_row() {
+    fn the_requests_of_a_command_are_one_row() {
         let rate = ("limits.sendRate", "", "10000000");
         let update = vec![request("b", 1, USER, rate), request("a", 2, USER, rate), request("c", 3, USER, rate)];
         assert_eq!(lines(update), ["a, b, c|send-rate: none -> 10MB"]);
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn dp_10_other_callers_values_outcomes_and_times_keep_their_rows() {
+    fn other_callers_values_outcomes_and_times_keep_their_rows() {
         let first = request("a", 1, TOPIC, ("perm", "6", "4"));
         let second = request("b", 2, TOPIC, ("perm", "6", "4")).1;
         for other in [
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn dp_10_values_are_in_the_words_of_the_command() {
+    fn values_are_in_the_words_of_the_command() {
         for (kind, field, expected) in [
             (SETTINGS, ("brokerPermission", "6", "4"), "a|drained"),
             (SETTINGS, ("brokerPermission", "4", "6"), "a|undrained"),

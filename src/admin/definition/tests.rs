@@ -115,7 +115,7 @@ fn refusal(text: &str) -> String {
 }
 
 #[test]
-fn dj_11_an_error_has_the_line_the_key_and_what_would_be_right() {
+fn an_error_has_the_line_the_key_and_what_would_be_right() {
     let time = "reserve.time: \"168\"";
     for (right, wrong, expected) in [
         (time, "reserve.time: 8760\n    reserve.time: 1", "line 10, column 5: `reserve.time` is there twice"),
@@ -153,7 +153,7 @@ fn dj_11_an_error_has_the_line_the_key_and_what_would_be_right() {
 }
 
 #[test]
-fn dj_11_merge_keys_lists_and_a_last_separator_are_read() {
+fn merge_keys_lists_and_a_last_separator_are_read() {
     let has = applied(FILE, &Inventory::default(), false).unwrap();
     let with_lists = FILE.replace("Pub,Sub", "[Pub, Sub]").replace("10.0.0.0/8", "[10.0.0.0/8]");
     assert_eq!(plan(&format!("---\n{with_lists}---\n"), &has, true), [""; 0]);
@@ -164,7 +164,7 @@ fn dj_11_merge_keys_lists_and_a_last_separator_are_read() {
 }
 
 #[test]
-fn dj_11_an_export_quotes_names_that_other_readers_take_for_booleans_numbers_or_dates() {
+fn an_export_quotes_names_that_other_readers_take_for_booleans_numbers_or_dates() {
     for name in ["no", "on", "1_000", "2026-12-29", "null", "010"] {
         let has = applied(format!("topics: [{{name: '{name}', queues: 1}}]"), &Inventory::default(), false).unwrap();
         let exported = yaml::write(&written(&[("a", &has)])).unwrap();
@@ -190,7 +190,7 @@ fn an_export_of_0_3_reads_the_same() {
 }
 
 #[test]
-fn dj_1_the_parser_bounds_depth_and_what_aliases_add() {
+fn the_parser_bounds_depth_and_what_aliases_add() {
     let rights = "{resource: 'Topic:T', allow: Pub},".repeat(900);
     let users = |count: usize| {
         let others: String = (1..count).map(|number| format!("- {{name: u{number}, rights: *r}}\n")).collect();
@@ -212,7 +212,7 @@ fn dj_1_the_parser_bounds_depth_and_what_aliases_add() {
 }
 
 #[test]
-fn dp_11_an_export_escapes_what_reorders_text() {
+fn an_export_escapes_what_reorders_text() {
     let file = serde_json::json!({ "users": [{ "name": "a\u{202e}b" }] });
     let text = super::export::with_escapes(&yaml::write(&file).unwrap());
     assert!(text.is_ascii(), "{text}");
@@ -220,7 +220,7 @@ fn dp_11_an_export_escapes_what_reorders_text() {
 }
 
 #[test]
-fn dp_11_an_expiration_may_be_a_duration() {
+fn an_expiration_may_be_a_duration() {
     let file = |time: &str| {
         format!("topics: [{{name: Chat, queues: 1, type: lite, attributes: {{lite.topic.expiration: {time}}}}}]")
     };
@@ -230,7 +230,7 @@ fn dp_11_an_expiration_may_be_a_duration() {
 }
 
 #[test]
-fn dp_11_a_prefix_with_a_star_is_refused() {
+fn a_prefix_with_a_star_is_refused() {
     assert!(super::prune::plain_prefix("Ord*".to_owned()).is_err());
     assert!(super::prune::plain_prefix("Ord".to_owned()).is_ok());
 }

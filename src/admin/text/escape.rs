@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn op_15_lines_hold_no_control_characters() {
+    fn lines_hold_no_control_characters() {
         assert_eq!(escaped("a\x1b[31m\u{9b}\r\n\u{202e}ß\t"), "a\\u{1b}[31m\\u{9b}\\r\\n\\u{202e}ß\t");
         let long = bounded_line(&"é".repeat(10_000));
         assert_eq!(long, format!("{}… (15904 more bytes)", "é".repeat(2048)));
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn op_15_words_are_quoted_for_the_shell() {
+    fn words_are_quoted_for_the_shell() {
         let words = ["Orders", "", "a|b", "it's $(x)", "a\n'\u{202e}"].map(quoted);
         assert_eq!(words, ["Orders", "''", "'a|b'", r"'it'\''s $(x)'", r"$'a\012\047\342\200\256'"]);
     }

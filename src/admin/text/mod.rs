@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dj_12_a_name_that_looks_like_an_option_comes_behind_two_dashes() {
+    fn a_name_that_looks_like_an_option_comes_behind_two_dashes() {
         assert_eq!(with_flags(&words!("group delete {}", "--yes"), " -n a:1"), "group delete -n a:1 -- '--yes'");
         assert_eq!(
             with_flags(&words!("group reset {} {} --to {}", "-g", "T", "end"), ""),

@@ -486,7 +486,7 @@ mod tests {
     }
 
     #[test]
-    fn ev_15_a_new_topic_has_no_keys_at_a_drained_broker() {
+    fn a_new_topic_has_no_keys_at_a_drained_broker() {
         assert_eq!(lists(None, "", "a:4;b:4", false, "b"), ["", "a:4"]);
     }
 }

@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn lo_11_the_digest_of_topics_covers_only_what_health_compares() {
+    fn the_digest_of_topics_covers_only_what_health_compares() {
         let of = |topics: &[TopicConfig]| of_topics(topics.iter(), ["broker-a", "Shop", "Traces"]);
         let topic = |name: &str| TopicConfig { topic_name: name.to_owned(), ..TopicConfig::default() };
         let with = |key: &str| TopicConfig { attributes: [(key.to_owned(), "1".to_owned())].into(), ..topic("Orders") };

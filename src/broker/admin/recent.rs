@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn yr_1_producer_groups_are_named_for_an_hour() {
+    fn producer_groups_are_named_for_an_hour() {
         let mut sends = RecentCounts::new(HOUR_MS);
         let firsts = ["a\n", "shop", "shop"].map(|group| sends.add(group, 1, Millis(0)));
         assert_eq!(firsts, [true, true, false]);

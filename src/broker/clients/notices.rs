@@ -65,7 +65,7 @@ mod tests {
     const B: ConnectionId = ConnectionId(2);
 
     #[test]
-    fn op_14_joins_within_a_second_cost_one_notice_a_member() {
+    fn joins_within_a_second_cost_one_notice_a_member() {
         let mut notices = Notices::default();
         let group: Arc<str> = "g".into();
         let members = |count: u64| (0..count).map(ConnectionId).collect::<Vec<_>>();

@@ -142,7 +142,7 @@ fn each_client_id_is_listed_once() {
 
 /// SUB-1: in RocketMQ, two members with different topics both missed messages, without any warning.
 #[test]
-fn sub_1_a_conflict_is_reported_at_the_first_heartbeat_and_once() {
+fn a_conflict_is_reported_at_the_first_heartbeat_and_once() {
     let mut broker = broker();
     broker.beat(1, &consumer("c1", &[("t1", "*", 1)]), 0);
     let (_, out) = broker.beat(2, &consumer("c2", &[("t2", "A || B", 1)]), 0);
@@ -184,7 +184,7 @@ fn a_subscription_is_replaced_by_the_latest_heartbeat_and_dropped_when_no_longer
 /// SUB-4: in RocketMQ, two concurrent heartbeats with different subscriptions deadlocked. Here they are two calls, and
 /// either order gives the same result.
 #[test]
-fn sub_4_heartbeats_in_any_order_leave_the_same() {
+fn heartbeats_in_any_order_leave_the_same() {
     let beats = [(1, consumer("a", &[("t", "A", 1)])), (2, consumer("b", &[("t", "B", 2), ("u", "*", 1)]))];
     let left = |order: [usize; 2]| {
         let mut broker = broker();
@@ -199,7 +199,7 @@ fn sub_4_heartbeats_in_any_order_leave_the_same() {
 
 /// RES-1: producer groups with random names stayed in the table.
 #[test]
-fn res_1_nothing_stays_of_producers_that_left() {
+fn nothing_stays_of_producers_that_left() {
     let mut broker = broker();
     for n in 0..10_000u64 {
         broker.beat(n, &producer(&format!("client{n}"), &format!("group{n}")), 0);
@@ -219,7 +219,7 @@ fn res_1_nothing_stays_of_producers_that_left() {
 /// RES-2: a live producer was dropped because its heartbeat raced with the scan for expired clients. Runs the two in
 /// both orders, at times around the 120 s expiry.
 #[test]
-fn res_2_who_has_just_registered_is_findable() {
+fn who_has_just_registered_is_findable() {
     for beat_at in [119_000, 120_000, 120_001, 125_000] {
         for scan_first in [true, false] {
             let mut broker = broker();
@@ -352,7 +352,7 @@ fn inv_off_3_a_remoting_members_heartbeat_tells_where_its_group_begins() {
 }
 
 #[test]
-fn dp_4_a_connection_that_a_slave_relays_is_no_further_process() {
+fn a_connection_that_a_slave_relays_is_no_further_process() {
     let mut broker = broker();
     let data = consumer("a", &[("T", "*", 1)]);
     let warns = |out: Vec<Effect>| {

@@ -87,7 +87,7 @@ mod tests {
 
     /// DLY-11: a broker resumes from the saved offsets, and keeps those of levels that it does not have.
     #[test]
-    fn dly_11_the_file_of_an_apache_broker_is_read_and_kept() {
+    fn the_file_of_an_apache_broker_is_read_and_kept() {
         let bytes = include_bytes!("../../../tests/vectors/store/captured/config/delayOffset.json");
         let loaded = Wrapper::parse(bytes).unwrap();
         let range = |level: i32| {

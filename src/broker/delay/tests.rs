@@ -61,7 +61,7 @@ fn messages_are_due_in_order_and_never_early() {
 /// DLY-1, a RocketMQ bug: after a failed delivery, the retry began at the following entry and skipped the failed
 /// message.
 #[test]
-fn dly_1_a_failed_delivery_is_tried_again_and_nothing_else_is() {
+fn a_failed_delivery_is_tried_again_and_nothing_else_is() {
     let (mut scheduler, _) = level_3(0, range(0, 3));
     let entries = [entry(0, 1), entry(1, 2), entry(2, 3)];
     assert_eq!(due_offsets(&mut scheduler, at(10), range(0, 3), &entries), [0, 1, 2]);
@@ -77,7 +77,7 @@ fn dly_1_a_failed_delivery_is_tried_again_and_nothing_else_is() {
 
 /// DLY-2: in RocketMQ, a saved offset beyond the end of a level's queue stopped all deliveries of that level.
 #[test]
-fn dly_2_progress_beyond_the_queue_is_corrected() {
+fn progress_beyond_the_queue_is_corrected() {
     let (mut scheduler, out) = level_3(77, range(0, 74));
     let corrected = Report::DelayProgressCorrected { level: 3, saved: QueueOffset(77), corrected: QueueOffset(74) };
     assert_eq!(out, [Effect::Report(corrected)]);
@@ -89,7 +89,7 @@ fn dly_2_progress_beyond_the_queue_is_corrected() {
 
 /// DLY-3: a message was appended again and again while the store was not available.
 #[test]
-fn dly_3_attempts_are_bounded_by_growing_pauses() {
+fn attempts_are_bounded_by_growing_pauses() {
     let (mut scheduler, _) = level_3(0, range(0, 1));
     let mut attempts = Vec::new();
     for ms in 0..30_000 {
@@ -120,7 +120,7 @@ fn what_fails_together_has_one_pause() {
 
 /// DLY-11: restart delivered all pending messages at once.
 #[test]
-fn dly_11_a_restart_keeps_the_times() {
+fn a_restart_keeps_the_times() {
     let entries: Vec<DelayEntry> = (0..50).map(|n| entry(n, 60_000 * (n as i64 + 1))).collect();
     let table = DelayLevels::parse("1s 5s 50m").unwrap();
     let (mut scheduler, _) = level_3_of(&table, 5, range(0, 50));

@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn st_4_large_settings_are_refused_unless_they_are_stored_or_another_masters() {
+    fn large_settings_are_refused_unless_they_are_stored_or_another_masters() {
         let mut groups = table([group("old", 50_000)]);
         let mut update = |config| groups.update(vec![config], WALL, &mut Vec::new()).map_err(|it| it.to_string());
         assert_eq!(update(group("new", 30_000)), Ok(()));
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn st_4_large_stored_groups_reach_a_slave_in_pages_that_fit_a_frame() {
+    fn large_stored_groups_reach_a_slave_in_pages_that_fit_a_frame() {
         let master = table(["shop1", "shop2", "shop3"].map(|name| group(name, 6 << 20)));
         assert!(master.delta(0, true).is_none());
         let mut copy = StoredGroups { data_version: master.version(), ..StoredGroups::default() };
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn st_4_the_largest_row_fits_a_frame() {
+    fn the_largest_row_fits_a_frame() {
         let topics = Vec::from_iter((0..=TOPICS_MAX).map(|number| format!("{number:0255}")));
         let mut groups = table([]);
         let forbidden = topics[..TOPICS_MAX].iter().map(|topic| (topic.clone(), 4)).collect();

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn st_4_a_page_of_locks_counts_names_as_they_are_written() {
+    fn a_page_of_locks_counts_names_as_they_are_written() {
         let mut master = QueueLocks::new(100);
         for id in 0..100 {
             assert!(lock(&mut master, &format!("{id}{}", "\u{1}".repeat(500)), id, Millis(0)).is_some());

@@ -73,7 +73,7 @@ fn an_unrenewed_lock_is_free_after_60_seconds() {
 
 /// REB-2: two consumers worked on one queue. A broken connection does not mean a dead consumer.
 #[test]
-fn reb_2_a_lock_outlives_its_connection_as_long_as_its_client_trusts_it() {
+fn a_lock_outlives_its_connection_as_long_as_its_client_trusts_it() {
     let mut locks = QueueLocks::new(100);
     lock(&mut locks, "g", "a", A, &[queue(0)], 0);
     locks.on_connection_closed(A);
@@ -95,7 +95,7 @@ fn a_client_that_says_goodbye_frees_its_queues_at_once() {
 
 /// REB-2: a restarted RocketMQ broker gave a queue to another consumer while its holder was still consuming it.
 #[test]
-fn reb_2_a_restart_takes_no_lock_away() {
+fn a_restart_takes_no_lock_away() {
     let mut locks = QueueLocks::new(100);
     lock(&mut locks, "g", "a", A, &[queue(0), queue(7)], 0);
     lock(&mut locks, "g", "b", B, &[queue(1)], 0);

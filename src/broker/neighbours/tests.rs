@@ -242,7 +242,7 @@ fn a_route_becomes_the_list_once_two_scans_in_a_row_find_it_shared_and_with_all_
 }
 
 #[test]
-fn mo_3_a_topic_at_one_replica_group_is_due_after_a_send_or_five_minutes() {
+fn a_topic_at_one_replica_group_is_due_after_a_send_or_five_minutes() {
     let mut rules = KeyLists::default();
     rules.on_round(&ordered_topics(2), Millis(0));
     for (now, due) in [(0, "T1"), (9_999, ""), (299_999, "T1"), (300_000, "T0")] {

@@ -408,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn sm_8_a_copied_offset_never_goes_back_to_the_master() {
+    fn a_copied_offset_never_goes_back_to_the_master() {
         let mut slave = slave(&[("lowered", 2), ("forgotten", 5)]);
         for _ in 0..2 {
             follow(&mut slave, &[("lowered", 0)], Restarted, NOW);
@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn sm_8_a_copied_offset_yields_to_a_rewind_at_the_restarted_master() {
+    fn a_copied_offset_yields_to_a_rewind_at_the_restarted_master() {
         let groups = ["lowered", "reset", "lost", "here"];
         let mut master = OffsetTable::load(table(&groups.map(|group| (group, 8))), 500, 1000);
         let mut slave = slave(&groups.map(|group| (group, 9)));

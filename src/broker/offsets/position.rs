@@ -467,7 +467,7 @@ mod tests {
     /// OTH-7: after a rebalance gave the queue from member A to member B, a late commit of A lowered B's committed
     /// offset.
     #[test]
-    fn oth_7_a_late_commit_of_the_former_owner_does_not_lower() {
+    fn a_late_commit_of_the_former_owner_does_not_lower() {
         let (a, b) = clients();
         let mut position = Position::at(100);
         assert_eq!(position.pull(100, Who::Member(&a), NOW), None);
@@ -483,7 +483,7 @@ mod tests {
     /// OTH-7: after a restart, the broker does not know which member pulled the queue last. It then accepts any
     /// member's commit of a lower offset: duplicates are safer than losses.
     #[test]
-    fn oth_7_without_a_known_owner_a_member_may_go_back() {
+    fn without_a_known_owner_a_member_may_go_back() {
         let (a, _) = clients();
         let mut position = Position::at(100);
         assert_eq!(position.commit(90, Who::Member(&a), None, NOW), Commit::Stored);
@@ -503,7 +503,7 @@ mod tests {
     /// OFF-3: the consumer whose pull learned of the reset crashed; the old offset came back, and lower commits were
     /// refused.
     #[test]
-    fn off_3_a_reset_survives_the_consumer_that_fetched_it() {
+    fn a_reset_survives_the_consumer_that_fetched_it() {
         let (a, b) = clients();
         let mut position = Position::at(100);
         position.pull(100, Who::Member(&a), NOW);
@@ -516,7 +516,7 @@ mod tests {
 
     /// OFF-7: the running consumer's next commit undid the reset.
     #[test]
-    fn off_7_commits_of_the_old_offset_do_not_undo_a_reset() {
+    fn commits_of_the_old_offset_do_not_undo_a_reset() {
         let (a, b) = clients();
         let mut position = Position::at(500);
         position.pull(500, Who::Member(&a), NOW);
@@ -572,7 +572,7 @@ mod tests {
     /// OFF-3 and OFF-7, for all sequences of five steps by a former and a new owner: the old offset never comes back,
     /// unless the former owner keeps pulling there after it was notified of the reset.
     #[test]
-    fn off_7_all_short_histories() {
+    fn all_short_histories() {
         let (a, b) = clients();
         for history in 0..4u32.pow(5) {
             let mut position = Position::at(500);

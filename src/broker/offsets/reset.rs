@@ -46,14 +46,14 @@ mod tests {
 
     /// OFF-6: a reset to "now" left a lag of 1.
     #[test]
-    fn off_6_now_is_behind_the_last_message() {
+    fn now_is_behind_the_last_message() {
         assert_eq!(reset_target(ResetRequest::Latest, 0, 10), Ok(10));
         assert_eq!(reset_target(ResetRequest::AtTime { found: 10 }, 0, 10), Ok(10));
         assert_eq!(reset_target(ResetRequest::Offset(11), 0, 10), Ok(10));
     }
 
     #[test]
-    fn sm_3_only_a_reset_into_unconfirmed_messages_waits_for_them() {
+    fn only_a_reset_into_unconfirmed_messages_waits_for_them() {
         use ResetRequest::{AtTime, Latest, Offset};
         let requests = [Latest, AtTime { found: 4 }, Offset(5), AtTime { found: 3 }, Offset(4), Offset(99)];
         assert_eq!(requests.map(|it| it.awaits_confirmation(4, 10)), [true, true, true, false, false, false]);

@@ -36,7 +36,7 @@ fn first_offsets_are_saved_and_leave_half_of_the_table_to_commits() {
 /// OFF-5: when a new group made its first commits in two queues at once, one was lost. Tests all orders of four
 /// commits.
 #[test]
-fn off_5_first_commits_do_not_replace_each_other() {
+fn first_commits_do_not_replace_each_other() {
     for order in 0..24 {
         let mut left = vec![(0, 5), (1, 6), (0, 7), (1, 8)];
         let mut order = order;
@@ -55,7 +55,7 @@ fn off_5_first_commits_do_not_replace_each_other() {
 
 /// OFF-3 and OFF-7: if the response to a pull reports a reset, the commit offset that this pull carried is not applied.
 #[test]
-fn off_7_the_pull_that_fetches_a_reset_does_not_undo_it() {
+fn the_pull_that_fetches_a_reset_does_not_undo_it() {
     let mut table = table();
     let client = Arc::from("a");
     pull(&mut table, 100, Some(100), &client);
@@ -71,7 +71,7 @@ fn off_7_the_pull_that_fetches_a_reset_does_not_undo_it() {
 
 /// OTH-7: the report names the client, the group, the queue and both offsets.
 #[test]
-fn oth_7_a_late_commit_is_reported() {
+fn a_late_commit_is_reported() {
     let mut table = table();
     let a = Arc::from("a");
     let b = Arc::from("b");
@@ -86,7 +86,7 @@ fn oth_7_a_late_commit_is_reported() {
 
 /// OFF-4: offsets of a deleted topic came back with the next topic of that name.
 #[test]
-fn off_4_nothing_of_a_deleted_topic_stays() {
+fn nothing_of_a_deleted_topic_stays() {
     let mut table = table();
     let client = Arc::from("a");
     pull(&mut table, 1000, Some(1000), &client);
@@ -103,7 +103,7 @@ fn off_4_nothing_of_a_deleted_topic_stays() {
 
 /// OFF-8: a message that arrived between a consumer's offset query and its first pull was skipped.
 #[test]
-fn off_8_an_empty_queue_begins_at_0() {
+fn an_empty_queue_begins_at_0() {
     let table = table();
     let query = |topic, zero, facts| table.query("g", (topic, 0), zero, facts);
     assert_eq!(query("t", true, facts(0, 0)), Some(0), "never written");
@@ -117,7 +117,7 @@ fn off_8_an_empty_queue_begins_at_0() {
 
 /// RTY-7: the first retries of a new group were skipped.
 #[test]
-fn rty_7_a_retry_queue_begins_at_its_first_message() {
+fn a_retry_queue_begins_at_its_first_message() {
     let table = table();
     let old = QueueFacts { first_is_recent: false, ..facts(3, 9) };
     assert_eq!(table.query("g", ("%RETRY%g", 0), true, old), Some(3));
@@ -202,7 +202,7 @@ fn the_files_of_apache_brokers_are_read_and_kept() {
 
 /// OFF-7: after a restart of the broker the running consumer's next commit undid the reset.
 #[test]
-fn off_7_a_reset_survives_a_restart_and_goes_to_slaves() {
+fn a_reset_survives_a_restart_and_goes_to_slaves() {
     let mut table = table();
     let a = Arc::from("a");
     let b = Arc::from("b");
@@ -230,7 +230,7 @@ fn off_7_a_reset_survives_a_restart_and_goes_to_slaves() {
 /// A queue's former consumer that reconnects is not known as a group member until its next heartbeat. Its commits
 /// meanwhile must not undo a reset.
 #[test]
-fn off_7_a_nameless_commit_does_not_undo_a_reset_that_was_taken_up() {
+fn a_nameless_commit_does_not_undo_a_reset_that_was_taken_up() {
     let mut table = table();
     let a = Arc::from("a");
     table.reset("g", ("t", 0), 40, &mut Vec::new());

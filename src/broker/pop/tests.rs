@@ -112,7 +112,7 @@ fn inv_pop_4_a_handle_acts_only_on_its_own_delivery() {
 }
 
 #[test]
-fn lo_13_a_batch_stands_still_only_while_its_oldest_message_stays() {
+fn a_batch_stands_still_only_while_its_oldest_message_stays() {
     let mut world = World::new();
     let batch = world.receive(PLAIN, 3);
     world.now = Millis(40);
@@ -179,7 +179,7 @@ fn a_held_message_returns_when_its_holder_is_gone_and_a_released_one_loses_no_at
 }
 
 #[test]
-fn yr_6_a_lease_that_ends_with_an_announced_shutdown_uses_up_no_delivery() {
+fn a_lease_that_ends_with_an_announced_shutdown_uses_up_no_delivery() {
     let mut world = World::new();
     let holder = Holder::of("c", None);
     let only_once = Terms { hide: Hide::WhileAlive(holder), attempts_max: 1, ..PLAIN };
@@ -191,7 +191,7 @@ fn yr_6_a_lease_that_ends_with_an_announced_shutdown_uses_up_no_delivery() {
 }
 
 #[test]
-fn as_3_a_renewal_does_not_undo_a_change_also_after_a_replay() {
+fn a_renewal_does_not_undo_a_change_also_after_a_replay() {
     let mut world = World::new();
     let holder = Holder::of("c", None);
     let batch = world.receive(Terms { hide: Hide::WhileAlive(holder), ..PLAIN }, 2);

@@ -99,7 +99,7 @@ mod tests {
     /// Regression test for REP-8: a consumer that pulled from a lagging slave was told that its offset was illegal, and
     /// started again at offset 0.
     #[test]
-    fn rep_8_a_slave_moves_nobody() {
+    fn a_slave_moves_nobody() {
         let with = rules(true, false);
         let without = rules(false, false);
         let ahead = Read { examined_to: 500, ..read(ReadStatus::OffsetOverflowBadly, 1000) };

@@ -205,7 +205,7 @@ fn a_consumer_is_told_at_its_start_whether_its_expression_works() {
 
 /// SUB-3: a consumer added tags, and their messages were skipped until its next heartbeat.
 #[test]
-fn sub_3_a_newer_subscription_than_the_heartbeats_gets_everything() {
+fn a_newer_subscription_than_the_heartbeats_gets_everything() {
     let known = group(SubscriptionGroupConfig::default());
     let open = topic(6);
     let member = clients(subscription("TAG", "A", 5), MessageModel::Clustering);
@@ -217,7 +217,7 @@ fn sub_3_a_newer_subscription_than_the_heartbeats_gets_everything() {
 /// Regression test for SUB-2: when two tags had the same hash, the client's own filter dropped all pulled messages, and
 /// its offset did not advance.
 #[test]
-fn sub_2_messages_that_only_share_a_hash_move_the_offset() {
+fn messages_that_only_share_a_hash_move_the_offset() {
     let filter = Filter::compile(&ExpressionType::Tag, "Aa").unwrap();
     assert!(filter.matches_code(tags_code("BB")), "the client is to drop it");
     assert_eq!(answer(&read(ReadStatus::Found, 50)), (0, 53), "and goes on behind it");
@@ -254,7 +254,7 @@ fn each_end_of_a_read_has_its_code_and_offset() {
 
 /// Regression test for DSK-5: consumers whose offset was a little above the queue's end were sent back to offset 0.
 #[test]
-fn dsk_5_beyond_the_end_is_the_end_and_is_reported() {
+fn beyond_the_end_is_the_end_and_is_reported() {
     let read = Read { examined_to: 100, ..read(ReadStatus::OffsetOverflowBadly, 103) };
     let Verdict::Answer(answer) = verdict(&read, true, false) else { panic!("it must not wait") };
     assert_eq!((answer.code, answer.next), (21, 100));

@@ -257,7 +257,7 @@ fn retry(reconsume_times: i32, max: Option<i32>, client_version: i32, holds_any_
 
 /// RTY-2: an ordered message over its retry limit came back for ever.
 #[test]
-fn rty_2_what_was_tried_too_often_goes_to_the_dead_letters() {
+fn what_was_tried_too_often_goes_to_the_dead_letters() {
     assert_eq!(retry(16, None, version::CURRENT, false), None, "the group's limit is 16");
     assert!(retry(17, None, version::CURRENT, false).is_some());
     assert!(retry(2, Some(1), version::CURRENT, false).is_some(), "the request's limit wins");
@@ -267,7 +267,7 @@ fn rty_2_what_was_tried_too_often_goes_to_the_dead_letters() {
 
 /// RTY-3: a producer writing to a retry topic directly crashed the broker's handler.
 #[test]
-fn rty_3_a_plain_send_to_a_retry_topic_is_stored_or_refused() {
+fn a_plain_send_to_a_retry_topic_is_stored_or_refused() {
     let groups = groups();
     let facts = |group| Some(RetryFacts { group, holds_any_lock: false });
     let request = SendRequest { queue_id: 0, ..request("%RETRY%g", "") };
@@ -317,7 +317,7 @@ fn items_of_a_batch_keep_their_own_key() {
 /// Regression test for PRO-4: the last property of a message in a batch was merged with the properties of the batch's
 /// header.
 #[test]
-fn pro_4_a_batchs_properties_stay_apart_from_its_messages() {
+fn a_batchs_properties_stay_apart_from_its_messages() {
     let plan = rules().plan_batch(&request("t", "A\u{1}1\u{2}B\u{1}2"), &topic(6, 4, 4), 0).unwrap();
     let rules = rules();
     for item in ["C\u{1}3", "B\u{1}own", "B\u{1}own\u{2}A\u{1}own", "A\u{1}own\u{2}CLUSTER\u{1}other"] {

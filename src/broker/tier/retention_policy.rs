@@ -139,14 +139,14 @@ mod tests {
     }
 
     #[test]
-    fn bk_3_a_member_that_was_started_with_less_shortens_nothing() {
+    fn a_member_that_was_started_with_less_shortens_nothing() {
         assert_eq!(history([(0, desired(8760, None)), (1, desired(72, None)), (999, desired(72, None))]), [8760; 3]);
         let requested = DesiredPolicy { is_default_requested: true, ..desired(72, None) };
         assert_eq!(history([(0, desired(8760, None)), (1, requested), (25, desired(1, None))]), [8760, 8760, 72]);
     }
 
     #[test]
-    fn bk_3_a_topic_is_shortened_a_day_later_unless_that_is_taken_back() {
+    fn a_topic_is_shortened_a_day_later_unless_that_is_taken_back() {
         let own = |hours| desired(72, Some(hours));
         assert_eq!(history([(0, own(8760)), (1, own(87)), (24, own(87)), (25, own(87))]), [8760, 8760, 8760, 87]);
         assert_eq!(history([(0, own(8760)), (1, own(87)), (2, own(8760)), (99, own(8760))]), [8760; 4]);
@@ -157,14 +157,14 @@ mod tests {
     }
 
     #[test]
-    fn bk_3_a_bucket_without_a_retention_policy_keeps_what_it_has_for_a_day() {
+    fn a_bucket_without_a_retention_policy_keeps_what_it_has_for_a_day() {
         let aged = || DesiredPolicy { oldest: Some(Millis(0)), ..desired(72, None) };
         assert_eq!(history([(5000, aged()), (5023, aged()), (5024, aged())]), [5001, 5001, 72]);
         assert_eq!(history([(72, aged())]), [72]);
     }
 
     #[test]
-    fn bk_12_the_marks_of_dead_letters_stay_as_long_as_those() {
+    fn the_marks_of_dead_letters_stay_as_long_as_those() {
         let own = |topic: &str| (topic == "%DLQ%g").then_some(720 * HOUR_MS);
         let policy = desired(72, None).applied_to(None, Millis(0));
         assert_eq!(["%DLM%g", "%DLM%h"].map(|topic| policy.retention_ms(topic, &own) / HOUR_MS), [720, 72]);

@@ -96,7 +96,7 @@ fn an_object_is_deleted_once_its_drop_is_safe_and_in_every_backup() {
 }
 
 #[test]
-fn bk_2_a_backup_ages_from_when_it_was_replaced() {
+fn a_backup_ages_from_when_it_was_replaced() {
     let mut catalog = catalog(0);
     let minutes = |hour, minute: i64| hours(hour).plus(minute * 60_000);
     let times = [hours(1), hours(48), minutes(48, 1), minutes(48, 2), minutes(48, 51)];
@@ -124,7 +124,7 @@ fn the_state_lies_in_the_log_of_the_next_backup() {
 }
 
 #[test]
-fn bk_17_a_range_of_the_future_spoils_no_other() {
+fn a_range_of_the_future_spoils_no_other() {
     let [now, year] = [Millis(100 * HOUR_MS), Millis(8_760 * HOUR_MS)];
     let mut catalog = Catalog::default();
     for (stored, cut_at) in [(Millis(1), Millis(2)), (year, year), (year, now), (year, now.plus(5))] {

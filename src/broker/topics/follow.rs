@@ -89,7 +89,7 @@ mod tests {
 
     /// Regression test for REP-6: a slave stopped copying its master's topics at the first one with attributes.
     #[test]
-    fn rep_6_every_topic_is_copied_with_its_attributes() {
+    fn every_topic_is_copied_with_its_attributes() {
         let mut master = table();
         let mut slave = table().with_role(Role::slave(1));
         let mut out = Vec::new();

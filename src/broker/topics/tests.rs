@@ -77,7 +77,7 @@ fn a_first_send_makes_a_topic_after_its_template() {
 /// Regression test for NSR-2: a registration with the NameServers carried the new data version with the old topic
 /// table, or the reverse.
 #[test]
-fn nsr_2_a_snapshot_is_of_one_moment() {
+fn a_snapshot_is_of_one_moment() {
     let mut table = table();
     let mut seen = std::collections::HashMap::new();
     for step in 0..40 {
@@ -125,7 +125,7 @@ fn updates_are_checked_and_equal_ones_cause_nothing() {
 
 /// OFF-4: a topic was deleted and made again, its groups kept the old offsets.
 #[test]
-fn off_4_deleting_a_topic_has_its_offsets_and_queues_dropped() {
+fn deleting_a_topic_has_its_offsets_and_queues_dropped() {
     let mut table = table();
     let mut out = Vec::new();
     table.update(vec![topic_config("orders", &[]), topic_config("%RETRY%g_orders", &[])], WALL, &mut out).unwrap();
@@ -271,7 +271,7 @@ fn inv_off_3_other_masters_are_asked_who_consumes_a_new_topic() {
 }
 
 #[test]
-fn dj_10_a_large_table_tells_a_thousand_changes_by_themselves() {
+fn a_large_table_tells_a_thousand_changes_by_themselves() {
     let mut table = table();
     table.set_rules(TopicRules { auto_create: true, validate_system: true, topics_max: 10_000 });
     let names = Vec::from_iter((0..4_000).map(|n| format!("t{n}")));
@@ -291,7 +291,7 @@ fn dj_10_a_large_table_tells_a_thousand_changes_by_themselves() {
 }
 
 #[test]
-fn st_4_a_padded_number_is_refused_and_one_that_is_stored_is_copied_in_pages() {
+fn a_padded_number_is_refused_and_one_that_is_stored_is_copied_in_pages() {
     let padded = "0".repeat(PAGE_BYTES);
     let mut table = table();
     assert!(table.update(vec![topic_config("t", &[("+reserve.time", &padded[..21])])], WALL, &mut Vec::new()).is_err());

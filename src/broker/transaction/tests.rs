@@ -43,7 +43,7 @@ fn due_at(ledger: &HalfLedger, now: i64) -> Vec<(u64, DueKind)> {
 
 /// TXN-1: a half message whose age equalled the immunity time was neither back-checked nor kept.
 #[test]
-fn txn_1_one_of_exactly_the_age_is_asked_about_once_in_a_round() {
+fn one_of_exactly_the_age_is_asked_about_once_in_a_round() {
     let mut ledger = ledger();
     for (offset, since) in [(0, 1), (1, 0), (2, -1)] {
         ledger.on_half(half(&offset.to_string(), offset, since));
@@ -58,7 +58,7 @@ fn txn_1_one_of_exactly_the_age_is_asked_about_once_in_a_round() {
 
 /// TXN-2: committed transactions were back-checked again and again.
 #[test]
-fn txn_2_nobody_is_asked_about_what_has_ended_and_progress_reaches_the_end() {
+fn nobody_is_asked_about_what_has_ended_and_progress_reaches_the_end() {
     let mut ledger = ledger();
     for offset in 0..100 {
         ledger.on_half(half(&offset.to_string(), offset, 0));
@@ -71,7 +71,7 @@ fn txn_2_nobody_is_asked_about_what_has_ended_and_progress_reaches_the_end() {
 
 /// Regression test for TXN-3: reading one entry past the end of the op queue moved the saved read offset of that queue.
 #[test]
-fn txn_3_progress_of_the_op_queue_counts_ops() {
+fn progress_of_the_op_queue_counts_ops() {
     let mut ledger = ledger();
     assert_eq!(ledger.progress().op, QueueOffset(0));
     ledger.on_half(half("a", 0, 0));
@@ -85,7 +85,7 @@ fn txn_3_progress_of_the_op_queue_counts_ops() {
 /// TXN-4: the response to a back-check said rollback, the slow local transaction then committed, and the message was
 /// delivered.
 #[test]
-fn txn_4_the_first_decision_stands_and_later_ones_are_told_which() {
+fn the_first_decision_stands_and_later_ones_are_told_which() {
     let mut ledger = ledger();
     ledger.on_half(half("a", 0, 0));
     put_again(&mut ledger, 0, 1);

@@ -318,7 +318,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn op_16_the_nameserver_of_up_is_as_local_as_its_broker() {
+    fn the_nameserver_of_up_is_as_local_as_its_broker() {
         for (flags, expected) in [
             (&[][..], "127.0.0.1:9876"),
             (&["--broker", "0.0.0.0:10911"], "0.0.0.0:9876"),

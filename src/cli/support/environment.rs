@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn op_16_a_variable_names_its_key_in_either_spelling() {
+    fn a_variable_names_its_key_in_either_spelling() {
         for (name, key) in [
             ("flushDiskType", "flushDiskType"),
             ("FLUSH_DISK_TYPE", "flushDiskType"),

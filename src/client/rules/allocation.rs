@@ -232,7 +232,7 @@ mod tests {
 
     /// REB-7: more members than queues crashed the average; every queue has exactly one owner, for any order.
     #[test]
-    fn reb_7_every_queue_has_exactly_one_owner() {
+    fn every_queue_has_exactly_one_owner() {
         let nearby = Allocation::MachineRoomNearby { inner: Box::default(), rooms: Arc::new(OneRoom) };
         let strategies = [
             Allocation::Average,

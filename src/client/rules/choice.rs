@@ -55,7 +55,7 @@ mod tests {
 
     /// PRO-8: the same queue again and again; PRO-2: the counter overflowed after 2^31 sends.
     #[test]
-    fn pro_2_pro_8_queues_take_turns_across_the_counters_end() {
+    fn queues_take_turns_across_the_counters_end() {
         let queues = queues();
         let latency = LatencyTable::default();
         for start in [0, i32::MAX as u32 - 1, u32::MAX - 300] {

@@ -92,7 +92,7 @@ mod tests {
 
     /// PRO-1: the first attempt used up the whole time.
     #[test]
-    fn pro_1_a_hanging_broker_leaves_time_for_the_others() {
+    fn a_hanging_broker_leaves_time_for_the_others() {
         let mut attempts = Attempts::new(2, 4 * SECOND, false);
         assert_eq!(attempts.begin(Duration::ZERO, true), Some(2 * SECOND));
         assert_eq!(attempts.failed(Failure::Unknown, 2 * SECOND, true), Some(Duration::ZERO));

@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn sh_7_default_budgets_fit_the_memory_and_the_brokers_of_the_process() {
+    fn default_budgets_fit_the_memory_and_the_brokers_of_the_process() {
         let defaults = |memory_mib, brokers| mib(BrokerSettings::default(), memory_mib, brokers);
         assert_eq!(defaults(256, 1), [32, 8, 16, 8]);
         assert_eq!(defaults(256, 3), [10, 8, 8, 8]);
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn sh_7_a_budget_that_is_set_stays_also_at_its_full_default() {
+    fn a_budget_that_is_set_stays_also_at_its_full_default() {
         for (at, key) in KEYS.into_iter().enumerate() {
             let full = *BrokerSettings::default().budgets()[at];
             let mut settings = BrokerSettings::default();

@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn st_2_only_known_file_systems_count_as_writing_in_place() {
+    fn only_known_file_systems_count_as_writing_in_place() {
         const OVERLAY: u32 = 0x794C_7630;
         const NFS: u32 = 0x6969;
         const F2FS: u32 = 0xF2F5_2010;

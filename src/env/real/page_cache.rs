@@ -102,7 +102,7 @@ mod tests {
 
     /// A hole that was never read is in no page cache, whatever the file system.
     #[test]
-    fn mm_8_only_what_is_in_the_page_cache_is_read() {
+    fn only_what_is_in_the_page_cache_is_read() {
         const MIB: usize = 1 << 20;
         let file = tempfile::tempfile().unwrap();
         file.set_len(64 * MIB as u64).unwrap();

@@ -110,7 +110,7 @@ impl Actor for Starter {
 }
 
 #[tokio::test]
-async fn io_2_an_actor_that_does_not_start_gives_its_cause_and_only_a_panic_is_called_one() {
+async fn an_actor_that_does_not_start_gives_its_cause_and_only_a_panic_is_called_one() {
     async fn failure(start: fn() -> Result<(), ActorProcessingErr>) -> String {
         let error = spawn_actor(Starter, start, None).await.unwrap_err();
         format!("{:#}", anyhow::Error::from(error))

@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn gr_1_an_election_moves_no_message_group() {
+    fn an_election_moves_no_message_group() {
         let whole = route(&[("a", 0, 6), ("b", 0, 6)]);
         assert!(queues(&whole).contains(&Some(("b", 3))));
         assert_eq!(queues(&route(&[("a", 0, 6), ("b", 2, 4)])), queues(&whole));
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn gr_2_key_queues_hold_whoever_is_in_the_route() {
+    fn key_queues_hold_whoever_is_in_the_route() {
         let with_key_queues =
             |brokers| TopicRouteData { order_topic_conf: Some("a:4;b:4".to_owned()), ..route(brokers) };
         let whole = route(&[("a", 0, 6), ("b", 0, 6)]);

@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bk_7_an_error_gets_the_cure_of_its_code() {
+    fn an_error_gets_the_cure_of_its_code() {
         for (status, code, ends) in [
             (403, "SecondLevelDomainForbidden", "tieredStorePathStyle=false"),
             (403, "PathStyleDomainForbidden", "tieredStorePathStyle=false"),
@@ -119,13 +119,13 @@ mod tests {
     }
 
     #[test]
-    fn bk_4_an_error_behind_the_status_200_is_a_failure() {
+    fn an_error_behind_the_status_200_is_a_failure() {
         assert!(judge_written(b"<Error><Code>InternalError</Code></Error>").is_err());
         assert_eq!(judge_written(b""), Ok(()));
     }
 
     #[test]
-    fn os_3_an_error_of_kms_keeps_its_code_and_names_the_key() {
+    fn an_error_of_kms_keeps_its_code_and_names_the_key() {
         let judged = |code: &str| {
             let body = Bytes::from(format!("<Error><Code>{code}</Code></Error>"));
             judge(Response::builder().status(400).body(body).unwrap())

@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn bk_8_files_are_read_as_people_have_them() {
+    fn files_are_read_as_people_have_them() {
         for file in [
             "KEY\nSECRET!",
             "\u{feff}KEY\r\n\r\n SECRET! \r\n",
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn dj_9_no_other_form_gets_its_secret_sent_or_quoted() {
+    fn no_other_form_gets_its_secret_sent_or_quoted() {
         for file in [
             "",
             "#prod\nKEY",

@@ -291,7 +291,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn os_2_a_refused_key_is_renewed_at_a_bounded_rate() {
+    fn a_refused_key_is_renewed_at_a_bounded_rate() {
         let mut issued = Issued {
             credentials: Credentials::new("key", "secret", None, None, "role"),
             asked_at: Millis(500),
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn os_2_an_expiration_is_read_in_the_forms_of_iso_8601() {
+    fn an_expiration_is_read_in_the_forms_of_iso_8601() {
         for clock in ["00:00:00Z", "00:00:00", "00:00:00.000+0000", "08:00:00+0800", "08:00:00+08", "08:00:00+08:00"] {
             let read = parse_time(&format!("2020-01-01T{clock}"));
             assert_eq!(read.map(|time| time.unix_timestamp()), Some(1_577_836_800), "{clock}");
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn os_5_the_keys_of_alibaba_and_tencent_are_read() {
+    fn the_keys_of_alibaba_and_tencent_are_read() {
         for json in [
             r#"{"AccessKeyId":"k","AccessKeySecret":"s","SecurityToken":"t","Code":"Success"}"#,
             r#"{"TmpSecretId":"k","TmpSecretKey":"s","Token":"t","ExpiredTime":1}"#,
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn os_6_an_empty_session_token_is_none() {
+    fn an_empty_session_token_is_none() {
         let key = credentials_in(r#"{"AccessKeyId":"k","SecretAccessKey":"s","SessionToken":""}"#);
         assert_eq!(key.session_token(), None);
     }

@@ -65,7 +65,7 @@ mod tests {
 
     /// A field of bytes is read as Node reads a message field: the last value counts.
     #[test]
-    fn lt_2_one_subscription_has_all_settings_of_a_lite_consumer() {
+    fn one_subscription_has_all_settings_of_a_lite_consumer() {
         const FRAME_HEADER_BYTES: usize = 5;
         let sent = Subscription { fifo: Some(true), receive_batch_size: Some(32), ..Subscription::default() };
         let framed = settings_reply(&Settings { subscription: Some(sent.clone()), ..Settings::default() }, 7);

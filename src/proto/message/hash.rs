@@ -73,7 +73,7 @@ mod tests {
 
     /// IDX-4: a key whose hash is the smallest 32-bit number crashed the indexer.
     #[test]
-    fn idx_4_the_smallest_hash_is_indexed_as_zero() {
+    fn the_smallest_hash_is_indexed_as_zero() {
         assert_eq!(java_hash("TopicTest#vlsoaerz"), i32::MIN);
         assert_eq!(index_key_hash("TopicTest", "vlsoaerz"), 0);
         assert_eq!(index_key_hash("TopicTest", "order-1001"), 1_043_804_929);

@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn wir_3_every_answer_is_marked_as_one() {
+    fn every_answer_is_marked_as_one() {
         for serialization in [Serialization::Json, Serialization::RocketMq] {
             for code in [0, 1, 22, 1500, -1000] {
                 let mut out = Vec::new();
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn wir_3_bad_input_is_answered_with_its_reason() {
+    fn bad_input_is_answered_with_its_reason() {
         let answer = Response::from(FieldError::Missing("topic"));
         assert_eq!(answer, Response::error(response::SYSTEM_ERROR, "the field `topic` is missing"));
         let answer = Response::not_supported(9999);

@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn wir_1_lengths_beyond_the_header_are_errors() {
+    fn lengths_beyond_the_header_are_errors() {
         for fields in [
             &[0x7F, 0xFF, b'a'][..],
             &[0xFF, 0xFF, b'a'],

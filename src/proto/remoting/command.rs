@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn wir_6_a_name_too_long_for_a_binary_header_is_refused() {
+    fn a_name_too_long_for_a_binary_header_is_refused() {
         let mut command = Command::request(105);
         command.ext.push(&"k".repeat(32_767), "v");
         for serialization in BOTH {

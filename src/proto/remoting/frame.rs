@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn wir_1_short_unknown_and_impossible_frames_are_errors() {
+    fn short_unknown_and_impossible_frames_are_errors() {
         for length in 0..4u32 {
             assert_eq!(next(&length.to_be_bytes()), Err(FrameError::TooShort(length)));
         }

@@ -162,7 +162,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn sec_2_a_signature_covers_every_field_and_the_body(
+        fn a_signature_covers_every_field_and_the_body(
             fields in prop::collection::btree_map("[a-zA-Z]{1,6}", any::<String>(), 1..24),
             body: Vec<u8>,
             changed: prop::sample::Index,

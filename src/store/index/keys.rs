@@ -169,7 +169,7 @@ mod tests {
 
     /// IDX-2: a message listing the same key twice was returned twice.
     #[test]
-    fn idx_2_a_repeated_key_is_indexed_once() {
+    fn a_repeated_key_is_indexed_once() {
         assert_eq!(hashes(&record("T", None, "k k")).len(), 1);
         assert_eq!(hashes(&record("T", Some("k"), "k a k")), [key_hash("T", "k"), key_hash("T", "a")]);
         let many = (0..20_000).map(|n| (n % 100).to_string()).collect::<Vec<_>>().join(" ");
@@ -178,14 +178,14 @@ mod tests {
 
     /// IDX-4: a key whose hash is the smallest 32-bit number crashed the indexer.
     #[test]
-    fn idx_4_the_smallest_hash_is_zero() {
+    fn the_smallest_hash_is_zero() {
         assert_eq!(key_hash("TopicTest", "vlsoaerz"), 0);
         assert_eq!(key_hash("TopicTest", "order-1001"), 1_043_804_929);
     }
 
     /// IDX-1: `AaTopic#BB` and `BBTopic#Aa` have the same hash, so only the record can tell them apart.
     #[test]
-    fn idx_1_a_candidate_is_checked_against_topic_and_key() {
+    fn a_candidate_is_checked_against_topic_and_key() {
         assert_eq!(key_hash("AaTopic", "BB"), key_hash("BBTopic", "Aa"));
         let found = record("AaTopic", Some("U"), "Aa x");
         assert!(!found.answers("AaTopic", "BB"));

@@ -318,7 +318,7 @@ mod tests {
 
     /// DSK-2: cleaning removed a segment from the middle of the log.
     #[test]
-    fn dsk_2_only_a_prefix_goes() {
+    fn only_a_prefix_goes() {
         let mut guard = guard(RetentionSettings::default());
         assert_eq!(pass(&mut guard, 50, 4, &segments(&[1, 100, 100, 100, 0])), []);
     }
@@ -371,7 +371,7 @@ mod tests {
     /// CU-2: a master with a full disk deleted unread messages and refused sends, although a slave with free space
     /// could have taken over.
     #[test]
-    fn cu_2_only_expired_segments_go_and_writes_go_on_while_a_successor_is_awaited() {
+    fn only_expired_segments_go_and_writes_go_on_while_a_successor_is_awaited() {
         let mut guard = guard(RetentionSettings::default());
         let segments = segments(&[100, 2, 2, 2, 1, 0]);
         guard.set_successor(Some(Fitness::Fit));
@@ -384,7 +384,7 @@ mod tests {
 
     /// DSK-1: after the disk had been full, the broker stayed unwritable for good though space was free again.
     #[test]
-    fn dsk_1_writes_resume_when_there_is_room_again() {
+    fn writes_resume_when_there_is_room_again() {
         let mut guard = guard(RetentionSettings::default());
         let segments = segments(&[0]);
         assert!(matches!(pass(&mut guard, 91, 3, &segments)[..], [RetentionEffect::StopWrites(_)]));
@@ -399,7 +399,7 @@ mod tests {
 
     /// DSK-3: the error names the limit that was hit and the directory.
     #[test]
-    fn dsk_3_the_refusal_names_limit_and_directory() {
+    fn the_refusal_names_limit_and_directory() {
         let mut guard = guard(RetentionSettings { disk_max_used_space_ratio: 99, ..RetentionSettings::default() });
         pass(&mut guard, 92, 3, &segments(&[0]));
         assert_eq!(

@@ -237,7 +237,7 @@ mod tests {
 
     /// DSK-3: operators set the cleaning ratio to 99 and still got "disk full" refusals.
     #[test]
-    fn dsk_3_contradictory_ratios_are_told_at_start() {
+    fn contradictory_ratios_are_told_at_start() {
         let (policy, warnings) =
             policy(RetentionSettings { disk_max_used_space_ratio: 99, ..RetentionSettings::default() });
         assert_eq!(policy.max_used_percent, 95);

@@ -18,7 +18,7 @@ use crate::support::{eventually, pull_command, Broker, LIMIT};
 /// RES-4: port scans leaked a thread each. Connections that say nothing, or not enough for a frame, are closed after the
 /// idle time, and others go on.
 #[tokio::test]
-async fn res_4_connections_that_say_nothing_are_freed() {
+async fn connections_that_say_nothing_are_freed() {
     let broker = Broker::start("serverChannelMaxIdleTimeSeconds=1\n").await;
     let env = &broker.env;
     let address = broker.address().to_string();
@@ -40,7 +40,7 @@ async fn res_4_connections_that_say_nothing_are_freed() {
 
 /// RES-5: the table of waiters grew with every wait, however short.
 #[tokio::test]
-async fn res_5_waits_that_end_leave_no_waiter() {
+async fn waits_that_end_leave_no_waiter() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.send("Orders", "a", &[]).await;

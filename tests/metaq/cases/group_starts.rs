@@ -66,7 +66,7 @@ async fn wait_start_saved(broker: &Broker) {
 }
 
 #[tokio::test]
-async fn ap_22_a_master_that_has_had_no_heartbeat_yet_begins_the_group_where_the_other_has() {
+async fn a_master_that_has_had_no_heartbeat_yet_begins_the_group_where_the_other_has() {
     let (mut cluster, first, second) = old_cluster().await;
     assert_eq!(second.first_offset("cg").await, None);
     first.join_as(push("cg"), 1).await;
@@ -208,7 +208,7 @@ async fn a_group_is_owed_all_its_retries_wherever_it_begins_in_other_topics() {
 }
 
 #[tokio::test]
-async fn op_5_a_group_that_has_begun_at_one_master_is_not_new_at_another() {
+async fn a_group_that_has_begun_at_one_master_is_not_new_at_another() {
     let (_cluster, first, second) = old_cluster().await;
     first.join_as(push("cg"), 1).await;
     send(&second, 2..5).await;
@@ -217,7 +217,7 @@ async fn op_5_a_group_that_has_begun_at_one_master_is_not_new_at_another() {
 }
 
 #[tokio::test]
-async fn op_5_a_pull_consumer_that_commits_is_moved_back_from_the_end_of_a_queue_that_it_finds_late() {
+async fn a_pull_consumer_that_commits_is_moved_back_from_the_end_of_a_queue_that_it_finds_late() {
     let (_cluster, first, second) = old_cluster().await;
     first.join_as(pull("cg"), 1).await;
     first.get(commit_offset("cg", 2)).await;
@@ -271,7 +271,7 @@ async fn a_pull_consumer_that_has_never_committed_goes_on_where_its_predecessor_
 }
 
 #[tokio::test]
-async fn st_5_a_start_is_saved_without_the_offsets_and_gives_them_again_after_a_crash() {
+async fn a_start_is_saved_without_the_offsets_and_gives_them_again_after_a_crash() {
     let broker = Broker::start(OLD_LOG).await;
     let client = broker.client().await;
     send(&client, 0..2).await;
@@ -286,7 +286,7 @@ async fn st_5_a_start_is_saved_without_the_offsets_and_gives_them_again_after_a_
 }
 
 #[tokio::test]
-async fn yr_2_a_stale_offset_is_caught_after_a_restart_and_at_a_broadcasting_member() {
+async fn a_stale_offset_is_caught_after_a_restart_and_at_a_broadcasting_member() {
     for model in [MessageModel::Clustering, MessageModel::Broadcasting] {
         let broker = Broker::start(OLD_LOG).await;
         let client = broker.client().await;
@@ -358,7 +358,7 @@ fn a_start_is_in_a_definition_and_what_cannot_be_one_is_refused() {
 }
 
 #[test]
-fn yr_5_a_reset_of_a_group_that_is_not_there_names_group_create() {
+fn a_reset_of_a_group_that_is_not_there_names_group_create() {
     let server = Server::start();
     server.done("topic create T");
     server.fails("group reset g T --to end --yes", 1, &["not found", "group create g --start end"]);
@@ -375,7 +375,7 @@ fn a_reset_of_one_queue_leaves_the_others_at_the_groups_start() {
 }
 
 #[test]
-fn yr_11_an_undo_goes_back_also_in_a_queue_that_had_no_offset() {
+fn an_undo_goes_back_also_in_a_queue_that_had_no_offset() {
     let server = Server::start();
     server.done("topic create T --queues 4");
     server.done("send T first --queue 0");

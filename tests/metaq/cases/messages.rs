@@ -45,7 +45,7 @@ async fn ask_json(client: &Client, command: Command) -> Value {
 }
 
 #[tokio::test]
-async fn opn_22_the_latest_heartbeat_counts_whatever_its_version() {
+async fn the_latest_heartbeat_counts_whatever_its_version() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     for tag in ["A", "B", "C"] {
@@ -62,7 +62,7 @@ async fn opn_22_the_latest_heartbeat_counts_whatever_its_version() {
 }
 
 #[tokio::test]
-async fn opn_9_a_topic_with_an_old_kind_of_name_is_shown_changed_read_and_deleted() {
+async fn a_topic_with_an_old_kind_of_name_is_shown_changed_read_and_deleted() {
     let mut cluster = Cluster::start(1, "").await;
     let broker = cluster.brokers[0].take().unwrap();
     let broker = broker.restarted_after(async |_, store| store_topic(store, "shop.orders", &json!({}))).await;
@@ -89,7 +89,7 @@ async fn opn_9_a_topic_with_an_old_kind_of_name_is_shown_changed_read_and_delete
 }
 
 #[tokio::test]
-async fn opn_9_a_name_to_delete_is_never_a_path() {
+async fn a_name_to_delete_is_never_a_path() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.send("Orders", "kept", &[]).await;
@@ -101,7 +101,7 @@ async fn opn_9_a_name_to_delete_is_never_a_path() {
 }
 
 #[tokio::test]
-async fn opn_20_a_query_by_key_keeps_to_its_times() {
+async fn a_query_by_key_keeps_to_its_times() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     let mut stored = Vec::new();
@@ -131,7 +131,7 @@ async fn opn_20_a_query_by_key_keeps_to_its_times() {
 }
 
 #[tokio::test]
-async fn opn_24_the_total_size_of_a_batch_item_is_not_read() {
+async fn the_total_size_of_a_batch_item_is_not_read() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.get(batch("", |item| item[3] -= 2)).await;
@@ -141,7 +141,7 @@ async fn opn_24_the_total_size_of_a_batch_item_is_not_read() {
 }
 
 #[tokio::test]
-async fn opn_25_a_pull_without_a_commit_shows_in_no_lag() {
+async fn a_pull_without_a_commit_shows_in_no_lag() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.send("Orders", "a", &[]).await;
@@ -162,7 +162,7 @@ async fn opn_25_a_pull_without_a_commit_shows_in_no_lag() {
 }
 
 #[test]
-fn op_10_command_line_and_broker_have_one_limit_of_queues() {
+fn command_line_and_broker_have_one_limit_of_queues() {
     let server = Server::start();
     server.done(&["topic", "create", "Wide", "-q", "16384"]);
     server.fails(&["topic", "create", "Wider", "-q", "16385"], 2, &["16384"]);

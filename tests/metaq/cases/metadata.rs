@@ -24,7 +24,7 @@ fn read(path: &Path) -> Value {
 
 /// CFG-4: names with non-ASCII characters were damaged when a file was read back.
 #[tokio::test]
-async fn cfg_4_text_in_any_script_survives_load_change_and_save() {
+async fn text_in_any_script_survives_load_change_and_save() {
     // The file, its table, what is in it at first, and what is added later.
     const FILES: [[&str; 4]; 2] = [
         ["topics.json", "topicConfigTable", "Orders", "Others"],
@@ -59,7 +59,7 @@ async fn cfg_4_text_in_any_script_survives_load_change_and_save() {
 
 /// CFG-4 for the NameServer's key-value config.
 #[tokio::test]
-async fn cfg_4_a_nameserver_keeps_text_in_any_script() {
+async fn a_nameserver_keeps_text_in_any_script() {
     let directory = TempDir::new().unwrap();
     let put = PutKvConfig { namespace: Some("名".into()), key: Some("schlüssel".into()), value: TEXT.into() };
     let first = nameserver(directory.path()).await;
@@ -78,7 +78,7 @@ async fn cfg_4_a_nameserver_keeps_text_in_any_script() {
 /// NSR-7: a topic made by a first send was on one broker only; when that one left, sends failed for ever. A client then
 /// asks for the template's route again, which leads to the broker that is left.
 #[tokio::test]
-async fn nsr_7_a_topic_is_made_again_when_its_only_broker_leaves() {
+async fn a_topic_is_made_again_when_its_only_broker_leaves() {
     let cluster = Cluster::without_brokers().await;
     let leaves = cluster.start_broker("brokerName=leaves").await;
     let stays = cluster.start_broker("brokerName=stays").await;

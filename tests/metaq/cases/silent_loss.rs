@@ -41,7 +41,7 @@ async fn broker_with_member() -> (Broker, Client) {
 }
 
 #[tokio::test]
-async fn yr_2_an_offset_from_a_deleted_topic_skips_nothing_wherever_it_lies_in_the_new_one() {
+async fn an_offset_from_a_deleted_topic_skips_nothing_wherever_it_lies_in_the_new_one() {
     for count in [3, 10, 15] {
         let (_broker, client) = broker_with_member().await;
         client.get(delete_topic("Orders")).await;
@@ -55,7 +55,7 @@ async fn yr_2_an_offset_from_a_deleted_topic_skips_nothing_wherever_it_lies_in_t
 }
 
 #[tokio::test]
-async fn yr_2_a_pull_beyond_the_end_goes_on_at_its_groups_offset() {
+async fn a_pull_beyond_the_end_goes_on_at_its_groups_offset() {
     let (_broker, client) = broker_with_member().await;
     client.send("Orders", "unread", &[]).await;
     client.wait_messages("audit", "Orders", 10).await;
@@ -113,7 +113,7 @@ async fn a_group_is_no_longer_idle_once_it_is_used_in_any_way() {
 }
 
 #[tokio::test]
-async fn yr_4_after_a_restart_a_member_is_served_before_its_next_heartbeat() {
+async fn after_a_restart_a_member_is_served_before_its_next_heartbeat() {
     let (broker, _) = broker_with_member().await;
     let broker = broker.restarted().await;
     let client = broker.client().await;
@@ -123,7 +123,7 @@ async fn yr_4_after_a_restart_a_member_is_served_before_its_next_heartbeat() {
 }
 
 #[tokio::test]
-async fn yr_1_health_names_the_producer_groups_that_do_not_wait_for_the_fsync() {
+async fn health_names_the_producer_groups_that_do_not_wait_for_the_fsync() {
     for (flush, is_named) in [("SYNC_FLUSH", true), ("ASYNC_FLUSH", false)] {
         let broker = Broker::start(&format!("flushDiskType={flush}\n")).await;
         let client = broker.client().await;
@@ -139,7 +139,7 @@ async fn yr_1_health_names_the_producer_groups_that_do_not_wait_for_the_fsync() 
 }
 
 #[tokio::test]
-async fn yr_7_a_body_that_is_too_large_is_refused_with_its_size_and_the_setting() {
+async fn a_body_that_is_too_large_is_refused_with_its_size_and_the_setting() {
     let broker = Broker::start("maxMessageSize=65536\n").await;
     let refused = broker.client().await.ask(send_command("Orders", &"x".repeat(70_000), &[])).await;
     let remark = refused.remark.unwrap();

@@ -22,7 +22,7 @@ async fn found(client: &Client, key: &str) -> Command {
 
 /// STO-4: after one unexpected error inside append, all later sends were refused as busy for ever.
 #[tokio::test]
-async fn sto_4_a_failed_append_fails_alone() {
+async fn a_failed_append_fails_alone() {
     let (env, faults) = failing_world();
     let broker = Broker::start_in(env, "mappedFileSizeCommitLog=65536\n").await;
     let client = broker.client().await;
@@ -48,7 +48,7 @@ async fn sto_4_a_failed_append_fails_alone() {
 /// STO-8: a clean stop while dispatch was behind lost messages for consumers. Here nothing of what was just sent is in
 /// the index yet.
 #[tokio::test]
-async fn sto_8_a_stop_right_after_sends_loses_nothing() {
+async fn a_stop_right_after_sends_loses_nothing() {
     for flush in ["ASYNC_FLUSH", "SYNC_FLUSH"] {
         let broker = Broker::start(&format!("flushDiskType={flush}\n")).await;
         let client = broker.client().await;
@@ -79,7 +79,7 @@ async fn sto_8_a_stop_right_after_sends_loses_nothing() {
 
 /// STO-10: under SYNC_FLUSH a message sent without waiting was not consumable until another one came.
 #[tokio::test]
-async fn sto_10_a_send_that_does_not_wait_is_consumable_without_more() {
+async fn a_send_that_does_not_wait_is_consumable_without_more() {
     let broker = Broker::start("flushDiskType=SYNC_FLUSH\n").await;
     let client = broker.client().await;
     client.send("Orders", "alone", &[("WAIT", "false")]).await;
@@ -89,7 +89,7 @@ async fn sto_10_a_send_that_does_not_wait_is_consumable_without_more() {
 
 /// DSK-4: the broker died when its disk turned read-only.
 #[tokio::test]
-async fn dsk_4_a_read_only_disk_refuses_sends_and_serves_reads() {
+async fn a_read_only_disk_refuses_sends_and_serves_reads() {
     for flush in ["ASYNC_FLUSH", "SYNC_FLUSH"] {
         let (env, faults) = failing_world();
         let broker = Broker::start_in(env, &format!("flushDiskType={flush}\nflushIntervalCommitLog=10\n")).await;
@@ -120,7 +120,7 @@ async fn dsk_4_a_read_only_disk_refuses_sends_and_serves_reads() {
 
 /// OFF-2: consumers jumped to 0 when the broker was stopped while they were reading.
 #[tokio::test]
-async fn off_2_a_stop_while_reading_moves_no_offset() {
+async fn a_stop_while_reading_moves_no_offset() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.join("c", "cg", "Orders", Language::Java).await;

@@ -122,7 +122,7 @@ fn with_failover_commands_for_topics_work_outside_and_those_for_members_are_refu
 }
 
 #[tokio::test]
-async fn mo_6_a_process_reaches_its_brokers_behind_a_mapped_port() {
+async fn a_process_reaches_its_brokers_behind_a_mapped_port() {
     let folder = TempDir::new().unwrap();
     let file = put(&folder, "cluster.yaml", "topics: [{name: Orders, queues: 1}]");
     let mapped = format!("{ELSEWHERE}:7000");
@@ -140,7 +140,7 @@ async fn mo_6_a_process_reaches_its_brokers_behind_a_mapped_port() {
 }
 
 #[test]
-fn yr_10_a_command_reaches_a_broker_at_the_address_that_it_was_given() {
+fn a_command_reaches_a_broker_at_the_address_that_it_was_given() {
     let mapped = format!("{ELSEWHERE}:7000");
     let own = free_address();
     let server = Server::with(&["--broker", &own, "--advertise", &mapped]);
@@ -151,7 +151,7 @@ fn yr_10_a_command_reaches_a_broker_at_the_address_that_it_was_given() {
 }
 
 #[test]
-fn mo_13_a_nameserver_names_the_flag_for_its_address() {
+fn a_nameserver_names_the_flag_for_its_address() {
     assert!(run("nameserver -n 127.0.0.1:9876").says("`--listen HOST:PORT`"));
 }
 
@@ -171,7 +171,7 @@ fn ready_needs_no_credentials_and_fails_with_1() {
 }
 
 #[test]
-fn dp_9_systemd_hears_of_a_start_and_a_variable_without_its_prefix_is_named() {
+fn systemd_hears_of_a_start_and_a_variable_without_its_prefix_is_named() {
     for line in [serve::up, serve::broker, serve::nameserver] {
         let folder = TempDir::new().unwrap();
         let socket = folder.path().join("notify");

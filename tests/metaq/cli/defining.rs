@@ -27,7 +27,7 @@ users:
 ";
 
 #[test]
-fn og_10_a_file_is_applied_once_read_back_and_deletes_only_with_prune() {
+fn a_file_is_applied_once_read_back_and_deletes_only_with_prune() {
     let server = Server::with_http(&[]);
     let apply = |flags: &str, file: &str| server.run_with(&format!("cluster apply - {flags}"), file);
     let typo = apply("--yes", &FILE.replace("retries", "retry"));
@@ -70,7 +70,7 @@ fn og_10_a_file_is_applied_once_read_back_and_deletes_only_with_prune() {
 }
 
 #[test]
-fn mv_2_import_reads_what_export_writes() {
+fn import_reads_what_export_writes() {
     let server = Server::start();
     let other = Server::start();
     server.run_with("cluster apply - --yes", FILE);
@@ -95,7 +95,7 @@ fn key_queues_are_set_follow_the_topic_and_are_freed() {
 }
 
 #[test]
-fn sh_3_a_strict_apply_moves_keys_only_with_ordered() {
+fn a_strict_apply_moves_keys_only_with_ordered() {
     let server = Server::start();
     let apply = |queues: u32, flags: &str| {
         let file = format!("topics: [{{name: T, type: fifo, queues: {queues}}}, {{name: Plain, queues: {queues}}}]");
@@ -111,7 +111,7 @@ fn sh_3_a_strict_apply_moves_keys_only_with_ordered() {
 }
 
 #[test]
-fn sh_2_a_strict_apply_names_the_user_whose_secret_differs() {
+fn a_strict_apply_names_the_user_whose_secret_differs() {
     let admin = r#"initAuthenticationUser={"username":"admin","password":"secret"}"#;
     let mut server = Server::with(&set_flags(&["authenticationEnabled=true", "authorizationEnabled=true", admin]));
     let secrets = server.directory().join("given");
@@ -134,7 +134,7 @@ fn sh_2_a_strict_apply_names_the_user_whose_secret_differs() {
 }
 
 #[test]
-fn og_14_up_applies_a_file_before_it_is_ready_and_a_secure_folder_is_private() {
+fn up_applies_a_file_before_it_is_ready_and_a_secure_folder_is_private() {
     let folder = TempDir::new().unwrap();
     let [data, file, secrets] = ["data", "file", "secrets"].map(|name| folder.path().join(name));
     let flags = ["--secure", "--apply", text(&file), "--secrets", text(&secrets)];
@@ -151,7 +151,7 @@ fn og_14_up_applies_a_file_before_it_is_ready_and_a_secure_folder_is_private() {
 
 #[test]
 #[ignore = "long tier"]
-fn og_11_a_new_master_gets_topics_groups_offsets_and_users_with_their_secrets() {
+fn a_new_master_gets_topics_groups_offsets_and_users_with_their_secrets() {
     let settings = set_flags(&[
         "authenticationEnabled=true",
         r#"initAuthenticationUser={"username":"admin","password":"secret"}"#,

@@ -3,7 +3,7 @@
 use crate::support::{put, set_flags, Server};
 
 #[test]
-fn dj_6_rights_beyond_a_users_list_are_named_and_go_only_when_asked() {
+fn rights_beyond_a_users_list_are_named_and_go_only_when_asked() {
     let server = Server::start();
     let file = put(
         server.directory(),
@@ -62,7 +62,7 @@ fn several_files_are_one_and_a_prune_keeps_to_its_prefix() {
 }
 
 #[test]
-fn ev_11_apaches_export_is_imported() {
+fn apaches_export_is_imported() {
     let server = Server::start();
     let topic = |name: &str, perm| {
         format!(r#""{name}":{{"topicName":"{name}","readQueueNums":2,"writeQueueNums":2,"perm":{perm},"newer":1}}"#)

@@ -57,7 +57,7 @@ fn finding(server: &Server, group: &str, patience: &str, cause: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long tier"]
-async fn og_6_a_stuck_member_is_named_with_its_message_and_a_healthy_group_gets_no_diagnosis() {
+async fn a_stuck_member_is_named_with_its_message_and_a_healthy_group_gets_no_diagnosis() {
     let server = Server::with_http(&[]);
     prepare(&server, "g", 2);
     fill(&server, "g", 20);
@@ -90,7 +90,7 @@ async fn og_6_a_stuck_member_is_named_with_its_message_and_a_healthy_group_gets_
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long tier"]
-async fn og_6_failures_wait_for_a_retry_or_hold_up_an_ordered_queue() {
+async fn failures_wait_for_a_retry_or_hold_up_an_ordered_queue() {
     let server = Server::with_http(&[]);
     prepare(&server, "failing", 1);
     fill(&server, "failing", 5);
@@ -174,7 +174,7 @@ async fn slow_consumers_idle_members_and_a_hot_queue_are_told_apart() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long tier"]
-async fn og_12_a_team_sees_its_own_a_watcher_sees_no_body_and_a_missing_right_is_named() {
+async fn a_team_sees_its_own_a_watcher_sees_no_body_and_a_missing_right_is_named() {
     let admin = r#"initAuthenticationUser={"username":"admin","password":"secret"}"#;
     let mut server = Server::with(&set_flags(&["authenticationEnabled=true", "authorizationEnabled=true", admin]));
     let secret = server.directory().join("secret").display().to_string();
@@ -231,7 +231,7 @@ async fn og_12_a_team_sees_its_own_a_watcher_sees_no_body_and_a_missing_right_is
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long tier"]
-async fn dj_3_ev_14_trouble_without_a_lag_is_found_and_listed_for_scripts() {
+async fn trouble_without_a_lag_is_found_and_listed_for_scripts() {
     let server = Server::start();
     for group in ["dying", "moved", "mute", "twins", "well"] {
         prepare(&server, group, 1);
@@ -268,7 +268,7 @@ async fn dj_3_ev_14_trouble_without_a_lag_is_found_and_listed_for_scripts() {
 
 #[test]
 #[ignore = "long tier"]
-fn lo_11_health_compares_the_topics_behind_the_first_page() {
+fn health_compares_the_topics_behind_the_first_page() {
     let server = Server::start_nameserver(&[]);
     let _brokers = [("broker-a", 6), ("broker-b", 4)].map(|(name, last_perm)| {
         let topics = (0..3_000).map(|number| {
@@ -284,7 +284,7 @@ fn lo_11_health_compares_the_topics_behind_the_first_page() {
 }
 
 #[test]
-fn lo_3_messages_in_write_queues_that_are_no_read_queues_are_reported() {
+fn messages_in_write_queues_that_are_no_read_queues_are_reported() {
     let server = Server::start();
     server.exits("topic create g -q 4 --read-queues 2", 0, "consumers miss messages");
     server.done("group create g");
@@ -312,7 +312,7 @@ fn unread_messages_in_a_removed_queue_are_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ev_6_9_what_a_filter_leaves_out_is_no_lag_and_a_misspelt_one_is_named() {
+async fn what_a_filter_leaves_out_is_no_lag_and_a_misspelt_one_is_named() {
     let server = Server::with_http(&[]);
     let member = server.client().await;
     for (group, tags) in [("misspelt", "paid,open"), ("picky", "mine")] {
@@ -338,7 +338,7 @@ async fn ev_6_9_what_a_filter_leaves_out_is_no_lag_and_a_misspelt_one_is_named()
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long tier"]
-async fn dj_5_a_listener_that_hangs_consumes_nothing() {
+async fn a_listener_that_hangs_consumes_nothing() {
     let server = Server::start();
     prepare(&server, "g", 1);
     fill(&server, "g", 50);
@@ -351,7 +351,7 @@ async fn dj_5_a_listener_that_hangs_consumes_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long tier"]
-async fn dj_4_a_refused_consumer_is_named_with_the_reason() {
+async fn a_refused_consumer_is_named_with_the_reason() {
     let admin = r#"initAuthenticationUser={"username":"admin","password":"secret"}"#;
     let mut server = Server::with(&set_flags(&["authenticationEnabled=true", "authorizationEnabled=true", admin]));
     let secret = put(server.directory(), "secret", "secret");
@@ -383,7 +383,7 @@ async fn dj_4_a_refused_consumer_is_named_with_the_reason() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ev_7_16_a_redrive_reaches_its_group_or_is_refused() {
+async fn a_redrive_reaches_its_group_or_is_refused() {
     let server = Server::start();
     prepare(&server, "g", 1);
     fill(&server, "g", 1);
@@ -416,7 +416,7 @@ fn heartbeat_without_topics(client: &str, group: &str, message_model: MessageMod
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lo_4_a_group_that_receives_a_fifo_topic_without_order_is_named() {
+async fn a_group_that_receives_a_fifo_topic_without_order_is_named() {
     let server = Server::start();
     server.done("topic create Steps -q 1 --type fifo");
     fill(&server, "Steps", 2);
@@ -442,7 +442,7 @@ async fn a_member_that_drops_failed_messages_is_named_and_its_group_stays_ok() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lo_5_6_a_broadcasting_group_has_no_lag_and_its_refusal_is_named() {
+async fn a_broadcasting_group_has_no_lag_and_its_refusal_is_named() {
     let server = Server::with_http(&[]);
     prepare(&server, "g", 1);
     fill(&server, "g", 7);
@@ -465,7 +465,7 @@ async fn lo_5_6_a_broadcasting_group_has_no_lag_and_its_refusal_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn mo_4_a_topic_that_a_member_pulls_without_a_subscription_is_the_groups() {
+async fn a_topic_that_a_member_pulls_without_a_subscription_is_the_groups() {
     let server = Server::start();
     server.done("topic create Orders -q 1");
     server.done("topic create Other -q 1");
@@ -482,7 +482,7 @@ async fn mo_4_a_topic_that_a_member_pulls_without_a_subscription_is_the_groups()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn mo_4_pulling_and_receiving_members_of_one_topic_are_named() {
+async fn pulling_and_receiving_members_of_one_topic_are_named() {
     let server = Server::start();
     prepare(&server, "g", 2);
     let receiving = Client::new(&real::env(), server.nameserver()).unwrap();

@@ -28,7 +28,7 @@ fn key_queues(server: &Server, topic: &str) -> String {
 
 #[test]
 #[ignore = "long tier"]
-fn gr_2_each_command_that_changes_the_queues_of_keys_warns_or_pauses() {
+fn each_command_that_changes_the_queues_of_keys_warns_or_pauses() {
     let server = Server::start();
     server.done("topic create Fifo -q 2 --type fifo");
     let _second = start_second(&server, &[]);
@@ -50,7 +50,7 @@ fn gr_2_each_command_that_changes_the_queues_of_keys_warns_or_pauses() {
 }
 
 #[tokio::test]
-async fn mo_3_a_start_script_with_apaches_tool_moves_no_key() {
+async fn a_start_script_with_apaches_tool_moves_no_key() {
     let script = || crate::support::create_topic("T", 4, "+message.type=FIFO");
     let server = Server::start();
     server.client().await.get(script()).await;
@@ -65,7 +65,7 @@ async fn mo_3_a_start_script_with_apaches_tool_moves_no_key() {
 }
 
 #[test]
-fn gr_1_a_key_waits_for_its_broker() {
+fn a_key_waits_for_its_broker() {
     let server = Server::start();
     let second = start_second(&server, &[]);
     server.done("topic create Fifo -q 1 --type fifo");
@@ -125,7 +125,7 @@ async fn a_pause_and_a_retirement_wait_for_lite_groups() {
 
 #[test]
 #[ignore = "long tier"]
-fn gr_7_ev_1_a_group_skips_nothing_at_a_broker_that_gets_its_topic_later() {
+fn a_group_skips_nothing_at_a_broker_that_gets_its_topic_later() {
     let server = Server::with(&set_flags(&[OLD_LOG]));
     let _second = start_second(&server, &[]);
     let file = write(&server, "topics: [{name: Applied, queues: 1}]");
@@ -147,7 +147,7 @@ fn gr_7_ev_1_a_group_skips_nothing_at_a_broker_that_gets_its_topic_later() {
 }
 
 #[test]
-fn ev_5_the_lag_counts_a_broker_that_no_member_has_reached() {
+fn the_lag_counts_a_broker_that_no_member_has_reached() {
     let server = Server::start();
     let _second = start_second(&server, &[]);
     server.done("topic create T -q 1");
@@ -161,7 +161,7 @@ fn ev_5_the_lag_counts_a_broker_that_no_member_has_reached() {
 
 #[test]
 #[ignore = "long tier"]
-fn ev_4_dj_7_a_result_without_one_group_is_a_failure() {
+fn a_result_without_one_group_is_a_failure() {
     let server = Server::start();
     let second = start_second(&server, &[]);
     server.done("topic create T -q 1");
@@ -194,7 +194,7 @@ fn ev_4_dj_7_a_result_without_one_group_is_a_failure() {
 }
 
 #[test]
-fn ev_15_the_trace_topic_and_those_of_the_proxy_are_neither_exported_nor_pruned() {
+fn the_trace_topic_and_those_of_the_proxy_are_neither_exported_nor_pruned() {
     let server = Server::with(&set_flags(&["traceTopicEnable=true", "msgTraceTopicName=Traces"]));
     server.done("topic create DefaultHeartBeatSyncerTopic");
     server.done("group create CID_DefaultHeartBeatSyncerTopic");
@@ -205,7 +205,7 @@ fn ev_15_the_trace_topic_and_those_of_the_proxy_are_neither_exported_nor_pruned(
 }
 
 #[test]
-fn ev_2_bk_14_a_replacement_that_keeps_less_has_to_be_accepted() {
+fn a_replacement_that_keeps_less_has_to_be_accepted() {
     let bucket = tempfile::TempDir::new().unwrap();
     let url = format!("tieredStoreUrl=file://{}", text(bucket.path()));
     let server = Server::with(&set_flags(&["fileReservedTime=720", "timerMaxDelaySec=2592000", &url]));
@@ -218,7 +218,7 @@ fn ev_2_bk_14_a_replacement_that_keeps_less_has_to_be_accepted() {
 }
 
 #[test]
-fn gr_6_a_name_that_has_stopped_is_missed_until_it_is_retired() {
+fn a_name_that_has_stopped_is_missed_until_it_is_retired() {
     let server = Server::start();
     let second = start_second(&server, &[]);
     stop_second(&server, second);
@@ -238,7 +238,7 @@ fn gr_6_a_name_that_has_stopped_is_missed_until_it_is_retired() {
 
 #[test]
 #[ignore = "long tier"]
-fn gr_9_one_process_runs_several_groups_and_keeps_their_number() {
+fn one_process_runs_several_groups_and_keeps_their_number() {
     let data = tempfile::TempDir::new().unwrap();
     let server = Server::in_directory(data.path(), &["--groups", "3", "--http", "127.0.0.1:0"]);
     server.done("topic create T -q 1");

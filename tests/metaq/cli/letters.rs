@@ -106,7 +106,7 @@ fn a_redrive_makes_a_missing_retry_topic() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lo_1_copies_go_to_the_queue_of_their_message_group_or_key() {
+async fn copies_go_to_the_queue_of_their_message_group_or_key() {
     let server = Server::start();
     let client = server.client().await;
     for (name, property) in [("grouped", "__SHARDINGKEY"), ("keyed", "KEYS")] {

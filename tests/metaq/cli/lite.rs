@@ -131,7 +131,7 @@ async fn a_lite_group_has_the_rate_of_its_acks() {
 }
 
 #[test]
-fn os_1_lo_8_update_sub_group_keeps_the_attributes_that_it_does_not_name_and_sets_a_retry_policy() {
+fn update_sub_group_keeps_the_attributes_that_it_does_not_name_and_sets_a_retry_policy() {
     let server = Server::start();
     let update = |options: &str| format!("mqadmin updateSubGroup -c DefaultCluster -g web {options}");
     let attributes = || server.done("cluster export").split_once("attributes:\n").map(|(_, it)| it.replace(' ', ""));
@@ -154,7 +154,7 @@ fn os_1_lo_8_update_sub_group_keeps_the_attributes_that_it_does_not_name_and_set
 }
 
 #[tokio::test]
-async fn lt_4_unread_messages_of_names_that_end_or_are_cut_are_reported() {
+async fn unread_messages_of_names_that_end_or_are_cut_are_reported() {
     let server = Server::with(&set_flags(&["mappedFileSizeCommitLog=65536", "fileReservedTime=0"]));
     server.done("topic create Chat -q 1 --type lite");
     for group in ["web", "idle", "all --wildcard"] {
@@ -186,7 +186,7 @@ async fn lt_4_unread_messages_of_names_that_end_or_are_cut_are_reported() {
 }
 
 #[tokio::test]
-async fn lt_7_reports_show_names_without_a_subscriber() {
+async fn reports_show_names_without_a_subscriber() {
     let server = Server::start();
     server.done("topic create Chat -q 1 --type lite");
     server.done("group create web --lite Chat");

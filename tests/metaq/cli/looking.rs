@@ -64,7 +64,7 @@ fn topics_are_made_shown_changed_and_deleted() {
 
 /// Queues were taken away with what waited in them.
 #[test]
-fn reb_8_queues_in_which_messages_wait_are_read_until_they_are_consumed() {
+fn queues_in_which_messages_wait_are_read_until_they_are_consumed() {
     let server = Server::start();
     server.done(&["topic", "create", "Orders", "--queues", "4"]);
     server.done(&["send", "Orders", "a", "b", "c", "d", "e", "f", "g", "h"]);
@@ -160,7 +160,7 @@ fn groups_are_shown_moved_cloned_and_deleted() {
 
 /// Two members that subscribe to different topics both missed messages, and nothing said so.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sub_1_members_that_subscribe_to_different_things_are_shown() {
+async fn members_that_subscribe_to_different_things_are_shown() {
     let server = Server::start();
     for topic in ["Orders", "Bills"] {
         server.done(&["topic", "create", topic, "--queues", "1"]);

@@ -100,7 +100,7 @@ fn the_api_takes_one_step_for_each_call() {
 
 #[test]
 #[ignore = "long tier"]
-fn mv_3_remaining_counts_all_that_a_broker_owes() {
+fn remaining_counts_all_that_a_broker_owes() {
     let (server, _second) = with_second(&[]);
     server.done("topic create %DLQ%g -q 1 -b broker-a");
     for send in ["Unread x --queue broker-a/0", "T x", "%DLQ%g x"] {

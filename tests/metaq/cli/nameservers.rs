@@ -16,7 +16,7 @@ fn beside(lost: &str) -> (Server, Tools) {
 }
 
 #[test]
-fn gp_1_commands_pass_over_a_nameserver_that_is_down() {
+fn commands_pass_over_a_nameserver_that_is_down() {
     let down = free_address();
     let (_server, tools) = beside(&down);
     for command in [
@@ -34,7 +34,7 @@ fn gp_1_commands_pass_over_a_nameserver_that_is_down() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn gp_1_a_silent_nameserver_is_left_out_after_one_timeout() {
+async fn a_silent_nameserver_is_left_out_after_one_timeout() {
     let silent = ScriptedServer::start(|_| None).await;
     let (server, tools) = beside(&silent.address);
     tools.done(PAUSE);
@@ -44,7 +44,7 @@ async fn gp_1_a_silent_nameserver_is_left_out_after_one_timeout() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn gp_1_a_pause_does_not_wait_for_stale_routes() {
+async fn a_pause_does_not_wait_for_stale_routes() {
     let cut_off = ScriptedServer::start(|command| {
         let body = match command.code {
             request::GET_BROKER_CLUSTER_INFO => to_vec(&ClusterInfo::default()),
@@ -60,7 +60,7 @@ async fn gp_1_a_pause_does_not_wait_for_stale_routes() {
 }
 
 #[test]
-fn gp_7_a_nameserver_that_missed_a_change_shows_the_topics_own_list() {
+fn a_nameserver_that_missed_a_change_shows_the_topics_own_list() {
     let [first, second] = [(); 2].map(|()| Server::start_nameserver(&["--set", "orderMessageEnable=true"]));
     let both = Tools::new(format!("{};{}", first.nameserver(), second.nameserver()));
     let _broker = Server::spawn(serve::broker(&first.directory().join("a"), &["-n", &both.nameservers]));

@@ -15,7 +15,7 @@ fn said(server: &Server, line: &str) -> String {
 }
 
 #[test]
-fn op_16_settings_change_and_say_when_they_count() {
+fn settings_change_and_say_when_they_count() {
     let server = Server::start();
     let effects = |line: &str| server.done(&[line.words(), vec!["--format", "{key} {old} {new} {effect}"]].concat());
     assert_eq!(
@@ -40,7 +40,7 @@ fn op_16_settings_change_and_say_when_they_count() {
 }
 
 #[test]
-fn op_16_a_drained_broker_serves_only_consumers_also_after_a_restart() {
+fn a_drained_broker_serves_only_consumers_also_after_a_restart() {
     let data = TempDir::new().unwrap();
     let server = Server::in_directory(data.path(), &[]);
     said(&server, "topic create Orders -q 1");
@@ -61,7 +61,7 @@ fn op_16_a_drained_broker_serves_only_consumers_also_after_a_restart() {
 
 #[test]
 #[ignore = "long tier"]
-fn op_16_mqadmin_imports_inspects_and_cleans() {
+fn mqadmin_imports_inspects_and_cleans() {
     let server = Server::start();
     let directory = TempDir::new().unwrap();
     let topics = put(&directory, "topics.json", br#"[{"topicName":"T","readQueueNums":1,"writeQueueNums":1}]"#);
@@ -90,7 +90,7 @@ fn op_16_mqadmin_imports_inspects_and_cleans() {
 }
 
 #[test]
-fn op_16_mqadmin_manages_users_and_prints_no_password() {
+fn mqadmin_manages_users_and_prints_no_password() {
     let server = Server::with(&["--set", "authenticationEnabled=true", "--set", SUPER_USER]);
     let run = |(user, secret): (&str, &str), line: &str| {
         let mut command = server.command(line);
@@ -116,7 +116,7 @@ fn op_16_mqadmin_manages_users_and_prints_no_password() {
 }
 
 #[test]
-fn op_16_the_environment_ranks_between_file_and_flags() {
+fn the_environment_ranks_between_file_and_flags() {
     let directory = TempDir::new().unwrap();
     let conf = put(&directory, "broker.conf", b"brokerName=file\nfileReservedTime=1\nregionId=file\n");
     let print = |args: &[&str], variables: &[(&str, &str)]| {
@@ -140,7 +140,7 @@ fn op_16_the_environment_ranks_between_file_and_flags() {
 }
 
 #[test]
-fn op_16_every_line_of_a_json_log_is_json() {
+fn every_line_of_a_json_log_is_json() {
     let directory = TempDir::new().unwrap();
     let mut command = serve::up(directory.path(), &["--log-format", "json"]);
     command.env("METAQ_SET_no\nSuchKey", "1");
@@ -158,7 +158,7 @@ fn op_16_every_line_of_a_json_log_is_json() {
 }
 
 #[test]
-fn dp_11_the_plan_of_an_import_refuses_an_illegal_name() {
+fn the_plan_of_an_import_refuses_an_illegal_name() {
     let server = Server::start();
     let directory = tempfile::TempDir::new().unwrap();
     let path = directory.path().join("entries.json");

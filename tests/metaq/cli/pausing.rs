@@ -39,7 +39,7 @@ fn assert_open_with(server: &Server, list: &str) {
 
 #[test]
 #[ignore = "long tier"]
-fn gp_2_the_pause_of_each_command_fails_health_and_is_cancelled_or_resumed() {
+fn the_pause_of_each_command_fails_health_and_is_cancelled_or_resumed() {
     for (groups, line, list) in [
         (1, "topic update T --queues 1", "broker-a:1"),
         (2, "broker init broker-b --from broker-a --yes", "broker-a:2|broker-b:2"),
@@ -62,7 +62,7 @@ fn gp_2_the_pause_of_each_command_fails_health_and_is_cancelled_or_resumed() {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn gp_2_a_paused_topic_is_opened_only_by_finishing_its_pause() {
+async fn a_paused_topic_is_opened_only_by_finishing_its_pause() {
     let server = with_lag(1, "--type fifo");
     let definition = server.done("cluster export");
     interrupt(&server, "topic update T --queues 3");
@@ -103,7 +103,7 @@ fn a_pause_without_a_record_is_finished_with_the_permission() {
 }
 
 #[test]
-fn gp_1_a_pause_passes_a_lost_nameserver() {
+fn a_pause_passes_a_lost_nameserver() {
     let server = with_lag(1, "--order");
     let lost = Server::start_nameserver(&[]);
     let nameservers = format!("{};{}", server.nameserver(), lost.nameserver());
@@ -116,7 +116,7 @@ fn gp_1_a_pause_passes_a_lost_nameserver() {
 
 #[test]
 #[ignore = "long tier"]
-fn gp_3_a_replacement_leaves_the_keys_where_its_pause_has_put_them() {
+fn a_replacement_leaves_the_keys_where_its_pause_has_put_them() {
     let server = with_lag(3, "--type fifo");
     server.done("broker init broker-b --from broker-a --yes");
     server.done("broker init broker-c --from broker-a --yes");
@@ -135,7 +135,7 @@ fn gp_3_a_replacement_leaves_the_keys_where_its_pause_has_put_them() {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn mo_2_a_plain_topic_whose_queues_are_locked_is_paused() {
+async fn a_plain_topic_whose_queues_are_locked_is_paused() {
     let server = with_lag(2, "");
     let client = server.client().await;
     client.get(heartbeat("anna", "g", "T", ("*", 1))).await;
@@ -152,7 +152,7 @@ async fn mo_2_a_plain_topic_whose_queues_are_locked_is_paused() {
 }
 
 #[tokio::test]
-async fn mo_2_a_pause_names_broadcasting_groups_and_refuses() {
+async fn a_pause_names_broadcasting_groups_and_refuses() {
     let server = Server::start();
     server.done("topic create T -q 2 --type fifo");
     let mut data: HeartbeatData = from_slice(&heartbeat("anna", "all", "T", ("*", 1)).body).unwrap();
@@ -166,7 +166,7 @@ async fn mo_2_a_pause_names_broadcasting_groups_and_refuses() {
 }
 
 #[tokio::test]
-async fn mo_8_queues_that_another_tool_has_added_get_keys() {
+async fn queues_that_another_tool_has_added_get_keys() {
     let server = Server::start();
     server.done("topic create T -q 2 --type fifo");
     server.client().await.get(create_topic("T", 4, "")).await;
@@ -176,7 +176,7 @@ async fn mo_8_queues_that_another_tool_has_added_get_keys() {
 }
 
 #[tokio::test]
-async fn lt_3_a_pause_waits_for_lite_topics_without_a_subscriber() {
+async fn a_pause_waits_for_lite_topics_without_a_subscriber() {
     let server = Server::start();
     server.done("topic create Chat -q 1 --type lite");
     server.done("group create web --lite Chat");

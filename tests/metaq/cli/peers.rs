@@ -36,7 +36,7 @@ fn the_flags_set_their_keys() {
 }
 
 #[test]
-fn doc_32_print_with_failover_shows_and_refuses_what_a_start_does() {
+fn print_with_failover_shows_and_refuses_what_a_start_does() {
     let print = |more: &[&str]| run(&[&["broker", "-p", "-n", "a:1", "--failover"][..], more].concat());
     assert!(print(&[]).says("minInSyncReplicas=2"));
     assert!(print(&["--set", "minInSyncReplicas=1"]).says("minInSyncReplicas=1"));

@@ -13,7 +13,7 @@ fn with_consumed_topic(flags: &[&str]) -> Server {
 }
 
 #[tokio::test]
-async fn gp_4_a_send_during_the_question_stops_a_retirement() {
+async fn a_send_during_the_question_stops_a_retirement() {
     let server = with_consumed_topic(&["--groups", "2"]);
     server.done("broker drain broker-a");
     let producer = server.client().await;
@@ -31,7 +31,7 @@ async fn gp_4_a_send_during_the_question_stops_a_retirement() {
 }
 
 #[test]
-fn gp_4_a_queue_that_gets_a_message_during_the_question_stays_readable() {
+fn a_queue_that_gets_a_message_during_the_question_stays_readable() {
     let server = with_consumed_topic(&[]);
     let file = server.directory().join("cluster.yaml");
     std::fs::write(&file, "topics: [{name: T, queues: 1}]").unwrap();
@@ -43,7 +43,7 @@ fn gp_4_a_queue_that_gets_a_message_during_the_question_stays_readable() {
 }
 
 #[test]
-fn gp_4_health_names_the_keys_that_an_interrupted_retirement_has_left() {
+fn health_names_the_keys_that_an_interrupted_retirement_has_left() {
     let server = Server::start();
     let second = server.start_broker("b", &["--set", "brokerName=broker-b"]);
     server.until("cluster groups --format {broker}:{state}", |ran| ran.out.contains("broker-b:up"));

@@ -83,7 +83,7 @@ fn saved_messages_keep_their_content_and_a_bad_line_stops_the_load() {
 }
 
 #[test]
-fn ev_3_a_load_keeps_each_message_group_and_in_an_ordered_topic_each_key_in_order() {
+fn a_load_keeps_each_message_group_and_in_an_ordered_topic_each_key_in_order() {
     let server = Server::start();
     server.done("topic create Fifo -q 8 --type fifo");
     server.done("topic create Mixed -q 8");
@@ -109,7 +109,7 @@ fn ev_3_a_load_keeps_each_message_group_and_in_an_ordered_topic_each_key_in_orde
 
 #[test]
 #[ignore = "long tier"]
-fn og_7_each_dead_letter_is_redriven_once_and_all_can_be_paged_exported_and_discarded() {
+fn each_dead_letter_is_redriven_once_and_all_can_be_paged_exported_and_discarded() {
     let server = Server::start();
     server.done("group create g");
     server.done("topic create %DLQ%g -q 1");
@@ -144,7 +144,7 @@ fn og_7_each_dead_letter_is_redriven_once_and_all_can_be_paged_exported_and_disc
 }
 
 #[test]
-fn og_14_the_api_stores_what_was_written_and_says_what_is_wrong() {
+fn the_api_stores_what_was_written_and_says_what_is_wrong() {
     let server = Server::with_http(&[]);
     let http = server.http();
     let route = "/topics/T/messages";
@@ -172,7 +172,7 @@ fn og_14_the_api_stores_what_was_written_and_says_what_is_wrong() {
 }
 
 #[test]
-fn yr_8_send_takes_a_body_that_the_broker_takes() {
+fn send_takes_a_body_that_the_broker_takes() {
     let server = Server::with(&["--set", "maxMessageSize=8388608", "--set", "mappedFileSizeCommitLog=33554432"]);
     let ran = server.run_with("send Large --input json -q", json!({ "body": "x".repeat(6 << 20) }).to_string());
     assert_eq!(ran.code, Some(0), "{ran:?}");

@@ -16,7 +16,7 @@ fn lines(server: &Server, args: &str) -> Vec<String> {
 }
 
 #[test]
-fn ev_10_12_13_mqadmin_takes_apaches_spellings_and_prints_its_lines() {
+fn mqadmin_takes_apaches_spellings_and_prints_its_lines() {
     let server = Server::start();
     let address = server.broker();
     let made = lines(&server, &format!("updatetopic -b localhost:{} -t T -r 1 -w 1", address.port()));
@@ -53,7 +53,7 @@ fn ev_10_12_13_mqadmin_takes_apaches_spellings_and_prints_its_lines() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ap_2_6_a_static_topic_without_moves_is_an_ordinary_one_and_lists_are_deleted() {
+async fn a_static_topic_without_moves_is_an_ordinary_one_and_lists_are_deleted() {
     let server = Server::with(&set_flags(&["batchDeleteTopicMaxRate=5"]));
     let client = server.client().await;
     let mapped = |generation: i32| {
@@ -79,7 +79,7 @@ async fn ap_2_6_a_static_topic_without_moves_is_an_ordinary_one_and_lists_are_de
 }
 
 #[test]
-fn dp_10_topic_stats_estimate_the_bytes_of_a_topic() {
+fn topic_stats_estimate_the_bytes_of_a_topic() {
     let server = Server::start();
     let bytes = || server.json("topic stats Orders")[0]["estimatedBytes"].as_i64().unwrap();
     server.done("topic create Orders --queues 2");
@@ -93,7 +93,7 @@ fn dp_10_topic_stats_estimate_the_bytes_of_a_topic() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ap_3_a_batch_queue_is_created_through_a_slave() {
+async fn a_batch_queue_is_created_through_a_slave() {
     let server = Server::with(&["--slaves", "1"]);
     let brokers = server.until("cluster list --json", |ran| ran.out.matches("\"address\"").count() == 2).out;
     let brokers: serde_json::Value = serde_json::from_str(&brokers).unwrap();
@@ -105,7 +105,7 @@ async fn ap_3_a_batch_queue_is_created_through_a_slave() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ap_4_the_delivery_time_of_ons_client_counts() {
+async fn the_delivery_time_of_ons_client_counts() {
     let server = Server::start();
     server.done("topic create T -q 1");
     let client = server.client().await;
@@ -118,7 +118,7 @@ async fn ap_4_the_delivery_time_of_ons_client_counts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ev_16_a_namespace_gets_a_warning_and_the_machines_own_name_may_scrape() {
+async fn a_namespace_gets_a_warning_and_the_machines_own_name_may_scrape() {
     let server = Server::with_http(&[]);
     server.client().await.get(heartbeat("a", "g", "T", ("*", 1)).with("nsd", "true").with("ns", "team")).await;
     server.process.wait_for("namespace has no effect");
@@ -127,7 +127,7 @@ async fn ev_16_a_namespace_gets_a_warning_and_the_machines_own_name_may_scrape()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lo_7_a_namespace_in_a_send_or_a_pull_gets_a_warning() {
+async fn a_namespace_in_a_send_or_a_pull_gets_a_warning() {
     let server = Server::start();
     server.client().await.get(send_command("T", "x", &[]).with("ns", "team-a")).await;
     server.client().await.ask(pull_command("g", "T", 0, Duration::ZERO).with("ns", "team-b")).await;
@@ -137,7 +137,7 @@ async fn lo_7_a_namespace_in_a_send_or_a_pull_gets_a_warning() {
 }
 
 #[test]
-fn mo_12_a_key_in_gbk_is_stored_with_replacement_characters() {
+fn a_key_in_gbk_is_stored_with_replacement_characters() {
     let server = Server::start();
     server.done("topic create T -q 1");
     let mut frame = Vec::new();
@@ -151,7 +151,7 @@ fn mo_12_a_key_in_gbk_is_stored_with_replacement_characters() {
 }
 
 #[test]
-fn os_6_mqadmin_prints_all_of_apaches_lines_for_a_change() {
+fn mqadmin_prints_all_of_apaches_lines_for_a_change() {
     let server = Server::start();
     let apaches = include_str!("../../interop/mqadmin/updateSubGroup.txt").lines().nth(1).unwrap();
     let (_, last_fields) = apaches.split_once("retryMaxTimes=").unwrap();

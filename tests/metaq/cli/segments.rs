@@ -46,7 +46,7 @@ fn a_slave_that_knows_only_the_ha_port_takes_the_size_too() {
 }
 
 #[test]
-fn sh_12_a_bound_of_the_size_concerns_only_a_new_store() {
+fn a_bound_of_the_size_concerns_only_a_new_store() {
     let store = TempDir::new().unwrap();
     for bound in ["newSegmentSizeMax=100000000", "newSegmentSizeMax=33554432"] {
         let line = format!("broker --data {} --listen {ANY} --set {bound}", text(store.path()));

@@ -18,7 +18,7 @@ fn serve_at(server: &Server, address: &str) {
 
 #[test]
 #[ignore = "long tier"]
-fn dp_2_health_tries_the_service_address_and_sees_who_responds() {
+fn health_tries_the_service_address_and_sees_who_responds() {
     let grpc = format!("127.0.0.1:{}", free_port());
     let server = Server::with(&["--grpc", &grpc]);
     assert_eq!(rows(&server, "", "service"), [""; 0]);
@@ -41,7 +41,7 @@ fn dp_2_health_tries_the_service_address_and_sees_who_responds() {
 }
 
 #[test]
-fn yr_3_health_names_routes_that_are_read_only_and_op_6_the_probe_fails_if_all_are() {
+fn health_names_routes_that_are_read_only_and_the_probe_fails_if_all_are() {
     let server = Server::with(&["--groups", "2"]);
     server.done("mqadmin wipeWritePerm -b broker-a");
     let warnings = rows(&server, "", "replicas");
@@ -66,7 +66,7 @@ fn yr_3_health_names_routes_that_are_read_only_and_op_6_the_probe_fails_if_all_a
 }
 
 #[test]
-fn dp_8_the_only_host_may_not_stop() {
+fn the_only_host_may_not_stop() {
     let server = Server::start();
     server.fails("cluster may-stop localhost", 1, &["no other NameServer responds", "`metaq broker drain broker-a`"]);
     server.done("broker drain broker-a");

@@ -24,7 +24,7 @@ fn wait_state(server: &Server, key: &str, group: &str, state: &str) -> Value {
 }
 
 #[test]
-fn ev_8_a_waiting_message_is_found_and_listed_with_the_rights_of_its_topic() {
+fn a_waiting_message_is_found_and_listed_with_the_rights_of_its_topic() {
     let admin = r#"initAuthenticationUser={"username":"admin","password":"secret"}"#;
     let mut server = Server::with(&set_flags(&[
         "authenticationEnabled=true",

@@ -42,7 +42,7 @@ async fn a_listener_gets_what_its_group_wants() {
 }
 
 #[tokio::test]
-async fn rty_7_what_fails_comes_again_after_the_delay_that_was_chosen() {
+async fn what_fails_comes_again_after_the_delay_that_was_chosen() {
     let (_cluster, client) = with_messages(QUICK, 1, 3).await;
     let seen = Seen::default();
     let heard = seen.clone();
@@ -74,7 +74,7 @@ async fn rty_7_what_fails_comes_again_after_the_delay_that_was_chosen() {
 
 /// RTY-6: what fails too often, or is hopeless, ends in the dead letters, and nowhere else.
 #[tokio::test]
-async fn rty_6_hopeless_messages_end_in_the_dead_letters() {
+async fn hopeless_messages_end_in_the_dead_letters() {
     let (_cluster, client) = with_messages(QUICK, 1, 3).await;
     let seen = Seen::default();
     let listener = seen.deciding(|message| match &message.body[..] {
@@ -93,7 +93,7 @@ async fn rty_6_hopeless_messages_end_in_the_dead_letters() {
 
 /// RTY-4: a listener that takes too long is dropped before its message comes again.
 #[tokio::test]
-async fn rty_4_a_listener_that_takes_too_long_loses_its_message() {
+async fn a_listener_that_takes_too_long_loses_its_message() {
     let (_cluster, client) = with_messages(QUICK, 1, 1).await;
     let seen = Seen::default();
     let in_hand = Arc::new(AtomicUsize::new(0));
@@ -238,7 +238,7 @@ async fn no_more_is_held_than_flow_control_allows() {
 
 /// SUB-2: what only looks like a wanted tag, by its hash, held the group up.
 #[tokio::test]
-async fn sub_2_a_tag_of_the_same_hash_is_passed_over() {
+async fn a_tag_of_the_same_hash_is_passed_over() {
     let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
@@ -257,7 +257,7 @@ async fn sub_2_a_tag_of_the_same_hash_is_passed_over() {
 
 /// SUB-4: members changed their subscriptions at once, and the broker answered none of them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sub_4_subscriptions_that_change_at_once_are_all_answered() {
+async fn subscriptions_that_change_at_once_are_all_answered() {
     let cluster = Cluster::with_orders(1, 1).await;
     let mut members = Vec::new();
     for _ in 0..4 {
@@ -277,7 +277,7 @@ async fn sub_4_subscriptions_that_change_at_once_are_all_answered() {
 
 /// RTY-5: messages whose turn had not come were taken for too slow.
 #[tokio::test]
-async fn rty_5_a_message_that_waits_for_its_turn_is_not_too_slow() {
+async fn a_message_that_waits_for_its_turn_is_not_too_slow() {
     let (cluster, client) = with_messages(QUICK, 1, 6).await;
     let seen = Seen::default();
     let clock = Arc::clone(&cluster.env.clock);
@@ -304,7 +304,7 @@ async fn rty_5_a_message_that_waits_for_its_turn_is_not_too_slow() {
 
 /// OFF-9: a broadcasting member forgot its place in the queues of a broker that was away.
 #[tokio::test]
-async fn off_9_a_broker_that_is_away_does_not_lose_a_member_its_place() {
+async fn a_broker_that_is_away_does_not_lose_a_member_its_place() {
     let mut cluster = Cluster::with_orders(2, 1).await;
     let producer = cluster.client().producer("pg").start().unwrap();
     let directory = TempDir::new().unwrap();
@@ -327,7 +327,7 @@ async fn off_9_a_broker_that_is_away_does_not_lose_a_member_its_place() {
 
 /// OFF-10: what ended while the consumer stopped came again.
 #[tokio::test]
-async fn off_10_calls_that_end_within_the_grace_count() {
+async fn calls_that_end_within_the_grace_count() {
     let (_cluster, client) = with_messages("", 1, 10).await;
     let gate = Arc::new(Semaphore::new(0));
     let seen = Seen::default();
@@ -342,7 +342,7 @@ async fn off_10_calls_that_end_within_the_grace_count() {
 
 /// SUB-3: a tag was added, and for a while its messages were passed over.
 #[tokio::test]
-async fn sub_3_messages_of_a_new_tag_come_at_once() {
+async fn messages_of_a_new_tag_come_at_once() {
     let cluster = Cluster::with_orders(1, 1).await;
     cluster.make_topic("Other", 1).await;
     let client = cluster.client();
@@ -367,7 +367,7 @@ async fn sub_3_messages_of_a_new_tag_come_at_once() {
 }
 
 #[tokio::test]
-async fn off_7_a_running_group_can_be_reset() {
+async fn a_running_group_can_be_reset() {
     let (_cluster, client) = with_messages("", 2, 10).await;
     let seen = Seen::default();
     let heard = seen.clone();

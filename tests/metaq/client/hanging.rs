@@ -71,7 +71,7 @@ async fn a_reader_goes_on_behind_what_has_expired() {
 
 /// RES-3: stops while a route is looked for, in the first rebalance, and by the listener itself.
 #[tokio::test]
-async fn res_3_a_stop_ends_whatever_is_under_way() {
+async fn a_stop_ends_whatever_is_under_way() {
     let cluster = Cluster::start(1, "").await;
     let hangs = ScriptedServer::start(|_| None).await;
     cluster.make_topic("Orders", 4).await;
@@ -103,7 +103,7 @@ async fn res_3_a_stop_ends_whatever_is_under_way() {
 
 /// OTH-4: one of several sends under way was dropped, and nobody heard of it.
 #[tokio::test]
-async fn oth_4_of_ten_sends_the_one_without_an_answer_is_told() {
+async fn of_ten_sends_the_one_without_an_answer_is_told() {
     let stored = || Response::success().with("msgId", "00").with("queueId", "0").with("queueOffset", "0");
     let broker = ScriptedServer::start(move |command| (command.body != b"4").then(stored)).await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("a", &broker.address)]).await;

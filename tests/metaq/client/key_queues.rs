@@ -72,7 +72,7 @@ async fn a_deleted_topic_leaves_no_key_queues() {
 }
 
 #[tokio::test]
-async fn gp_7_a_program_changes_the_topics_own_list_too() {
+async fn a_program_changes_the_topics_own_list_too() {
     let cluster = Cluster::start(1, "").await;
     let admin = cluster.client().admin();
     let attributes = [("key.queues".to_owned(), "broker-a:2".to_owned())].into();

@@ -11,7 +11,7 @@ use crate::support::{eventually, Cluster, LIMIT};
 
 /// REB-9: out of order right after the start.
 #[tokio::test]
-async fn reb_9_keys_are_consumed_in_order_though_some_fail() {
+async fn keys_are_consumed_in_order_though_some_fail() {
     let cluster = Cluster::with_orders(2, 2).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
@@ -52,7 +52,7 @@ async fn reb_9_keys_are_consumed_in_order_though_some_fail() {
 
 /// RTY-2: a message over its limit came back for ever.
 #[tokio::test]
-async fn rty_2_a_message_over_its_limit_makes_room() {
+async fn a_message_over_its_limit_makes_room() {
     let (_cluster, client) = with_messages("", 1, 4).await;
     let seen = Seen::default();
     let listener = seen.deciding(|message| match &message.body[..] {
@@ -71,7 +71,7 @@ async fn rty_2_a_message_over_its_limit_makes_room() {
 
 /// REB-4: an orderly stop left its locks behind, and the next member waited a minute.
 #[tokio::test]
-async fn reb_4_a_stopped_member_leaves_no_locks() {
+async fn a_stopped_member_leaves_no_locks() {
     let cluster = Cluster::with_orders(1, 4).await;
     let clients = [cluster.client(), cluster.client()];
     let producer = clients[0].producer("pg").start().unwrap();

@@ -72,7 +72,7 @@ async fn what_cannot_be_sent_is_refused_here() {
 
 /// PRO-7: a queue of another topic was taken.
 #[tokio::test]
-async fn pro_7_a_queue_of_another_topic_is_refused() {
+async fn a_queue_of_another_topic_is_refused() {
     let cluster = Cluster::start(1, "").await;
     let producer = cluster.client().producer("pg").start().unwrap();
     let queue = producer.send(Message::new("T2", "a")).await.unwrap().queue;
@@ -101,7 +101,7 @@ async fn queues_take_turns_and_keys_keep_their_queue() {
 
 /// PRO-1: a broker that hangs used up the whole time-out.
 #[tokio::test]
-async fn pro_1_a_hanging_broker_leaves_time_for_another() {
+async fn a_hanging_broker_leaves_time_for_another() {
     let hanging = ScriptedServer::start(|_| None).await;
     let working = ScriptedServer::start(|_| Some(sent_response())).await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("a", &hanging.address), ("b", &working.address)]).await;

@@ -49,7 +49,7 @@ pub fn found(next: i64, record: Vec<u8>) -> Response {
 
 /// OFF-1: without an answer to where the group is, the client took the beginning.
 #[tokio::test]
-async fn off_1_nothing_begins_before_its_start_is_known() {
+async fn nothing_begins_before_its_start_is_known() {
     let asked = Arc::new(AtomicUsize::new(0));
     let (nameserver, broker) = broker(move |command| {
         let answers = command.code == request::QUERY_CONSUMER_OFFSET;
@@ -71,7 +71,7 @@ async fn off_1_nothing_begins_before_its_start_is_known() {
 
 /// RTY-1: the broker refused the hand-back, and the message was lost.
 #[tokio::test]
-async fn rty_1_a_message_that_nobody_takes_back_is_tried_again_here() {
+async fn a_message_that_nobody_takes_back_is_tried_again_here() {
     let (nameserver, broker) = broker(|command| match command.code {
         request::QUERY_CONSUMER_OFFSET => Some(Response::success().with("offset", "0")),
         request::PULL_MESSAGE if command.ext("queueOffset") == Some("0") => Some(found(1, stored_record(b"m0", ""))),

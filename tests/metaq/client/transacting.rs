@@ -117,7 +117,7 @@ async fn the_local_transaction_does_not_run_for_a_message_in_doubt() {
 /// TXN-8: a header that one client could not read was never answered. Back-checks come over the connection of the client, and
 /// the answers go back on it.
 #[tokio::test]
-async fn txn_8_back_checks_are_answered_whatever_fields_they_have() {
+async fn back_checks_are_answered_whatever_fields_they_have() {
     let full = [("topic", "H"), ("msgId", "K"), ("transactionId", "K"), ("offsetMsgId", "O"), ("bname", "broker-a")];
     let largest = i64::MAX.to_string();
     let back_check = |fields: &[(&str, &str)], body: Vec<u8>| {

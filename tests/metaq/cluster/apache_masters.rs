@@ -159,7 +159,7 @@ async fn a_slave_that_an_apache_master_has_nothing_for_says_so() {
 }
 
 #[tokio::test]
-async fn cu_3_a_store_of_another_history_copies_no_table_of_an_apache_master() {
+async fn a_store_of_another_history_copies_no_table_of_an_apache_master() {
     let apache = Apache::start().await;
     let log = some_log().await;
     apache.holds(0, &log);

@@ -57,7 +57,7 @@ async fn a_delayed_message_comes_in_time_and_never_early() {
 
 /// DLY-2: progress saved beyond the queue's end is corrected, and what is delayed next comes.
 #[tokio::test]
-async fn dly_2_progress_beyond_the_queue_is_corrected() {
+async fn progress_beyond_the_queue_is_corrected() {
     let broker = Broker::start("messageDelayLevel=1s\n").await;
     let client = broker.client().await;
     client.send("Orders", "first", &[("DELAY", "1")]).await;
@@ -78,7 +78,7 @@ async fn dly_2_progress_beyond_the_queue_is_corrected() {
 
 /// DLY-11: a restart neither hurries nor forgets nor repeats what waits.
 #[tokio::test]
-async fn dly_11_a_restart_keeps_what_is_delayed() {
+async fn a_restart_keeps_what_is_delayed() {
     let broker = Broker::start("messageDelayLevel=1s 2s\n").await;
     let client = broker.client().await;
     client.send("Orders", "done", &[("DELAY", "1")]).await;

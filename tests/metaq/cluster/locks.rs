@@ -29,7 +29,7 @@ pub(super) async fn with_messages(settings: &str) -> (Broker, Client) {
 
 /// REB-2: a broker that restarted gave a queue to another one while its owner still worked on it.
 #[tokio::test]
-async fn reb_2_locks_survive_a_restart() {
+async fn locks_survive_a_restart() {
     let (broker, a) = with_messages("").await;
     assert_eq!(lock(&a, "a", 2).await, 2);
     assert_eq!(lock(&broker.client().await, "b", 3).await, 1, "one is free");

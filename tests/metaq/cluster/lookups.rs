@@ -22,7 +22,7 @@ async fn found(client: &Client, topic: &str, key: &str, unique_key_query: bool) 
 
 /// IDX-1: `Aa` and `BB` have one hash. IDX-2: a key named twice gives the message once.
 #[tokio::test]
-async fn idx_1_keys_find_their_own_messages_once() {
+async fn keys_find_their_own_messages_once() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.send("AaTopic", "a", &[("KEYS", "Aa k k"), ("UNIQ_KEY", "U1")]).await;

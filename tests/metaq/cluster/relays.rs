@@ -17,7 +17,7 @@ fn running_info(client: &str) -> Command {
 
 /// WIR-2: two askers use the same number, and so do two answerers; each asker gets its own answer.
 #[tokio::test]
-async fn wir_2_answers_go_back_to_who_asked() {
+async fn answers_go_back_to_who_asked() {
     let broker = Broker::start("").await;
     let a = broker.client().await;
     let b = broker.client().await;

@@ -86,7 +86,7 @@ async fn a_slave_gets_the_whole_log_and_goes_on_as_the_master() {
 }
 
 #[tokio::test]
-async fn rol_5_a_slave_that_was_away_and_one_whose_master_was_away_go_on() {
+async fn a_slave_that_was_away_and_one_whose_master_was_away_go_on() {
     let port = free_port();
     let master = Broker::start(&format!("{SMALL_FILES}haListenPort={port}\n")).await;
     send_many(&master, 0, 30).await;
@@ -325,7 +325,7 @@ async fn junk_on_the_ha_port_harms_nobody() {
 
 /// RES-4 on the port for slaves, which takes 256 connections at a time.
 #[tokio::test]
-async fn res_4_port_scans_leave_room_for_slaves() {
+async fn port_scans_leave_room_for_slaves() {
     let master = master("").await;
     for scan in 0..1000 {
         let mut stream = TcpStream::connect(ha_address(&master)).await.unwrap();
@@ -336,7 +336,7 @@ async fn res_4_port_scans_leave_room_for_slaves() {
 }
 
 #[tokio::test]
-async fn oth_3_a_slave_without_its_epochs_follows_only_if_its_records_are_the_masters() {
+async fn a_slave_without_its_epochs_follows_only_if_its_records_are_the_masters() {
     let own = master("").await;
     let other = master("").await;
     // Records of the same sizes: the other log ends where one of the master's records does.
@@ -372,7 +372,7 @@ async fn a_slave_counts_again_after_another_had_its_id() {
 
 /// ROL-2, ROL-4: a start shows nothing that was not confirmed, and gives none of its offsets away.
 #[tokio::test]
-async fn rol_2_rol_4_what_is_not_confirmed_keeps_its_offsets_and_stays_unseen() {
+async fn what_is_not_confirmed_keeps_its_offsets_and_stays_unseen() {
     let master = master("brokerRole=SYNC_MASTER\n").await;
     let slave = Broker::start(&slave_settings(&master, 1).await).await;
     master.wait_in_sync(2).await;

@@ -41,7 +41,7 @@ async fn consumed(settings: &str) -> (Broker, Client) {
 
 /// OFF-3: the consumer that fetched the reset crashes; another starts where the reset said, and a restart keeps it.
 #[tokio::test]
-async fn off_3_a_reset_survives_the_consumer_that_fetched_it() {
+async fn a_reset_survives_the_consumer_that_fetched_it() {
     let (broker, a) = consumed("").await;
     let tool = broker.client().await;
     let answer = tool.get(reset(Some(4), 0)).await;
@@ -64,7 +64,7 @@ async fn off_3_a_reset_survives_the_consumer_that_fetched_it() {
 
 /// A SYNC_MASTER without a slave stores messages, and does not confirm them.
 #[tokio::test]
-async fn sm_3_a_reset_does_not_stop_short_of_unconfirmed_messages() {
+async fn a_reset_does_not_stop_short_of_unconfirmed_messages() {
     let (_broker, client) = consumed("").await;
     client.get(update_settings("brokerRole=SYNC_MASTER")).await;
     for _ in 0..5 {
@@ -84,7 +84,7 @@ async fn sm_3_a_reset_does_not_stop_short_of_unconfirmed_messages() {
 
 /// OFF-6: a reset to "now" leaves no lag; one to a time in the future is the same.
 #[tokio::test]
-async fn off_6_a_reset_to_now_leaves_no_lag() {
+async fn a_reset_to_now_leaves_no_lag() {
     let (broker, _a) = consumed("").await;
     let tool = broker.client().await;
     for timestamp in [-1, i64::MAX] {
@@ -102,7 +102,7 @@ async fn off_6_a_reset_to_now_leaves_no_lag() {
 
 /// OFF-7: the running consumer's next commits do not undo the reset.
 #[tokio::test]
-async fn off_7_a_running_consumer_does_not_undo_a_reset() {
+async fn a_running_consumer_does_not_undo_a_reset() {
     let (broker, a) = consumed("").await;
     let tool = broker.client().await;
     tool.get(reset(Some(2), 0)).await;

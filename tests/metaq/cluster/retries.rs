@@ -8,7 +8,7 @@ use crate::support::{bodies, create_group, send_command, Broker, Message};
 /// RTY-1, RTY-6, DLY-9: a message that always fails is delivered again and again, and is in the dead letters right after
 /// its last failure.
 #[tokio::test]
-async fn rty_6_a_hopeless_message_ends_in_the_dead_letters() {
+async fn a_hopeless_message_ends_in_the_dead_letters() {
     let broker = Broker::start("messageDelayLevel=1s 1s 1s\n").await;
     let client = broker.client().await;
     client.join("c1", "cg", "Orders", Language::Java).await;
@@ -49,7 +49,7 @@ async fn what_cannot_be_taken_back_is_refused_and_the_broker_goes_on() {
 /// RTY-2, RTY-3: what clients send to a retry topic themselves: orderly consumers their hopeless messages, which belong
 /// to the dead letters at once, and producers whatever they like.
 #[tokio::test]
-async fn rty_2_sends_to_a_retry_topic() {
+async fn sends_to_a_retry_topic() {
     let broker = Broker::start("messageDelayLevel=1s\n").await;
     let client = broker.client().await;
     let retry = |body: &str, times: &str, max: &str| {

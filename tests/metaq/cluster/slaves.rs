@@ -97,7 +97,7 @@ async fn a_slave_takes_nothing() {
 
 /// REP-6: topics with attributes, and those after them, never came to the slave. Here all tables follow each change.
 #[tokio::test]
-async fn rep_6_a_slave_follows_each_change_of_its_masters_tables() {
+async fn a_slave_follows_each_change_of_its_masters_tables() {
     let (cluster, master) = with_master("messageDelayLevel=1s\n").await;
     let slave = cluster.start_broker(SLAVE).await;
     let at_master = master.client().await;
@@ -131,7 +131,7 @@ async fn rep_6_a_slave_follows_each_change_of_its_masters_tables() {
 
 /// ROL-8: a topic made a moment before the master died was missing on its slave.
 #[tokio::test]
-async fn rol_8_a_topic_is_at_the_slave_within_a_moment() {
+async fn a_topic_is_at_the_slave_within_a_moment() {
     let (cluster, master) = with_master("").await;
     let slave = cluster.start_broker(SLAVE).await;
     let at_master = master.client().await;
@@ -223,7 +223,7 @@ async fn offsets_committed_at_a_slave_are_not_lost_when_the_master_returns() {
 
 /// OTH-6: "no offset" made clients begin at their start policy.
 #[tokio::test]
-async fn oth_6_an_empty_slave_does_not_say_that_a_group_has_no_offset() {
+async fn an_empty_slave_does_not_say_that_a_group_has_no_offset() {
     let slave = Broker::start(SLAVE).await;
     let answer = slave.client().await.ask(query_offset("cg", true)).await;
     assert_eq!(answer.code, response::SYSTEM_BUSY, "it can be asked again");
@@ -309,7 +309,7 @@ async fn promote(client: &Client, despite_master: bool) -> Command {
 
 /// ROL-9: after a promotion by hand queue offsets did not go on where they had been. ROL-10: messages got lost meanwhile.
 #[tokio::test]
-async fn rol_9_a_promoted_slave_goes_on_where_its_master_was() {
+async fn a_promoted_slave_goes_on_where_its_master_was() {
     let (cluster, master) = with_master("messageDelayLevel=1s 1h\n").await;
     let slave = cluster.start_broker(&format!("{SLAVE}messageDelayLevel=1s 1h\n")).await;
     cluster.wait_members(&[0, 1]).await;

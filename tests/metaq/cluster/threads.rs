@@ -52,7 +52,7 @@ fn session_threads_is_a_count_or_auto() {
 }
 
 #[tokio::test]
-async fn mm_8_evicted_messages_are_pulled_and_found() {
+async fn evicted_messages_are_pulled_and_found() {
     for ratio in [40, 0] {
         let broker = Broker::start(&format!("accessMessageInMemoryMaxRatio={ratio}")).await;
         let client = broker.client().await;

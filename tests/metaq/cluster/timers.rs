@@ -45,7 +45,7 @@ async fn relative_times_count_from_the_arrival() {
 
 /// DLY-11: a restart neither hurries nor forgets nor repeats what waits.
 #[tokio::test]
-async fn dly_11_a_restart_keeps_what_has_a_time_of_its_own() {
+async fn a_restart_keeps_what_has_a_time_of_its_own() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.send("Orders", "done", &[("TIMER_DELAY_MS", "1")]).await;
@@ -77,7 +77,7 @@ async fn a_lost_timer_log_is_built_again_and_nothing_comes_twice() {
 
 /// DLY-8: a message that is taken back does not come, wherever in its second what takes it back stands.
 #[tokio::test]
-async fn dly_8_a_message_that_is_taken_back_does_not_come() {
+async fn a_message_that_is_taken_back_does_not_come() {
     let broker = Broker::start("recallMessageEnable=true\n").await;
     let client = broker.client().await;
     let asked = broker.env.clock.now().plus(2_000).0.to_string();
@@ -123,7 +123,7 @@ async fn what_cannot_be_taken_back_is_refused_with_rocketmqs_words() {
 }
 
 #[tokio::test]
-async fn st_1_a_recall_stores_no_zero_byte_and_no_separator() {
+async fn a_recall_stores_no_zero_byte_and_no_separator() {
     let broker = Broker::start("recallMessageEnable=true\n").await;
     let client = broker.client().await;
     let sent = client.get(send_command("Orders", "a", &[("TIMER_DELAY_SEC", "60")])).await;

@@ -375,7 +375,7 @@ async fn settings_refuse_half_messages() {
 
 /// TXN-7: cleaning unused topics removed the op topic.
 #[tokio::test]
-async fn txn_7_topics_of_the_system_are_not_cleaned_up() {
+async fn topics_of_the_system_are_not_cleaned_up() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     let half = send_half(&client, "a", "K1").await;

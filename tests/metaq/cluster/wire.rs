@@ -85,7 +85,7 @@ fn malformed_frames() -> Vec<Vec<u8>> {
 
 /// WIR-1: malformed frames close their own connection and nothing else.
 #[tokio::test]
-async fn wir_1_malformed_frames_close_only_their_connection() {
+async fn malformed_frames_close_only_their_connection() {
     let broker = Broker::start("").await;
     let bystander = broker.client().await;
     bystander.send("Orders", "a", &[]).await;
@@ -101,7 +101,7 @@ async fn wir_1_malformed_frames_close_only_their_connection() {
 /// WIR-3: every code, with nothing in the request, gets exactly one answer that is marked as one; a one-way request
 /// gets none. Unknown codes are answered with 3.
 #[tokio::test]
-async fn wir_3_every_request_has_one_answer_and_a_oneway_none() {
+async fn every_request_has_one_answer_and_a_oneway_none() {
     let broker = Broker::start("").await;
     let codes = || (1..=420).chain(900..=1010).chain(200_049..=200_060).chain([-7, 3_000, 999_999]);
     for serialization in [Serialization::Json, Serialization::RocketMq] {
@@ -139,7 +139,7 @@ async fn wir_3_every_request_has_one_answer_and_a_oneway_none() {
 
 /// WIR-4: a batch has one answer, stored or refused, whatever comes with it in one read.
 #[tokio::test]
-async fn wir_4_a_batch_is_answered_once() {
+async fn a_batch_is_answered_once() {
     let broker = Broker::start("").await;
     let mut item = 31_u32.to_be_bytes().to_vec();
     item.extend_from_slice(&[0; 12]);
@@ -176,7 +176,7 @@ async fn wir_4_a_batch_is_answered_once() {
 
 /// RES-1: producers and consumers that leave, in order or by a cut, leave nothing behind.
 #[tokio::test]
-async fn res_1_who_has_left_leaves_nothing_behind() {
+async fn who_has_left_leaves_nothing_behind() {
     let broker = Broker::start("").await;
     let clients = join_all((0..200).map(|_| broker.client())).await;
     for (client, n) in clients.iter().zip(0..) {

@@ -17,7 +17,7 @@ fn warns(trio: &Trio, expected: &[&str]) -> Ended {
 
 #[test]
 #[ignore = "long tier"]
-fn cu_12_users_and_a_drain_outlast_a_switch_over_without_inner_credentials() {
+fn users_and_a_drain_outlast_a_switch_over_without_inner_credentials() {
     let mut trio = Trio::start(&[]);
     warns(&trio, &[]);
     let created = trio.run(&["user", "create", "alice"]);
@@ -53,7 +53,7 @@ fn cu_12_users_and_a_drain_outlast_a_switch_over_without_inner_credentials() {
 
 #[test]
 #[ignore = "long tier"]
-fn cu_10_cu_1_health_names_a_thin_margin_a_peer_without_a_vote_and_a_member_that_is_cut_off() {
+fn health_names_a_thin_margin_a_peer_without_a_vote_and_a_member_that_is_cut_off() {
     let mut trio = Trio::start(&[]);
     let moved = (trio.master() + 1) % 3;
     trio.stop(moved);

@@ -50,7 +50,7 @@ impl Pair {
 
 #[test]
 #[ignore = "long tier"]
-fn gp_11_a_returning_group_gets_modes_and_loses_deleted_dead_letters() {
+fn a_returning_group_gets_modes_and_loses_deleted_dead_letters() {
     let (pair, second) = Pair::start();
     let node = &pair.node;
     node.done("group create old");

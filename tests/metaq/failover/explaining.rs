@@ -25,7 +25,7 @@ fn twins(trio: &Trio) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn dp_4_one_consumer_of_three_nodes_is_one_process_and_two_are_two() {
+async fn one_consumer_of_three_nodes_is_one_process_and_two_are_two() {
     let trio = Trio::start(&[]);
     trio.send("first");
     let _first = join(&trio).await;

@@ -87,7 +87,7 @@ impl Secure {
 
 #[test]
 #[ignore = "long tier"]
-fn gr_4_gr_8_a_new_group_has_the_users_and_one_that_was_down_catches_up() {
+fn a_new_group_has_the_users_and_one_that_was_down_catches_up() {
     let cluster = Secure::start();
     let admin = &cluster.admin;
     let old = cluster.shop("user create shop", "old");
@@ -132,7 +132,7 @@ fn gr_4_gr_8_a_new_group_has_the_users_and_one_that_was_down_catches_up() {
 /// `-b` leaves what an interruption after the first request does.
 #[test]
 #[ignore = "long tier"]
-fn gp_5_the_same_line_finishes_a_change_of_the_own_secret() {
+fn the_same_line_finishes_a_change_of_the_own_secret() {
     let cluster = Secure::start();
     let admin = &cluster.admin;
     let _second = cluster.add_host()();
@@ -152,7 +152,7 @@ fn gp_5_the_same_line_finishes_a_change_of_the_own_secret() {
 
 #[test]
 #[ignore = "long tier"]
-fn gr_6_a_retired_group_stops_and_its_store_is_refused_until_that_is_undone() {
+fn a_retired_group_stops_and_its_store_is_refused_until_that_is_undone() {
     let cluster = Secure::start();
     let start_second = cluster.add_host();
     let second = start_second();
@@ -177,7 +177,7 @@ fn gr_6_a_retired_group_stops_and_its_store_is_refused_until_that_is_undone() {
 
 #[test]
 #[ignore = "long tier"]
-fn gr_9_three_nodes_grow_one_by_one_and_a_host_is_vacated() {
+fn three_nodes_grow_one_by_one_and_a_host_is_vacated() {
     let mut trio = Trio::new(&[]);
     // Addresses that no other test has, because each group takes further ports.
     let hosts = [1, 2, 3].map(|n| format!("127.{}.9.{n}", 1 + std::process::id() % 250));
@@ -236,7 +236,7 @@ fn a_send_waits_for_the_elections_when_all_masters_die_at_once() {
 
 #[test]
 #[ignore = "long tier"]
-fn sh_13_health_begins_with_the_host_that_is_down() {
+fn health_begins_with_the_host_that_is_down() {
     let mut trio = Trio::new(&[]);
     let hosts = [1, 2, 3].map(|n| format!("127.{}.13.{n}", 1 + std::process::id() % 250));
     for (node, host) in trio.nodes.iter_mut().zip(&hosts) {
@@ -257,7 +257,7 @@ fn sh_13_health_begins_with_the_host_that_is_down() {
 }
 
 #[test]
-fn gr_16_a_master_of_another_cluster_takes_no_route() {
+fn a_master_of_another_cluster_takes_no_route() {
     let [own, foreign] = [(); 2].map(|()| {
         let address = free_address();
         let server = Server::with(&["--nameserver", &address, "--peers", &address, "--set", ONE_COPY]);

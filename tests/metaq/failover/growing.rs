@@ -59,7 +59,7 @@ fn has_topic(folder: &Path, topic: &str) -> bool {
 
 #[test]
 #[ignore = "long tier"]
-fn cu_5_a_single_node_serves_until_a_second_member_has_caught_up() {
+fn a_single_node_serves_until_a_second_member_has_caught_up() {
     let mut trio = Trio::new(&["haFlowControlEnable=true", "maxHaTransferByteInSecond=1000"]);
     run_single(&mut trio);
     trio.start_all();
@@ -80,7 +80,7 @@ fn cu_5_a_single_node_serves_until_a_second_member_has_caught_up() {
 
 #[test]
 #[ignore = "long tier"]
-fn cu_3_a_store_that_meets_a_foreign_group_is_refused_unchanged_and_the_way_out_works() {
+fn a_store_that_meets_a_foreign_group_is_refused_unchanged_and_the_way_out_works() {
     let mut trio = Trio::new(&[]);
     run_single(&mut trio);
     trio.nodes[0].data = form_without_it(&mut trio);
@@ -101,7 +101,7 @@ fn cu_3_a_store_that_meets_a_foreign_group_is_refused_unchanged_and_the_way_out_
 /// An earlier release admitted such a store. So do the controllers if it has a member's file.
 #[test]
 #[ignore = "long tier"]
-fn cu_3_members_of_two_histories_keep_their_tables_through_a_forced_election() {
+fn members_of_two_histories_keep_their_tables_through_a_forced_election() {
     let mut trio = Trio::new(&[]);
     run_single(&mut trio);
     let old = form_without_it(&mut trio);

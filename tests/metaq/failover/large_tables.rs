@@ -6,7 +6,7 @@ use crate::support::trio::{Trio, NAME};
 
 #[test]
 #[ignore = "long tier"]
-fn dj_10_many_rows_are_deleted_with_few_requests_and_stay_deleted() {
+fn many_rows_are_deleted_with_few_requests_and_stay_deleted() {
     let trio = Trio::start(&[]);
     let folder = tempfile::TempDir::new().unwrap();
     let rows =

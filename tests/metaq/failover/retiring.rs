@@ -30,7 +30,7 @@ fn process(trio: &Trio, n: usize) -> &Process {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn gp_4_a_closed_group_stays_closed_through_an_election() {
+async fn a_closed_group_stays_closed_through_an_election() {
     let mut trio = Trio::start(&[]);
     trio.done("topic create T -q 1");
     trio.done("broker drain broker-a");
@@ -47,7 +47,7 @@ async fn gp_4_a_closed_group_stays_closed_through_an_election() {
 }
 
 #[test]
-fn gp_10_vacate_takes_the_name_of_a_peer_and_warns_of_an_outage() {
+fn vacate_takes_the_name_of_a_peer_and_warns_of_an_outage() {
     let port = free_port();
     let flags = format!("--nameserver 127.0.0.1:{port} --peers localhost:{port} --set minInSyncReplicas=1");
     let server = Server::with(&Vec::from_iter(flags.split(' ')));
@@ -60,7 +60,7 @@ fn gp_10_vacate_takes_the_name_of_a_peer_and_warns_of_an_outage() {
 
 #[test]
 #[ignore = "long tier"]
-fn gp_12_another_group_takes_the_grpc_port_of_a_retired_one() {
+fn another_group_takes_the_grpc_port_of_a_retired_one() {
     let mut trio = two_groups(12);
     trio.stop(2);
     trio.until("cluster health", |ran| ran.code == Some(0));
@@ -79,7 +79,7 @@ fn gp_12_another_group_takes_the_grpc_port_of_a_retired_one() {
 
 #[test]
 #[ignore = "long tier"]
-fn gp_12_a_retired_name_starts_anew_where_its_folder_is_deleted_and_not_on_a_wiped_host() {
+fn a_retired_name_starts_anew_where_its_folder_is_deleted_and_not_on_a_wiped_host() {
     let mut trio = two_groups(13);
     trio.done("broker retire broker-b --force --yes");
     (0..3).for_each(|n| trio.kill(n));

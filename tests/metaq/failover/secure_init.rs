@@ -35,7 +35,7 @@ fn start(folder: &Path, arguments: &[String], broker_port: u16) -> Process {
 }
 
 #[test]
-fn cu_8_the_printed_lines_start_a_secure_cluster_that_fails_over() {
+fn the_printed_lines_start_a_secure_cluster_that_fails_over() {
     let directory = TempDir::new().unwrap();
     let folder = directory.path();
     let hosts = [(); 3].map(|()| format!("localhost:{}", free_port()));
@@ -81,7 +81,7 @@ fn cu_8_the_printed_lines_start_a_secure_cluster_that_fails_over() {
 }
 
 #[test]
-fn cu_8_a_node_that_advertises_what_its_certificate_lacks_says_what_to_set() {
+fn a_node_that_advertises_what_its_certificate_lacks_says_what_to_set() {
     let directory = TempDir::new().unwrap();
     let printed = init(directory.path(), &["--hosts", &format!("localhost:{}", free_port())]);
     let mut line = arguments(printed.lines().next().unwrap());
@@ -130,7 +130,7 @@ fn init_keeps_secrets_private_and_overwrites_nothing() {
 }
 
 #[test]
-fn dp_3_a_further_host_gets_the_shared_names() {
+fn a_further_host_gets_the_shared_names() {
     let directory = TempDir::new().unwrap();
     init(directory.path(), &["--hosts", "a", "--service-address", "mq.test:10911", "--also-name", "old.test"]);
     let made = directory.path().join("made");
@@ -169,7 +169,7 @@ fn a_new_host_is_no_node_yet_although_the_given_peers_name_it() {
 }
 
 #[test]
-fn sh_9_a_further_hosts_line_has_the_service_address() {
+fn a_further_hosts_line_has_the_service_address() {
     let directory = TempDir::new().unwrap();
     init(directory.path(), &["--hosts", "a", "--service-address", "front:10911"]);
     let made = directory.path().join("made");
@@ -186,7 +186,7 @@ fn sh_9_a_further_hosts_line_has_the_service_address() {
 }
 
 #[test]
-fn dp_3_a_node_warns_if_its_certificate_lacks_the_service_host() {
+fn a_node_warns_if_its_certificate_lacks_the_service_host() {
     let directory = TempDir::new().unwrap();
     let host = format!("localhost:{}", free_port());
     let mut line = arguments(init(directory.path(), &["--hosts", &host]).lines().next().unwrap());

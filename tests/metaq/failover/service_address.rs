@@ -33,7 +33,7 @@ fn routed(nameserver: &str) -> BTreeMap<i64, String> {
 /// Apache's file for controller mode.
 #[test]
 #[ignore = "long tier"]
-fn cu_7_routes_keep_the_service_address_and_only_the_master_passes_the_probe() {
+fn routes_keep_the_service_address_and_only_the_master_passes_the_probe() {
     let service = free_address();
     let of_apache = ["brokerId=-1", "brokerRole=SLAVE", "allAckInSyncStateSet=true"];
     let mut trio = Trio::new(&[&["metricsExporterType=PROM", "standbyRoutes=true"][..], &of_apache].concat());

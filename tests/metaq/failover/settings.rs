@@ -14,7 +14,7 @@ fn await_retention(trio: &Trio, node: usize, hours: &str) {
 
 #[test]
 #[ignore = "long tier"]
-fn gp_6_a_longer_retention_reaches_a_lost_host_and_outlasts_a_restart_of_all() {
+fn a_longer_retention_reaches_a_lost_host_and_outlasts_a_restart_of_all() {
     let mut trio = Trio::start(&["fileReservedTime=48"]);
     let lost = trio.master();
     // A silent host stays in the routes for a while, so the command has to follow the election.
@@ -38,7 +38,7 @@ fn gp_6_a_longer_retention_reaches_a_lost_host_and_outlasts_a_restart_of_all() {
 }
 
 #[test]
-fn gp_6_a_member_that_promises_less_is_the_last_choice() {
+fn a_member_that_promises_less_is_the_last_choice() {
     let trio = Trio::start(&[]);
     let group = trio.group_when(|_| true);
     // Of equal members, the lowest id would win.
@@ -60,7 +60,7 @@ fn gp_6_a_member_that_promises_less_is_the_last_choice() {
 
 #[test]
 #[ignore = "long tier"]
-fn st_3_no_member_saves_what_its_next_start_would_refuse() {
+fn no_member_saves_what_its_next_start_would_refuse() {
     let trio = Trio::start(&[]);
     for (setting, why) in [
         ("brokerHeartbeatInterval=2000", "at most half of"),
@@ -74,7 +74,7 @@ fn st_3_no_member_saves_what_its_next_start_would_refuse() {
 
 #[test]
 #[ignore = "long tier"]
-fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_segment_size() {
+fn an_empty_member_takes_the_promises_of_its_group_but_not_another_segment_size() {
     let mut trio = Trio::start(&[LEVELS]);
     let promises = ["cluster", "config", "set", NAME, "flushDiskType=SYNC_FLUSH", LEVELS];
     trio.until(&promises, |ran| ran.code == Some(0));

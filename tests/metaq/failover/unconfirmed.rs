@@ -33,7 +33,7 @@ async fn code_of_a_read(broker: &str, user: &str, secret: &str) -> i32 {
 
 #[test]
 #[ignore = "long tier"]
-fn gp_5_an_unconfirmed_change_of_the_own_secret_is_repeated_with_the_new_one() {
+fn an_unconfirmed_change_of_the_own_secret_is_repeated_with_the_new_one() {
     let trio = start_with_users();
     let master = trio.master();
     let admin = Tools { connection: trio.connection.clone(), ..Tools::new(&trio.nodes[master].nameserver) };
@@ -52,7 +52,7 @@ fn gp_5_an_unconfirmed_change_of_the_own_secret_is_repeated_with_the_new_one() {
 
 #[test]
 #[ignore = "long tier"]
-fn gp_8_a_cut_off_master_serves_only_super_users_and_a_deletion_names_a_missing_member() {
+fn a_cut_off_master_serves_only_super_users_and_a_deletion_names_a_missing_member() {
     let mut trio = start_with_users();
     let secret = trio.done("user create shop");
     trio.done("acl grant shop Get Cluster:*");
@@ -86,7 +86,7 @@ fn a_deletion_passes_over_a_nameserver_that_cannot_check_the_user() {
 
 #[test]
 #[ignore = "long tier"]
-fn gp_13_a_change_does_not_wait_for_a_master_that_hangs() {
+fn a_change_does_not_wait_for_a_master_that_hangs() {
     let trio = start_with_users();
     trio.done("user create shop");
     trio.nodes[trio.master()].process.as_ref().unwrap().signal(libc::SIGSTOP);

@@ -12,7 +12,7 @@ fn places(queues: impl IntoIterator<Item = MessageQueue>) -> Vec<(String, i32)> 
 }
 
 #[tokio::test]
-async fn cu_7_a_client_that_names_no_endpoint_is_kept_at_the_service_host() {
+async fn a_client_that_names_no_endpoint_is_kept_at_the_service_host() {
     let scene = Scene::start(Topics::Local, "serviceAddress=localhost:1\n").await;
     let queue = scene.call(&routing(TOPIC)).await.message_queues.remove(0);
     let endpoints = queue.broker.unwrap().endpoints.unwrap();
@@ -63,7 +63,7 @@ async fn sends_take_the_queues_in_turn_and_a_message_group_keeps_one() {
 }
 
 #[tokio::test]
-async fn gr_2_message_groups_keep_to_the_key_queues() {
+async fn message_groups_keep_to_the_key_queues() {
     let mut scene = Scene::start(Topics::Both, "").await;
     let nameserver = Client::connect(scene.cluster.nameserver()).await;
     nameserver.get(Command::request(request::UPDATE_NAMESRV_CONFIG).with_body("orderMessageEnable=true")).await;
@@ -97,7 +97,7 @@ async fn sends_pass_over_a_master_that_cannot_be_reached() {
 }
 
 #[tokio::test]
-async fn fld_4_sends_avoid_a_master_that_refuses_them() {
+async fn sends_avoid_a_master_that_refuses_them() {
     let scene = Scene::start(Topics::Both, "").await;
     scene.topic("Wide", 8, "").await;
     let refuse = update_settings("rejectTransactionMessage=true");

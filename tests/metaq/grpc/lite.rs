@@ -287,7 +287,7 @@ async fn a_push_consumer_that_repeats_its_attempt_id_gets_the_names_of_that_batc
 }
 
 #[tokio::test]
-async fn lt_1_a_consumer_resumes_behind_the_offset_of_its_last_message() {
+async fn a_consumer_resumes_behind_the_offset_of_its_last_message() {
     let offsets = |messages: &[Message]| Vec::from_iter(messages.iter().map(|it| system(it).queue_offset()));
     for topics in BOTH_WAYS {
         let scene = start(topics, "", None).await;
@@ -310,7 +310,7 @@ async fn lt_1_a_consumer_resumes_behind_the_offset_of_its_last_message() {
 }
 
 #[tokio::test]
-async fn lt_5_a_consumer_that_comes_from_another_endpoint_takes_no_name_back() {
+async fn a_consumer_that_comes_from_another_endpoint_takes_no_name_back() {
     let scene = start(Topics::Local, "", Some(("+lite.sub.model", "Exclusive"))).await;
     let moved = Channel::connect(&scene.cluster.env, &scene.address, "c2").await.unwrap();
     let request = receiving(PARENT, scene.holder());
@@ -322,7 +322,7 @@ async fn lt_5_a_consumer_that_comes_from_another_endpoint_takes_no_name_back() {
 }
 
 #[tokio::test]
-async fn lt_5_a_name_displaces_when_it_is_new_in_a_whole_set_and_not_when_it_is_repeated() {
+async fn a_name_displaces_when_it_is_new_in_a_whole_set_and_not_when_it_is_repeated() {
     for topics in BOTH_WAYS {
         let scene = start(topics, "", Some(("+lite.sub.model", "Exclusive"))).await;
         let other = Channel::connect(&scene.cluster.env, &scene.address, "c2").await.unwrap();
@@ -342,7 +342,7 @@ async fn lt_5_a_name_displaces_when_it_is_new_in_a_whole_set_and_not_when_it_is_
 }
 
 #[tokio::test]
-async fn lt_6_messages_behind_a_failing_one_get_their_own_attempts_in_lite_and_fifo_groups() {
+async fn messages_behind_a_failing_one_get_their_own_attempts_in_lite_and_fifo_groups() {
     for is_lite in [true, false] {
         // The size of each receive, and the body and attempt of each message that it gets.
         for (retries, batches) in [

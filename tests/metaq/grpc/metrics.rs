@@ -14,7 +14,7 @@ fn sum(broker: &Broker, name: &str, labels: &[(&str, &str)]) -> u64 {
 }
 
 #[tokio::test]
-async fn as_10_metrics_tell_protocols_retries_and_versions_as_apaches_do() {
+async fn metrics_tell_protocols_retries_and_versions_as_apaches_do() {
     for (topics, used, unused) in [(Topics::Local, "grpc", "remoting"), (Topics::Forwarded, "remoting", "grpc")] {
         let scene = Scene::start(topics, "").await;
         let broker = scene.holders().next().unwrap();

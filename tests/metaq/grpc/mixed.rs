@@ -13,7 +13,7 @@ async fn text_of(client: &Client, code: i32) -> String {
 }
 
 #[tokio::test]
-async fn mo_4_a_queue_goes_to_a_pulling_member_and_back_without_its_acknowledged_messages() {
+async fn a_queue_goes_to_a_pulling_member_and_back_without_its_acknowledged_messages() {
     let run = |topics| async move {
         let scene = Scene::start(topics, "").await;
         let puller = scene.remoting().await;
@@ -43,7 +43,7 @@ async fn mo_4_a_queue_goes_to_a_pulling_member_and_back_without_its_acknowledged
 }
 
 #[tokio::test]
-async fn mo_4_receivers_stand_by_until_the_last_puller_has_left_and_never_for_a_broadcasting_member() {
+async fn receivers_stand_by_until_the_last_puller_has_left_and_never_for_a_broadcasting_member() {
     let scene = Scene::start(Topics::Local, "").await;
     scene.call(&SendMessageRequest { messages: ["open", "done"].map(plain).into() }).await;
     scene.call(&acking(&scene.receive(&scene.receiving()).await[1..])).await;
@@ -65,7 +65,7 @@ async fn mo_4_receivers_stand_by_until_the_last_puller_has_left_and_never_for_a_
 }
 
 #[tokio::test]
-async fn mo_4_a_commit_behind_its_members_unregistration_undoes_no_ack() {
+async fn a_commit_behind_its_members_unregistration_undoes_no_ack() {
     let scene = Scene::start(Topics::Local, "").await;
     let puller = scene.remoting().await;
     let _telemetry = introduce(&scene.grpc, consumer()).await;
@@ -83,7 +83,7 @@ async fn mo_4_a_commit_behind_its_members_unregistration_undoes_no_ack() {
 }
 
 #[tokio::test]
-async fn mo_4_a_member_that_seeks_back_gets_what_receivers_have_acknowledged() {
+async fn a_member_that_seeks_back_gets_what_receivers_have_acknowledged() {
     let scene = Scene::start(Topics::Local, "").await;
     let puller = scene.remoting().await;
     scene.send(plain("a")).await;
@@ -94,7 +94,7 @@ async fn mo_4_a_member_that_seeks_back_gets_what_receivers_have_acknowledged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lo_2_a_redriven_letter_follows_its_group_to_pulling_members() {
+async fn a_redriven_letter_follows_its_group_to_pulling_members() {
     let server = Server::start();
     server.done("topic create Orders -q 2");
     server.done("group create cg --retries 0");
@@ -132,7 +132,7 @@ async fn a_simple_consumer_receives_the_redelivery_of_missed_messages() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lo_4_the_log_names_an_unordered_group_of_a_fifo_topic_and_mixed_members_once() {
+async fn the_log_names_an_unordered_group_of_a_fifo_topic_and_mixed_members_once() {
     let server = Server::start();
     server.done("topic create Orders -q 1 --type fifo");
     let client = metaq::client::Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();

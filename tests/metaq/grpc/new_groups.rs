@@ -21,7 +21,7 @@ fn member_of(group: &str) -> ConsumerData {
 }
 
 #[tokio::test]
-async fn mo_1_a_grpc_group_begins_at_all_masters_with_its_settings_a_route_or_a_receive() {
+async fn a_grpc_group_begins_at_all_masters_with_its_settings_a_route_or_a_receive() {
     let scene = Scene::start(Topics::Both, OLD_LOG).await;
     let topics = [TOPIC, "Routed", "Received"];
     for topic in topics {
@@ -44,7 +44,7 @@ async fn mo_1_a_grpc_group_begins_at_all_masters_with_its_settings_a_route_or_a_
 }
 
 #[tokio::test]
-async fn mo_1_a_push_consumer_begins_at_its_subscription_and_other_members_choose_for_themselves() {
+async fn a_push_consumer_begins_at_its_subscription_and_other_members_choose_for_themselves() {
     let scene = Scene::start(Topics::Local, OLD_LOG).await;
     let client = scene.remoting().await;
     client.send(TOPIC, "old", &[]).await;
@@ -71,7 +71,7 @@ async fn mo_1_a_push_consumer_begins_at_its_subscription_and_other_members_choos
 }
 
 #[tokio::test]
-async fn mo_9_a_group_that_begins_at_a_time_is_told_of_no_offset_in_a_young_queue() {
+async fn a_group_that_begins_at_a_time_is_told_of_no_offset_in_a_young_queue() {
     let scene = Scene::start(Topics::Local, "").await;
     let client = scene.remoting().await;
     let member = ConsumerData { consume_from_where: ConsumeFromWhere::ConsumeFromTimestamp, ..member_of(GROUP) };
@@ -82,7 +82,7 @@ async fn mo_9_a_group_that_begins_at_a_time_is_told_of_no_offset_in_a_young_queu
 }
 
 #[tokio::test]
-async fn mo_5_a_simple_consumer_gets_a_message_of_any_master_whichever_it_names() {
+async fn a_simple_consumer_gets_a_message_of_any_master_whichever_it_names() {
     for is_ordered in [false, true] {
         let scene = Scene::start(Topics::Both, "").await;
         scene.group(|group| group.consume_message_orderly = is_ordered).await;
@@ -104,7 +104,7 @@ async fn mo_5_a_simple_consumer_gets_a_message_of_any_master_whichever_it_names(
 }
 
 #[tokio::test]
-async fn mo_5_a_master_that_refuses_ends_only_the_receives_that_name_it() {
+async fn a_master_that_refuses_ends_only_the_receives_that_name_it() {
     let scene = Scene::start(Topics::Both, "").await;
     let disabled = SubscriptionGroupConfig { consume_enable: false, ..SubscriptionGroupConfig::new(GROUP) };
     scene.remoting().await.get(create_group(to_vec(&disabled))).await;

@@ -25,7 +25,7 @@ impl Scene {
 }
 
 #[tokio::test]
-async fn as_1_a_message_that_its_consumer_cannot_read_becomes_a_dead_letter_alone() {
+async fn a_message_that_its_consumer_cannot_read_becomes_a_dead_letter_alone() {
     let run = |(topics, is_ordered)| async move {
         let scene = Scene::start(topics, "").await;
         scene.group(|group| (group.consume_message_orderly, group.retry_max_times) = (is_ordered, 0)).await;
@@ -53,7 +53,7 @@ async fn as_1_a_message_that_its_consumer_cannot_read_becomes_a_dead_letter_alon
 }
 
 #[tokio::test]
-async fn as_1_a_large_message_shares_no_response() {
+async fn a_large_message_shares_no_response() {
     let scene = Scene::start(Topics::Local, "mappedFileSizeCommitLog=8388608").await;
     scene.send(plain("small")).await;
     let first = scene.receive(&scene.receiving()).await;
@@ -65,7 +65,7 @@ async fn as_1_a_large_message_shares_no_response() {
 }
 
 #[tokio::test]
-async fn as_6_many_waiting_receives_get_one_message_each_in_the_order_in_which_they_came() {
+async fn many_waiting_receives_get_one_message_each_in_the_order_in_which_they_came() {
     let scene = Scene::start(Topics::Local, "").await;
     let request = ReceiveMessageRequest { batch_size: 1, ..scene.waiting() };
     let send = async {
@@ -83,7 +83,7 @@ async fn as_6_many_waiting_receives_get_one_message_each_in_the_order_in_which_t
 }
 
 #[tokio::test]
-async fn as_9_a_dead_letter_is_stored_without_the_properties_that_do_not_fit() {
+async fn a_dead_letter_is_stored_without_the_properties_that_do_not_fit() {
     let scene = Scene::start(Topics::Local, "").await;
     scene.group(|group| (group.consume_message_orderly, group.retry_max_times) = (true, 0)).await;
     let client = scene.remoting().await;
@@ -102,7 +102,7 @@ async fn as_9_a_dead_letter_is_stored_without_the_properties_that_do_not_fit() {
 }
 
 #[tokio::test]
-async fn fld_2_a_client_is_the_same_on_each_of_its_connections() {
+async fn a_client_is_the_same_on_each_of_its_connections() {
     let run = |topics| async move {
         let scene = Scene::start(topics, "").await;
         let connect = async || Channel::connect(&scene.cluster.env, &scene.address, "push").await.unwrap();
@@ -120,7 +120,7 @@ async fn fld_2_a_client_is_the_same_on_each_of_its_connections() {
 }
 
 #[tokio::test]
-async fn fld_3_a_removed_queue_is_finished() {
+async fn a_removed_queue_is_finished() {
     for topics in BOTH_WAYS {
         let scene = Scene::start(topics, "").await;
         scene.topic(TOPIC, 2, "").await;
@@ -136,7 +136,7 @@ async fn fld_3_a_removed_queue_is_finished() {
 }
 
 #[tokio::test]
-async fn fld_3_a_retry_follows_its_group_from_pulling_to_grpc_and_back() {
+async fn a_retry_follows_its_group_from_pulling_to_grpc_and_back() {
     let run = |topics| async move {
         let scene = Scene::start(topics, "").await;
         scene.topic(TOPIC, 2, "").await;
@@ -170,7 +170,7 @@ async fn fld_3_a_retry_follows_its_group_from_pulling_to_grpc_and_back() {
 }
 
 #[tokio::test]
-async fn fld_9_only_a_new_group_starts_at_the_end_of_an_added_queue() {
+async fn only_a_new_group_starts_at_the_end_of_an_added_queue() {
     let scene = Scene::start(Topics::Local, "accessMessageInMemoryMaxRatio=0").await;
     assert_eq!(scene.receive(&scene.receiving()).await, []);
     scene.topic(TOPIC, 2, "").await;

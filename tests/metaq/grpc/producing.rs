@@ -73,7 +73,7 @@ async fn compressed_bodies_cross_between_the_protocols_unpacked() {
 }
 
 #[tokio::test]
-async fn mo_11_a_body_that_unpacks_beyond_the_size_limit_comes_as_real_gzip() {
+async fn a_body_that_unpacks_beyond_the_size_limit_comes_as_real_gzip() {
     let body = "a book ".repeat(20_000).into_bytes();
     let mut lz4 = lz4_flex::frame::FrameEncoder::new(Vec::new());
     lz4.write_all(&body).unwrap();
@@ -96,7 +96,7 @@ async fn mo_11_a_body_that_unpacks_beyond_the_size_limit_comes_as_real_gzip() {
 }
 
 #[tokio::test]
-async fn os_4_a_producer_is_told_to_pause_for_a_second_or_more() {
+async fn a_producer_is_told_to_pause_for_a_second_or_more() {
     let scene = Scene::start(Topics::Local, "").await;
     let policy = introduce(&scene.grpc, producer()).await.1.settings.unwrap().backoff_policy.unwrap();
     let backoff = policy.exponential_backoff.unwrap();

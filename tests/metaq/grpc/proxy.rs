@@ -14,7 +14,7 @@ fn with(message: Message, properties: &[(&str, &str)]) -> Message {
 }
 
 #[tokio::test]
-async fn cl_1_a_property_puts_off_the_first_back_check() {
+async fn a_property_puts_off_the_first_back_check() {
     let scene = Scene::start(Topics::Local, "transactionTimeOut=100\ntransactionCheckInterval=100").await;
     let (mut telemetry, _) = introduce(&scene.grpc, producer()).await;
     let own = [("CHECK_IMMUNITY_TIME_IN_SECONDS", "600"), ("TRACE_CONTEXT", "t"), ("__transactionId__", "x")];
@@ -27,7 +27,7 @@ async fn cl_1_a_property_puts_off_the_first_back_check() {
 }
 
 #[tokio::test]
-async fn cl_1_an_answer_to_a_back_check_needs_no_source() {
+async fn an_answer_to_a_back_check_needs_no_source() {
     let scene = Scene::start(Topics::Local, "transactionTimeOut=100\ntransactionCheckInterval=100").await;
     let (mut telemetry, _) = introduce(&scene.grpc, producer()).await;
     let own = scene.send(with(half("a"), &[("CHECK_IMMUNITY_TIME_IN_SECONDS", "1")])).await.transaction_id;
@@ -38,7 +38,7 @@ async fn cl_1_an_answer_to_a_back_check_needs_no_source() {
 }
 
 #[tokio::test]
-async fn cl_2_a_consume_mode_creates_its_group_if_groups_are_created() {
+async fn a_consume_mode_creates_its_group_if_groups_are_created() {
     for (creates, expected) in [(true, response::SUCCESS), (false, response::SUBSCRIPTION_GROUP_NOT_EXIST)] {
         let scene = Scene::start(Topics::Local, &format!("autoCreateSubscriptionGroup={creates}")).await;
         let consumer_group = "fresh".into();
@@ -56,7 +56,7 @@ async fn cl_2_a_consume_mode_creates_its_group_if_groups_are_created() {
 }
 
 #[tokio::test]
-async fn cl_3_the_limits_of_apaches_proxy_are_settings() {
+async fn the_limits_of_apaches_proxy_are_settings() {
     let settings = "minInvisibleTimeMillsForRecv=1000\nmaxInvisibleTimeMills=5000\nmaxUserPropertySize=8\n\
                     userPropertyMaxNum=1\nmaxMessageGroupSize=3\nenableTopicMessageTypeCheck=false";
     let scene = Scene::start(Topics::Local, settings).await;
@@ -79,7 +79,7 @@ async fn cl_3_the_limits_of_apaches_proxy_are_settings() {
 }
 
 #[tokio::test]
-async fn cl_4_only_properties_tag_and_keys_count_against_their_limit() {
+async fn only_properties_tag_and_keys_count_against_their_limit() {
     for topics in BOTH_WAYS {
         let scene = Scene::start(topics, "mappedFileSizeCommitLog=8388608").await;
         let filled = |change: &dyn Fn(&mut SystemProperties)| {
@@ -104,7 +104,7 @@ async fn cl_4_only_properties_tag_and_keys_count_against_their_limit() {
 }
 
 #[tokio::test]
-async fn cl_5_a_consumer_sees_the_properties_of_apaches_proxy_and_can_pass_them_on() {
+async fn a_consumer_sees_the_properties_of_apaches_proxy_and_can_pass_them_on() {
     for topics in BOTH_WAYS {
         let scene = Scene::start(topics, "").await;
         scene.topic("Normal", 1, "+message.type=NORMAL").await;
@@ -126,7 +126,7 @@ async fn cl_5_a_consumer_sees_the_properties_of_apaches_proxy_and_can_pass_them_
 }
 
 #[tokio::test]
-async fn cl_6_a_refusal_names_its_code_and_its_bound() {
+async fn a_refusal_names_its_code_and_its_bound() {
     let scene = Scene::start(Topics::Local, "").await;
     for (ms, words) in [(9_000, "the invisibleTime is too small"), (13 * 3_600_000, "the invisibleTime is too large")] {
         let request = ReceiveMessageRequest { invisible_duration: Some(Time::of_ms(ms)), ..scene.receiving() };
@@ -140,7 +140,7 @@ async fn cl_6_a_refusal_names_its_code_and_its_bound() {
 }
 
 #[tokio::test]
-async fn as_10_a_call_in_gzip_is_unpacked_within_the_limit() {
+async fn a_call_in_gzip_is_unpacked_within_the_limit() {
     let scene = Scene::start(Topics::Local, "").await;
     let stream = tokio::net::TcpStream::connect(&scene.address).await.unwrap();
     let (requests, connection) = h2::client::handshake(stream).await.unwrap();
@@ -172,7 +172,7 @@ async fn as_10_a_call_in_gzip_is_unpacked_within_the_limit() {
 }
 
 #[tokio::test]
-async fn fld_13_the_log_says_once_that_a_namespace_has_no_effect() {
+async fn the_log_says_once_that_a_namespace_has_no_effect() {
     let server = Server::with(&["--grpc", ANY]);
     let address = server.process.announced("grpc ");
     let grpc = Channel::connect(&metaq::env::real::env(), &address, "c1").await.unwrap();

@@ -140,7 +140,7 @@ async fn a_large_request_is_not_read_for_a_user_without_any_right() {
 }
 
 #[tokio::test]
-async fn gr_14_a_user_above_its_rate_gets_the_code_to_back_off_on() {
+async fn a_user_above_its_rate_gets_the_code_to_back_off_on() {
     for topics in BOTH_WAYS {
         let scene = protected(topics).await;
         for broker in scene.cluster.brokers.iter().flatten() {

@@ -13,7 +13,7 @@ use super::safety::basic;
 use crate::support::{eventually_blocking, put, set_flags, HttpPort, Process, Server, ANY};
 
 #[tokio::test]
-async fn og_3_the_address_in_an_id_is_used_only_if_it_is_a_brokers() {
+async fn the_address_in_an_id_is_used_only_if_it_is_a_brokers() {
     let up = Server::with_http(&[]);
     let stranger = TcpListener::bind(ANY).unwrap();
     up.done("topic create %DLQ%g -q 1");
@@ -30,7 +30,7 @@ async fn og_3_the_address_in_an_id_is_used_only_if_it_is_a_brokers() {
 }
 
 #[test]
-fn as_7_the_host_name_is_checked_at_a_containers_address() {
+fn the_host_name_is_checked_at_a_containers_address() {
     let up = Server::with_http(&[]);
     let own = SocketAddr::new(real::env().net.own_address(), 0);
     // A machine without a network has only loopback, where every request is checked.
@@ -51,7 +51,7 @@ fn as_7_the_host_name_is_checked_at_a_containers_address() {
 }
 
 #[test]
-fn fld_6_probes_pass_while_client_certificates_are_required() {
+fn probes_pass_while_client_certificates_are_required() {
     let folder = TempDir::new().unwrap();
     let ca = rcgen::generate_simple_self_signed(["ca".to_owned()]).unwrap();
     let trusted = format!("tls.server.trustCertPath={}", put(&folder, "ca.pem", ca.cert.pem().as_bytes()));
@@ -79,7 +79,7 @@ async fn send_from(port: &HttpPort, visitor: u8, login: &str) -> u16 {
 }
 
 #[tokio::test]
-async fn og_8_rights_and_logs_have_the_visitors_address() {
+async fn rights_and_logs_have_the_visitors_address() {
     let mut up = Server::with_http(&set_flags(&[
         "authenticationEnabled=true",
         "authorizationEnabled=true",

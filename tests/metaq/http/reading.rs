@@ -50,7 +50,7 @@ fn column(rows: &Value, key: &str) -> Vec<Value> {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn og_1_lists_of_compressed_bodies_stay_within_memory() {
+async fn lists_of_compressed_bodies_stay_within_memory() {
     let up = capped(512, 1);
     let body = "a".repeat(3_000_000);
     let ids = send(&up, Message::new(LETTERS, &*body).key("k"), 100, Some(4096)).await;
@@ -71,7 +71,7 @@ async fn og_1_lists_of_compressed_bodies_stay_within_memory() {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn og_1_many_queues_and_half_messages_stay_within_memory() {
+async fn many_queues_and_half_messages_stay_within_memory() {
     let up = capped(192, 40);
     let message = Message::new(LETTERS, vec![b'a'; 3_000_000]).key("k");
     let ids = send(&up, message.clone(), 45, None).await;
@@ -83,7 +83,7 @@ async fn og_1_many_queues_and_half_messages_stay_within_memory() {
 }
 
 #[test]
-fn og_1_the_start_of_a_text_is_a_text() {
+fn the_start_of_a_text_is_a_text() {
     let up = capped(512, 1);
     let folder = TempDir::new().unwrap();
     let long = put(&folder, "long", "é".repeat(5000).as_bytes());
@@ -99,7 +99,7 @@ fn og_1_the_start_of_a_text_is_a_text() {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn og_5_commands_read_many_messages_in_order() {
+async fn commands_read_many_messages_in_order() {
     let count: usize = short_or_long(20_000, 100_000);
     let up = capped(512, 8);
     let producer = Client::new(&real::env(), up.nameserver()).unwrap().producer("p").start().unwrap();

@@ -15,7 +15,7 @@ fn interleavings(left: usize, right: usize) -> Vec<Vec<bool>> {
 }
 
 #[test]
-fn nsr_1_the_old_masters_goodbye_leaves_the_new_master_alone() {
+fn the_old_masters_goodbye_leaves_the_new_master_alone() {
     let old = Broker::new("a", 0, "old:1");
     let new = Broker::new("a", 0, "new:1");
     for goodbye_on in [1, 2, 3] {
@@ -29,7 +29,7 @@ fn nsr_1_the_old_masters_goodbye_leaves_the_new_master_alone() {
 }
 
 #[test]
-fn nsr_1_n1_nothing_said_on_the_old_connection_touches_a_restarted_broker() {
+fn n1_nothing_said_on_the_old_connection_touches_a_restarted_broker() {
     let broker = Broker::new("a", 0, "a:1");
     for order in interleavings(4, 1) {
         let mut world = world();
@@ -52,7 +52,7 @@ fn nsr_1_n1_nothing_said_on_the_old_connection_touches_a_restarted_broker() {
 }
 
 #[test]
-fn nsr_1_a_goodbye_of_an_earlier_role_is_late() {
+fn a_goodbye_of_an_earlier_role_is_late() {
     let mut world = world();
     world.register(1, &Broker::new("a", 0, "a:1"));
     world.register(1, &Broker::new("a", 1, "a:1"));

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn nsr_4_nsr_5_not_ready_for_45_seconds_and_then_for_good() {
+fn not_ready_for_45_seconds_and_then_for_good() {
     let mut world = world_with(|settings| settings.need_wait_for_service = true);
     let ask = |world: &mut World| world.ask(request::GET_ROUTEINFO_BY_TOPIC, &[("topic", "T")]);
     let not_ready = Response::error(response::SYSTEM_ERROR, "name server not ready");

@@ -4,7 +4,7 @@ use super::*;
 use metaq::nameserver::OUTRANKED_BY;
 
 #[test]
-fn nsr_2_n3_n4_the_current_table_wins_in_every_order() {
+fn n3_n4_the_current_table_wins_in_every_order() {
     let first = Broker::new("a", 0, "a:1");
     let changed = first.clone().with("T", 8);
     let last = changed.clone().with("U", 2);
@@ -29,7 +29,7 @@ fn nsr_2_n3_n4_the_current_table_wins_in_every_order() {
 }
 
 #[test]
-fn nsr_2_an_older_snapshot_does_not_undo_a_newer_one() {
+fn an_older_snapshot_does_not_undo_a_newer_one() {
     let old = Broker::new("a", 0, "a:1").saying(COMPLETE_TOPIC_TABLE, "true");
     let new = old.clone().with("T", 8).with("U", 2);
     let mut world = world();
@@ -43,7 +43,7 @@ fn nsr_2_an_older_snapshot_does_not_undo_a_newer_one() {
 }
 
 #[test]
-fn nsr_3_a_topic_deleted_on_one_broker_leaves_the_route() {
+fn a_topic_deleted_on_one_broker_leaves_the_route() {
     let a = Broker::new("a", 0, "a:1");
     let b = Broker::new("b", 0, "b:1");
     for (ours, setting, expected) in

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn wir_5_registrations_of_every_supported_version() {
+fn registrations_of_every_supported_version() {
     let names = [
         ("24_register_broker_request_json", "broker-a", 2),
         ("25_register_broker_request_compressed", "broker-a", 2),
@@ -20,7 +20,7 @@ fn wir_5_registrations_of_every_supported_version() {
 }
 
 #[test]
-fn wir_5_a_bare_topic_table_of_an_ancient_broker() {
+fn a_bare_topic_table_of_an_ancient_broker() {
     let mut world = world();
     let table = br#"{"dataVersion":{"counter":3,"timestatmp":1400000000000},"topicConfigTable":{
         "TBW102":{"order":false,"perm":7,"readQueueNums":8,"topicFilterType":"SINGLE_TAG","topicName":"TBW102",
@@ -33,7 +33,7 @@ fn wir_5_a_bare_topic_table_of_an_ancient_broker() {
 }
 
 #[test]
-fn wir_5_the_route_in_every_client_form_is_the_vector_byte_for_byte() {
+fn the_route_in_every_client_form_is_the_vector_byte_for_byte() {
     let mut world = world();
     world.replay(1, &vectors::wire("24_register_broker_request_json"));
     let slave = Broker { version: DataVersion::default(), ..Broker::new("broker-a", 1, "10.0.0.2:10911") };

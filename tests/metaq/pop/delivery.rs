@@ -8,7 +8,7 @@ use crate::support::{bodies, create_topic, eventually, send_command, Broker};
 const HOUR: u64 = 3_600_000;
 
 #[tokio::test]
-async fn ack_3_only_the_unacknowledged_return_also_after_a_restart() {
+async fn only_the_unacknowledged_return_also_after_a_restart() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     send_many(&client, 9, &[]).await;
@@ -54,7 +54,7 @@ async fn a_long_poll_gets_a_new_message_and_one_that_becomes_due() {
 }
 
 #[tokio::test]
-async fn ack_4_what_a_filter_passes_over_is_done() {
+async fn what_a_filter_passes_over_is_done() {
     let broker = Broker::start("enablePropertyFilter=true\n").await;
     let client = broker.client().await;
     // These two tags have one hash code.
@@ -71,7 +71,7 @@ async fn ack_4_what_a_filter_passes_over_is_done() {
 }
 
 #[tokio::test]
-async fn ack_5_a_fifo_queue_has_one_batch_out_and_repeats_it_for_its_attempt_id() {
+async fn a_fifo_queue_has_one_batch_out_and_repeats_it_for_its_attempt_id() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     let fifo = |attempt: &str| pop(2, HOUR, 0).with("order", "true").with("attemptId", attempt);
@@ -186,7 +186,7 @@ async fn bad_requests_get_their_codes() {
 }
 
 #[tokio::test]
-async fn ap_21_a_long_poll_gets_a_message_of_a_queue_that_is_added_meanwhile() {
+async fn a_long_poll_gets_a_message_of_a_queue_that_is_added_meanwhile() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.get(create_topic(TOPIC, 1, "")).await;

@@ -67,7 +67,7 @@ fn stay_at_apache(root: &std::path::Path, offset: i64, timer: Option<(i64, i64)>
 }
 
 #[tokio::test]
-async fn as_5_after_a_stay_at_apache_a_group_goes_on_at_the_offset_that_it_left() {
+async fn after_a_stay_at_apache_a_group_goes_on_at_the_offset_that_it_left() {
     // The second is a reset at Apache.
     for (offset, has_timer) in [(6, false), (1, true)] {
         let broker = Broker::start("").await;
@@ -90,7 +90,7 @@ async fn as_5_after_a_stay_at_apache_a_group_goes_on_at_the_offset_that_it_left(
 }
 
 #[tokio::test]
-async fn as_5_a_timed_message_that_apache_has_delivered_meanwhile_does_not_come_again() {
+async fn a_timed_message_that_apache_has_delivered_meanwhile_does_not_come_again() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     let due = client.env.clock.now().0 + 4_000;

@@ -49,7 +49,7 @@ async fn two_masters(settings: &str) -> (Cluster, [Broker; 2], SocketAddr) {
 }
 
 #[tokio::test]
-async fn fld_5_another_master_judges_a_grpc_call_by_the_clients_address() {
+async fn another_master_judges_a_grpc_call_by_the_clients_address() {
     for (inner, if_only_from_there) in [(INNER, OK), ("", UNAUTHORIZED)] {
         let (_cluster, [entrance, owner], port) = two_masters(&format!("{PROTECTED}{inner}")).await;
         User::of(&entrance, "admin").await.creates(&entrance, "shop", &["Allow Pub Topic:Orders"]).await;
@@ -65,7 +65,7 @@ async fn fld_5_another_master_judges_a_grpc_call_by_the_clients_address() {
 }
 
 #[tokio::test]
-async fn fld_5_whitelists_hold_for_a_forwarded_call_and_not_for_a_claim() {
+async fn whitelists_hold_for_a_forwarded_call_and_not_for_a_claim() {
     let folder = TempDir::new().unwrap();
     let accounts = "globalWhiteRemoteAddresses: [127.0.0.9]\naccounts:\n";
     let admin = "- {accessKey: admin, secretKey: secret of admin, admin: true}\n";
@@ -80,7 +80,7 @@ async fn fld_5_whitelists_hold_for_a_forwarded_call_and_not_for_a_claim() {
 }
 
 #[tokio::test]
-async fn fld_5_an_address_that_a_user_claims_can_only_take_rights_away() {
+async fn an_address_that_a_user_claims_can_only_take_rights_away() {
     let data = TempDir::new().unwrap();
     let (nameserver, found) = nameserver(&data, INNER).await;
     let (broker, admin) = protected(&format!("{INNER}{found}")).await;
@@ -101,7 +101,7 @@ async fn fld_5_an_address_that_a_user_claims_can_only_take_rights_away() {
 }
 
 #[tokio::test]
-async fn fld_5_a_slave_passes_a_change_of_users_on_with_the_callers_address() {
+async fn a_slave_passes_a_change_of_users_on_with_the_callers_address() {
     let data = TempDir::new().unwrap();
     let (_nameserver, found) = nameserver(&data, INNER).await;
     let (master, admin) = protected(&format!("{INNER}{found}")).await;
@@ -116,7 +116,7 @@ async fn fld_5_a_slave_passes_a_change_of_users_on_with_the_callers_address() {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn fld_5_every_grpc_port_of_a_failover_group_judges_by_the_clients_address() {
+async fn every_grpc_port_of_a_failover_group_judges_by_the_clients_address() {
     let mut trio = Trio::start(&PROTECTED.trim().lines().chain(INNER.lines()).collect::<Vec<_>>());
     let secret = put(trio.directory.path(), "admin", "secret of admin");
     trio.tools.connection = ["--user", "admin", "--secret-file", &secret].map(str::to_owned).into();

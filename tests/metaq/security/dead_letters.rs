@@ -46,7 +46,7 @@ async fn rights(broker: &Broker, user: &User, position: i64) -> [bool; 2] {
 }
 
 #[tokio::test]
-async fn fld_1_a_dead_letter_topic_follows_its_own_entries() {
+async fn a_dead_letter_topic_follows_its_own_entries() {
     let (broker, admin) = protected(&format!("grpcServerPort={}", free_port())).await;
     let denied = ["Allow Sub Topic:*", "Allow Sub Group:*", "Deny Pub,Sub Topic:%DLQ%*"];
     let position = dead_letter(&admin, &admin.creates(&broker, "consumer", &denied).await).await;
@@ -72,7 +72,7 @@ async fn fld_1_a_dead_letter_topic_follows_its_own_entries() {
 }
 
 #[tokio::test]
-async fn fld_1_the_default_for_groups_opens_no_dead_letters() {
+async fn the_default_for_groups_opens_no_dead_letters() {
     let cases = [
         ("admin", "admin: true", [true, true]),
         ("usual", "topicPerms: [Pay=DENY]", [false, false]),

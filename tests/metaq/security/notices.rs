@@ -29,7 +29,7 @@ async fn user(server: impl ToString, name: &str, secret: &str) -> User {
 }
 
 #[test]
-fn og_4_the_start_and_acl_check_say_what_is_not_enforced() {
+fn the_start_and_acl_check_say_what_is_not_enforced() {
     for (more, enforced, warns) in [
         ("", "logins, rights; not enforced: TLS", false),
         ("authorizationEnabled=false", "logins; not enforced: rights, TLS", true),
@@ -43,7 +43,7 @@ fn og_4_the_start_and_acl_check_say_what_is_not_enforced() {
 }
 
 #[tokio::test]
-async fn og_4_a_denial_has_its_effect_or_is_refused() {
+async fn a_denial_has_its_effect_or_is_refused() {
     let folder = TempDir::new().unwrap();
     let settings = |default: &str, lines: &str| {
         let account =
@@ -80,7 +80,7 @@ fn ending_in(folder: &TempDir, days: i64) -> (String, i64) {
 const EXPIRY: &str = "metaq_certificate_expiry_timestamp_seconds";
 
 #[test]
-fn og_9_a_certificate_warns_ahead_and_no_expired_one_replaces_it() {
+fn a_certificate_warns_ahead_and_no_expired_one_replaces_it() {
     let folder = TempDir::new().unwrap();
     let (file, end) = ending_in(&folder, 1);
     let pinned = put(folder.path(), "pinned.pem", std::fs::read(&file).unwrap());
@@ -104,7 +104,7 @@ fn og_9_a_certificate_warns_ahead_and_no_expired_one_replaces_it() {
 }
 
 #[test]
-fn og_9_a_start_names_an_expired_certificate_and_a_new_one_ends_the_warning() {
+fn a_start_names_an_expired_certificate_and_a_new_one_ends_the_warning() {
     let folder = TempDir::new().unwrap();
     let (file, _) = ending_in(&folder, -1);
     let mut up = start(&serving(&file, &file));
@@ -118,7 +118,7 @@ fn og_9_a_start_names_an_expired_certificate_and_a_new_one_ends_the_warning() {
 }
 
 #[tokio::test]
-async fn og_9_every_refusal_is_counted() {
+async fn every_refusal_is_counted() {
     let up = start(PROTECTED);
     let name = "metaq_refused_requests_total";
     let guesser = user(up.broker(), "admin", "a guess").await;
@@ -136,7 +136,7 @@ async fn og_9_every_refusal_is_counted() {
 }
 
 #[tokio::test]
-async fn fld_10_only_the_inner_credentials_get_a_secret_and_only_with_the_setting() {
+async fn only_the_inner_credentials_get_a_secret_and_only_with_the_setting() {
     let secret = async |asker: User| {
         let answer = asker.get(about_user(request::AUTH_GET_USER, "admin", json!({}))).await;
         serde_json::from_slice::<Value>(&answer.body).unwrap()["password"].take()
@@ -153,7 +153,7 @@ async fn fld_10_only_the_inner_credentials_get_a_secret_and_only_with_the_settin
 }
 
 #[test]
-fn fld_11_a_certificate_of_version_1_is_refused_with_the_line_that_reissues_it() {
+fn a_certificate_of_version_1_is_refused_with_the_line_that_reissues_it() {
     let [old, key, ca] = ["version-1.pem", "ec-sec1.key", "rsa.pem"].map(vector);
     let mut up =
         start(&format!("{}tls.server.need.client.auth=require\ntls.server.trustCertPath={ca}", serving(&old, &key)));

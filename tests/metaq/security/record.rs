@@ -7,7 +7,7 @@ use super::*;
 use crate::support::{eventually_blocking, set_flags, Server};
 
 #[test]
-fn gr_13_each_change_is_recorded_with_its_values_and_no_secret() {
+fn each_change_is_recorded_with_its_values_and_no_secret() {
     let site = Site::start(&[]);
     site.add_team("shop", "");
     site.add_team("other", "");
@@ -50,7 +50,7 @@ fn gr_13_each_change_is_recorded_with_its_values_and_no_secret() {
 }
 
 #[test]
-fn dp_10_the_table_has_a_row_for_each_command_and_json_for_each_request() {
+fn the_table_has_a_row_for_each_command_and_json_for_each_request() {
     let server = Server::with(&["--groups", "3"]);
     server.done("user create shop");
     server.done("user update shop --send-rate 10MB");
@@ -63,7 +63,7 @@ fn dp_10_the_table_has_a_row_for_each_command_and_json_for_each_request() {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn gr_13_a_reset_and_a_deletion_of_offsets_are_undone() {
+async fn a_reset_and_a_deletion_of_offsets_are_undone() {
     let server = Server::start();
     let offsets = || server.rows("group lag billing", "{lag}");
     server.done("topic create Orders --queues 2");

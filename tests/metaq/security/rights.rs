@@ -33,7 +33,7 @@ fn full(code: i32) -> Command {
 }
 
 #[tokio::test]
-async fn sec_1_no_request_is_served_without_a_signature_or_a_right() {
+async fn no_request_is_served_without_a_signature_or_a_right() {
     let (broker, admin) = protected("").await;
     admin.get(send_command("Orders", "a book", &[])).await;
     let nobody = admin.creates(&broker, "nobody", &[]).await;

@@ -74,7 +74,7 @@ fn limits(user: &str, limits: Value) -> Command {
 
 #[test]
 #[ignore = "long tier"]
-fn gr_5_leaked_connections_lock_out_neither_the_administrator_nor_another_team() {
+fn leaked_connections_lock_out_neither_the_administrator_nor_another_team() {
     for (limit, setting, bound) in
         [(Some("-n 400"), "sessionsMax=9999", "ulimit -n"), (None, "sessionsMax=30", "sessionsMax")]
     {
@@ -91,7 +91,7 @@ fn gr_5_leaked_connections_lock_out_neither_the_administrator_nor_another_team()
 }
 
 #[test]
-fn gr_5_a_user_has_no_more_connections_than_its_limit() {
+fn a_user_has_no_more_connections_than_its_limit() {
     let site = Site::start(&[]);
     site.add_team("leak", "--connections 10");
     let (peers, why) = site.leak("leak");
@@ -104,7 +104,7 @@ fn gr_5_a_user_has_no_more_connections_than_its_limit() {
 }
 
 #[tokio::test]
-async fn gr_12_topics_end_at_a_users_limit_and_retries_have_room_of_their_own() {
+async fn topics_end_at_a_users_limit_and_retries_have_room_of_their_own() {
     let (broker, admin) = protected("topicsMax=30").await;
     let team = admin.creates(&broker, "team", &["Allow All Topic:team-*"]).await;
     let shop = admin.creates(&broker, "shop", &["Allow All Topic:Orders", "Allow All Group:billing"]).await;
@@ -135,7 +135,7 @@ async fn gr_12_topics_end_at_a_users_limit_and_retries_have_room_of_their_own() 
 }
 
 #[tokio::test]
-async fn gr_14_a_sender_above_its_rate_waits_and_others_on_its_connection_do_not() {
+async fn a_sender_above_its_rate_waits_and_others_on_its_connection_do_not() {
     let (broker, admin) = protected("").await;
     let flood = admin.creates(&broker, "flood", &["Allow All Topic:*"]).await;
     admin.get(create_topic("Orders", 1, "")).await;
@@ -187,7 +187,7 @@ async fn one_way_sends_that_rights_or_limits_refuse_are_reported() {
 }
 
 #[tokio::test]
-async fn mo_10_a_user_above_its_rate_can_give_a_message_back() {
+async fn a_user_above_its_rate_can_give_a_message_back() {
     let (broker, admin) = protected("").await;
     let flood = admin.creates(&broker, "flood", &["Allow All Topic:*", "Allow All Group:g"]).await;
     admin.get(limits("flood", json!({ "sendRate": 1_000 }))).await;

@@ -45,7 +45,7 @@ async fn records_stay_whole_when_large_and_small_writes_take_turns() {
 
 /// STO-1: a consumer got a message that was not on disk yet.
 #[tokio::test]
-async fn sto_1_under_sync_flush_nothing_is_seen_before_its_sync() {
+async fn under_sync_flush_nothing_is_seen_before_its_sync() {
     let world = World::new(FlushMode::Sync);
     let mut running = world.open().await;
     running.send("T", 0, b"m0").await.unwrap();
@@ -63,7 +63,7 @@ async fn sto_1_under_sync_flush_nothing_is_seen_before_its_sync() {
 
 /// STO-4, DSK-4: a failed sync refuses writes with a clear error, and reads go on.
 #[tokio::test]
-async fn dsk_4_a_failed_sync_or_write_ends_writing_but_not_reading() {
+async fn a_failed_sync_or_write_ends_writing_but_not_reading() {
     for sync_fails in [true, false] {
         let world = World::new(FlushMode::Sync);
         let mut running = world.open().await;
@@ -85,7 +85,7 @@ async fn dsk_4_a_failed_sync_or_write_ends_writing_but_not_reading() {
 }
 
 #[tokio::test]
-async fn io_3_an_error_of_the_disk_names_the_file_on_which_it_happened() {
+async fn an_error_of_the_disk_names_the_file_on_which_it_happened() {
     let world = World::new(FlushMode::Async);
     let mut running = world.open().await;
     running.send("T", 0, b"old").await.unwrap();
@@ -115,7 +115,7 @@ async fn without_space_for_a_segment_sends_are_refused_until_there_is() {
 
 /// STO-5: a refused message used up a queue offset, leaving a hole.
 #[tokio::test]
-async fn sto_5_a_refused_message_takes_no_offset() {
+async fn a_refused_message_takes_no_offset() {
     let mut world = World::new(FlushMode::Async);
     world.options.max_message_size = 1024;
     world.options.segment_size = 1 << 20;
@@ -136,7 +136,7 @@ async fn sto_5_a_refused_message_takes_no_offset() {
 
 /// STO-9: batch sends from two producers got the same offsets.
 #[tokio::test]
-async fn sto_9_batches_are_contiguous_and_whole() {
+async fn batches_are_contiguous_and_whole() {
     let world = World::new(FlushMode::Async);
     let mut running = world.open().await;
     for round in 0..10 {
@@ -305,7 +305,7 @@ async fn a_record_is_found_by_its_position_only() {
 
 /// IDX-5, OFF-6: reset to a time later than every message gave the last one again.
 #[tokio::test]
-async fn idx_5_offsets_by_time() {
+async fn offsets_by_time() {
     let world = World::new(FlushMode::Async);
     let mut running = world.open().await;
     for n in 0..10 {

@@ -174,7 +174,7 @@ async fn a_topic_made_again_is_no_damage() {
 
 /// SM-1. A returning master truncates its log while it learns that a topic was deleted.
 #[tokio::test]
-async fn sm_1_a_truncation_passes_over_the_queues_of_a_deleted_topic() {
+async fn a_truncation_passes_over_the_queues_of_a_deleted_topic() {
     let world = World::new(FlushMode::Async);
     let mut running = world.open().await;
     send(&mut running, "T", 0, 0..3).await;

@@ -20,7 +20,7 @@ fn drain(running: &mut Running) {
 
 /// IDX-1, IDX-2: candidates are compared with topic and key, and each record is found once.
 #[tokio::test]
-async fn idx_1_and_2_queries_give_what_was_asked_for() {
+async fn and_2_queries_give_what_was_asked_for() {
     let world = World::new(FlushMode::Async);
     let mut running = world.open().await;
     send(&mut running, "AaTopic", "Aa", b"a").await;
@@ -113,7 +113,7 @@ async fn after_a_kill_every_key_is_found_again() {
 
 /// STO-11: the dispatch position is below the log's minimum.
 #[tokio::test]
-async fn sto_11_dispatch_jumps_over_what_has_expired() {
+async fn dispatch_jumps_over_what_has_expired() {
     let world = World::new(FlushMode::Async);
     let mut running = world.open().await;
     for n in 0..100u8 {

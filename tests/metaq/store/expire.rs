@@ -22,7 +22,7 @@ async fn filled(world: &World, messages: u8) -> Running {
 
 /// DSK-2: cleaning removed a segment from the middle of the log.
 #[tokio::test]
-async fn dsk_2_only_the_oldest_segments_go_and_queues_follow() {
+async fn only_the_oldest_segments_go_and_queues_follow() {
     let world = World::new(FlushMode::Async);
     let mut running = filled(&world, 200).await;
     let facts = running.store.segment_facts().unwrap();
@@ -94,7 +94,7 @@ async fn segments_stay_until_their_queue_entries_are_synced() {
 
 /// DSK-1, DSK-3: the refusal names the limit and ends without a restart.
 #[tokio::test]
-async fn dsk_1_a_full_disk_refuses_until_it_is_not() {
+async fn a_full_disk_refuses_until_it_is_not() {
     let world = World::new(FlushMode::Async);
     let mut running = filled(&world, 3).await;
     running.store.set_disk_full(Some("the disk is 91% full, writes stop above 90%".to_owned()));

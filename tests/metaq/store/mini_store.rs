@@ -52,7 +52,7 @@ async fn opens_unchanged_and_is_read() {
 
 /// IDX-6: after an upgrade a key query returned nothing although the index held the key.
 #[tokio::test]
-async fn idx_6_what_a_java_broker_indexed_is_found() {
+async fn what_a_java_broker_indexed_is_found() {
     let mut running = mini_store().open().await;
     for (key, found) in [("k11", 1), ("键1", 1), ("shared", 12), ("0A00000500002A9F4F1B000000000003", 1)] {
         assert_eq!(running.query("TopicTest", key).len(), found, "{key}");

@@ -7,7 +7,7 @@ use super::support::{message, World};
 
 /// OTH-5. Two queues, three segments, and records between them that stand in no queue.
 #[tokio::test]
-async fn oth_5_a_log_that_is_cut_at_any_record_agrees_with_its_queues() {
+async fn a_log_that_is_cut_at_any_record_agrees_with_its_queues() {
     const RECORDS: u8 = 12;
     const ROLLED_BACK: i32 = 0b1100;
     for kept in 0..RECORDS {

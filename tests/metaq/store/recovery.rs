@@ -66,7 +66,7 @@ async fn a_queue_of_which_only_a_later_file_is_left_begins_anew() {
 
 /// STO-2: after an unclean stop one message existed in the log but was never consumable.
 #[tokio::test]
-async fn sto_2_what_was_not_in_the_queues_is_after_a_kill() {
+async fn what_was_not_in_the_queues_is_after_a_kill() {
     for flush in [FlushMode::Async, FlushMode::Sync] {
         let world = World::new(flush);
         let mut running = open_and_send(&world, 0..6).await;
@@ -85,7 +85,7 @@ async fn sto_2_what_was_not_in_the_queues_is_after_a_kill() {
 
 /// STO-3: a lost tail file of one queue is made again.
 #[tokio::test]
-async fn sto_3_a_lost_tail_file_is_rebuilt() {
+async fn a_lost_tail_file_is_rebuilt() {
     let world = World::new(FlushMode::Async);
     let mut running = world.open().await;
     for n in 0..30 {
@@ -124,7 +124,7 @@ async fn a_lost_queue_directory_is_rebuilt_after_a_clean_exit() {
 
 /// STO-6: a zero-length or half-made segment file kept the broker from starting.
 #[tokio::test]
-async fn sto_6_an_unfinished_segment_file_does_not_matter() {
+async fn an_unfinished_segment_file_does_not_matter() {
     for len in [0, 100, SEGMENT] {
         let world = World::new(FlushMode::Async);
         kill(open_and_send(&world, 0..10).await);
@@ -139,7 +139,7 @@ async fn sto_6_an_unfinished_segment_file_does_not_matter() {
 
 /// STO-7: messages whose checksum is 0 were reported as corrupt.
 #[tokio::test]
-async fn sto_7_a_checksum_of_zero_is_a_checksum() {
+async fn a_checksum_of_zero_is_a_checksum() {
     let zero = [0x9D, 0x0A, 0xD9, 0x6D];
     let world = World::new(FlushMode::Async);
     let mut running = world.open().await;
@@ -155,7 +155,7 @@ async fn sto_7_a_checksum_of_zero_is_a_checksum() {
 
 /// STO-8: a clean stop while dispatch was behind lost messages for consumers.
 #[tokio::test]
-async fn sto_8_closing_writes_all_queues() {
+async fn closing_writes_all_queues() {
     let world = World::new(FlushMode::Async);
     open_and_send(&world, 0..100).await.close().await;
     assert_eq!(world.open().await.firsts("T", 0), bodies(0..100));

@@ -6,7 +6,7 @@ use crate::support::{eventually_blocking, put, Process};
 
 #[test]
 #[ignore = "long tier"]
-fn bk_16_the_key_comes_from_the_source_that_is_named() {
+fn the_key_comes_from_the_source_that_is_named() {
     let (mut site, s3) = with_server();
     let token = put(&site.directory, "token", "the/token\n");
     let printed = put(&site.directory, "key.json", r#"{"Version":1,"AccessKeyId":"TOOLKEY","SecretAccessKey":"s"}"#);
@@ -45,7 +45,7 @@ fn bk_16_the_key_comes_from_the_source_that_is_named() {
 }
 
 #[test]
-fn bk_16_uploads_ask_for_encryption_and_go_through_a_proxy() {
+fn uploads_ask_for_encryption_and_go_through_a_proxy() {
     let (mut site, s3) = with_server();
     site.bucket[0] = "tieredStoreUrl=http://bucket.invalid/bucket/prefix".to_owned();
     let proxy = format!("tieredStoreProxy={}", s3.address);
@@ -61,7 +61,7 @@ fn bk_16_uploads_ask_for_encryption_and_go_through_a_proxy() {
 }
 
 #[test]
-fn os_6_only_https_gets_a_tunnel_through_the_proxy() {
+fn only_https_gets_a_tunnel_through_the_proxy() {
     let (mut site, s3) = with_server();
     site.bucket[0] = "tieredStoreUrl=https://bucket.invalid/bucket/prefix".to_owned();
     let _server = site.start(&[&format!("tieredStoreProxy={}", s3.address)]);
@@ -69,7 +69,7 @@ fn os_6_only_https_gets_a_tunnel_through_the_proxy() {
 }
 
 #[test]
-fn os_6_an_earlier_store_is_found_behind_an_empty_page() {
+fn an_earlier_store_is_found_behind_an_empty_page() {
     let (site, s3) = with_server();
     s3.state().has_empty_pages = true;
     s3.state().objects.insert("prefix/DefaultCluster/broker-a/00000000000000aa/pack/0".to_owned(), vec![0]);
@@ -79,7 +79,7 @@ fn os_6_an_earlier_store_is_found_behind_an_empty_page() {
 }
 
 #[test]
-fn os_6_the_command_of_a_key_may_have_quotes() {
+fn the_command_of_a_key_may_have_quotes() {
     let (mut site, _s3) = with_server();
     let printed = put(&site.directory, "my key.json", r#"{"AccessKeyId":"TOOLKEY","SecretAccessKey":"s"}"#);
     site.bucket.truncate(1);
@@ -89,7 +89,7 @@ fn os_6_the_command_of_a_key_may_have_quotes() {
 }
 
 #[test]
-fn bk_5_a_key_that_could_not_restore_is_not_ok() {
+fn a_key_that_could_not_restore_is_not_ok() {
     for (refused, says) in [("list-type", "a restore would fail too"), ("DELETE", "cannot delete")] {
         let (site, s3) = with_server();
         s3.state().refuses = Some((refused, 403, "AccessDenied"));
@@ -103,7 +103,7 @@ fn bk_5_a_key_that_could_not_restore_is_not_ok() {
 }
 
 #[test]
-fn os_2_the_cure_of_a_refused_temporary_key_names_its_source() {
+fn the_cure_of_a_refused_temporary_key_names_its_source() {
     let (mut site, s3) = with_server();
     let printed = put(&site.directory, "key.json", r#"{"AccessKeyId":"TOOLKEY","SecretAccessKey":"s"}"#);
     site.bucket.truncate(1);

@@ -25,7 +25,7 @@ fn settings() -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long tier"]
-async fn gr_10_a_master_whose_clock_jumps_stamps_the_right_time_and_hands_over() {
+async fn a_master_whose_clock_jumps_stamps_the_right_time_and_hands_over() {
     let site = Site::with_folder();
     let peers = [(); 3].map(|()| free_address());
     let mut controller = ControllerConfig::default();
@@ -72,7 +72,7 @@ async fn gr_10_a_master_whose_clock_jumps_stamps_the_right_time_and_hands_over()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bk_17_a_lone_broker_deletes_nothing_after_a_step_until_it_is_confirmed_and_then_names_the_loss() {
+async fn a_lone_broker_deletes_nothing_after_a_step_until_it_is_confirmed_and_then_names_the_loss() {
     let site = Site::with_folder();
     let (env, error_ms) = machine();
     std::fs::create_dir(site.path("data")).unwrap();

@@ -162,7 +162,7 @@ async fn a_disk_without_room_for_another_segment_recovers_after_an_outage() {
 }
 
 #[tokio::test]
-async fn bk_6_a_machine_without_cas_says_so_and_names_the_setting() {
+async fn a_machine_without_cas_says_so_and_names_the_setting() {
     let site = Site::with_folder();
     let s3 = S3::start();
     let (env, faults) = failing_world();

@@ -20,7 +20,7 @@ fn flush(server: &Server) {
 }
 
 #[tokio::test]
-async fn bk_1_forced_cleaning_keeps_delayed_messages_and_open_transactions() {
+async fn forced_cleaning_keeps_delayed_messages_and_open_transactions() {
     let site = Site::with_folder();
     let (env, faults) = failing_world();
     let leave_percent =
@@ -71,7 +71,7 @@ async fn a_flush_that_is_done_shows_its_own_backup() {
 }
 
 #[tokio::test]
-async fn bk_2_a_topic_that_was_deleted_by_mistake_comes_back() {
+async fn a_topic_that_was_deleted_by_mistake_comes_back() {
     let site = Site::with_folder();
     let server = site.filled(&[]).await;
     flush(&server);
@@ -85,7 +85,7 @@ async fn bk_2_a_topic_that_was_deleted_by_mistake_comes_back() {
 }
 
 #[tokio::test]
-async fn bk_3_a_start_with_a_lower_setting_expires_nothing() {
+async fn a_start_with_a_lower_setting_expires_nothing() {
     let site = Site::with_folder();
     let server = site.start(&[]);
     fill(&server.client().await, "Logs").await;
@@ -103,7 +103,7 @@ async fn bk_3_a_start_with_a_lower_setting_expires_nothing() {
 }
 
 #[tokio::test]
-async fn bk_4_a_check_writes_lost_objects_again_from_the_local_log() {
+async fn a_check_writes_lost_objects_again_from_the_local_log() {
     let site = Site::with_folder();
     let server = site.filled(&[]).await;
     flush(&server);
@@ -115,7 +115,7 @@ async fn bk_4_a_check_writes_lost_objects_again_from_the_local_log() {
 }
 
 #[tokio::test]
-async fn bk_10_a_restore_outlasts_a_fault_and_goes_on_where_it_stopped() {
+async fn a_restore_outlasts_a_fault_and_goes_on_where_it_stopped() {
     let (site, s3) = with_server();
     flush(&site.filled(&[]).await);
     let copy = site.path("copy");
@@ -139,7 +139,7 @@ async fn bk_10_a_restore_outlasts_a_fault_and_goes_on_where_it_stopped() {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn bk_11_a_copy_says_that_it_has_no_backup_and_the_old_owner_notices_a_take_over() {
+async fn a_copy_says_that_it_has_no_backup_and_the_old_owner_notices_a_take_over() {
     let site = Site::with_folder();
     let old = site.filled(&[]).await;
     flush(&old);
@@ -162,7 +162,7 @@ async fn bk_11_a_copy_says_that_it_has_no_backup_and_the_old_owner_notices_a_tak
 }
 
 #[tokio::test]
-async fn bk_11_a_broker_on_an_empty_disk_names_the_earlier_store() {
+async fn a_broker_on_an_empty_disk_names_the_earlier_store() {
     let site = Site::with_folder();
     let server = site.start(&EXPIRED);
     flush(&server);
@@ -174,7 +174,7 @@ async fn bk_11_a_broker_on_an_empty_disk_names_the_earlier_store() {
 
 #[test]
 #[ignore = "long tier"]
-fn bk_13_a_catalog_begins_once_the_in_sync_set_has_the_url() {
+fn a_catalog_begins_once_the_in_sync_set_has_the_url() {
     let site = Site::with_folder();
     let mut trio = Trio::start(&[]);
     trio.settings.clone_from(&site.bucket);
@@ -193,7 +193,7 @@ fn bk_13_a_catalog_begins_once_the_in_sync_set_has_the_url() {
 }
 
 #[tokio::test]
-async fn bk_3_a_lower_default_says_what_it_expires() {
+async fn a_lower_default_says_what_it_expires() {
     let site = Site::with_folder();
     let server = site.filled(&[]).await;
     fill(&server.client().await, "Logs").await;
@@ -214,7 +214,7 @@ async fn bk_3_a_lower_default_says_what_it_expires() {
 }
 
 #[tokio::test]
-async fn bk_4_a_restore_goes_past_missing_objects_and_names_their_messages() {
+async fn a_restore_goes_past_missing_objects_and_names_their_messages() {
     let site = Site::with_folder();
     let server = site.filled(&[]).await;
     flush(&server);
@@ -301,7 +301,7 @@ async fn entries_below_the_local_log_are_said_to_be_in_the_bucket() {
 /// The cache holds 16 blocks, and 32 readers take turns.
 #[tokio::test]
 #[ignore = "long tier"]
-async fn bk_9_many_readers_download_less_than_three_times_what_they_read() {
+async fn many_readers_download_less_than_three_times_what_they_read() {
     const QUEUES: usize = 8;
     const EACH: usize = 1_024;
     let site = Site::with_folder();
@@ -334,7 +334,7 @@ async fn bk_9_many_readers_download_less_than_three_times_what_they_read() {
 }
 
 #[tokio::test]
-async fn lo_9_a_check_outlasts_a_short_fault() {
+async fn a_check_outlasts_a_short_fault() {
     let (site, s3) = with_server();
     let server = site.filled(&[]).await;
     flush(&server);

@@ -150,7 +150,7 @@ async fn opens_whole(site: Site) {
 }
 
 #[tokio::test]
-async fn lo_10_a_read_only_master_that_takes_sends_says_that_it_makes_no_backup() {
+async fn a_read_only_master_that_takes_sends_says_that_it_makes_no_backup() {
     let site = Site::with_folder();
     let server = site.filled(&[]).await;
     server.until("tier flush", |ran| ran.code == Some(0));
@@ -238,7 +238,7 @@ fn a_restore_takes_settings_from_the_environment_too() {
 
 #[test]
 #[ignore = "long tier"]
-fn dp_6_one_command_restores_all_groups_and_can_be_repeated() {
+fn one_command_restores_all_groups_and_can_be_repeated() {
     let site = Site::with_folder();
     let data = site.path("data");
     let up = || serve::up(&data, &[&["--groups", "2"], &site.flags(&[])[..]].concat());

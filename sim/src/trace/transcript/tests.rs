@@ -226,7 +226,7 @@ fn filters_choose_by_node_message_and_time() {
 }
 
 #[test]
-fn sim_6_tls_records_are_named() {
+fn tls_records_are_named() {
     let mut run = Run::new();
     assert_eq!(run.arrives(BROKER, 1, &[22, 3, 1, 0, 2, 1]), "");
     assert_eq!(run.arrives(BROKER, 1, &[0]), "producer-1 -> broker-0 TLS ClientHello bytes=2");
@@ -234,7 +234,7 @@ fn sim_6_tls_records_are_named() {
 }
 
 #[test]
-fn sim_6_a_raft_frame_shows_what_follows_the_ids() {
+fn a_raft_frame_shows_what_follows_the_ids() {
     let body = br#"{"version":1,"call":{"to":{"cluster":3070394799570955,"voter":4106664093781586,
         "message":{"vote":{"ballot":{"candidate":792464249065416,"term":7},"last":null}}}}}"#;
     assert_eq!(
@@ -244,7 +244,7 @@ fn sim_6_a_raft_frame_shows_what_follows_the_ids() {
 }
 
 #[test]
-fn sim_6_replication_is_decoded_after_a_greeting_and_a_proof() {
+fn replication_is_decoded_after_a_greeting_and_a_proof() {
     let marked = |len| [b"METAQ-PROOF1".to_vec(), vec![7; len]].concat();
     let greeting = [b"\xffMQ\x01\0\0\0\x03".to_vec(), [2, 9, 0].map(u64::to_be_bytes).concat()].concat();
     let hello = SlaveHandshake { sync_from_last_file: false, async_learner: false, broker_id: 2 };
@@ -264,7 +264,7 @@ fn sim_6_replication_is_decoded_after_a_greeting_and_a_proof() {
 }
 
 #[test]
-fn sim_6_a_grpc_call_shows_its_method_status_and_messages() {
+fn a_grpc_call_shows_its_method_status_and_messages() {
     let frame =
         |kind: u8, flags: u8, payload: &[u8]| [&[0, 0, payload.len() as u8, kind, flags, 0, 0, 0, 1], payload].concat();
     let path = format!("{}SendMessage", grpc::PATH_PREFIX);
@@ -291,7 +291,7 @@ fn sim_6_a_grpc_call_shows_its_method_status_and_messages() {
 }
 
 #[test]
-fn sim_6_lost_writes_of_the_timer_log_name_their_messages() {
+fn lost_writes_of_the_timer_log_name_their_messages() {
     const PATH: &str = "/data/store/timer/00000000000000000000";
     let mut run = Run::new();
     run.write(0, &record("rmq_sys_wheel_timer", &body_of(10_017, 8)), 1);

@@ -244,7 +244,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn cu_4_stale_names_are_waited_out_and_dialed_again() {
+    fn stale_names_are_waited_out_and_dialed_again() {
         for hellos in [[member(1), member(3), member(2)], [member(1), member(1), member(1)]] {
             let finding = finding(hellos.map(Some));
             assert!(

@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sh_10_the_advice_works_for_the_key() {
+    fn the_advice_works_for_the_key() {
         for (key, advice) in [
             ("fileReservedTime", "run "),
             ("tieredStoreUrl", "no request can change that"),

@@ -147,7 +147,7 @@ fn first_cause(queues: Vec<QueueProgress>, threads: u32, cache: &str, rates: &st
 }
 
 #[test]
-fn dj_2_a_member_that_takes_its_queues_in_turn_is_slow_and_one_that_goes_on_without_a_message_is_stuck() {
+fn a_member_that_takes_its_queues_in_turn_is_slow_and_one_that_goes_on_without_a_message_is_stuck() {
     assert_eq!(causes(vec![stalled(0), behind(1)]), ["slowConsumers"]);
     assert_eq!(causes(vec![stalled(0), stalled(1)]), ["stuckMember"]);
     let busy = || vec![stalled(0), behind(1)];
@@ -157,7 +157,7 @@ fn dj_2_a_member_that_takes_its_queues_in_turn_is_slow_and_one_that_goes_on_with
 }
 
 #[test]
-fn dj_2_an_ordered_queue_is_held_up_only_by_a_listener_that_fails_or_hangs() {
+fn an_ordered_queue_is_held_up_only_by_a_listener_that_fails_or_hangs() {
     let busy = || [stalled(0), behind(1)].map(|queue| QueueProgress { is_ordered: true, ..queue }).to_vec();
     let waiting = r#""cachedMsgCount":500,"cachedMsgMinOffset":100"#;
     assert_eq!(first_cause(busy(), 1, waiting, r#""consumeOKTPS":1.6"#), "slowConsumers");
@@ -168,7 +168,7 @@ fn dj_2_an_ordered_queue_is_held_up_only_by_a_listener_that_fails_or_hangs() {
 }
 
 #[test]
-fn dj_2_a_pop_member_is_slow_while_it_acknowledges_what_it_got_as_long_ago() {
+fn a_pop_member_is_slow_while_it_acknowledges_what_it_got_as_long_ago() {
     for (acknowledged_ms, delivered_ms, cause) in
         [(1_000, 55_000, "slowConsumers"), (1_000, 1_200, "stuckMember"), (45_000, 55_000, "stuckMember")]
     {

@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn op_7_times_are_read_as_people_write_them() {
+    fn times_are_read_as_people_write_them() {
         let now = Millis(1_764_000_000_000);
         let zone = Zone(|_| 3600);
         let at = |written: &str| text(written.parse::<When>().unwrap().resolve(now, zone).unwrap(), zone);
@@ -157,14 +157,14 @@ mod tests {
     }
 
     #[test]
-    fn mm_12_a_day_whose_midnight_is_skipped_begins_at_the_change() {
+    fn a_day_whose_midnight_is_skipped_begins_at_the_change() {
         let zone = Zone(|instant| if instant.0 < DAY_MS { 0 } else { 3600 });
         let day = "1970-01-02".parse::<When>().unwrap();
         assert_eq!(day.resolve(Millis(0), zone).unwrap(), Millis(DAY_MS));
     }
 
     #[test]
-    fn dp_11_today_and_yesterday_begin_at_the_local_midnight() {
+    fn today_and_yesterday_begin_at_the_local_midnight() {
         let zone = Zone(|_| 3600);
         let now = Millis(1_764_000_000_000);
         let at = |written: &str| text(written.parse::<When>().unwrap().resolve(now, zone).unwrap(), zone);

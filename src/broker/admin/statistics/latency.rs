@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mm_17_quantiles_and_classes_of_known_latencies() {
+    fn quantiles_and_classes_of_known_latencies() {
         let histogram = Histogram::default();
         let mut history = History::default();
         histogram.record(Duration::from_micros(70), 980);

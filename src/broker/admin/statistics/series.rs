@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn opn_26_the_day_includes_the_current_hour() {
+    fn the_day_includes_the_current_hour() {
         let counter = Counter::default();
         let mut now = 0;
         let mut series = Series::new(Millis(0), &counter);

@@ -248,7 +248,7 @@ mod tests {
     use super::parse_definitions;
 
     #[test]
-    fn lo_12_all_definitions_together_have_a_bound() {
+    fn all_definitions_together_have_a_bound() {
         let files = (0..12).map(|number| anyhow::Ok((format!("{number}.yaml"), vec![0_u8; 14_000_000])));
         let error = parse_definitions(files).unwrap_err();
         assert!(error.to_string().contains("64 MiB together"), "{error}");

@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn mm_14_the_own_address_is_the_best_of_the_interfaces() {
+    fn the_own_address_is_the_best_of_the_interfaces() {
         assert_eq!(chosen(&["~172.17.0.1", "fd00::2", "10.0.0.5", "10.0.1.5"]), "10.0.0.5");
         assert_eq!(chosen(&["10.0.0.5", "203.0.113.7"]), "203.0.113.7");
         assert_eq!(chosen(&["~172.17.0.1", "fe80::1", "fd00::2", "2001:db8::2"]), "2001:db8::2");

@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn mm_9_the_lowest_limit_of_the_group_and_its_parents_counts() {
+    fn the_lowest_limit_of_the_group_and_its_parents_counts() {
         let files = [("a/b/memory.max", "max\n"), ("a/memory.max", "1073741824\n"), ("other/memory.max", "5\n")];
         assert_eq!(limit("0::/a/b\n", V2, &files), Some(1 << 30));
         assert_eq!(limit("0::/\n", V2, &[("memory.max", "4096\n")]), Some(4096));
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn mm_9_version_1_is_read_with_and_without_a_namespace() {
+    fn version_1_is_read_with_and_without_a_namespace() {
         let groups = "5:cpu,cpuacct:/other\n4:memory:/docker/abc\n0::/\n";
         let on_host = [
             ("memory/docker/abc/memory.limit_in_bytes", "8192\n"),

@@ -15,7 +15,7 @@ fn query(key: &str, kind: &str) -> Command {
 }
 
 #[tokio::test]
-async fn mm_10_index_entries_of_tags_are_no_damage() {
+async fn index_entries_of_tags_are_no_damage() {
     // The key `T#paid` has the entry that Apache's broker makes of the tag `paid`. Then the key is taken out of the record.
     for (tag, is_sound) in [("paid", true), ("sent", false)] {
         let root = TempDir::new().unwrap();
@@ -35,7 +35,7 @@ async fn mm_10_index_entries_of_tags_are_no_damage() {
 }
 
 #[tokio::test]
-async fn mm_10_a_query_by_tag_is_refused_by_name() {
+async fn a_query_by_tag_is_refused_by_name() {
     let root = TempDir::new().unwrap();
     let (broker, client) = start(root.path(), "").await;
     let refused = client.ask(query("paid", "T")).await;
@@ -46,7 +46,7 @@ async fn mm_10_a_query_by_tag_is_refused_by_name() {
 }
 
 #[tokio::test]
-async fn op_10_store_check_asks_for_the_delay_levels_and_reads_broker_conf() {
+async fn store_check_asks_for_the_delay_levels_and_reads_broker_conf() {
     let [root, log] = [(); 2].map(|()| TempDir::new().unwrap());
     let root = root.path();
     let log = log.path();
@@ -75,7 +75,7 @@ async fn op_10_store_check_asks_for_the_delay_levels_and_reads_broker_conf() {
 }
 
 #[tokio::test]
-async fn op_4_config_files_with_a_byte_order_mark_are_read() {
+async fn config_files_with_a_byte_order_mark_are_read() {
     let saved_as: [fn(&str) -> Vec<u8>; 3] = [
         |text| text.as_bytes().to_vec(),
         |text| text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
@@ -104,7 +104,7 @@ async fn op_4_config_files_with_a_byte_order_mark_are_read() {
 }
 
 #[test]
-fn op_4_the_warning_about_a_backup_says_why() {
+fn the_warning_about_a_backup_says_why() {
     let root = TempDir::new().unwrap();
     put(root.path(), "config/topics.json", b"{} x");
     put(root.path(), "config/topics.json.bak", b"{}");

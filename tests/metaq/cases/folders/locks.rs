@@ -11,7 +11,7 @@ use super::*;
 use crate::support::{bodies, run};
 
 #[tokio::test]
-async fn opn_1_a_second_broker_on_one_commit_log_does_not_start() {
+async fn a_second_broker_on_one_commit_log_does_not_start() {
     let [first, second, log] = [(); 3].map(|()| TempDir::new().unwrap());
     let shared = format!("storePathCommitLog={}", log.path().display());
     let (broker, client) = start(first.path(), &shared).await;
@@ -33,7 +33,7 @@ async fn opn_1_a_second_broker_on_one_commit_log_does_not_start() {
 }
 
 #[tokio::test]
-async fn opn_1_a_folder_that_is_shared_by_a_link_is_locked() {
+async fn a_folder_that_is_shared_by_a_link_is_locked() {
     let first = filled().await;
     let (broker, _) = start(first.path(), "").await;
     for folder in ["commitlog", "consumequeue", "config"] {
@@ -47,7 +47,7 @@ async fn opn_1_a_folder_that_is_shared_by_a_link_is_locked() {
 }
 
 #[tokio::test]
-async fn opn_1_a_second_nameserver_on_one_folder_does_not_start() {
+async fn a_second_nameserver_on_one_folder_does_not_start() {
     let env = real::env();
     let data = TempDir::new().unwrap();
     let start = || NameServerHandle::start(&env, NameServerSettings::default(), any_port(), data.path());
@@ -59,7 +59,7 @@ async fn opn_1_a_second_nameserver_on_one_folder_does_not_start() {
 }
 
 #[tokio::test]
-async fn mm_18_the_lock_holds_within_one_process() {
+async fn the_lock_holds_within_one_process() {
     let env = real::env();
     let data = TempDir::new().unwrap();
     let first = Embedded::start(&env, data.path(), "").await.unwrap();
@@ -74,7 +74,7 @@ async fn mm_18_the_lock_holds_within_one_process() {
 
 /// Java takes a record lock that belongs to its process.
 #[tokio::test]
-async fn mm_18_the_lock_conflicts_with_the_one_of_apaches_broker() {
+async fn the_lock_conflicts_with_the_one_of_apaches_broker() {
     let root = apaches().await;
     let file = fs::OpenOptions::new().write(true).open(root.path().join("lock")).unwrap();
     // SAFETY: an all-zero `flock` is valid, the descriptor is open, and the kernel only reads the request.

@@ -29,7 +29,7 @@ fn copy_of(root: &TempDir) -> TempDir {
 }
 
 #[tokio::test]
-async fn opn_2_a_folder_without_its_log_is_refused_and_opens_with_it() {
+async fn a_folder_without_its_log_is_refused_and_opens_with_it() {
     for root in [apaches().await, filled().await] {
         let log = root.path().join("commitlog");
         let away = root.path().join("away");
@@ -46,7 +46,7 @@ async fn opn_2_a_folder_without_its_log_is_refused_and_opens_with_it() {
 }
 
 #[tokio::test]
-async fn opn_2_queues_checkpoint_and_offsets_each_tell_of_a_log() {
+async fn queues_checkpoint_and_offsets_each_tell_of_a_log() {
     let whole = apaches().await;
     for witness in [&format!("consumequeue/Orders/0/{FIRST}"), "checkpoint", "config/consumerOffset.json"] {
         let root = TempDir::new().unwrap();
@@ -63,7 +63,7 @@ async fn opn_2_queues_checkpoint_and_offsets_each_tell_of_a_log() {
 
 /// A slave has its master's offsets before it has the log, and may be started as a master then.
 #[tokio::test]
-async fn opn_2_a_slave_that_has_offsets_and_no_log_yet_opens() {
+async fn a_slave_that_has_offsets_and_no_log_yet_opens() {
     let root = TempDir::new().unwrap();
     put(root.path(), "config/consumerOffset.json", br#"{"offsetTable":{"Orders@cg":{0:30}}}"#);
     for role in ["brokerRole=SLAVE\nbrokerId=1", ""] {
@@ -72,7 +72,7 @@ async fn opn_2_a_slave_that_has_offsets_and_no_log_yet_opens() {
 }
 
 #[tokio::test]
-async fn opn_2_a_closed_folder_without_its_newest_segment_is_refused() {
+async fn a_closed_folder_without_its_newest_segment_is_refused() {
     for root in [apaches().await, filled().await] {
         fs::remove_file(root.path().join("commitlog/00000000000000024576")).unwrap();
         let refused = refusal(root.path(), "").await;
@@ -85,7 +85,7 @@ async fn opn_2_a_closed_folder_without_its_newest_segment_is_refused() {
 }
 
 #[tokio::test]
-async fn opn_2_files_of_another_size_are_refused_without_a_change() {
+async fn files_of_another_size_are_refused_without_a_change() {
     let root = apaches().await;
     for setting in ["mappedFileSizeCommitLog=16384", "mappedFileSizeConsumeQueue=1000"] {
         assert!(refusal(root.path(), setting).await.contains(setting.split('=').next().unwrap()));
@@ -97,7 +97,7 @@ async fn opn_2_files_of_another_size_are_refused_without_a_change() {
 }
 
 #[tokio::test]
-async fn opn_2_a_dledger_log_is_refused() {
+async fn a_dledger_log_is_refused() {
     let root = apaches().await;
     let record = fs::read(root.path().join("commitlog").join(FIRST)).unwrap();
     let entry = [&[0, 0, 0, 1][..], &[0; 44], &record[..8192 - 48]].concat();
@@ -110,7 +110,7 @@ async fn opn_2_a_dledger_log_is_refused() {
 }
 
 #[tokio::test]
-async fn opn_23_topics_of_a_kind_that_is_not_served_are_refused_by_name() {
+async fn topics_of_a_kind_that_is_not_served_are_refused_by_name() {
     let whole = apaches().await;
     let mapping = br#"{"topicQueueMappingInfoMap":{"Fixed":{"bname":"broker-a","hostedQueues":{0:[]}}}}"#;
     for (file, bytes, told) in [
@@ -130,7 +130,7 @@ async fn opn_23_topics_of_a_kind_that_is_not_served_are_refused_by_name() {
 }
 
 #[tokio::test]
-async fn mm_5_what_is_in_rocksdb_is_refused() {
+async fn what_is_in_rocksdb_is_refused() {
     let whole = apaches().await;
     for (folder, data, topic, told) in [
         ("config/rdb", "000004.log", None, "configManagerVersion=v2"),
@@ -151,7 +151,7 @@ async fn mm_5_what_is_in_rocksdb_is_refused() {
 }
 
 #[tokio::test]
-async fn mm_5_what_a_stock_broker_leaves_is_not_refused() {
+async fn what_a_stock_broker_leaves_is_not_refused() {
     let root = apaches().await;
     rocksdb(root.path(), "rocksdbstore", None);
     rocksdb(root.path(), "kvStore", None);
@@ -167,7 +167,7 @@ async fn mm_5_what_a_stock_broker_leaves_is_not_refused() {
 }
 
 #[tokio::test]
-async fn mm_5_data_from_before_metaqs_last_run_is_ignored_and_newer_data_refused() {
+async fn data_from_before_metaqs_last_run_is_ignored_and_newer_data_refused() {
     let root = filled().await;
     rocksdb(root.path(), "config/rdb", Some("000009.sst"));
     let table = fs::File::options().write(true).open(root.path().join("config/rdb/000009.sst")).unwrap();
@@ -180,7 +180,7 @@ async fn mm_5_data_from_before_metaqs_last_run_is_ignored_and_newer_data_refused
 
 /// With `enableConsumeQueueExt` an entry has an address in `consumequeue_ext` in place of its tag's hash.
 #[tokio::test]
-async fn opn_23_queues_with_extensions_get_their_tags_from_the_log() {
+async fn queues_with_extensions_get_their_tags_from_the_log() {
     let root = apaches().await;
     let path = root.path().join("consumequeue/Orders/0").join(FIRST);
     let plain = fs::read(&path).unwrap();

@@ -10,12 +10,12 @@ use crate::store::support::failing_world;
 use crate::support::{bodies, send_command};
 
 #[tokio::test]
-async fn mm_7_a_full_copy_on_write_disk_refuses_sends() {
+async fn a_full_copy_on_write_disk_refuses_sends() {
     a_full_disk_refuses_sends(true).await;
 }
 
 #[tokio::test]
-async fn st_2_a_full_disk_that_may_copy_blocks_refuses_sends() {
+async fn a_full_disk_that_may_copy_blocks_refuses_sends() {
     a_full_disk_refuses_sends(false).await;
 }
 
@@ -37,7 +37,7 @@ async fn a_full_disk_refuses_sends(shows_copy_on_write: bool) {
 /// The way to the store leads through procfs, whose folders have no fsync, as those of a squashfs.
 #[cfg(linux_calls)]
 #[tokio::test]
-async fn mm_13_a_store_below_folders_that_cannot_be_synced_opens() {
+async fn a_store_below_folders_that_cannot_be_synced_opens() {
     let unsynced = fs::File::open("/proc/self").unwrap().sync_all().unwrap_err();
     assert_eq!(unsynced.kind(), io::ErrorKind::InvalidInput);
     let root = filled().await;
@@ -46,7 +46,7 @@ async fn mm_13_a_store_below_folders_that_cannot_be_synced_opens() {
 
 #[cfg(linux_calls)]
 #[test]
-fn mm_15_the_bench_polls_without_epoll_pwait2() {
+fn the_bench_polls_without_epoll_pwait2() {
     use metaq::env::real::poll::{Acceptor, Poller, Socket};
 
     /// Makes the call fail in this thread, as an old kernel or a container does.

@@ -21,7 +21,7 @@ async fn warnings_of(tools: &Tools) -> Vec<String> {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn cu_9_a_later_broker_is_told_apart_also_among_10_000_groups() {
+async fn a_later_broker_is_told_apart_also_among_10_000_groups() {
     let cluster = Server::start_nameserver(&[]);
     let first = start_broker(&cluster, "").await;
     let secret = cluster.directory().join("secret");
@@ -58,7 +58,7 @@ async fn cu_9_a_later_broker_is_told_apart_also_among_10_000_groups() {
 }
 
 #[tokio::test]
-async fn cu_10_cu_12_a_plain_slave_gets_users_and_a_drain_and_is_no_margin_alone() {
+async fn a_plain_slave_gets_users_and_a_drain_and_is_no_margin_alone() {
     let cluster = Server::start_nameserver(&[]);
     let master = start_broker(&cluster, "brokerRole=SYNC_MASTER\n").await;
     let slave = start_broker(&cluster, "brokerId=1\nbrokerRole=SLAVE\n").await;
@@ -77,7 +77,7 @@ async fn cu_10_cu_12_a_plain_slave_gets_users_and_a_drain_and_is_no_margin_alone
 /// `--broker` leaves what an interruption after the first request does.
 #[tokio::test]
 #[ignore = "long tier"]
-async fn gp_5_health_names_a_half_made_change_and_the_same_line_finishes_it() {
+async fn health_names_a_half_made_change_and_the_same_line_finishes_it() {
     let cluster = Server::start_nameserver(&[]);
     let _brokers = [start_broker(&cluster, "").await, start_broker(&cluster, "brokerName=broker-b\n").await];
     let asks_to_repeat = async || json_of(&cluster, "cluster health").await.to_string().contains("repeat");

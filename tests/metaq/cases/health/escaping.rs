@@ -16,7 +16,7 @@ fn assert_harmless(text: &str) {
 }
 
 #[tokio::test]
-async fn op_15_commands_escape_clients_text_and_a_hint_can_be_pasted() {
+async fn commands_escape_clients_text_and_a_hint_can_be_pasted() {
     let cluster = Server::start_nameserver(&[]);
     let broker = start_broker(&cluster, "").await;
     let client = broker.client().await;
@@ -42,7 +42,7 @@ async fn op_15_commands_escape_clients_text_and_a_hint_can_be_pasted() {
 }
 
 #[tokio::test]
-async fn op_15_each_event_is_one_bounded_line_of_the_log() {
+async fn each_event_is_one_bounded_line_of_the_log() {
     let cluster = Server::start_nameserver(&[]);
     let broker = cluster.start_broker("a", &[]);
     let first = broker.client().await;

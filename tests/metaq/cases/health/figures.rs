@@ -8,7 +8,7 @@ use super::{json_of, start_broker};
 use crate::support::{eventually, messages, pull_command, send_command, Broker, Client, Server};
 
 #[tokio::test]
-async fn opn_26_settings_name_the_address_that_is_listened_on() {
+async fn settings_name_the_address_that_is_listened_on() {
     let cluster = Server::start_nameserver(&[]);
     let answer = Client::connect(cluster.nameserver()).await.get(Command::request(request::GET_NAMESRV_CONFIG)).await;
     let settings = String::from_utf8(answer.body).unwrap();
@@ -19,7 +19,7 @@ async fn opn_26_settings_name_the_address_that_is_listened_on() {
 }
 
 #[tokio::test]
-async fn opn_26_counts_of_the_day_are_the_messages_of_applications() {
+async fn counts_of_the_day_are_the_messages_of_applications() {
     let cluster = Server::start_nameserver(&[]);
     let broker =
         start_broker(&cluster, "traceTopicEnable=true\nmsgTraceTopicName=Traces\nmessageDelayLevel=1s\n").await;
@@ -49,7 +49,7 @@ async fn opn_26_counts_of_the_day_are_the_messages_of_applications() {
 
 /// A SYNC_MASTER without a slave stores each message and answers SLAVE_NOT_AVAILABLE.
 #[tokio::test]
-async fn opn_29_audit_counts_only_send_ok_as_acknowledged() {
+async fn audit_counts_only_send_ok_as_acknowledged() {
     let cluster = Server::start_nameserver(&[]);
     let broker = start_broker(&cluster, "brokerRole=SYNC_MASTER\ninSyncReplicas=2\n").await;
     let history = cluster.directory().join("history");
@@ -62,7 +62,7 @@ async fn opn_29_audit_counts_only_send_ok_as_acknowledged() {
 
 /// The only slave reports once and never again, so each send waits for `slaveTimeout`.
 #[tokio::test]
-async fn mm_17_put_latencies_are_measured() {
+async fn put_latencies_are_measured() {
     let broker = Broker::start("brokerRole=SYNC_MASTER\ninSyncReplicas=2\nslaveTimeout=200\n").await;
     let client = broker.client().await;
     let quorum = broker.handle().shared().ha.quorum();
@@ -85,7 +85,7 @@ async fn mm_17_put_latencies_are_measured() {
 }
 
 #[tokio::test]
-async fn mm_17_parked_pulls_have_a_key_of_their_own() {
+async fn parked_pulls_have_a_key_of_their_own() {
     let cluster = Server::start_nameserver(&[]);
     let broker = start_broker(&cluster, "").await;
     let client = broker.client().await;

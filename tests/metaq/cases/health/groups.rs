@@ -28,7 +28,7 @@ fn files(root: &Path) -> [Vec<u8>; 2] {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn op_14_a_new_group_costs_the_same_bytes_among_300_and_among_3000() {
+async fn a_new_group_costs_the_same_bytes_among_300_and_among_3000() {
     let broker = Broker::start(NO_TICKS).await;
     let client = broker.client().await;
     for count in [300, 3000] {
@@ -49,7 +49,7 @@ async fn op_14_a_new_group_costs_the_same_bytes_among_300_and_among_3000() {
 }
 
 #[tokio::test]
-async fn op_14_journaled_groups_reach_the_slave_and_survive_a_kill_of_both() {
+async fn journaled_groups_reach_the_slave_and_survive_a_kill_of_both() {
     let cluster = Server::start_nameserver(&[]);
     let as_master = ["brokerName=broker-a", NO_TICKS];
     let as_slave = ["brokerName=broker-a", NO_TICKS, "brokerId=1", "brokerRole=SLAVE"];
@@ -84,7 +84,7 @@ async fn op_14_journaled_groups_reach_the_slave_and_survive_a_kill_of_both() {
 }
 
 #[tokio::test]
-async fn op_14_joins_are_told_together_and_the_last_one_reaches_everybody() {
+async fn joins_are_told_together_and_the_last_one_reaches_everybody() {
     const MEMBERS: usize = 150;
     let broker = Broker::start("").await;
     let told = |member: &Client| member.asked(request::NOTIFY_CONSUMER_IDS_CHANGED).len();

@@ -26,7 +26,7 @@ async fn refusal(client: &Client) -> String {
 }
 
 #[tokio::test]
-async fn opn_18_a_log_without_a_next_segment_fails_with_the_producers_reason_until_it_has_one() {
+async fn a_log_without_a_next_segment_fails_with_the_producers_reason_until_it_has_one() {
     let cluster = Server::start_nameserver(&[]);
     let (env, faults) = failing_world();
     let broker = start_broker_in(&env, &cluster, "mappedFileSizeCommitLog=8192\n").await;
@@ -44,7 +44,7 @@ async fn opn_18_a_log_without_a_next_segment_fails_with_the_producers_reason_unt
 }
 
 #[tokio::test]
-async fn opn_18_op_10_a_failed_fsync_is_the_first_thing_that_health_and_the_remark_say() {
+async fn a_failed_fsync_is_the_first_thing_that_health_and_the_remark_say() {
     let cluster = Server::start_nameserver(&[]);
     let (env, faults) = failing_world();
     let broker = start_broker_in(&env, &cluster, "flushDiskType=SYNC_FLUSH\n").await;
@@ -61,7 +61,7 @@ async fn opn_18_op_10_a_failed_fsync_is_the_first_thing_that_health_and_the_rema
 }
 
 #[tokio::test]
-async fn opn_18_a_config_file_that_cannot_be_saved_fails_its_own_broker_only() {
+async fn a_config_file_that_cannot_be_saved_fails_its_own_broker_only() {
     let cluster = Server::start_nameserver(&[]);
     let (env, faults) = failing_world();
     let broker = start_broker_in(&env, &cluster, "flushConsumerOffsetInterval=100\n").await;
@@ -77,7 +77,7 @@ async fn opn_18_a_config_file_that_cannot_be_saved_fails_its_own_broker_only() {
 }
 
 #[tokio::test]
-async fn opn_18_settings_that_refuse_sends_are_shown() {
+async fn settings_that_refuse_sends_are_shown() {
     let cluster = Server::start_nameserver(&[]);
     let read_only = start_broker(&cluster, "brokerPermission=4\n").await;
     let shown = health_says(&cluster, &read_only.address().to_string(), "brokerPermission allows no writes").await;
@@ -94,7 +94,7 @@ async fn opn_18_settings_that_refuse_sends_are_shown() {
 }
 
 #[tokio::test]
-async fn op_8_a_disk_smaller_than_a_segment_fails_before_the_first_send() {
+async fn a_disk_smaller_than_a_segment_fails_before_the_first_send() {
     let cluster = Server::start_nameserver(&[]);
     let (env, faults) = failing_world();
     faults.allocations_fail.store(true, Relaxed);
@@ -103,7 +103,7 @@ async fn op_8_a_disk_smaller_than_a_segment_fails_before_the_first_send() {
 }
 
 #[tokio::test]
-async fn op_8_a_killed_master_is_missed_until_it_is_back_or_forgotten() {
+async fn a_killed_master_is_missed_until_it_is_back_or_forgotten() {
     let cluster = Server::start_nameserver(&[]);
     let _stays = start_broker(&cluster, "").await;
     let kill = async || {
@@ -133,7 +133,7 @@ async fn op_8_a_killed_master_is_missed_until_it_is_back_or_forgotten() {
 }
 
 #[tokio::test]
-async fn op_8_op_10_a_killed_slave_is_a_warning_and_still_counts() {
+async fn a_killed_slave_is_a_warning_and_still_counts() {
     let cluster = Server::start_nameserver(&[]);
     let master = start_broker(&cluster, "").await;
     let slave = cluster.start_broker("slave", &set_flags(&["brokerName=broker-a", "brokerId=1", "brokerRole=SLAVE"]));
@@ -152,7 +152,7 @@ async fn op_8_op_10_a_killed_slave_is_a_warning_and_still_counts() {
 }
 
 #[tokio::test]
-async fn op_8_two_masters_of_one_name_fail_until_one_stops() {
+async fn two_masters_of_one_name_fail_until_one_stops() {
     let cluster = Server::start_nameserver(&[]);
     let first = start_broker(&cluster, "").await;
     let second = start_broker(&cluster, "").await;
@@ -163,7 +163,7 @@ async fn op_8_two_masters_of_one_name_fail_until_one_stops() {
 }
 
 #[tokio::test]
-async fn opn_29_a_fenced_master_is_a_warning_also_after_its_restart() {
+async fn a_fenced_master_is_a_warning_also_after_its_restart() {
     let cluster = Server::start_nameserver(&[]);
     let master = start_broker(&cluster, "").await;
     let slave = start_broker(&cluster, "brokerId=1\nbrokerRole=SLAVE\n").await;

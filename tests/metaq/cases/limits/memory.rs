@@ -30,7 +30,7 @@ fn growth_until(server: &Server, before: u64, mut done: impl FnMut() -> bool) ->
 }
 
 #[test]
-fn op_11_slow_readers_share_one_budget_and_lose_their_connections() {
+fn slow_readers_share_one_budget_and_lose_their_connections() {
     let data = TempDir::new().unwrap();
     let server = start(data.path(), 1024, &["unwrittenBytesPerBroker=2097152", "stalledConnectionMillis=300"]);
     let mut healthy = Peer::connect(server.broker());
@@ -49,7 +49,7 @@ fn op_11_slow_readers_share_one_budget_and_lose_their_connections() {
 }
 
 #[test]
-fn op_11_a_full_budget_delays_pulls_but_not_sends_and_loses_no_response() {
+fn a_full_budget_delays_pulls_but_not_sends_and_loses_no_response() {
     let data = TempDir::new().unwrap();
     let server = start(data.path(), 1024, &["unwrittenBytesPerBroker=65536", "stalledConnectionMillis=600000"]);
     let [mut producer, mut slow, mut parked, mut later] = [(); 4].map(|()| Peer::connect(server.broker()));
@@ -69,7 +69,7 @@ fn op_11_a_full_budget_delays_pulls_but_not_sends_and_loses_no_response() {
 }
 
 #[test]
-fn op_11_a_nameserver_keeps_a_bounded_amount_of_unread_responses() {
+fn a_nameserver_keeps_a_bounded_amount_of_unread_responses() {
     let data = TempDir::new().unwrap();
     let server = start(data.path(), 1024, &[]);
     let entry = PutKvConfig { namespace: Some("n".into()), key: Some("k".into()), value: "v".repeat(60_000).into() };
@@ -98,7 +98,7 @@ fn stalled(server: &Server, bytes: usize) -> Peer {
 }
 
 #[test]
-fn op_12_announced_frames_take_no_room_from_others() {
+fn announced_frames_take_no_room_from_others() {
     let data = TempDir::new().unwrap();
     let server = start(data.path(), 1024, &["stalledConnectionMillis=600000"]);
     let _stalled: Vec<Peer> = (0..33).map(|_| stalled(&server, 70_000)).collect();
@@ -109,7 +109,7 @@ fn op_12_announced_frames_take_no_room_from_others() {
 }
 
 #[test]
-fn op_12_stalled_frames_lose_their_connections_when_room_is_short() {
+fn stalled_frames_lose_their_connections_when_room_is_short() {
     let data = TempDir::new().unwrap();
     let server = start(data.path(), 1024, &["inFlightBytesPerBroker=524288", "stalledConnectionMillis=300"]);
     let _stalled: Vec<Peer> = (0..8).map(|_| stalled(&server, 70_000)).collect();

@@ -60,7 +60,7 @@ fn files_in(directory: &Path, below: &str) -> usize {
 
 #[test]
 #[ignore = "long tier"]
-fn opn_10_a_store_with_more_files_than_may_be_open_serves_all_and_starts_again() {
+fn a_store_with_more_files_than_may_be_open_serves_all_and_starts_again() {
     let data = TempDir::new().unwrap();
     let server = start(data.path(), OPEN_FILES, &TINY_FILES);
     fill(&server);
@@ -75,7 +75,7 @@ fn opn_10_a_store_with_more_files_than_may_be_open_serves_all_and_starts_again()
 }
 
 #[test]
-fn opn_10_connections_take_no_files_from_the_store_or_from_other_ports() {
+fn connections_take_no_files_from_the_store_or_from_other_ports() {
     let data = TempDir::new().unwrap();
     let server = start(data.path(), OPEN_FILES, &[]);
     let mut first = Peer::connect(server.broker());
@@ -106,7 +106,7 @@ fn open_queue_files(directory: &Path) -> usize {
 }
 
 #[tokio::test]
-async fn opn_10_brokers_of_one_process_share_the_queue_files() {
+async fn brokers_of_one_process_share_the_queue_files() {
     let env = real::env().with_open_files_max(128);
     let with_queues = async || {
         let broker = Broker::start_in(env.clone(), "").await;

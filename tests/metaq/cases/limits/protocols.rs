@@ -16,7 +16,7 @@ const BEGINNINGS: [(&[u8], &str); 5] = [
 
 /// Each connection is closed, and the line about it names its protocol.
 #[test]
-fn opn_19_op_16_other_protocols_are_named_on_every_port() {
+fn other_protocols_are_named_on_every_port() {
     // A server for each port, since it logs a failed handshake only every few seconds.
     for index in 0..4 {
         let data = TempDir::new().unwrap();

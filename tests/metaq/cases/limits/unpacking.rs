@@ -78,7 +78,7 @@ impl Seen {
 }
 
 #[tokio::test]
-async fn op_13_a_poll_unpacks_one_bounded_batch() {
+async fn a_poll_unpacks_one_bounded_batch() {
     let cluster = cluster_with(1, 3).await;
     let client = cluster.client();
     let builder = client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
@@ -91,7 +91,7 @@ async fn op_13_a_poll_unpacks_one_bounded_batch() {
 }
 
 #[tokio::test]
-async fn op_13_concurrent_calls_share_one_bound() {
+async fn concurrent_calls_share_one_bound() {
     let cluster = cluster_with(1, 8).await;
     let seen = Arc::<Seen>::default();
     let client = cluster.client();
@@ -103,7 +103,7 @@ async fn op_13_concurrent_calls_share_one_bound() {
 }
 
 #[tokio::test]
-async fn op_13_orderly_calls_share_one_bound() {
+async fn orderly_calls_share_one_bound() {
     let cluster = cluster_with(8, 8).await;
     let seen = Arc::<Seen>::default();
     let client = cluster.client();
@@ -115,7 +115,7 @@ async fn op_13_orderly_calls_share_one_bound() {
 }
 
 #[tokio::test]
-async fn op_13_a_scheduled_pull_unpacks_one_bounded_batch() {
+async fn a_scheduled_pull_unpacks_one_bounded_batch() {
     let cluster = cluster_with(1, 3).await;
     let seen = Arc::<Seen>::default();
     let client = cluster.client();
@@ -128,7 +128,7 @@ async fn op_13_a_scheduled_pull_unpacks_one_bounded_batch() {
 }
 
 #[tokio::test]
-async fn op_13_a_query_leaves_packed_what_passes_its_bound() {
+async fn a_query_leaves_packed_what_passes_its_bound() {
     let cluster = cluster_with(1, 8).await;
     let admin = cluster.client().admin();
     let found = eventually(async || {
@@ -152,7 +152,7 @@ async fn run_within_memory(cluster: &Cluster, args: &str) -> (String, String) {
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn op_13_commands_stay_within_memory_and_say_what_is_packed() {
+async fn commands_stay_within_memory_and_say_what_is_packed() {
     let cluster = cluster_with(24, 24).await;
     for tail in ["tail Orders --from begin", "tail Orders --from begin -g cg"] {
         let (out, err) = run_within_memory(&cluster, &format!("{tail} --max 1 --format {{offset}}")).await;

@@ -10,7 +10,7 @@ use crate::support::{
 };
 
 #[tokio::test]
-async fn mm_11_attributes_that_are_not_served_are_refused_by_name() {
+async fn attributes_that_are_not_served_are_refused_by_name() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     let refused = client.ask(create_topic("Orders", 1, "+cleanup.policy=COMPACTION")).await;
@@ -24,7 +24,7 @@ async fn mm_11_attributes_that_are_not_served_are_refused_by_name() {
 }
 
 #[tokio::test]
-async fn op_10_a_deduplication_window_above_a_week_is_refused() {
+async fn a_deduplication_window_above_a_week_is_refused() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.get(create_topic("Orders", 1, "+deduplication.window=604800000")).await;
@@ -34,7 +34,7 @@ async fn op_10_a_deduplication_window_above_a_week_is_refused() {
 }
 
 #[tokio::test]
-async fn mm_11_properties_that_are_not_served_are_refused_by_name() {
+async fn properties_that_are_not_served_are_refused_by_name() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     // A priority is served for a single message, if it is a number from 0.
@@ -50,7 +50,7 @@ async fn mm_11_properties_that_are_not_served_are_refused_by_name() {
 }
 
 #[tokio::test]
-async fn mm_11_a_folder_with_unserved_attributes_opens_with_a_warning_for_each() {
+async fn a_folder_with_unserved_attributes_opens_with_a_warning_for_each() {
     let (store, _) = Broker::start("").await.stop_and_keep().await;
     store_topic(store.path(), "Compact", &json!({"cleanup.policy": "COMPACTION", "queue.type": "BatchCQ"}));
     store_topic(store.path(), "Newer", &json!({"newer.attribute": "5", "reserve.time": "-1"}));
@@ -65,7 +65,7 @@ async fn mm_11_a_folder_with_unserved_attributes_opens_with_a_warning_for_each()
 }
 
 #[tokio::test]
-async fn mm_11_such_a_topic_can_be_updated_and_a_slave_copies_it() {
+async fn such_a_topic_can_be_updated_and_a_slave_copies_it() {
     let mut cluster = Cluster::start(1, "").await;
     let stored = json!({"queue.type": "BatchCQ", "newer.attribute": "5"});
     let master = cluster.brokers[0].take().unwrap();

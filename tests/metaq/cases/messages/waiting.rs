@@ -84,7 +84,7 @@ fn commit(half: &Command) -> Command {
 }
 
 #[tokio::test]
-async fn opn_11_a_message_in_a_long_level_outlives_its_segment() {
+async fn a_message_in_a_long_level_outlives_its_segment() {
     let (env, ahead_ms) = world();
     let broker = Broker::start_in(env, &format!("{KEEP_NOTHING}messageDelayLevel=1s 7d\n")).await;
     let client = broker.client().await;
@@ -105,7 +105,7 @@ async fn opn_11_a_message_in_a_long_level_outlives_its_segment() {
 }
 
 #[tokio::test]
-async fn opn_11_a_message_that_became_due_while_the_broker_was_down_is_delivered() {
+async fn a_message_that_became_due_while_the_broker_was_down_is_delivered() {
     let (env, ahead_ms) = world();
     let broker = Broker::start_in(env, &format!("{KEEP_NOTHING}messageDelayLevel=1h\n")).await;
     let client = broker.client().await;
@@ -119,7 +119,7 @@ async fn opn_11_a_message_that_became_due_while_the_broker_was_down_is_delivered
 }
 
 #[tokio::test]
-async fn opn_11_reserve_time_keeps_a_topics_messages_for_its_hours() {
+async fn reserve_time_keeps_a_topics_messages_for_its_hours() {
     let (env, ahead_ms) = world();
     let broker = Broker::start_in(env, KEEP_NOTHING).await;
     let client = broker.client().await;
@@ -175,7 +175,7 @@ async fn a_message_of_a_lite_topic_that_has_ended_is_explained_as_expired() {
 }
 
 #[tokio::test]
-async fn opn_11_a_transaction_cannot_ask_to_stay_open_for_longer_than_the_log_is_kept() {
+async fn a_transaction_cannot_ask_to_stay_open_for_longer_than_the_log_is_kept() {
     let broker = Broker::start("fileReservedTime=1\n").await;
     let client = broker.client().await;
     let half = |seconds| to_queue(0, "a", &[&HALF[..], &[("CHECK_IMMUNITY_TIME_IN_SECONDS", seconds)]].concat());
@@ -204,7 +204,7 @@ async fn a_transaction_stays_open_while_its_producer_group_is_away() {
 }
 
 #[tokio::test]
-async fn opn_12_levels_timers_commits_and_retries_go_to_a_queue_that_is_read() {
+async fn levels_timers_commits_and_retries_go_to_a_queue_that_is_read() {
     let (env, ahead_ms) = world();
     let broker = Broker::start_in(env, "messageDelayLevel=1h\n").await;
     let client = broker.client().await;
@@ -232,7 +232,7 @@ async fn opn_12_levels_timers_commits_and_retries_go_to_a_queue_that_is_read() {
 }
 
 #[tokio::test]
-async fn opn_12_a_commit_into_another_queue_is_found_when_a_crash_took_its_op() {
+async fn a_commit_into_another_queue_is_found_when_a_crash_took_its_op() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.get(create_topic("Orders", 8, "")).await;
@@ -269,7 +269,7 @@ async fn opn_12_a_commit_into_another_queue_is_found_when_a_crash_took_its_op() 
 }
 
 #[tokio::test]
-async fn mm_6_both_forms_of_the_key_recall_a_message_the_bare_one_within_its_topic() {
+async fn both_forms_of_the_key_recall_a_message_the_bare_one_within_its_topic() {
     let (env, ahead_ms) = world();
     let broker = Broker::start_in(env, "").await;
     let client = broker.client().await;

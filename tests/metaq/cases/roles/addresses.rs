@@ -13,7 +13,7 @@ use super::update;
 use crate::support::{eventually, run, serve, set_flags, text, Broker, Client, Cluster, Process, SMALL_FILES};
 
 #[tokio::test]
-async fn opn_8_a_host_name_is_advertised_as_written() {
+async fn a_host_name_is_advertised_as_written() {
     let cluster = Cluster::without_brokers().await;
     let named = cluster.settings("brokerIP1=localhost\n");
     let master = Broker::start(&named).await;
@@ -46,7 +46,7 @@ async fn routed(cluster: &Cluster) -> Option<String> {
 }
 
 #[tokio::test]
-async fn fld_7_requests_move_the_advertised_address_and_no_port() {
+async fn requests_move_the_advertised_address_and_no_port() {
     let cluster = Cluster::without_brokers().await;
     let broker = Broker::start(&cluster.settings("")).await;
     broker.handle().registered().await;
@@ -75,7 +75,7 @@ async fn fld_7_requests_move_the_advertised_address_and_no_port() {
 }
 
 #[tokio::test]
-async fn fld_7_a_flag_gives_the_advertised_address() {
+async fn a_flag_gives_the_advertised_address() {
     let cluster = Cluster::without_brokers().await;
     let directory = TempDir::new().unwrap();
     let flags = ["-n", &cluster.nameserver(), "--advertise", "127.0.0.2:7000"];
@@ -97,7 +97,7 @@ async fn fld_7_a_flag_gives_the_advertised_address() {
 }
 
 #[test]
-fn as_8_a_node_waits_for_its_own_name_and_can_be_stopped_meanwhile() {
+fn a_node_waits_for_its_own_name_and_can_be_stopped_meanwhile() {
     let directory = TempDir::new().unwrap();
     // The resolver refuses an empty label without asking a server.
     let mut node = Process::spawn(serve::up(directory.path(), &["--advertise", "not..yet:10911"]));
@@ -106,7 +106,7 @@ fn as_8_a_node_waits_for_its_own_name_and_can_be_stopped_meanwhile() {
 }
 
 #[test]
-fn as_8_a_node_that_advertises_ipv6_and_listens_on_ipv4_warns() {
+fn a_node_that_advertises_ipv6_and_listens_on_ipv4_warns() {
     let directory = TempDir::new().unwrap();
     let warning =
         Process::spawn(serve::up(directory.path(), &["--set", "brokerIP1=::1"])).line_with("listens on IPv4 only");
@@ -114,7 +114,7 @@ fn as_8_a_node_that_advertises_ipv6_and_listens_on_ipv4_warns() {
 }
 
 #[tokio::test]
-async fn mm_14_a_broker_with_an_ipv6_address_serves_both_families() {
+async fn a_broker_with_an_ipv6_address_serves_both_families() {
     if TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).is_err() {
         return eprintln!("not run: this machine has no IPv6");
     }
@@ -137,7 +137,7 @@ async fn mm_14_a_broker_with_an_ipv6_address_serves_both_families() {
 }
 
 #[test]
-fn mm_14_the_own_address_is_one_of_this_machine() {
+fn the_own_address_is_one_of_this_machine() {
     let own = real::env().net.own_address();
     assert!(!own.is_unspecified() && TcpListener::bind((own, 0)).is_ok(), "{own}");
 }

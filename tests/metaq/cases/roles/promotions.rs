@@ -90,7 +90,7 @@ fn promote(cluster: &Cluster, id: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn opn_6_a_slave_with_a_read_only_file_is_promoted_and_stays_the_master() {
+async fn a_slave_with_a_read_only_file_is_promoted_and_stays_the_master() {
     let cluster = Cluster::without_brokers().await;
     let first = Machine::new(&cluster, "brokerRole=SYNC_MASTER\n");
     let second = Machine::new(&cluster, "");
@@ -123,7 +123,7 @@ async fn opn_6_a_slave_with_a_read_only_file_is_promoted_and_stays_the_master() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn opn_27_a_promotion_wins_over_the_old_command_line_until_the_next_one() {
+async fn a_promotion_wins_over_the_old_command_line_until_the_next_one() {
     let cluster = Cluster::without_brokers().await;
     let machines = [(); 3].map(|()| Machine::new(&cluster, ""));
     let master = machines[0].start(&[]).await;
@@ -157,7 +157,7 @@ async fn opn_27_a_promotion_wins_over_the_old_command_line_until_the_next_one() 
 
 /// The other slave is told to leave the master at this address. It avoids that one for 60 s, longer than this test waits.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn opn_27_slaves_follow_a_new_master_at_the_address_of_the_old_one() {
+async fn slaves_follow_a_new_master_at_the_address_of_the_old_one() {
     let cluster = Cluster::without_brokers().await;
     let machines = [(); 2].map(|()| Machine::new(&cluster, "brokerRole=SYNC_MASTER\ninSyncReplicas=2\n"));
     let master = machines[0].start(&[]).await;
@@ -173,7 +173,7 @@ async fn opn_27_slaves_follow_a_new_master_at_the_address_of_the_old_one() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn mm_2_a_change_that_the_file_cannot_take_is_kept_in_the_store_and_wins() {
+async fn a_change_that_the_file_cannot_take_is_kept_in_the_store_and_wins() {
     let cluster = Cluster::without_brokers().await;
     let machine = Machine::new(&cluster, "");
     machine.mount("fileReservedTime=48\n");
@@ -199,7 +199,7 @@ async fn mm_2_a_change_that_the_file_cannot_take_is_kept_in_the_store_and_wins()
 }
 
 #[tokio::test]
-async fn mm_2_a_nameserver_keeps_such_a_change_in_its_data_folder() {
+async fn a_nameserver_keeps_such_a_change_in_its_data_folder() {
     let directory = TempDir::new().unwrap();
     let file = directory.path().join("namesrv.conf");
     let data = directory.path().join("data");

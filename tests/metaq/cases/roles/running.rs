@@ -6,7 +6,7 @@ use super::update;
 use crate::support::{send_command, Broker, Cluster};
 
 #[tokio::test]
-async fn opn_13_the_list_of_nameservers_changes_at_run_time() {
+async fn the_list_of_nameservers_changes_at_run_time() {
     let a = Cluster::without_brokers().await;
     let b = Cluster::without_brokers().await;
     let broker = Broker::start(&a.settings("")).await;
@@ -27,7 +27,7 @@ async fn opn_13_the_list_of_nameservers_changes_at_run_time() {
 }
 
 #[tokio::test]
-async fn opn_13_a_master_changes_how_many_nodes_it_waits_for() {
+async fn a_master_changes_how_many_nodes_it_waits_for() {
     let master = Broker::start("brokerRole=SYNC_MASTER\n").await;
     let client = master.client().await;
     let send = async || client.ask(send_command("Orders", "a", &[])).await.code;
@@ -56,7 +56,7 @@ async fn opn_13_a_master_changes_how_many_nodes_it_waits_for() {
 
 /// At 1,000 bytes a second the slave needs a quarter of an hour for the message, and the first time-out is an hour.
 #[tokio::test]
-async fn opn_13_the_pace_of_replication_and_its_time_out_change_at_run_time() {
+async fn the_pace_of_replication_and_its_time_out_change_at_run_time() {
     let cluster = Cluster::without_brokers().await;
     let named = cluster.settings("");
     let master = Broker::start(&format!("{named}brokerRole=SYNC_MASTER\nslaveTimeout=3600000\n")).await;
@@ -73,7 +73,7 @@ async fn opn_13_the_pace_of_replication_and_its_time_out_change_at_run_time() {
 }
 
 #[tokio::test]
-async fn opn_21_a_broker_that_creates_no_topics_leaves_the_route_of_the_template() {
+async fn a_broker_that_creates_no_topics_leaves_the_route_of_the_template() {
     let cluster = Cluster::without_brokers().await;
     let named = cluster.settings("");
     let a = Broker::start(&named).await;
@@ -89,7 +89,7 @@ async fn opn_21_a_broker_that_creates_no_topics_leaves_the_route_of_the_template
 }
 
 #[tokio::test]
-async fn opn_21_topics_of_a_setting_leave_the_routes_when_a_restart_switches_it_off() {
+async fn topics_of_a_setting_leave_the_routes_when_a_restart_switches_it_off() {
     let cluster = Cluster::without_brokers().await;
     let named = cluster.settings("");
     let mut broker = Broker::start(&format!("{named}traceTopicEnable=true\n")).await;

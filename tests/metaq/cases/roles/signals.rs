@@ -26,7 +26,7 @@ fn ignores(process: &Process, signal: i32) -> bool {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn opn_16_a_server_under_nohup_survives_a_hang_up() {
+fn a_server_under_nohup_survives_a_hang_up() {
     let directory = TempDir::new().unwrap();
     for (role, command) in servers(&directory) {
         let server = Server::spawn(ignoring(&[libc::SIGHUP, libc::SIGINT], command)).process;
@@ -39,7 +39,7 @@ fn opn_16_a_server_under_nohup_survives_a_hang_up() {
 }
 
 #[test]
-fn mm_1_a_hang_up_that_is_not_ignored_stops_a_server_cleanly() {
+fn a_hang_up_that_is_not_ignored_stops_a_server_cleanly() {
     let directory = TempDir::new().unwrap();
     for (role, command) in servers(&directory) {
         let server = Server::spawn(command);
@@ -49,7 +49,7 @@ fn mm_1_a_hang_up_that_is_not_ignored_stops_a_server_cleanly() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn mm_1_a_tool_keeps_running_with_every_stop_signal_ignored() {
+fn a_tool_keeps_running_with_every_stop_signal_ignored() {
     const ALL: &[i32] = &[libc::SIGHUP, libc::SIGINT, libc::SIGTERM];
     let server = Server::start();
     server.done(&["send", "Orders", "first"]);

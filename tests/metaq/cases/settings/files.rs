@@ -30,7 +30,7 @@ fn variants(first: &str, second: &str) -> [Vec<u8>; 6] {
 }
 
 #[test]
-fn op_4_byte_order_marks_line_ends_and_utf_16_are_read() {
+fn byte_order_marks_line_ends_and_utf_16_are_read() {
     for content in variants("flushDiskType=SYNC_FLUSH", "brokerName=a") {
         let shown = printed("broker", &content, &[]);
         assert_eq!((value(&shown, "flushDiskType"), value(&shown, "brokerName"), &*shown.err), ("SYNC_FLUSH", "a", ""));
@@ -45,7 +45,7 @@ fn op_4_byte_order_marks_line_ends_and_utf_16_are_read() {
 }
 
 #[tokio::test]
-async fn op_4_a_saved_change_keeps_the_encoding_and_the_line_ends() {
+async fn a_saved_change_keeps_the_encoding_and_the_line_ends() {
     let directory = TempDir::new().unwrap();
     let path = directory.path().join("broker.conf");
     let file = SettingsFile::new(real::env().disk, path.clone());
@@ -57,7 +57,7 @@ async fn op_4_a_saved_change_keeps_the_encoding_and_the_line_ends() {
 }
 
 #[test]
-fn op_4_a_pipe_is_read_to_its_end() {
+fn a_pipe_is_read_to_its_end() {
     // More than a pipe holds at once.
     let content = format!("{}flushDiskType=SYNC_FLUSH\n", "# comment\n".repeat(20_000));
     let shown = run_command(metaq("broker -p -c /dev/stdin"), content).out;
@@ -65,7 +65,7 @@ fn op_4_a_pipe_is_read_to_its_end() {
 }
 
 #[tokio::test]
-async fn op_4_a_pipe_is_never_written() {
+async fn a_pipe_is_never_written() {
     let directory = TempDir::new().unwrap();
     let path = directory.path().join("broker.conf");
     assert!(Command::new("mkfifo").arg(&path).status().unwrap().success());
@@ -74,7 +74,7 @@ async fn op_4_a_pipe_is_never_written() {
 }
 
 #[test]
-fn op_4_values_that_are_taken_literally_get_a_warning_with_the_line() {
+fn values_that_are_taken_literally_get_a_warning_with_the_line() {
     for (key, literal, why) in [
         ("storePathRootDir", "data # disk", "a comment needs a line of its own"),
         ("storePathCommitLog", "${storePathRootDir}/commitlog", "variables are not expanded"),
@@ -91,7 +91,7 @@ fn op_4_values_that_are_taken_literally_get_a_warning_with_the_line() {
 }
 
 #[test]
-fn op_4_values_that_cannot_be_meant_are_refused_with_the_line() {
+fn values_that_cannot_be_meant_are_refused_with_the_line() {
     for (line, why) in [
         (r"storePathRootDir=D:\rocketmq\new\store", "control character"),
         (r"storePathRootDir=C:\users\store", "malformed escape"),
@@ -107,7 +107,7 @@ fn op_4_values_that_cannot_be_meant_are_refused_with_the_line() {
 }
 
 #[test]
-fn opn_7_an_address_that_can_never_work_is_refused() {
+fn an_address_that_can_never_work_is_refused() {
     for line in [
         "namesrvAddr=127.0.0.1:9876 # the name server",
         "namesrvAddr=127.0.0.1",

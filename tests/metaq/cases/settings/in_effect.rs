@@ -50,7 +50,7 @@ fn assert_same(keys: &[&str], given: &str, print: &Ended, remark: &str, shown: [
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn doc_42_a_start_print_and_a_request_agree_on_the_extremes_of_every_key_of_a_broker() {
+async fn a_start_print_and_a_request_agree_on_the_extremes_of_every_key_of_a_broker() {
     let keys = numeric_keys(&BrokerSettings::default().to_properties());
     let asked = Broker::start("").await;
     let client = asked.client().await;
@@ -85,7 +85,7 @@ async fn doc_42_a_start_print_and_a_request_agree_on_the_extremes_of_every_key_o
 }
 
 #[tokio::test]
-async fn doc_42_a_start_print_and_a_request_agree_on_the_extremes_of_every_key_of_a_nameserver() {
+async fn a_start_print_and_a_request_agree_on_the_extremes_of_every_key_of_a_nameserver() {
     let keys = numeric_keys(&NameServerSettings::default().to_properties());
     let asked = Server::start_nameserver(&[]);
     let client = Client::connect(asked.nameserver()).await;
@@ -109,7 +109,7 @@ async fn doc_42_a_start_print_and_a_request_agree_on_the_extremes_of_every_key_o
 }
 
 #[test]
-fn doc_42_the_command_shows_the_value_that_is_used() {
+fn the_command_shows_the_value_that_is_used() {
     let server = Server::start();
     let line = "cluster config set broker-a diskSpaceCleanForciblyRatio=95 --format {new}";
     assert_eq!(server.exits(line, 0, "95, which is outside of 30 to 85: 85 is used").out, "85\n");
@@ -118,7 +118,7 @@ fn doc_42_the_command_shows_the_value_that_is_used() {
 }
 
 #[tokio::test]
-async fn doc_42_a_larger_max_message_size_counts_at_once() {
+async fn a_larger_max_message_size_counts_at_once() {
     let broker = Broker::start("maxMessageSize=1000").await;
     let client = broker.client().await;
     client.get(update_settings("maxMessageSize=200000")).await;
@@ -126,7 +126,7 @@ async fn doc_42_a_larger_max_message_size_counts_at_once() {
 }
 
 #[test]
-fn op_4_health_names_each_saved_value_until_the_restart() {
+fn health_names_each_saved_value_until_the_restart() {
     let data = TempDir::new().unwrap();
     let server = Server::in_directory(data.path(), &[]);
     server.done("cluster config set broker-a flushDiskType=SYNC_FLUSH fileReservedTime=48");
@@ -153,7 +153,7 @@ fn op_4_health_names_each_saved_value_until_the_restart() {
 }
 
 #[tokio::test]
-async fn st_3_a_request_is_checked_by_the_rules_of_the_next_start() {
+async fn a_request_is_checked_by_the_rules_of_the_next_start() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     let failover = "enableFailover=true\ncontrollerAddr=127.0.0.1:1";
@@ -178,7 +178,7 @@ async fn st_3_a_request_is_checked_by_the_rules_of_the_next_start() {
 
 /// Release 0.5.0 saved this value when a request asked for it.
 #[test]
-fn st_3_a_saved_conflict_is_skipped_and_one_in_a_given_file_names_its_line() {
+fn a_saved_conflict_is_skipped_and_one_in_a_given_file_names_its_line() {
     let interval = "brokerHeartbeatInterval=2000\n";
     let failover = ["--failover", "-n", "127.0.0.1:1"];
     let directory = TempDir::new().unwrap();
@@ -191,7 +191,7 @@ fn st_3_a_saved_conflict_is_skipped_and_one_in_a_given_file_names_its_line() {
 }
 
 #[test]
-fn yr_9_a_settings_file_that_is_json_is_refused() {
+fn a_settings_file_that_is_json_is_refused() {
     for json in [r#"{"authenticationEnabled": true}"#, "# ours\n{\n  \"rocketMQClusterName\": \"C\"\n}\n"] {
         for server in ["broker", "nameserver"] {
             assert_refused(&printed(server, json, &[]), 1, &["server.conf", "it is JSON", "migrate.md"]);

@@ -15,7 +15,7 @@ const NAMESRV: &str = include_str!("../../../vectors/settings/apache-namesrv.pro
 
 /// A key in none of the three lists would get a warning.
 #[test]
-fn op_1_every_key_of_apache_is_known_and_silent_at_its_default() {
+fn every_key_of_apache_is_known_and_silent_at_its_default() {
     assert!(BROKER.lines().count() > 500 && NAMESRV.lines().count() > 100);
     for (server, all) in [("broker", BROKER), ("nameserver", NAMESRV)] {
         let shown = printed(server, all, &[]);
@@ -24,7 +24,7 @@ fn op_1_every_key_of_apache_is_known_and_silent_at_its_default() {
 }
 
 #[test]
-fn mm_4_a_broker_starts_with_all_of_apaches_defaults_and_no_warning() {
+fn a_broker_starts_with_all_of_apaches_defaults_and_no_warning() {
     let directory = TempDir::new().unwrap();
     let ports = format!("{BROKER}haListenPort={}\n", free_port());
     let file = put(&directory, "broker.conf", ports.as_bytes());
@@ -36,7 +36,7 @@ fn mm_4_a_broker_starts_with_all_of_apaches_defaults_and_no_warning() {
 }
 
 #[test]
-fn opn_3_a_broker_that_cannot_give_the_protection_asked_for_does_not_start() {
+fn a_broker_that_cannot_give_the_protection_asked_for_does_not_start() {
     let directory = TempDir::new().unwrap();
     let data = directory.path().join("store");
     let file = put(&directory, "broker.conf", b"brokerName=a\naclEnable=true\nauthenticationEnabled=TRUE\n");
@@ -65,7 +65,7 @@ pub(super) const UNSERVED: [&str; 12] = [
 ];
 
 #[test]
-fn op_1_files_flags_and_the_library_give_the_same_verdict() {
+fn files_flags_and_the_library_give_the_same_verdict() {
     let in_file = printed("broker", UNSERVED.join("\n"), &[]);
     let sets: Vec<&str> = UNSERVED.iter().flat_map(|pair| ["--set", pair]).collect();
     let by_flag = printed("broker", "", &sets);
@@ -80,7 +80,7 @@ fn op_1_files_flags_and_the_library_give_the_same_verdict() {
 }
 
 #[test]
-fn op_1_only_the_last_value_of_a_key_is_judged() {
+fn only_the_last_value_of_a_key_is_judged() {
     for (content, more) in [
         ("aclEnable=true\naclEnable=false\n", &[][..]),
         ("aclEnable=true\n", &["--set", "aclEnable=false"]),
@@ -93,7 +93,7 @@ fn op_1_only_the_last_value_of_a_key_is_judged() {
 }
 
 #[test]
-fn fld_12_the_start_lines_of_apaches_guides_serve_grpc() {
+fn the_start_lines_of_apaches_guides_serve_grpc() {
     for (content, more, port) in [
         ("", &["--enable-proxy", "--namesrvAddr", "127.0.0.1:1"][..], "8081"),
         ("grpcServerPort=7001", &["--enable-proxy"], "7001"),
@@ -105,7 +105,7 @@ fn fld_12_the_start_lines_of_apaches_guides_serve_grpc() {
 }
 
 #[test]
-fn fld_12_apaches_file_for_controller_mode_needs_failover() {
+fn apaches_file_for_controller_mode_needs_failover() {
     let controlled = "brokerId = -1\nbrokerRole = SLAVE\nallAckInSyncStateSet=true\nnamesrvAddr = 127.0.0.1:1\n";
     let shown = printed("broker", controlled, &["--failover"]);
     assert_eq!((shown.code, shown.err.as_str()), (Some(0), ""));
@@ -115,7 +115,7 @@ fn fld_12_apaches_file_for_controller_mode_needs_failover() {
 }
 
 #[test]
-fn op_2_files_for_dledger_and_the_controller_are_refused_by_name() {
+fn files_for_dledger_and_the_controller_are_refused_by_name() {
     let dledger = "brokerName=RaftNode00\nenableDLegerCommitLog=true\ndLegerGroup=RaftNode00\n\
                    dLegerPeers=n0-127.0.0.1:40911;n1-127.0.0.1:40912\ndLegerSelfId=n0\nsendMessageThreadPoolNums=16\n";
     let refused = printed("broker", dledger, &[]);
@@ -130,7 +130,7 @@ fn op_2_files_for_dledger_and_the_controller_are_refused_by_name() {
 }
 
 #[test]
-fn opn_4_all_three_ports_are_bound_to_bind_address() {
+fn all_three_ports_are_bound_to_bind_address() {
     let directory = TempDir::new().unwrap();
     let port = free_port();
     let settings = format!("bindAddress=127.0.0.1\nlistenPort={port}\nmappedFileSizeCommitLog=4194304\n");
@@ -150,7 +150,7 @@ fn opn_4_all_three_ports_are_bound_to_bind_address() {
 }
 
 #[tokio::test]
-async fn opn_4_bind_address_narrows_a_wildcard_and_loses_to_a_flag_with_a_warning() {
+async fn bind_address_narrows_a_wildcard_and_loses_to_a_flag_with_a_warning() {
     let directory = TempDir::new().unwrap();
     let mut settings = BrokerSettings::default();
     settings.apply("bindAddress=127.0.0.1\nlistenPort=0\nmappedFileSizeCommitLog=4194304\n").unwrap();
@@ -167,7 +167,7 @@ async fn opn_4_bind_address_narrows_a_wildcard_and_loses_to_a_flag_with_a_warnin
 }
 
 #[test]
-fn opn_5_every_default_is_apaches_or_documented() {
+fn every_default_is_apaches_or_documented() {
     let page = include_str!("../../../../docs/reference/apache-keys.md");
     let (_, differences) = page.split_once("## Defaults that differ").unwrap();
     // These depend on the machine or on `-c`.

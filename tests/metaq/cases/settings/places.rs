@@ -65,17 +65,17 @@ async fn serves(samples: &[(&str, u64, &str)]) {
 }
 
 #[tokio::test]
-async fn mm_4_apaches_sample_of_one_broker_works() {
+async fn apaches_sample_of_one_broker_works() {
     serves(&[("broker-a", 0, "ASYNC_MASTER")]).await;
 }
 
 #[tokio::test]
-async fn mm_4_apaches_sample_of_two_masters_works() {
+async fn apaches_sample_of_two_masters_works() {
     serves(&[("broker-a", 0, "ASYNC_MASTER"), ("broker-b", 0, "ASYNC_MASTER")]).await;
 }
 
 #[tokio::test]
-async fn mm_4_apaches_sample_of_two_masters_with_synchronous_slaves_works() {
+async fn apaches_sample_of_two_masters_with_synchronous_slaves_works() {
     let masters = [("broker-a", 0, "SYNC_MASTER"), ("broker-b", 0, "SYNC_MASTER")];
     serves(&[masters, [("broker-a", 1, "SLAVE"), ("broker-b", 1, "SLAVE")]].concat()).await;
 }
@@ -88,7 +88,7 @@ fn at(home: &Path, working: &Path, args: &[&str]) -> Command {
 }
 
 #[tokio::test]
-async fn opn_5_op_3_mm_3_the_store_in_the_home_folder_is_found_from_any_working_folder() {
+async fn the_store_in_the_home_folder_is_found_from_any_working_folder() {
     let home = TempDir::new().unwrap();
     let file = put(&home, "broker.conf", sample("broker-a", 0, "ASYNC_MASTER").as_bytes());
     for sent in [&["0"][..], &["0", "1"]] {
@@ -104,7 +104,7 @@ async fn opn_5_op_3_mm_3_the_store_in_the_home_folder_is_found_from_any_working_
 }
 
 #[test]
-fn opn_5_a_store_in_the_working_folder_stays_in_use() {
+fn a_store_in_the_working_folder_stays_in_use() {
     for held in ["store/config", "store/commitlog/00000000000000000000", "store/commitlog", "store/other"] {
         let home = TempDir::new().unwrap();
         let working = TempDir::new().unwrap();
@@ -119,7 +119,7 @@ fn opn_5_a_store_in_the_working_folder_stays_in_use() {
 }
 
 #[test]
-fn op_3_a_relative_folder_is_printed_as_an_absolute_path() {
+fn a_relative_folder_is_printed_as_an_absolute_path() {
     let working = TempDir::new().unwrap();
     let args = ["up", "--nameserver", ANY, "--broker", ANY, "--set", "mappedFileSizeCommitLog=4194304"];
     let mut up = Process::spawn(at(&working.path().join("home"), working.path(), &args));
@@ -127,7 +127,7 @@ fn op_3_a_relative_folder_is_printed_as_an_absolute_path() {
 }
 
 #[tokio::test]
-async fn op_3_a_nameserver_finds_apaches_kv_config_in_the_home_folder() {
+async fn a_nameserver_finds_apaches_kv_config_in_the_home_folder() {
     let home = TempDir::new().unwrap();
     let working = TempDir::new().unwrap();
     std::fs::create_dir(home.path().join("namesrv")).unwrap();

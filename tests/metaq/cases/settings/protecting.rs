@@ -8,7 +8,7 @@ use super::{assert_refused, printed, value};
 use crate::support::{metaq, run_command};
 
 #[test]
-fn og_4_a_near_miss_of_a_protecting_key_stops_the_start() {
+fn a_near_miss_of_a_protecting_key_stops_the_start() {
     for (line, meant) in [
         ("authorizationEnable=true", "authorizationEnabled"),
         ("aclEnabled=true", "aclEnable"),
@@ -43,7 +43,7 @@ fn og_4_a_near_miss_of_a_protecting_key_stops_the_start() {
 }
 
 #[test]
-fn fld_8_every_key_of_the_proxy_is_supported_ignored_or_refused() {
+fn every_key_of_the_proxy_is_supported_ignored_or_refused() {
     for key in include_str!("../../../vectors/settings/apache-proxy.keys").lines().skip(1) {
         assert!(!matches!(BrokerSettings::default().set(key, "1"), Err(SetError::UnknownKey { .. })), "{key}");
     }
@@ -54,7 +54,7 @@ fn fld_8_every_key_of_the_proxy_is_supported_ignored_or_refused() {
 }
 
 #[test]
-fn cl_3_the_limits_of_the_proxy_are_settings_with_ranges() {
+fn the_limits_of_the_proxy_are_settings_with_ranges() {
     let mut settings = BrokerSettings::default();
     for (key, last, beyond) in [
         ("minInvisibleTimeMillsForRecv", "0", "-1"),

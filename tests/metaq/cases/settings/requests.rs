@@ -19,7 +19,7 @@ async fn assert_answer(client: &Client, request: i32, body: &str, code: i32, say
 }
 
 #[tokio::test]
-async fn op_1_a_request_for_a_missing_feature_is_refused() {
+async fn a_request_for_a_missing_feature_is_refused() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     let update = request::UPDATE_BROKER_CONFIG;
@@ -37,7 +37,7 @@ async fn op_1_a_request_for_a_missing_feature_is_refused() {
 }
 
 #[tokio::test]
-async fn op_5_a_broker_saves_nothing_that_the_next_start_would_refuse() {
+async fn a_broker_saves_nothing_that_the_next_start_would_refuse() {
     let broker = Broker::start("configBlackList=traceOn\n").await;
     let client = broker.client().await;
     for (body, code, says) in [
@@ -63,7 +63,7 @@ async fn op_5_a_broker_saves_nothing_that_the_next_start_would_refuse() {
 }
 
 #[tokio::test]
-async fn op_5_a_nameserver_saves_nothing_that_the_next_start_would_refuse() {
+async fn a_nameserver_saves_nothing_that_the_next_start_would_refuse() {
     let env = real::env();
     let directory = TempDir::new().unwrap();
     let settings = NameServerSettings { config_black_list: String::new(), ..NameServerSettings::default() };
@@ -84,7 +84,7 @@ async fn op_5_a_nameserver_saves_nothing_that_the_next_start_would_refuse() {
 }
 
 #[tokio::test]
-async fn op_5_a_settings_file_does_not_grow_beyond_what_a_start_reads() {
+async fn a_settings_file_does_not_grow_beyond_what_a_start_reads() {
     let directory = TempDir::new().unwrap();
     let path = directory.path().join("broker.conf");
     std::fs::write(&path, vec![b'#'; BYTES_MAX]).unwrap();
@@ -95,7 +95,7 @@ async fn op_5_a_settings_file_does_not_grow_beyond_what_a_start_reads() {
 
 /// Earlier releases saved these values when a request asked for them.
 #[test]
-fn op_5_a_store_with_saved_values_that_are_refused_now_still_opens() {
+fn a_store_with_saved_values_that_are_refused_now_still_opens() {
     let directory = TempDir::new().unwrap();
     let saved = "sessionsMax=0\nnamesrvAddr=nowhere\nstorePathRootDir=moved\nmappedFileSizeCommitLog=4194304\n";
     std::fs::create_dir(directory.path().join("config")).unwrap();

@@ -11,7 +11,7 @@ fn import(site: &Server, kind: &str, entries: &Value) -> String {
 
 #[test]
 #[ignore = "long tier"]
-fn og_2_an_import_shows_its_changes_and_keeps_unread_queues() {
+fn an_import_shows_its_changes_and_keeps_unread_queues() {
     let site = start_site();
     let _brokers = ["a", "b"].map(|name| start_broker(&site, "C", name, 0, &[]));
     site.done("topic create Pay -q 32 --order");
@@ -35,7 +35,7 @@ fn og_2_an_import_shows_its_changes_and_keeps_unread_queues() {
 }
 
 #[test]
-fn og_2_an_import_is_read_strictly_and_takes_apaches_files() {
+fn an_import_is_read_strictly_and_takes_apaches_files() {
     let site = start_site();
     let _broker = start_broker(&site, "C", "a", 0, &[]);
     for (kind, entries, code, says) in [

@@ -3,7 +3,7 @@
 use super::{start_broker, start_site};
 
 #[test]
-fn op_10_line_ends_and_byte_order_marks_are_not_sent() {
+fn line_ends_and_byte_order_marks_are_not_sent() {
     let site = start_site();
     let _broker = start_broker(&site, "C", "a", 0, &[]);
     site.done("topic create T -q 1");
@@ -21,7 +21,7 @@ fn op_10_line_ends_and_byte_order_marks_are_not_sent() {
 }
 
 #[test]
-fn op_10_a_space_in_a_key_is_explained() {
+fn a_space_in_a_key_is_explained() {
     let site = start_site();
     let _broker = start_broker(&site, "C", "a", 0, &[]);
     let sent = site.run(&["send", "T", "x", "-k", "order 17"]);
@@ -32,7 +32,7 @@ fn op_10_a_space_in_a_key_is_explained() {
 }
 
 #[test]
-fn op_10_a_file_that_is_too_long_is_refused_with_its_size() {
+fn a_file_that_is_too_long_is_refused_with_its_size() {
     let site = start_site();
     let path = site.directory().join("sparse");
     std::fs::File::create(&path).unwrap().set_len(200_000_000).unwrap();
@@ -41,7 +41,7 @@ fn op_10_a_file_that_is_too_long_is_refused_with_its_size() {
 }
 
 #[test]
-fn op_10_a_message_shown_by_its_offset_id_names_its_broker() {
+fn a_message_shown_by_its_offset_id_names_its_broker() {
     let site = start_site();
     let _broker = start_broker(&site, "C", "east", 0, &[]);
     let id = site.json("send T x")["offsetId"].as_str().unwrap().to_owned();

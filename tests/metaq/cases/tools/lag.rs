@@ -9,7 +9,7 @@ use crate::support::{Process, ScriptedServer};
 
 #[test]
 #[ignore = "long tier"]
-fn opn_14_op_10_expired_messages_do_not_wait() {
+fn expired_messages_do_not_wait() {
     let site = start_site();
     let hours: Vec<_> = (0..24).map(|hour| format!("{hour:02}")).collect();
     let always = format!("deleteWhen={}", hours.join(";"));
@@ -34,7 +34,7 @@ fn opn_14_op_10_expired_messages_do_not_wait() {
 
 /// The first rebalance is slow here because the broker cannot be reached for some seconds.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn op_9_tail_in_a_group_waits_for_its_queues() {
+async fn tail_in_a_group_waits_for_its_queues() {
     let site = start_site();
     let broker = start_broker(&site, "C", "a", 0, &[]);
     site.done("topic create T -q 1");
@@ -56,7 +56,7 @@ async fn op_9_tail_in_a_group_waits_for_its_queues() {
 }
 
 #[test]
-fn op_9_a_broker_that_was_not_heard_is_not_done() {
+fn a_broker_that_was_not_heard_is_not_done() {
     let site = start_site();
     for command in ["txn list", "dlq list", "dlq show g", "topic stats"] {
         site.exits(command, 3, "no broker is registered");

@@ -15,7 +15,7 @@ fn two_clusters() -> (Server, Server, Server) {
 }
 
 #[test]
-fn opn_17_delete_topic_deletes_in_the_named_cluster_only() {
+fn delete_topic_deletes_in_the_named_cluster_only() {
     let (site, _test, _live) = two_clusters();
     site.done("topic order T --fix test:1 --fix live:1");
     site.exits("mqadmin deleteTopic -t T", 2, "several clusters: Live, Test");
@@ -35,7 +35,7 @@ fn opn_17_delete_topic_deletes_in_the_named_cluster_only() {
 
 #[test]
 #[ignore = "long tier"]
-fn op_6_an_unknown_cluster_is_an_error_for_every_command() {
+fn an_unknown_cluster_is_an_error_for_every_command() {
     let (site, _test, live) = two_clusters();
     site.done("group create g");
     for command in [
@@ -70,7 +70,7 @@ fn op_6_an_unknown_cluster_is_an_error_for_every_command() {
 
 #[test]
 #[ignore = "long tier"]
-fn op_6_topics_and_groups_are_changed_in_the_named_cluster_only() {
+fn topics_and_groups_are_changed_in_the_named_cluster_only() {
     let (site, test, _live) = two_clusters();
     site.done("mqadmin updateTopic -c Live -t T -r 1 -w 1 -o true");
     site.done("mqadmin updateTopic -c Test -t T -r 2 -w 2 -o true");
@@ -96,7 +96,7 @@ fn op_6_topics_and_groups_are_changed_in_the_named_cluster_only() {
 }
 
 #[test]
-fn opn_17_options_that_narrow_a_reset_are_obeyed_or_refused() {
+fn options_that_narrow_a_reset_are_obeyed_or_refused() {
     let (site, _test, live) = two_clusters();
     site.done("group create g");
     site.done("group reset g T --to begin --yes");
@@ -115,7 +115,7 @@ fn opn_17_options_that_narrow_a_reset_are_obeyed_or_refused() {
 }
 
 #[test]
-fn opn_17_commands_that_only_read_in_apaches_tool_change_nothing() {
+fn commands_that_only_read_in_apaches_tool_change_nothing() {
     let (site, _test, _live) = two_clusters();
     site.done("group create g");
     site.done("group reset g T --to begin --yes");

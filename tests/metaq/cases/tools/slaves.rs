@@ -8,7 +8,7 @@ use crate::support::{free_address, ScriptedServer};
 
 #[test]
 #[ignore = "long tier"]
-fn opn_15_commands_that_only_read_ask_the_slave() {
+fn commands_that_only_read_ask_the_slave() {
     let site = start_site();
     let master = start_broker(&site, "C", "a", 0, &[]);
     let _other = start_broker(&site, "C", "b", 0, &[]);
@@ -49,7 +49,7 @@ fn opn_15_commands_that_only_read_ask_the_slave() {
 
 /// NameServers keep a master whose host is lost for two minutes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn opn_15_a_master_that_is_routed_but_unreachable_is_passed_over() {
+async fn a_master_that_is_routed_but_unreachable_is_passed_over() {
     let site = start_site();
     let alive = start_broker(&site, "C", "a", 0, &[]);
     site.done("topic create T -q 1");

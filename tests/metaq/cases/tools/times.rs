@@ -16,7 +16,7 @@ fn eight_messages() -> (Server, Server) {
 
 #[test]
 #[ignore = "long tier"]
-fn op_7_a_time_in_the_past_never_skips_messages() {
+fn a_time_in_the_past_never_skips_messages() {
     let (site, _broker) = eight_messages();
     for (to, says) in [
         ("20200101", "write `2020-01-01`"),
@@ -43,7 +43,7 @@ fn op_7_a_time_in_the_past_never_skips_messages() {
 }
 
 #[test]
-fn op_7_every_command_reads_the_same_durations() {
+fn every_command_reads_the_same_durations() {
     let (site, _broker) = eight_messages();
     for time in ["1h30m", "1.5h", "1w", "-5m"] {
         assert_eq!(site.rows(&format!("offset search R --time {time}"), "{since}"), "8", "{time}");
@@ -57,7 +57,7 @@ fn op_7_every_command_reads_the_same_durations() {
 }
 
 #[test]
-fn mm_12_a_time_has_the_utc_offset_of_its_own_date() {
+fn a_time_has_the_utc_offset_of_its_own_date() {
     let (mut site, _broker) = eight_messages();
     // Berlin's rules, written out so that no time zone database is needed.
     site.tools.zone = "CET-1CEST,M3.5.0,M10.5.0/3";
@@ -75,7 +75,7 @@ fn mm_12_a_time_has_the_utc_offset_of_its_own_date() {
 }
 
 #[test]
-fn mo_7_a_misread_time_zone_skips_no_messages() {
+fn a_misread_time_zone_skips_no_messages() {
     let (mut site, _broker) = eight_messages();
     let reset = "mqadmin resetOffsetByTime -g g -t R -s";
     let in_two_hours = metaq::env::real::env().clock.now().0 + 7_200_000;

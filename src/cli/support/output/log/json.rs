@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn op_16_a_json_line_is_bounded_and_keeps_control_characters_escaped() {
+    fn a_json_line_is_bounded_and_keeps_control_characters_escaped() {
         let hostile = "a\"\n\x1b[31m\u{9b}\u{202e}.";
         let mut record = Record::default();
         record.add_text("message", hostile);
