@@ -47,7 +47,7 @@ pub enum Effect {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Report {
-    /// A group member's offset commit was stale and was ignored (OTH-7).
+    /// A group member's offset commit was stale and was ignored.
     LateCommit {
         group: Arc<str>,
         queue: super::QueueKey,
@@ -57,7 +57,7 @@ pub enum Report {
         /// The committed offset, which is unchanged.
         kept: i64,
     },
-    /// Members of a group subscribe to different things (SUB-1).
+    /// Members of a group subscribe to different things.
     SubscriptionConflict(super::clients::Conflict),
     /// Two connections are members of a group under one client id.
     SameClientId {
@@ -72,7 +72,7 @@ pub enum Report {
         /// Milliseconds since the client's last heartbeat.
         idle_ms: u64,
     },
-    /// The saved offset of a delay level was outside its queue (DLY-2).
+    /// The saved offset of a delay level was outside its queue.
     DelayProgressCorrected {
         level: i32,
         saved: QueueOffset,
@@ -94,7 +94,7 @@ pub enum Report {
         number: QueueOffset,
         why: &'static str,
     },
-    /// A consumer pulled from an offset outside its queue, and the offset was corrected (DSK-5).
+    /// A consumer pulled from an offset outside its queue, and the offset was corrected.
     OffsetMoved {
         group: Arc<str>,
         queue: super::QueueKey,

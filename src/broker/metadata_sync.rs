@@ -117,7 +117,7 @@ pub type Table<V> = BTreeMap<Arc<str>, Arc<V>>;
 ///
 /// `before` is the table that the same master process had at the last synchronization, so any difference from it is a
 /// change by the master. Without it, the data versions decide. A master whose table is older than the slave's has lost
-/// data, for example with its disk: the slave then adds the entries that it lacks, and removes none (OTH-2).
+/// data, for example with its disk: the slave then adds the entries that it lacks, and removes none.
 pub fn take_over<V: PartialEq>(
     (own, own_version): (&Table<V>, &DataVersion),
     before: Option<&Table<V>>,
@@ -173,7 +173,7 @@ mod tests {
         assert_eq!(changes((&new, 7), Some(&new), (&new, 7)), (vec![], vec![], true));
     }
 
-    /// OTH-2: a master that came back with an empty disk must not empty its slaves.
+    /// A master that came back with an empty disk must not empty its slaves.
     #[test]
     fn a_master_that_has_forgotten_takes_nothing_away() {
         let own = table(&[("a", "a1"), ("b", "b1")]);

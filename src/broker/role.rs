@@ -13,7 +13,7 @@
 //!                                                             master ◀─ Register ◀─ TakeWrites ◀─ Supersede ┘
 //! ```
 //!
-//! Until `TakeWrites`, sends are refused with a code that makes clients retry (ROL-10). A [`Promotion`] only says which
+//! Until `TakeWrites`, sends are refused with a code that makes clients retry. A [`Promotion`] only says which
 //! step is next. `ha::leadership` drives it, and nothing else changes a [`Role`].
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -117,7 +117,7 @@ pub enum Step {
     /// Stop replicating the old master's log.
     StopFollowing,
     /// Make the other slaves disconnect from the old master too. It may only be hanging, and with one slave left it
-    /// could go on acknowledging sends (ROL-3). The step fails if another slave has a newer log, or one that might have
+    /// could go on acknowledging sends. The step fails if another slave has a newer log, or one that might have
     /// is unreachable.
     AskOthers,
     /// Stop copying the old master's metadata tables. This broker now owns the log, so every record in it counts as
@@ -247,7 +247,7 @@ impl Default for Role {
 mod tests {
     use super::*;
 
-    /// ROL-10: messages that came while a node changed its role were lost.
+    /// Regression test: messages that came while a node changed its role were lost.
     #[test]
     fn nothing_is_taken_before_all_is_ready() {
         let role = Role::slave(2);

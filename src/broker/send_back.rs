@@ -135,7 +135,7 @@ pub fn precheck(
 /// Decides how to store a message that was sent back. `retry_topic` is the group's retry topic, and `message_id` is the
 /// record's offset id.
 ///
-/// A message that has used up its retries goes to the dead-letter queue at once, not after one more delay (DLY-9).
+/// A message that has used up its retries goes to the dead-letter queue at once, not after one more delay.
 pub fn plan(
     rules: &SendRules,
     request: &SendBackRequest<'_>,
@@ -343,7 +343,7 @@ mod tests {
         assert_eq!(plan_of(RETRIED, request(99, None), &group(1, 16)).queue_id, 17, "no level above the last");
     }
 
-    /// DLY-9: the last retry went to the dead letters only after another two hours.
+    /// The last retry went to the dead letters only after another two hours.
     #[test]
     fn the_last_failure_goes_to_the_dead_letters_at_once() {
         for (request, group) in [
@@ -359,7 +359,7 @@ mod tests {
         }
     }
 
-    /// RTY-1: a refused send-back is an error, so that the client tries again. Only a group without retries has its
+    /// A refused send-back is an error, so that the client tries again. Only a group without retries has its
     /// message dropped.
     #[test]
     fn refusals_are_errors() {

@@ -18,7 +18,7 @@ pub(crate) fn by_key(log: &Log, query: &KeyQuery<'_>, records: &mut Vec<u8>) -> 
 }
 
 /// Appends to `records` the newest records with the query's UNIQ_KEY. The time range is applied only loosely, because
-/// clients derive it from the message id, which is based on the producer's clock (IDX-3).
+/// clients derive it from the message id, which is based on the producer's clock.
 pub(crate) fn by_unique_key(
     log: &Log,
     query: &KeyQuery<'_>,

@@ -131,7 +131,7 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// STO-11: moves the position past segments that retention deleted before they were dispatched.
+    /// Moves the position past segments that retention deleted before they were dispatched.
     fn skip_expired(&mut self) {
         let min = self.store.log.min();
         if self.position < min {

@@ -29,7 +29,7 @@ pub struct QueryAnswer {
 
 impl Store {
     /// Appends to `out` the newest records of a topic that have a key, or this unique key, oldest first. Each record
-    /// has been compared with topic and key: a hash alone finds nothing (IDX-1). None is above the confirmed position,
+    /// has been compared with topic and key: a hash alone finds nothing. None is above the confirmed position,
     /// and all fit one frame. Records stored up to two seconds outside the times of the query may be among them.
     pub fn query_by_key(&self, query: &KeyQuery<'_>, out: &mut Vec<u8>) -> Result<QueryAnswer, StoreError> {
         self.query_stored_in(query, &(Millis(i64::MIN)..=Millis(i64::MAX)), out)

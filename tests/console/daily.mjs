@@ -75,7 +75,7 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
     await tab.sees("Finished: read 100,000 of 100,000 messages, found 250", "1–25 of 250");
   });
 
-  test("og_7: dead letters are paged, marked, discarded and exported", async (tab) => {
+  test("dead letters are paged, marked, discarded and exported", async (tab) => {
     await tab.open("/dead-letters/billing");
     await tab.click("Redrive", tab.rows("letter 0 "));
     await tab.click("Redrive", tab.page.getByRole("dialog"));
@@ -182,7 +182,7 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
     chinese.forEach((text, pattern) => assert.deepEqual(places(text), places(pattern), pattern));
   }, { locale: "zh-CN" });
 
-  test("sh_13: the reason of a failed connection is in Chinese too", async (tab) => {
+  test("the reason of a failed connection is in Chinese too", async (tab) => {
     const reasons = {
       "the TLS handshake timed out": "TLS 握手超时",
       "the TLS handshake failed: the peer closed the connection": "TLS 握手失败：对端关闭了连接",
@@ -200,7 +200,7 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
   }, { locale: "zh-CN" });
 
   for (const [locale, title, waits] of [["en-US", "Groups in trouble", /is due in/], ["zh-CN", "有问题的消费组", /后到期/]]) {
-    test(`dj_12: groups in trouble and a waiting message, with a client id that is no advice, in ${locale}`, async (tab) => {
+    test(`groups in trouble and a waiting message, with a client id that is no advice, in ${locale}`, async (tab) => {
       const group = `twins-${locale}`;
       const clientID = `\`rm -rf\`\u202e${hostile("id")}`;
       const joining = () => joinGroup(metaq.broker, { clientID, groupName: group, topic: "Orders", subString: "*" });

@@ -31,7 +31,7 @@ describe("with access control", () => {
     await tab.isAt("Log in");
   }, { refused: /^401 / });
 
-  inTab("og_12: a team sees its own topics and groups, and no error", () => metaq, async (tab) => {
+  inTab("a team sees its own topics and groups, and no error", () => metaq, async (tab) => {
     const ca = join(metaq.data, "tls", "cert.pem");
     const login = ["--user", "admin", "--secret-file", join(metaq.data, "secrets", "admin"), "--tls-ca", ca];
     const run = (line) => metaq.run(...line.split(" "), ...login);

@@ -53,7 +53,7 @@ describe("with a silent broker", () => {
   after(() => Promise.all([metaq, ...(others ?? [])].map((server) => server?.stop())));
 
   for (const [locale, brokersUp] of [["en-US", "Brokers up"], ["zh-CN", "在线 Broker"]]) {
-    inTab(`dp_5: the overview names it, and the other pages load, in ${locale}`, () => metaq, async (tab) => {
+    inTab(`the overview names it, and the other pages load, in ${locale}`, () => metaq, async (tab) => {
       await tab.open("/");
       await tab.page.locator(".tile").filter({ hasText: brokersUp }).filter({ hasText: /2.*3/ }).waitFor();
       await tab.page.locator(".card").first().getByRole("alert").filter({ hasText: `broker-c ${others[1].broker}` }).waitFor();
@@ -80,7 +80,7 @@ describe("with a silent host", () => {
   after(() => Promise.all((nodes ?? []).map((node) => node.stop())));
 
   for (const [locale, kind, down] of [["en-US", "host", "down"], ["zh-CN", "主机", "已宕机"]]) {
-    inTab(`sh_13: one line names it, the rest is folded, and other pages have a banner, in ${locale}`, () => nodes[0], async (tab) => {
+    inTab(`one line names it, the rest is folded, and other pages have a banner, in ${locale}`, () => nodes[0], async (tab) => {
       tab.page.setDefaultTimeout(TWO_POLLS_MS);
       await tab.open("/");
       const health = tab.page.locator(".card").first();

@@ -69,7 +69,7 @@ describe("pages", () => {
     });
   });
 
-  test("sh_13: an election leaves the chart of rates in place, and puts no spike into it", async (tab) => {
+  test("an election leaves the chart of rates in place, and puts no spike into it", async (tab) => {
     const member = (id, inToday) => ({ broker: "broker-a", id, inToday, outToday: 0, inPerSecond: 3, outPerSecond: 0 });
     const minute = { at: Date.now() - 60_000, inPerSecond: 8, outPerSecond: 0, lag: 0, isPartial: true };
     let stats = [member(0, 10), member(2, 900_000)];
@@ -278,7 +278,7 @@ describe("pages", () => {
     assert.deepEqual(await metaq.json("group", "missed", "shrunk"), []);
   }, { refused: /^409 POST .*\/redeliver$/ });
 
-  test("og_1: lists show the start of large bodies, and a click the whole", async (tab) => {
+  test("lists show the start of large bodies, and a click the whole", async (tab) => {
     const file = join(newDirectory(), "large");
     await metaq.run("group", "create", "large");
     await metaq.run("topic", "create", "%DLQ%large", "--queues", "1");

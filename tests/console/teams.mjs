@@ -64,7 +64,7 @@ describe("teams", () => {
     assert.deepEqual([sendRate, connections, topics], [524_288, 20, null]);
   }, { refused: /^400 PATCH / });
 
-  test("sh_13: control and bidirectional characters are escaped", async (tab) => {
+  test("control and bidirectional characters are escaped", async (tab) => {
     const [name, shown] = ["ab\u202egnp.exe", "ab\\u{202e}gnp.exe"];
     await metaq.run("user", "create", name);
     await metaq.run("topic", "create", "Turned", "--queues", "1");
@@ -112,7 +112,7 @@ describe("three replica groups", () => {
   before(async () => (metaq = await up({ flags: ["--groups", "3"] })));
   after(() => metaq.stop());
 
-  inTab("dp_10: a command is one row, in its own words", () => metaq, async (tab) => {
+  inTab("a command is one row, in its own words", () => metaq, async (tab) => {
     await metaq.run("user", "create", "shop");
     await metaq.run("user", "update", "shop", "--send-rate", "10MB");
     await metaq.run("broker", "drain", "broker-b");

@@ -1,4 +1,4 @@
-"""SH-1: upgrades and rollbacks beside a pod that is down. The release has the values for a small cluster (SH-11)."""
+"""Upgrades and rollbacks beside a pod that is down. The release has the values for a small cluster."""
 
 import contextlib
 import time

@@ -1,4 +1,4 @@
-"""SH-2 and SH-3: what the volumes keep through upgrades and rollbacks. The pods have another user id (SH-4)."""
+"""What the volumes keep through upgrades and rollbacks. The pods have another user id."""
 
 import base64
 import contextlib

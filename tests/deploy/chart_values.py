@@ -93,7 +93,7 @@ def render(api: ControlPlane, binary: Path) -> None:
 
 
 def fit_pods(api: ControlPlane) -> None:
-    """SH-4: each value reaches the pods that values.yaml names."""
+    """Each value reaches the pods that values.yaml names."""
     rendered = api.helm("template", "metaq", CHART, ALL, "--set=restore=true")
     objects = json.loads(api.kubectl("apply", "--dry-run=client", "--output=json", "--filename=-", stdin=rendered))
     owners = [it for it in objects["items"] if it["kind"] in ("StatefulSet", "Job")]
@@ -120,7 +120,7 @@ def fit_pods(api: ControlPlane) -> None:
 
 
 def roll_back_secrets(api: ControlPlane, directory: Path, helm: str) -> None:
-    """SH-2: no rollback loses a key, also between the released chart and this one."""
+    """No rollback loses a key, also between the released chart and this one."""
     release = "old" if helm == OLD_HELM else "new"
     values = ["--no-hooks", "--set=secure.enabled=true"]
     api.helm("install", release, released_chart(directory), *values, package=helm)

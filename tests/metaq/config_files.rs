@@ -50,11 +50,11 @@ fn what_is_saved_is_loaded_and_the_version_before_is_kept() {
     assert_eq!(disk.get(backup()), None);
     now(file.save(b"{2}")).unwrap();
     assert_eq!(load(&disk).as_deref(), Some("{2}"));
-    assert_eq!(disk.get(backup()).unwrap(), "{标签 1}".as_bytes(), "CFG-4: byte by byte");
+    assert_eq!(disk.get(backup()).unwrap(), "{标签 1}".as_bytes(), "byte by byte");
     assert_eq!(disk.files(), [path(), backup()], "no new version is left over");
 }
 
-/// CFG-2: a config file vanished after the host went down.
+/// Regression test: a config file vanished after the host went down.
 #[test]
 fn at_every_cut_the_old_or_the_new_version_loads() {
     let disk = MemDisk::new();
@@ -74,7 +74,7 @@ fn at_every_cut_the_old_or_the_new_version_loads() {
     );
 }
 
-/// CFG-1: power loss during a save destroyed both the config file and its backup.
+/// Regression test: power loss during a save destroyed both the config file and its backup.
 #[test]
 fn a_bad_main_never_replaces_a_good_backup() {
     for bad in [&b""[..], b"{torn", &[0; 64], &[b' '; LEN_MAX as usize + 1]] {
@@ -135,7 +135,7 @@ fn a_refusing_disk_costs_the_save_and_nothing_else() {
             let saved = now(file.save(b"{2}"));
             let loads = load(&disk).unwrap();
             assert!(loads == "{1}" || loads == "{2}", "{loads}");
-            assert_eq!(file.failed_saves(), u64::from(saved.is_err()), "CFG-3: failed saves are counted");
+            assert_eq!(file.failed_saves(), u64::from(saved.is_err()), "failed saves are counted");
             disk.refuse_nothing();
             now(file.save(b"{3}")).unwrap();
             assert_eq!(load(&disk).unwrap(), "{3}");
@@ -146,7 +146,7 @@ fn a_refusing_disk_costs_the_save_and_nothing_else() {
     }
 }
 
-/// CFG-3: the error says which file and what the disk said.
+/// The error says which file and what the disk said.
 #[test]
 fn a_failed_save_says_why() {
     let disk = MemDisk::new();

@@ -60,7 +60,7 @@ pub fn write(index: &IndexService) {
     while index.write_step().unwrap() == Progress::More {}
 }
 
-/// IDX-1: a query by key returned a message of another topic; and collisions must not use up the number asked for.
+/// Regression test: a query by key returned a message of another topic; and collisions must not use up the number asked for.
 #[test]
 fn candidates_are_verified_before_they_count() {
     let (index, _) = load(&MemDisk::new(), None);
@@ -75,7 +75,7 @@ fn candidates_are_verified_before_they_count() {
     assert_eq!(verified.offsets, [PhysicalOffset(100)]);
 }
 
-/// IDX-2: a message listing the same key twice was returned twice.
+/// Regression test: a message listing the same key twice was returned twice.
 #[test]
 fn one_message_is_found_once_and_two_with_one_id_twice() {
     let (index, _) = load(&MemDisk::new(), None);
@@ -85,7 +85,7 @@ fn one_message_is_found_once_and_two_with_one_id_twice() {
     assert_eq!(find(&index, "id"), [100, 200]);
 }
 
-/// IDX-3: "not found", because index time is kept in seconds.
+/// Regression test: a message was not found, because index time is kept in seconds.
 #[test]
 fn the_range_is_widened_to_the_index_resolution() {
     for stored_at in [T0, T0 + 999, T0 + 61_900] {
@@ -102,7 +102,7 @@ fn the_range_is_widened_to_the_index_resolution() {
     }
 }
 
-/// IDX-4: a key whose hash is the smallest 32-bit number crashed the indexer.
+/// Regression test: a key whose hash is the smallest 32-bit number crashed the indexer.
 #[test]
 fn the_smallest_hash_is_indexed_and_found() {
     let (index, _) = load(&MemDisk::new(), None);

@@ -13,8 +13,6 @@ mod audit;
 mod basic;
 mod bodies;
 #[cfg(feature = "tokio")]
-mod cases;
-#[cfg(feature = "tokio")]
 mod cli;
 #[cfg(feature = "tokio")]
 mod client;
@@ -46,6 +44,8 @@ mod released_unfinished;
 mod rules;
 #[cfg(feature = "tokio")]
 mod security;
+#[cfg(feature = "tokio")]
+mod server;
 mod store;
 mod store_check;
 #[cfg(feature = "tokio")]

@@ -195,7 +195,7 @@ fn message<'a>(body: &'a [u8], properties: &'a str, edits: &'a [Edit<'a>]) -> Ne
     }
 }
 
-/// STO-7: messages whose checksum is exactly 0 were reported as corrupt.
+/// Messages whose checksum is exactly 0 were reported as corrupt.
 #[test]
 fn a_checksum_of_zero_is_a_checksum() {
     let body = [0x9D, 0x0A, 0xD9, 0x6D];
@@ -208,7 +208,7 @@ fn a_checksum_of_zero_is_a_checksum() {
     assert!(record::parse(&bytes, BodyCrc::Trust).is_ok());
 }
 
-/// PRO-3: a message with 40 000 bytes of properties was stored damaged.
+/// Regression test: a message with 40 000 bytes of properties was stored damaged.
 #[test]
 fn properties_that_do_not_fit_are_refused() {
     let of_length = |bytes: usize| format!("a\u{1}{}", "x".repeat(bytes - 2));

@@ -8,7 +8,7 @@ from .planting import COPY
 from .runs import JSON, Test, built_tests, listed, output_of
 
 # These read the sources or the manual, and not what the product does.
-NOT_SCORED = re.compile(r"lib:cli::reference::|metaq:(tidy|cases::listed)::")
+NOT_SCORED = re.compile(r"lib:cli::reference::|metaq:(tidy|basic)::")
 # The simulator's other tests judge the simulator.
 STORE_ON_SIMULATED_DISKS = ("sim:crash_images::", "sim:large_writes::")
 RUN = "run:"

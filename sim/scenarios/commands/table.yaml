@@ -52,7 +52,7 @@ families:
     health_names: broker-2
     removes: [broker-2, 0]
 
-# Replacing one. As in GP-3, all three have the topic, and one has its keys.
+# Replacing one. All three have the topic, and one has its keys.
 - cases:
   - line: broker replace broker-0 --with broker-1 --ordered pause --settle 300ms --plan /data/move-{n}.json
     prepare:

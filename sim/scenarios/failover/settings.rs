@@ -1,4 +1,4 @@
-//! Promised settings belong to the replica group (GP-6, OP-4, INV-FO-8). Every member starts with lesser ones, as if by
+//! Promised settings belong to the replica group (INV-FO-8). Every member starts with lesser ones, as if by
 //! `--set`.
 
 use std::sync::Arc;

@@ -134,7 +134,7 @@ fn troubles(d: &mut Draft) {
     d.aimed_fault(1..=2, "broker dies", &moments, broker_dies);
 }
 
-/// For less or more than its locks last (REB-2, REB-5).
+/// For less or more than its locks last.
 fn member_away(d: &mut Draw<'_>) -> Fault {
     let machine = d.random.pick(&MEMBERS[..2]).to_string();
     let for_us = d.random.pick(&[2, 25, 40, 70]) * 1_000_000;

@@ -180,7 +180,7 @@ async fn subscriptions(cluster: &Cluster) -> Verdict {
         expect(name, &got(world, name, 0), expected, when)
     };
 
-    // These two tags have the same hash, which is all that the broker compares (SUB-2).
+    // These two tags have the same hash, which is all that the broker compares.
     let consumer = listen(world, node, "tagged", builder("tagged", "Aa"), Duration::ZERO).await;
     send(cluster, "BB").await?;
     let mut expected = send(cluster, "Aa").await?;

@@ -37,7 +37,6 @@ pub const GROWS: Scenario = Scenario {
     play: |world, plan| grows(world, plan).boxed_local(),
 };
 
-/// NSR-6.
 pub const SILENT: Scenario = Scenario {
     name: "client_silent_broker",
     mark: "a silent broker expired",

@@ -210,7 +210,7 @@ impl PopGroup {
         Ok(self.read(&format!("%DLQ%{GROUP}"), 0).await?.1.into_values().collect())
     }
 
-    /// Consumes until nothing is open and the group's offsets are the queues' ends (ACK-2, ACK-4), which it returns.
+    /// Consumes until nothing is open and the group's offsets are the queues' ends, which it returns.
     async fn drain(&self) -> Result<Vec<u64>, Violation> {
         let cluster = &self.cluster;
         let [mut consumer, ..] = self.consumers();

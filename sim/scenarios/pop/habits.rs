@@ -38,9 +38,8 @@ impl Agenda {
             let change = |hide_ms| Action::Change(handle.clone(), hide_ms);
             match random.below(30) {
                 _ if handle.message.is_multiple_of(poison) => self.add(now, change(random.below(200))),
-                // ACK-1: it is forgotten.
+                // It is forgotten.
                 0 => {}
-                // ACK-2.
                 1 | 2 => (0..3).for_each(|time| self.add(after(time * 20), ack())),
                 // A failure, as a push consumer reports it.
                 3..=5 => self.add(after(random.below(300)), change(random.below(400))),

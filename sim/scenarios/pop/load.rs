@@ -22,7 +22,6 @@ use crate::workload::pop::seen::Terms;
 use crate::workload::Workload;
 use crate::world::World;
 
-/// ACK-1, ACK-2 and ACK-4.
 pub const CALM: Scenario = Scenario {
     name: "pop_calm",
     mark: "a POP message came again",

@@ -188,7 +188,6 @@ async fn fifo(world: World, plan: Arc<Plan>) -> Verdict {
     }
     let batch_of = |queue, id| Ask { messages_max: 3, attempt_id: Some(id), ..Ask::of(queue, 30_000) };
 
-    // ACK-5.
     script.step(NEXT_RESPONSE, &[]).await;
     holder.patience = IMPATIENT;
     let first = holder.receive(batch_of(0, 1)).await;
@@ -216,7 +215,6 @@ async fn fifo(world: World, plan: Arc<Plan>) -> Verdict {
         holder.ack(&batch).await;
     }
 
-    // ACK-6.
     script.step(NEXT_READ, &[]).await;
     let first = holder.receive(batch_of(2, 5)).await;
     world.disk(group.master()).fail_reads(0);

@@ -25,7 +25,6 @@ use crate::sometimes;
 use crate::workload::Workload;
 use crate::world::World;
 
-/// OPN-27.
 pub const STALE: Scenario = Scenario {
     name: "promotion_stale_settings",
     mark: "a promoted broker started with the settings of a slave",
@@ -38,7 +37,6 @@ pub const STALE: Scenario = Scenario {
     play: |world, plan| stale(world, plan).boxed_local(),
 };
 
-/// OPN-27.
 pub const SAME_ADDRESS: Scenario = Scenario {
     name: "promotion_same_address",
     mark: "a master came back as a slave and was promoted",
@@ -52,7 +50,6 @@ pub const SAME_ADDRESS: Scenario = Scenario {
     play: |world, plan| same_address(world, plan).boxed_local(),
 };
 
-/// OPN-13.
 pub const QUORUM: Scenario = Scenario {
     name: "quorum_changed",
     mark: "a slave was promoted after the quorum had changed",
@@ -68,7 +65,6 @@ pub const QUORUM: Scenario = Scenario {
     play: |world, plan| quorum(world, plan).boxed_local(),
 };
 
-/// OPN-13.
 pub const NAMESERVERS: Scenario = Scenario {
     name: "nameservers_changed",
     mark: "a list of NameServers changed while one of them hung",

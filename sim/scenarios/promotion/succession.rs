@@ -93,7 +93,6 @@ pub const ROLLING: Scenario = Scenario {
     play: |world, plan| rolling(world, plan).boxed_local(),
 };
 
-/// DLY-4.
 pub const DELAYED: Scenario = Scenario {
     name: "promotions_delayed",
     mark: "four masters delivered delayed messages in turn",

@@ -149,7 +149,7 @@ pub const SLAVE_CUT: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
-/// REP-2: files expire on the master before a slave has them.
+/// Files expire on the master before a slave has them.
 pub const EXPIRED: Scenario = Scenario {
     name: "replication_expired",
     mark: "a slave's log began anew",

@@ -72,7 +72,7 @@ pub const HANDED_BACK: Scenario = Scenario::new(
 )
 .reaches("a handed back message came again");
 
-/// DSK-5: what ASYNC_FLUSH may lose, and what it may not: what is there has dense offsets and reaches the consumers.
+/// What ASYNC_FLUSH may lose, and what it may not: what is there has dense offsets and reaches the consumers.
 pub const ASYNC_POWER_CUT: Scenario = Scenario::new(
     "broker_async_power_cut",
     "ASYNC_FLUSH: the power goes at any moment; the broker comes back with dense queues, and groups get what is there",

@@ -43,7 +43,7 @@ pub const CACHE: Scenario = Scenario {
     },
 };
 
-/// MM-8: a backlog slows nobody else down.
+/// A backlog slows nobody else down.
 pub const NEIGHBOURS: Scenario = Scenario {
     name: "cold_neighbours",
     mark: "warm requests were served beside cold ones",

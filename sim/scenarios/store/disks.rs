@@ -7,7 +7,7 @@ use crate::faults::{DiskFault, Fault};
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
 
-/// STO-1 among others: what is not synced is not shown, even if the power goes while the disk stalls.
+/// What is not synced is not shown, even if the power goes while the disk stalls.
 pub const SLOW: Scenario = Scenario::new(
     "slow_disk",
     "SYNC_FLUSH: the disk stalls for seconds, and the power may go meanwhile; nothing unsynced was acknowledged or read",
@@ -39,7 +39,7 @@ pub const FAILED_SYNC: Scenario = Scenario::new(
 )
 .reaches("a sync failed");
 
-/// DSK-1: a full disk refuses, and takes messages again once there is space, without a restart.
+/// A full disk refuses, and takes messages again once there is space, without a restart.
 pub const FULL: Scenario = Scenario::new(
     "full_disk",
     "the disk fills up and is freed again; sends are refused meanwhile and work afterwards without a restart",

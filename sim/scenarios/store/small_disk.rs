@@ -49,7 +49,7 @@ pub const TOO_SMALL: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
-/// OPN-11: young files go, but not what was accepted to outlive them.
+/// Young files go, but not what was accepted to outlive them.
 pub const LONG_LEVEL: Scenario = Scenario {
     name: "disk_too_small_long_level",
     mark: "a master deleted its oldest segment",

@@ -17,7 +17,7 @@ use crate::stage::{begin_faults, Bounds};
 use crate::workload::{all_take_messages, Workload};
 use crate::world::World;
 
-/// STO-1: nothing is promised, shown or handed back before it is on the disk.
+/// Nothing is promised, shown or handed back before it is on the disk.
 pub const STALLED_CUT: Scenario = Scenario::new(
     "stalled_power_cut",
     "SYNC_FLUSH: the power goes while the disk stalls; nothing was acknowledged, shown or taken back too early",
@@ -54,7 +54,7 @@ pub const FAILED_SYNC_CUT: Scenario = Scenario::new(
 )
 .reaches("a sync failed");
 
-/// DSK-1: a full disk refuses, and takes messages again once there is space, without a restart.
+/// A full disk refuses, and takes messages again once there is space, without a restart.
 pub const FREED: Scenario = Scenario {
     name: "freed_disk",
     mark: "a broker found its disk above the limit for writes",

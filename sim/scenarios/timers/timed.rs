@@ -60,7 +60,7 @@ pub const ASYNC_POWER_CUT: Scenario = Scenario::new(
 )
 .reaches("a crash took a delivery that was not synced");
 
-/// DLY-1, DLY-3, DLY-6: a disk that refuses delays what is due, and neither loses nor doubles it.
+/// A disk that refuses delays what is due, and neither loses nor doubles it.
 pub const FULL: Scenario = Scenario::new(
     "timers_full_disk",
     "the disk is full for a while: what is due meanwhile comes afterwards, once",
@@ -108,7 +108,7 @@ pub const RETENTION: Scenario = Scenario {
     play: |world, plan| retention(world, plan).boxed_local(),
 };
 
-/// OPN-11: the same for messages in delay levels, which move to the timer.
+/// The same for messages in delay levels, which move to the timer.
 pub const LEVELS_RETENTION: Scenario = Scenario {
     name: "delays_retention",
     mark: "a master deleted its oldest segment",
@@ -123,7 +123,7 @@ pub const LEVELS_RETENTION: Scenario = Scenario {
     play: |world, plan| retention(world, plan).boxed_local(),
 };
 
-/// OPN-12: what waits goes to the queues that the topic has when it is due.
+/// What waits goes to the queues that the topic has when it is due.
 pub const QUEUES_REMOVED: Scenario = Scenario {
     name: "queues_removed",
     mark: "due messages are delivered",

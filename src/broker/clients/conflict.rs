@@ -1,4 +1,4 @@
-//! Detects members of one consumer group with different subscriptions (SUB-1). Such a group silently misses messages: a
+//! Detects members of one consumer group with different subscriptions. Such a group silently misses messages: a
 //! member is assigned queues of topics that it does not read, or filters out what the others want.
 
 use std::fmt;

@@ -19,7 +19,7 @@ pub struct Producer {
     pub last_seen: Millis,
 }
 
-/// The producers by group. A group without members does not exist (RES-1).
+/// The producers by group. A group without members does not exist.
 #[derive(Debug)]
 pub struct ProducerGroups {
     groups: BTreeMap<Arc<str>, BTreeMap<ConnectionId, Producer>>,

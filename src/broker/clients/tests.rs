@@ -140,7 +140,7 @@ fn each_client_id_is_listed_once() {
     assert_eq!(broker.clients.consumers.connection_of("g", "b").map(|member| member.connection.id.0), Some(3));
 }
 
-/// SUB-1: in RocketMQ, two members with different topics both missed messages, without any warning.
+/// In RocketMQ, two members with different topics both missed messages, without any warning.
 #[test]
 fn a_conflict_is_reported_at_the_first_heartbeat_and_once() {
     let mut broker = broker();
@@ -181,7 +181,7 @@ fn a_subscription_is_replaced_by_the_latest_heartbeat_and_dropped_when_no_longer
     assert_eq!(broker.expression(9, "t").as_deref(), Some("C"), "who is no member gets the group's");
 }
 
-/// SUB-4: in RocketMQ, two concurrent heartbeats with different subscriptions deadlocked. Here they are two calls, and
+/// In RocketMQ, two concurrent heartbeats with different subscriptions deadlocked. Here they are two calls, and
 /// either order gives the same result.
 #[test]
 fn heartbeats_in_any_order_leave_the_same() {
@@ -197,7 +197,7 @@ fn heartbeats_in_any_order_leave_the_same() {
     assert_eq!(left([0, 1]), left([1, 0]));
 }
 
-/// RES-1: producer groups with random names stayed in the table.
+/// Producer groups with random names stayed in the table.
 #[test]
 fn nothing_stays_of_producers_that_left() {
     let mut broker = broker();
@@ -216,7 +216,7 @@ fn nothing_stays_of_producers_that_left() {
     assert_eq!(broker.clients.producers.connection_of("client1"), None);
 }
 
-/// RES-2: a live producer was dropped because its heartbeat raced with the scan for expired clients. Runs the two in
+/// Regression test: a live producer was dropped because its heartbeat raced with the scan for expired clients. Runs the two in
 /// both orders, at times around the 120 s expiry.
 #[test]
 fn who_has_just_registered_is_findable() {
@@ -302,7 +302,7 @@ fn subscriptions_of_pulls_are_forgotten() {
 }
 
 proptest::proptest! {
-    /// RES-1 and SUB-4: after any sequence of events the tables are consistent, and only members are notified.
+    /// After any sequence of events the tables are consistent, and only members are notified.
     #[test]
     fn the_tables_agree_after_any_history(
         steps in proptest::collection::vec((0u8..6, 0u64..4, 0usize..3, 0i64..50_000), 1..60),

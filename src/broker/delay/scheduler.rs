@@ -2,7 +2,7 @@
 //!
 //! Each delay level is a queue whose entries hold their due times. For each level, the scheduler hands out the due
 //! entries and collects the results. Its offset passes an entry only once that is delivered or undeliverable. A failed
-//! entry is retried, and later deliveries are remembered meanwhile. So nothing is skipped (DLY-1), and only a crash
+//! entry is retried, and later deliveries are remembered meanwhile. So nothing is skipped, and only a crash
 //! causes duplicates.
 //!
 //! RocketMQ delivers at once when an entry's time is further away than its level's delay (the clock was set back). That
@@ -114,7 +114,7 @@ struct Guard {
 }
 
 impl DelayScheduler {
-    /// Starts at `saved`, the per-level offsets from the file, clamped to each queue's range (DLY-2). `ranges` returns
+    /// Starts at `saved`, the per-level offsets from the file, clamped to each queue's range. `ranges` returns
     /// the range of a level's queue.
     pub fn new(
         table: &DelayLevels,
@@ -269,7 +269,7 @@ impl DelayScheduler {
         self.dirty = true;
     }
 
-    /// The message of an entry could not be stored now. It is tried again after a pause that doubles up to 10 s (DLY-3).
+    /// The message of an entry could not be stored now. It is tried again after a pause that doubles up to 10 s.
     pub fn on_failed(&mut self, number: i32, offset: QueueOffset, now: Now) {
         let Some(level) = index(number).and_then(|index| self.levels.get_mut(index)) else { return };
         if !level.in_flight.remove(&offset) {

@@ -85,7 +85,7 @@ mod tests {
         assert_eq!(slave.snapshot(Millis(1)).offset_table, master_table(7).offset_table);
     }
 
-    /// DLY-11: a broker resumes from the saved offsets, and keeps those of levels that it does not have.
+    /// A broker resumes from the saved offsets, and keeps those of levels that it does not have.
     #[test]
     fn the_file_of_an_apache_broker_is_read_and_kept() {
         let bytes = include_bytes!("../../../tests/vectors/store/captured/config/delayOffset.json");

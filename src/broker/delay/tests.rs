@@ -58,7 +58,7 @@ fn messages_are_due_in_order_and_never_early() {
     assert_eq!(due_offsets(&mut scheduler, at(12_000), range(0, 3), &entries), [1, 2]);
 }
 
-/// DLY-1, a RocketMQ bug: after a failed delivery, the retry began at the following entry and skipped the failed
+/// A RocketMQ bug: after a failed delivery, the retry began at the following entry and skipped the failed
 /// message.
 #[test]
 fn a_failed_delivery_is_tried_again_and_nothing_else_is() {
@@ -75,7 +75,7 @@ fn a_failed_delivery_is_tried_again_and_nothing_else_is() {
     assert_eq!(scheduler.waiting(3, range(0, 3)), 0);
 }
 
-/// DLY-2: in RocketMQ, a saved offset beyond the end of a level's queue stopped all deliveries of that level.
+/// In RocketMQ, a saved offset beyond the end of a level's queue stopped all deliveries of that level.
 #[test]
 fn progress_beyond_the_queue_is_corrected() {
     let (mut scheduler, out) = level_3(77, range(0, 74));
@@ -87,7 +87,7 @@ fn progress_beyond_the_queue_is_corrected() {
     assert_eq!(scheduler.wants(3, at(0)), Some(QueueOffset(10)), "below the beginning is the beginning");
 }
 
-/// DLY-3: a message was appended again and again while the store was not available.
+/// Regression test: a message was appended again and again while the store was not available.
 #[test]
 fn attempts_are_bounded_by_growing_pauses() {
     let (mut scheduler, _) = level_3(0, range(0, 1));
@@ -118,7 +118,7 @@ fn what_fails_together_has_one_pause() {
     assert_eq!(scheduler.wake_of(3), Some(Millis(1500)));
 }
 
-/// DLY-11: restart delivered all pending messages at once.
+/// Regression test: restart delivered all pending messages at once.
 #[test]
 fn a_restart_keeps_the_times() {
     let entries: Vec<DelayEntry> = (0..50).map(|n| entry(n, 60_000 * (n as i64 + 1))).collect();
@@ -204,7 +204,7 @@ fn outcomes_nobody_waits_for_change_nothing() {
 }
 
 proptest::proptest! {
-    /// DLY-1, DLY-3, DLY-11 at once: whatever fails, and whatever the wall clock does, each message is delivered once,
+    /// Whatever fails, and whatever the wall clock does, each message is delivered once,
     /// in the end, and none before its level's delay has passed since it was stored.
     #[test]
     fn every_message_is_delivered_once_and_never_early(

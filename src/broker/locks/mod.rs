@@ -7,7 +7,7 @@
 //! RocketMQ's broker forgets its locks at a restart, while their holders keep consuming. Here a new lock is granted
 //! only once its holder is saved in `queueLocks.json`. Renewals are not saved, and releases are saved lazily. So the
 //! file lists every client that may rely on a lock. A restarted broker reserves these locks for
-//! [`LEASE_WITHOUT_CONNECTION_MS`], and a holder that reconnects meanwhile continues at once (REB-2).
+//! [`LEASE_WITHOUT_CONNECTION_MS`], and a holder that reconnects meanwhile continues at once.
 //!
 //! A slave that was promoted by hand, or a broker without the file, does not know the holders. It grants no lock for
 //! that time plus 10 s, which is how long a partitioned master keeps granting ([`HEARD_WITHIN_MS`]). Under automatic
@@ -33,7 +33,7 @@ pub const LEASE_MS: i64 = 60_000;
 
 /// The lease of a lock whose connection is lost, for example in a broker restart. The client may still be consuming: it
 /// trusts its lock for 30 s after the response, which it awaits for 1 s at most. So the queue is freed after this time,
-/// not at once (REB-2).
+/// not at once.
 pub const LEASE_WITHOUT_CONNECTION_MS: i64 = 31_000;
 
 /// A SYNC_MASTER grants and renews locks for this long after its last contact with enough slaves, or when a NameServer

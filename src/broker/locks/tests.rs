@@ -71,7 +71,7 @@ fn an_unrenewed_lock_is_free_after_60_seconds() {
     assert!(locks.is_empty());
 }
 
-/// REB-2: two consumers worked on one queue. A broken connection does not mean a dead consumer.
+/// Regression test: two consumers worked on one queue. A broken connection does not mean a dead consumer.
 #[test]
 fn a_lock_outlives_its_connection_as_long_as_its_client_trusts_it() {
     let mut locks = QueueLocks::new(100);
@@ -93,7 +93,7 @@ fn a_client_that_says_goodbye_frees_its_queues_at_once() {
     assert!(locks.holds_any("h", Millis(1)));
 }
 
-/// REB-2: a restarted RocketMQ broker gave a queue to another consumer while its holder was still consuming it.
+/// Regression test: a restarted RocketMQ broker gave a queue to another consumer while its holder was still consuming it.
 #[test]
 fn a_restart_takes_no_lock_away() {
     let mut locks = QueueLocks::new(100);

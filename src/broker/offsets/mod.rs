@@ -1,6 +1,6 @@
 //! Consumer offsets: what each group has consumed of each queue, and what it pulled.
 //!
-//! One table, changed by one call at a time, so two first commits of a new group cannot replace each other (OFF-5).
+//! One table, changed by one call at a time, so two first commits of a new group cannot replace each other.
 //! Written to `consumerOffset.json` every few seconds when dirty; what a crash loses of it is consumed again.
 
 mod accounts;
@@ -242,8 +242,8 @@ impl OffsetTable {
     ///
     /// A group that has never committed in a queue begins at 0 while the queue's first message is recent. Unlike in
     /// RocketMQ, it also does while the queue is empty: there, a message sent between this response and the client's
-    /// next request was skipped (OFF-8). A retry queue always begins at its first message, because all of its messages
-    /// await a retry (RTY-7).
+    /// next request was skipped. A retry queue always begins at its first message, because all of its messages
+    /// await a retry.
     pub fn query(&self, group: &str, queue: (&str, i32), zero_if_none: bool, facts: QueueFacts) -> Option<i64> {
         let offset_of = if self.canaries.has(Canary::PullsForCommits) { Position::pulled } else { Position::committed };
         if let Some(offset) = self.get(group, queue).and_then(offset_of) {
@@ -380,7 +380,7 @@ impl OffsetTable {
         copied.len()
     }
 
-    /// Removes all offsets of a deleted topic, so that a new topic of that name starts afresh (OFF-4).
+    /// Removes all offsets of a deleted topic, so that a new topic of that name starts afresh.
     pub fn remove_topic(&mut self, topic: &str) {
         self.remove_topics(&BTreeSet::from([topic]));
     }

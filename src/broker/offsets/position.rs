@@ -11,7 +11,7 @@
 //! only the commits of the member that pulled the queue last.
 //!
 //! RocketMQ forgets a reset as soon as it has responded to one pull with it. A client that had not yet processed that
-//! response, or crashed on it, then restored the old offset with its next commit (OFF-3, OFF-7).
+//! response, or crashed on it, then restored the old offset with its next commit.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -59,7 +59,7 @@ pub enum Commit {
     /// The commit was ignored because a reset is in progress; the response's remark says so.
     Resetting,
     /// The commit was ignored: it came from a member that no longer consumes the queue, and would have overwritten the
-    /// offset of the member that does now (OTH-7).
+    /// offset of the member that does now.
     Late {
         /// The committed offset, which is unchanged.
         kept: i64,
@@ -464,7 +464,7 @@ mod tests {
         ("a".into(), "b".into())
     }
 
-    /// OTH-7: after a rebalance gave the queue from member A to member B, a late commit of A lowered B's committed
+    /// Regression test: after a rebalance gave the queue from member A to member B, a late commit of A lowered B's committed
     /// offset.
     #[test]
     fn a_late_commit_of_the_former_owner_does_not_lower() {
@@ -480,7 +480,7 @@ mod tests {
         assert_eq!(position.committed(), Some(50));
     }
 
-    /// OTH-7: after a restart, the broker does not know which member pulled the queue last. It then accepts any
+    /// After a restart, the broker does not know which member pulled the queue last. It then accepts any
     /// member's commit of a lower offset: duplicates are safer than losses.
     #[test]
     fn without_a_known_owner_a_member_may_go_back() {
@@ -500,7 +500,7 @@ mod tests {
         assert_eq!(position.commit(80, Who::Other, None, NOW), Commit::Stored);
     }
 
-    /// OFF-3: the consumer whose pull learned of the reset crashed; the old offset came back, and lower commits were
+    /// Regression test: the consumer whose pull learned of the reset crashed; the old offset came back, and lower commits were
     /// refused.
     #[test]
     fn a_reset_survives_the_consumer_that_fetched_it() {
@@ -514,7 +514,7 @@ mod tests {
         assert_eq!(position.committed(), Some(45));
     }
 
-    /// OFF-7: the running consumer's next commit undid the reset.
+    /// Regression test: the running consumer's next commit undid the reset.
     #[test]
     fn commits_of_the_old_offset_do_not_undo_a_reset() {
         let (a, b) = clients();
@@ -569,7 +569,7 @@ mod tests {
         assert_eq!(position.commit(501, Who::Member(&a), None, NOW.plus(60_001)), Commit::Stored);
     }
 
-    /// OFF-3 and OFF-7, for all sequences of five steps by a former and a new owner: the old offset never comes back,
+    /// For all sequences of five steps by a former and a new owner: the old offset never comes back,
     /// unless the former owner keeps pulling there after it was notified of the reset.
     #[test]
     fn all_short_histories() {

@@ -30,7 +30,7 @@ impl ResetRequest {
 }
 
 /// The target offset of a reset in a queue that holds `min..max`. RocketMQ accepts a requested offset of max + 1; it is
-/// treated as max, so that a group that is reset to "now" has a lag of 0 (OFF-6).
+/// treated as max, so that a group that is reset to "now" has a lag of 0.
 pub fn reset_target(request: ResetRequest, min: i64, max: i64) -> Result<i64, BrokerError> {
     match request {
         ResetRequest::Latest => Ok(max),
@@ -44,7 +44,7 @@ pub fn reset_target(request: ResetRequest, min: i64, max: i64) -> Result<i64, Br
 mod tests {
     use super::*;
 
-    /// OFF-6: a reset to "now" left a lag of 1.
+    /// Regression test: a reset to "now" left a lag of 1.
     #[test]
     fn now_is_behind_the_last_message() {
         assert_eq!(reset_target(ResetRequest::Latest, 0, 10), Ok(10));

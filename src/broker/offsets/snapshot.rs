@@ -36,8 +36,7 @@ pub struct Lowered {
 }
 
 /// Lowers each offset above its queue's end (`end_of`) to that end. After a power cut under ASYNC_FLUSH, a queue may
-/// have lost messages that a group has consumed, and the group would skip the new messages that reuse those offsets
-/// (DSK-5).
+/// have lost messages that a group has consumed, and the group would skip the new messages that reuse those offsets.
 pub fn lower_to_ends(file: &mut Wrapper, end_of: impl Fn(&str, i32) -> i64) -> Vec<Lowered> {
     let mut lowered = Vec::new();
     for (key, queues) in &mut file.offset_table {

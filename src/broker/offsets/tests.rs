@@ -33,7 +33,7 @@ fn first_offsets_are_saved_and_leave_half_of_the_table_to_commits() {
     assert_eq!([0, 1].map(|id| commit(&mut table, "g", ("t", id), 1)), [Commit::Stored; 2]);
 }
 
-/// OFF-5: when a new group made its first commits in two queues at once, one was lost. Tests all orders of four
+/// Regression test: when a new group made its first commits in two queues at once, one was lost. Tests all orders of four
 /// commits.
 #[test]
 fn first_commits_do_not_replace_each_other() {
@@ -53,7 +53,7 @@ fn first_commits_do_not_replace_each_other() {
     }
 }
 
-/// OFF-3 and OFF-7: if the response to a pull reports a reset, the commit offset that this pull carried is not applied.
+/// If the response to a pull reports a reset, the commit offset that this pull carried is not applied.
 #[test]
 fn the_pull_that_fetches_a_reset_does_not_undo_it() {
     let mut table = table();
@@ -69,7 +69,7 @@ fn the_pull_that_fetches_a_reset_does_not_undo_it() {
     assert_eq!(again.committed_offset("g", "t", 0), Some(45), "after a restart");
 }
 
-/// OTH-7: the report names the client, the group, the queue and both offsets.
+/// The report names the client, the group, the queue and both offsets.
 #[test]
 fn a_late_commit_is_reported() {
     let mut table = table();
@@ -84,7 +84,7 @@ fn a_late_commit_is_reported() {
     assert_eq!(report.to_string(), "ignored a stale commit of offset 100 by a in group g: t queue 0 stays at 200");
 }
 
-/// OFF-4: offsets of a deleted topic came back with the next topic of that name.
+/// Regression test: offsets of a deleted topic came back with the next topic of that name.
 #[test]
 fn nothing_of_a_deleted_topic_stays() {
     let mut table = table();
@@ -101,7 +101,7 @@ fn nothing_of_a_deleted_topic_stays() {
     assert!(table.is_empty());
 }
 
-/// OFF-8: a message that arrived between a consumer's offset query and its first pull was skipped.
+/// Regression test: a message that arrived between a consumer's offset query and its first pull was skipped.
 #[test]
 fn an_empty_queue_begins_at_0() {
     let table = table();
@@ -115,7 +115,7 @@ fn an_empty_queue_begins_at_0() {
     assert_eq!(query("t", true, QueueFacts { topic_exists: false, ..facts(0, 0) }), None);
 }
 
-/// RTY-7: the first retries of a new group were skipped.
+/// Regression test: the first retries of a new group were skipped.
 #[test]
 fn a_retry_queue_begins_at_its_first_message() {
     let table = table();
@@ -200,7 +200,7 @@ fn the_files_of_apache_brokers_are_read_and_kept() {
     assert_eq!(table.snapshot(WALL).offset_table.keys().collect::<Vec<_>>(), ["t@g@broadcast"]);
 }
 
-/// OFF-7: after a restart of the broker the running consumer's next commit undid the reset.
+/// Regression test: after a restart of the broker the running consumer's next commit undid the reset.
 #[test]
 fn a_reset_survives_a_restart_and_goes_to_slaves() {
     let mut table = table();

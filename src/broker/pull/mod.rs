@@ -223,7 +223,7 @@ pub fn registered_filter(
     let subscribed = subscribed.ok_or(BrokerError::SubscriptionMissing)?;
     check_language(rules, &subscribed.data.expression_type)?;
     // The client has changed its subscription, and its heartbeat has not arrived yet: the old filter would skip
-    // messages (SUB-3). Clients filter tags themselves, so a tag subscription gets all messages instead of stalling.
+    // messages. Clients filter tags themselves, so a tag subscription gets all messages instead of stalling.
     // They do not evaluate other expressions.
     if subscribed.data.sub_version < sub_version {
         crate::sometimes!("a pull came before the heartbeat with its new filter");

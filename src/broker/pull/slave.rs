@@ -1,7 +1,7 @@
 //! A slave's responses to pulls. It leaves the correction of offsets to its master.
 //!
 //! A slave's queue may lag behind its master's, or have expired further. So an offset outside it is not an error: the
-//! group keeps the offset, and continues at the master, or here once the messages arrive (REP-8).
+//! group keeps the offset, and continues at the master, or here once the messages arrive.
 
 use crate::broker::BrokerError;
 use crate::proto::remoting::codes::response as code;
@@ -96,7 +96,7 @@ mod tests {
         }
     }
 
-    /// Regression test for REP-8: a consumer that pulled from a lagging slave was told that its offset was illegal, and
+    /// Regression test: a consumer that pulled from a lagging slave was told that its offset was illegal, and
     /// started again at offset 0.
     #[test]
     fn a_slave_moves_nobody() {

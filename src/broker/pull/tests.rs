@@ -203,7 +203,7 @@ fn a_consumer_is_told_at_its_start_whether_its_expression_works() {
     assert_eq!(check_expression(&on, &ExpressionType::Other("XPATH".into()), "a").unwrap_err().code(), 23);
 }
 
-/// SUB-3: a consumer added tags, and their messages were skipped until its next heartbeat.
+/// Regression test: a consumer added tags, and their messages were skipped until its next heartbeat.
 #[test]
 fn a_newer_subscription_than_the_heartbeats_gets_everything() {
     let known = group(SubscriptionGroupConfig::default());
@@ -214,7 +214,7 @@ fn a_newer_subscription_than_the_heartbeats_gets_everything() {
     assert!(filter.matches_code(tags_code("B")));
 }
 
-/// Regression test for SUB-2: when two tags had the same hash, the client's own filter dropped all pulled messages, and
+/// Regression test: when two tags had the same hash, the client's own filter dropped all pulled messages, and
 /// its offset did not advance.
 #[test]
 fn messages_that_only_share_a_hash_move_the_offset() {
@@ -252,7 +252,7 @@ fn each_end_of_a_read_has_its_code_and_offset() {
     assert_eq!(answer(&empty(7)), (21, 0));
 }
 
-/// Regression test for DSK-5: consumers whose offset was a little above the queue's end were sent back to offset 0.
+/// Regression test: consumers whose offset was a little above the queue's end were sent back to offset 0.
 #[test]
 fn beyond_the_end_is_the_end_and_is_reported() {
     let read = Read { examined_to: 100, ..read(ReadStatus::OffsetOverflowBadly, 103) };

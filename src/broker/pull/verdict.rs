@@ -120,7 +120,7 @@ pub fn verdict(read: &Read, may_wait: bool, woken: bool) -> Verdict {
         ReadStatus::OffsetOverflowOne => (code::PULL_NOT_FOUND, read.from),
         ReadStatus::OffsetFoundNull => (code::PULL_NOT_FOUND, read.examined_to),
         // Move to the end, never to the beginning: an unclean restart may have lost the last few messages, and a group
-        // that had consumed them would get days of messages again (DSK-5).
+        // that had consumed them would get days of messages again.
         ReadStatus::OffsetOverflowBadly => (code::PULL_OFFSET_MOVED, read.examined_to.max(end)),
         ReadStatus::OffsetTooSmall => (code::PULL_OFFSET_MOVED, read.min),
         ReadStatus::OffsetReset => (code::PULL_OFFSET_MOVED, read.examined_to),
@@ -131,7 +131,7 @@ pub fn verdict(read: &Read, may_wait: bool, woken: bool) -> Verdict {
     Verdict::Answer(Answer { code, remark: read.status.name(), next, min: read.min, max: read.max })
 }
 
-/// The log report for a response that corrects a group's out-of-range offset (DSK-5). A reset is deliberate and needs
+/// The log report for a response that corrects a group's out-of-range offset. A reset is deliberate and needs
 /// none.
 pub fn report_moved(read: &Read, answer: &Answer, group: &str, queue: impl FnOnce() -> QueueKey) -> Option<Effect> {
     let corrected = answer.is_moved() && read.status != ReadStatus::OffsetReset;

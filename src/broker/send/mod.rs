@@ -307,7 +307,7 @@ impl SendRules {
     }
 
     /// Whether this is a half message, which waits for its producer's decision. A committed message that a consumer
-    /// sends to its retry topic is not one, although old clients leave `TRAN_MSG` set (TXN-5).
+    /// sends to its retry topic is not one, although old clients leave `TRAN_MSG` set.
     ///
     /// A half message without `PGROUP` or `TRAN_MSG` is refused, because its transaction could never be decided.
     /// RocketMQ accepts it, and never delivers it.

@@ -255,7 +255,7 @@ fn retry(reconsume_times: i32, max: Option<i32>, client_version: i32, holds_any_
     }
 }
 
-/// RTY-2: an ordered message over its retry limit came back for ever.
+/// Regression test: an ordered message over its retry limit came back for ever.
 #[test]
 fn what_was_tried_too_often_goes_to_the_dead_letters() {
     assert_eq!(retry(16, None, version::CURRENT, false), None, "the group's limit is 16");
@@ -265,7 +265,7 @@ fn what_was_tried_too_often_goes_to_the_dead_letters() {
     assert!(retry(1, Some(1), version::CURRENT, true).is_some(), "an orderly group sends on only what is hopeless");
 }
 
-/// RTY-3: a producer writing to a retry topic directly crashed the broker's handler.
+/// Regression test: a producer writing to a retry topic directly crashed the broker's handler.
 #[test]
 fn a_plain_send_to_a_retry_topic_is_stored_or_refused() {
     let groups = groups();
@@ -314,7 +314,7 @@ fn items_of_a_batch_keep_their_own_key() {
     assert_eq!(find(&edited("", &edits), "UNIQ_KEY"), Some("MADE"));
 }
 
-/// Regression test for PRO-4: the last property of a message in a batch was merged with the properties of the batch's
+/// Regression test: the last property of a message in a batch was merged with the properties of the batch's
 /// header.
 #[test]
 fn a_batchs_properties_stay_apart_from_its_messages() {

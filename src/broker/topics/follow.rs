@@ -16,7 +16,7 @@ impl TopicTable {
 
     /// At a slave, merges in the master's topics. `anew` means that the master is a different process than at the last
     /// call; see [`metadata_sync`](crate::broker::metadata_sync). A removed topic is deleted with its queues. A topic
-    /// with an illegal name is skipped, and does not block the others (REP-6).
+    /// with an illegal name is skipped, and does not block the others.
     pub fn follow(&mut self, master: TopicConfigSerializeWrapper, anew: bool, out: &mut Vec<Effect>) {
         let version = master.data_version;
         let mut new = Table::new();
@@ -87,7 +87,7 @@ mod tests {
         master.update(vec![TopicConfig::new(name, 4, 6)], WALL, &mut Vec::new()).unwrap();
     }
 
-    /// Regression test for REP-6: a slave stopped copying its master's topics at the first one with attributes.
+    /// Regression test: a slave stopped copying its master's topics at the first one with attributes.
     #[test]
     fn every_topic_is_copied_with_its_attributes() {
         let mut master = table();

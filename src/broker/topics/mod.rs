@@ -1,7 +1,7 @@
 //! The broker's topic table, which is saved in `topics.json`, registered with the NameServers, and read by sessions.
 //!
 //! Table and data version change together in one call, and a snapshot is taken in one call, so no registration carries
-//! a new version with an old table or the reverse (NSR-2).
+//! a new version with an old table or the reverse.
 
 mod creators;
 mod deletion;

@@ -74,7 +74,7 @@ fn a_first_send_makes_a_topic_after_its_template() {
     assert_eq!(create(&mut table, first_send("z", 4)), Err(2));
 }
 
-/// Regression test for NSR-2: a registration with the NameServers carried the new data version with the old topic
+/// Regression test: a registration with the NameServers carried the new data version with the old topic
 /// table, or the reverse.
 #[test]
 fn a_snapshot_is_of_one_moment() {
@@ -123,7 +123,7 @@ fn updates_are_checked_and_equal_ones_cause_nothing() {
     assert_eq!(unknown.to_string(), "unsupported key: foo");
 }
 
-/// OFF-4: a topic was deleted and made again, its groups kept the old offsets.
+/// Regression test: a topic was deleted and made again, its groups kept the old offsets.
 #[test]
 fn deleting_a_topic_has_its_offsets_and_queues_dropped() {
     let mut table = table();

@@ -305,7 +305,7 @@ impl World {
     }
 }
 
-/// Regression test for TXN-4: a transaction's first commit or rollback is final, in every order of repeated sends,
+/// A transaction's first commit or rollback is final, in every order of repeated sends,
 /// decisions, back-checks, refused writes and crashes.
 #[test]
 fn whatever_happens_in_whatever_order_the_first_decision_stands() {

@@ -304,7 +304,7 @@ impl HalfLedger {
     }
 
     /// Up to `limit` due transactions whose current half messages lie in `range`. One whose age equals the timeout is
-    /// due (TXN-1).
+    /// due.
     pub fn due(&self, range: std::ops::Range<QueueOffset>, limit: usize, rules: &CheckRules, now: Millis) -> Vec<Due> {
         let due = |(half, open): (&QueueOffset, &Open)| {
             let age_ms = now.since(open.since);

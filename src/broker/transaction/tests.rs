@@ -41,7 +41,7 @@ fn due_at(ledger: &HalfLedger, now: i64) -> Vec<(u64, DueKind)> {
     due.iter().map(|due| (due.half.0, due.kind)).collect()
 }
 
-/// TXN-1: a half message whose age equalled the immunity time was neither back-checked nor kept.
+/// A half message whose age equalled the immunity time was neither back-checked nor kept.
 #[test]
 fn one_of_exactly_the_age_is_asked_about_once_in_a_round() {
     let mut ledger = ledger();
@@ -56,7 +56,7 @@ fn one_of_exactly_the_age_is_asked_about_once_in_a_round() {
     assert_eq!(due_at(&ledger, 6_001).len(), 3, "none is passed over in the next round");
 }
 
-/// TXN-2: committed transactions were back-checked again and again.
+/// Regression test: committed transactions were back-checked again and again.
 #[test]
 fn nobody_is_asked_about_what_has_ended_and_progress_reaches_the_end() {
     let mut ledger = ledger();
@@ -69,7 +69,7 @@ fn nobody_is_asked_about_what_has_ended_and_progress_reaches_the_end() {
     assert_eq!(ledger.progress(), Progress { half: QueueOffset(100), op: QueueOffset(100) });
 }
 
-/// Regression test for TXN-3: reading one entry past the end of the op queue moved the saved read offset of that queue.
+/// Regression test: reading one entry past the end of the op queue moved the saved read offset of that queue.
 #[test]
 fn progress_of_the_op_queue_counts_ops() {
     let mut ledger = ledger();
@@ -82,7 +82,7 @@ fn progress_of_the_op_queue_counts_ops() {
     assert_eq!(ledger.progress().op, QueueOffset(1));
 }
 
-/// TXN-4: the response to a back-check said rollback, the slow local transaction then committed, and the message was
+/// Regression test: the response to a back-check said rollback, the slow local transaction then committed, and the message was
 /// delivered.
 #[test]
 fn the_first_decision_stands_and_later_ones_are_told_which() {
@@ -127,7 +127,7 @@ fn a_producer_that_wants_time_is_not_asked_before_and_decides_alone_only_in_it()
     assert_eq!(ledger.on_end(&answer, Millis(20_001)), Verdict::Decide(QueueOffset(0)));
 }
 
-/// Only back-checks that were sent count towards `transactionCheckMax`. Regression test for TXN-6: a back-check was
+/// Only back-checks that were sent count towards `transactionCheckMax`. Regression test: a back-check was
 /// counted although no producer was connected.
 #[test]
 fn only_back_checks_that_were_sent_count() {

@@ -339,7 +339,7 @@ impl Starts<'_> {
         };
         if self.committed(group, key).is_none() && !tables.offsets().knows_who_is_new() {
             // This slave has not copied its master's offsets yet. Return an error instead of "no offset", which would
-            // make the client begin where its `consumeFromWhere` says (OTH-6).
+            // make the client begin where its `consumeFromWhere` says.
             return Err(BrokerError::NotSyncedYet);
         }
         Ok(tables.offsets().query(group, (topic, queue_id), takes_young, facts))

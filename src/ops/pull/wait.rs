@@ -34,7 +34,7 @@ impl Pull {
     }
 
     /// Reloads the pull's filter. The consumer may have widened its subscription while the pull waited, and the old
-    /// filter would skip those messages (SUB-3).
+    /// filter would skip those messages.
     fn renew_filter(&mut self, tables: &Tables) {
         let Some(sub_version) = self.sub_version else { return };
         let member = (&*self.group, self.connection);

@@ -54,12 +54,12 @@ impl<'a> IndexRecord<'a> {
     }
 
     /// True if a query for `topic` and `key` is to find this record. Different keys share hashes, so every candidate
-    /// of a query has to pass this (IDX-1).
+    /// of a query has to pass this.
     pub fn answers(&self, topic: &str, key: &str) -> bool {
         self.topic == topic && self.keys().any(|own| own == key)
     }
 
-    /// Hashes of the keys in order, each once (IDX-2: a message with the same key twice is found once).
+    /// Hashes of the keys in order, each once (a message with the same key twice is found once).
     pub(super) fn key_hashes(&self) -> KeyHashes {
         if self.rolled_back {
             KeyHashes::new()
@@ -113,7 +113,7 @@ impl KeyHasher {
         hashes
     }
 
-    /// The absolute value of Java's hash of `topic#key`. `i32::MIN` has none, and counts as 0 (IDX-4).
+    /// The absolute value of Java's hash of `topic#key`. `i32::MIN` has none, and counts as 0.
     fn hash(&self, key: impl AsRef<[u8]>) -> u32 {
         hash::extend(self.prefix, key).checked_abs().unwrap_or(0) as u32
     }
@@ -167,7 +167,7 @@ mod tests {
         assert_eq!(rolled_back.keys().count(), 0);
     }
 
-    /// IDX-2: a message listing the same key twice was returned twice.
+    /// Regression test: a message listing the same key twice was returned twice.
     #[test]
     fn a_repeated_key_is_indexed_once() {
         assert_eq!(hashes(&record("T", None, "k k")).len(), 1);
@@ -176,14 +176,14 @@ mod tests {
         assert_eq!(hashes(&record("T", None, &many)).len(), 100);
     }
 
-    /// IDX-4: a key whose hash is the smallest 32-bit number crashed the indexer.
+    /// A key whose hash is the smallest 32-bit number crashed the indexer.
     #[test]
     fn the_smallest_hash_is_zero() {
         assert_eq!(key_hash("TopicTest", "vlsoaerz"), 0);
         assert_eq!(key_hash("TopicTest", "order-1001"), 1_043_804_929);
     }
 
-    /// IDX-1: `AaTopic#BB` and `BBTopic#Aa` have the same hash, so only the record can tell them apart.
+    /// `AaTopic#BB` and `BBTopic#Aa` have the same hash, so only the record can tell them apart.
     #[test]
     fn a_candidate_is_checked_against_topic_and_key() {
         assert_eq!(key_hash("AaTopic", "BB"), key_hash("BBTopic", "Aa"));

@@ -43,7 +43,7 @@ pub struct KeyAnswer {
 /// Store times that match a query.
 ///
 /// The range is wider than the client asked for. Both ends get one extra second, because clients derive the times from
-/// a message id, which is based on the producer's clock (IDX-3). The lower end gets another second, because index
+/// a message id, which is based on the producer's clock. The lower end gets another second, because index
 /// entries round their time down to whole seconds.
 #[derive(Clone, Copy)]
 struct Window {

@@ -316,7 +316,7 @@ mod tests {
         assert_eq!(pass(&mut guard, 75, 3, &segments), []);
     }
 
-    /// DSK-2: cleaning removed a segment from the middle of the log.
+    /// Regression test: cleaning removed a segment from the middle of the log.
     #[test]
     fn only_a_prefix_goes() {
         let mut guard = guard(RetentionSettings::default());
@@ -368,7 +368,7 @@ mod tests {
         assert_eq!(pass(&mut guard, 87, 3, &segments), [delete(2, DeleteReason::Forced)], "and is cleaned by them");
     }
 
-    /// CU-2: a master with a full disk deleted unread messages and refused sends, although a slave with free space
+    /// Regression test: a master with a full disk deleted unread messages and refused sends, although a slave with free space
     /// could have taken over.
     #[test]
     fn only_expired_segments_go_and_writes_go_on_while_a_successor_is_awaited() {
@@ -382,7 +382,7 @@ mod tests {
         assert_eq!(pass(&mut guard, 89, 3, &segments), [delete(4, DeleteReason::Forced)], "all are as full");
     }
 
-    /// DSK-1: after the disk had been full, the broker stayed unwritable for good though space was free again.
+    /// Regression test: after the disk had been full, the broker stayed unwritable for good though space was free again.
     #[test]
     fn writes_resume_when_there_is_room_again() {
         let mut guard = guard(RetentionSettings::default());
@@ -397,7 +397,7 @@ mod tests {
         assert_eq!(guard.refusal(), None);
     }
 
-    /// DSK-3: the error names the limit that was hit and the directory.
+    /// The error names the limit that was hit and the directory.
     #[test]
     fn the_refusal_names_limit_and_directory() {
         let mut guard = guard(RetentionSettings { disk_max_used_space_ratio: 99, ..RetentionSettings::default() });

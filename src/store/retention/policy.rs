@@ -235,7 +235,7 @@ mod tests {
         assert!(!policy.deletes_in(5));
     }
 
-    /// DSK-3: operators set the cleaning ratio to 99 and still got "disk full" refusals.
+    /// Regression test: operators set the cleaning ratio to 99 and still got "disk full" refusals.
     #[test]
     fn contradictory_ratios_are_told_at_start() {
         let (policy, warnings) =

@@ -46,7 +46,7 @@ def run(report: Report, binary: Path, directory: Path) -> None:
         with ExitStack() as stack:
             check(Example(binary, classpath, directory / name, stack))
 
-    checks = {"tutorial": doc_33_tutorial, "in-order": doc_37_commands_work_in_order}
+    checks = {"tutorial": tutorial_works, "in-order": commands_work_in_order}
     checks |= {"delays": delays, "ordering": ordering, "transactions": transactions, "sql": by_sql, "tags": by_tag}
     with ThreadPoolExecutor(CHECKS_AT_ONCE) as pool:
         for name, check in checks.items():
@@ -124,7 +124,7 @@ def page_steps(path: str) -> list[Step]:
     return steps_of((toolchain.REPOSITORY / path).read_text())
 
 
-def doc_33_tutorial(example: Example) -> None:
+def tutorial_works(example: Example) -> None:
     """Every command of docs/tutorial.md, as it stands there but for the NameServer's port."""
     shop = example.directory / "examples/shop"
     shutil.copytree(toolchain.REPOSITORY / "examples/shop", shop, ignore=shutil.ignore_patterns("target"))
@@ -143,7 +143,7 @@ def doc_33_tutorial(example: Example) -> None:
         terminal.play(Step(step.command.replace("127.0.0.1:9876", example.nameserver), step.shown))
 
 
-def doc_37_commands_work_in_order(example: Example) -> None:
+def commands_work_in_order(example: Example) -> None:
     """No page's commands fail on the topics and messages that earlier pages have left."""
     terminal = example.open_terminal()
     for path in ["README.md", *(f"docs/{page}.md" for page in PAGES)]:

@@ -115,7 +115,7 @@ fn with_failover_commands_for_topics_work_outside_and_those_for_members_are_refu
     for line in ["cluster may-stop localhost", "cluster groups", "cluster controllers"] {
         outside[0].fails(line, 1, &["is an outside port"]);
     }
-    // SH-5: the routes and the controllers name the members by different addresses.
+    // The routes and the controllers name the members by different addresses.
     let all = Tools::new(ports.map(|port| port.to_string()).join(";"));
     all.until("cluster health", |ran| ran.code == Some(0) && ran.err.trim_end().ends_with("healthy"));
     assert_eq!(all.rows("cluster list", "{state} {inSet}"), "up yes|up yes|up yes");

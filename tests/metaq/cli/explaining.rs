@@ -398,7 +398,7 @@ async fn a_redrive_reaches_its_group_or_is_refused() {
     server.until("group lag g --topic g --format {end},{lag}", |ran| ran.out == "2,0\n");
     orderly.stop(LIMIT).await;
 
-    // FLD-3: the group receives by POP when the letter is redriven, and pulls afterwards.
+    // The group receives by POP when the letter is redriven, and pulls afterwards.
     let popping = client.simple_consumer("g").subscribe("g", "*").start().await.unwrap();
     assert!(popping.receive(Duration::from_millis(200)).await.unwrap().is_empty());
     drop(popping);

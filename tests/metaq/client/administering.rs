@@ -74,7 +74,7 @@ async fn groups_offsets_and_messages_are_shown_and_changed() {
     admin.reset_queue("cg", &queue, 2).await.unwrap();
     admin.clone_offsets("cg", "copy", Some("Orders")).await.unwrap();
     assert_eq!(admin.committed("copy", &queue).await.unwrap(), Some(2));
-    // OFF-6: a reset to the end left one message waiting.
+    // Regression test: a reset to the end left one message waiting.
     assert_eq!(admin.reset("cg", "Orders", ResetTo::End).await.unwrap()[&queue], 5);
     assert_eq!(admin.topics_of_group("cg").await.unwrap(), BTreeSet::from(["Orders".to_owned()]));
     assert!(admin.groups_of_topic("Orders").await.unwrap().contains("cg"));

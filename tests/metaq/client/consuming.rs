@@ -35,7 +35,7 @@ async fn a_listener_gets_what_its_group_wants() {
     let own = consumer.queues().into_iter().filter(|queue| queue.topic == "Orders");
     assert_eq!(own.count(), 4, "and those of the retry topic, which brokers make one after the other");
     consumer.stop(LIMIT).await;
-    // OFF-10: what is finished before the end is not delivered again. The open ones count as consumed too (SUB-2).
+    // What is finished before the end is not delivered again. The open ones count as consumed too.
     assert_eq!(lag(&client).await, 0);
     let members = client.admin().consumers("cg").await.unwrap();
     assert!(members.is_none(), "the group was left: {members:?}");
@@ -72,7 +72,7 @@ async fn what_fails_comes_again_after_the_delay_that_was_chosen() {
     consumer.stop(LIMIT).await;
 }
 
-/// RTY-6: what fails too often, or is hopeless, ends in the dead letters, and nowhere else.
+/// What fails too often, or is hopeless, ends in the dead letters, and nowhere else.
 #[tokio::test]
 async fn hopeless_messages_end_in_the_dead_letters() {
     let (_cluster, client) = with_messages(QUICK, 1, 3).await;
@@ -91,7 +91,7 @@ async fn hopeless_messages_end_in_the_dead_letters() {
     assert_eq!(seen.bodies().iter().filter(|body| *body == "m0").count(), 2);
 }
 
-/// RTY-4: a listener that takes too long is dropped before its message comes again.
+/// A listener that takes too long is dropped before its message comes again.
 #[tokio::test]
 async fn a_listener_that_takes_too_long_loses_its_message() {
     let (_cluster, client) = with_messages(QUICK, 1, 1).await;
@@ -137,7 +137,7 @@ async fn members_share_queues_and_take_over() {
     let seen = Seen::default();
     let heard = Seen::default();
     let first_member = push(&one).concurrently(seen.listener()).await.unwrap();
-    assert!(push(&one).concurrently(|_| async { Action::Done }).await.is_err(), "REB-1: one each client");
+    assert!(push(&one).concurrently(|_| async { Action::Done }).await.is_err(), "one each client");
     let second_member = push(&two).concurrently(heard.listener()).await.unwrap();
     let of_topic =
         |queues: Vec<metaq::client::MessageQueue>| queues.iter().filter(|queue| queue.topic == "Orders").count();
@@ -236,7 +236,7 @@ async fn no_more_is_held_than_flow_control_allows() {
     assert_eq!(lag(&client).await, 0);
 }
 
-/// SUB-2: what only looks like a wanted tag, by its hash, held the group up.
+/// Regression test: what only looks like a wanted tag, by its hash, held the group up.
 #[tokio::test]
 async fn a_tag_of_the_same_hash_is_passed_over() {
     let cluster = Cluster::with_orders(1, 1).await;
@@ -255,7 +255,7 @@ async fn a_tag_of_the_same_hash_is_passed_over() {
     assert_eq!(lag(&client).await, 0);
 }
 
-/// SUB-4: members changed their subscriptions at once, and the broker answered none of them.
+/// Regression test: members changed their subscriptions at once, and the broker answered none of them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn subscriptions_that_change_at_once_are_all_answered() {
     let cluster = Cluster::with_orders(1, 1).await;
@@ -275,7 +275,7 @@ async fn subscriptions_that_change_at_once_are_all_answered() {
     assert_eq!(known.connection_set.len(), 4);
 }
 
-/// RTY-5: messages whose turn had not come were taken for too slow.
+/// Regression test: messages whose turn had not come were taken for too slow.
 #[tokio::test]
 async fn a_message_that_waits_for_its_turn_is_not_too_slow() {
     let (cluster, client) = with_messages(QUICK, 1, 6).await;
@@ -302,7 +302,7 @@ async fn a_message_that_waits_for_its_turn_is_not_too_slow() {
     assert_eq!(lag(&client).await, 0);
 }
 
-/// OFF-9: a broadcasting member forgot its place in the queues of a broker that was away.
+/// Regression test: a broadcasting member forgot its place in the queues of a broker that was away.
 #[tokio::test]
 async fn a_broker_that_is_away_does_not_lose_a_member_its_place() {
     let mut cluster = Cluster::with_orders(2, 1).await;
@@ -325,7 +325,7 @@ async fn a_broker_that_is_away_does_not_lose_a_member_its_place() {
     assert!(file().contains("broker-b"), "{}", file());
 }
 
-/// OFF-10: what ended while the consumer stopped came again.
+/// Regression test: what ended while the consumer stopped came again.
 #[tokio::test]
 async fn calls_that_end_within_the_grace_count() {
     let (_cluster, client) = with_messages("", 1, 10).await;
@@ -340,7 +340,7 @@ async fn calls_that_end_within_the_grace_count() {
     assert_eq!(lag(&client).await, 0);
 }
 
-/// SUB-3: a tag was added, and for a while its messages were passed over.
+/// Regression test: a tag was added, and for a while its messages were passed over.
 #[tokio::test]
 async fn messages_of_a_new_tag_come_at_once() {
     let cluster = Cluster::with_orders(1, 1).await;

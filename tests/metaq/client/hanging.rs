@@ -69,7 +69,7 @@ async fn a_reader_goes_on_behind_what_has_expired() {
     assert_eq!(reader.poll(LIMIT).await.unwrap().first().map(|message| message.offset), Some(min));
 }
 
-/// RES-3: stops while a route is looked for, in the first rebalance, and by the listener itself.
+/// Stops while a route is looked for, in the first rebalance, and by the listener itself.
 #[tokio::test]
 async fn a_stop_ends_whatever_is_under_way() {
     let cluster = Cluster::start(1, "").await;
@@ -101,7 +101,7 @@ async fn a_stop_ends_whatever_is_under_way() {
     eventually(async || member().concurrently(|_| async { Action::Done }).await.ok()).await;
 }
 
-/// OTH-4: one of several sends under way was dropped, and nobody heard of it.
+/// Regression test: one of several sends under way was dropped, and nobody heard of it.
 #[tokio::test]
 async fn of_ten_sends_the_one_without_an_answer_is_told() {
     let stored = || Response::success().with("msgId", "00").with("queueId", "0").with("queueOffset", "0");

@@ -232,7 +232,7 @@ async fn a_consumer_asks_as_it_is_told() {
         let pull = eventually(async || broker.asked(request::PULL_MESSAGE).pop()).await;
         let asked = ["queueOffset", "maxMsgNums", "suspendTimeoutMillis"].map(|name| pull.ext(name).unwrap());
         assert_eq!(asked, [begins, "7", "1234"]);
-        // OFF-8: what comes until the first regular commit would be passed over by the next start, were it not the first.
+        // Regression test: what comes until the first regular commit would be passed over by the next start, were it not the first.
         let commits = broker.asked(request::UPDATE_CONSUMER_OFFSET);
         let committed = commits.first().and_then(|commit| commit.ext("commitOffset"));
         assert_eq!(committed, Some(begins).filter(|_| from != ConsumeFrom::First));

@@ -9,7 +9,7 @@ use metaq::client::{Client, Message, OrderlyAction, Received};
 use super::support::{dead_letters, lag, push, send, with_messages, Seen};
 use crate::support::{eventually, Cluster, LIMIT};
 
-/// REB-9: out of order right after the start.
+/// Regression test: messages were consumed out of order right after the start.
 #[tokio::test]
 async fn keys_are_consumed_in_order_though_some_fail() {
     let cluster = Cluster::with_orders(2, 2).await;
@@ -50,7 +50,7 @@ async fn keys_are_consumed_in_order_though_some_fail() {
     assert_eq!(lag(&client).await, 0);
 }
 
-/// RTY-2: a message over its limit came back for ever.
+/// Regression test: a message over its limit came back for ever.
 #[tokio::test]
 async fn a_message_over_its_limit_makes_room() {
     let (_cluster, client) = with_messages("", 1, 4).await;
@@ -69,7 +69,7 @@ async fn a_message_over_its_limit_makes_room() {
     consumer.stop(LIMIT).await;
 }
 
-/// REB-4: an orderly stop left its locks behind, and the next member waited a minute.
+/// Regression test: an orderly stop left its locks behind, and the next member waited a minute.
 #[tokio::test]
 async fn a_stopped_member_leaves_no_locks() {
     let cluster = Cluster::with_orders(1, 4).await;

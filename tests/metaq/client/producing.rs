@@ -58,7 +58,7 @@ async fn what_cannot_be_sent_is_refused_here() {
         Message::new("Orders", "a").property("", "b"),
         Message::new("Orders", "a").property("a", "b\u{1}c"),
         Message::new("Orders", "a").property("UNIQ_KEY", "mine"),
-        // PRO-3: properties of 40,000 bytes were stored damaged.
+        // Regression test: properties of 40,000 bytes were stored damaged.
         Message::new("Orders", "a").property("p", &long),
     ] {
         let error = producer.send(message.clone()).await.unwrap_err();
@@ -70,7 +70,7 @@ async fn what_cannot_be_sent_is_refused_here() {
     client.producer("pg").start().unwrap();
 }
 
-/// PRO-7: a queue of another topic was taken.
+/// Regression test: a queue of another topic was taken.
 #[tokio::test]
 async fn a_queue_of_another_topic_is_refused() {
     let cluster = Cluster::start(1, "").await;
@@ -99,7 +99,7 @@ async fn queues_take_turns_and_keys_keep_their_queue() {
     assert!(producer.send_with(Message::new("Orders", "a"), |queues, _| queues.len()).await.is_err());
 }
 
-/// PRO-1: a broker that hangs used up the whole time-out.
+/// Regression test: a broker that hangs used up the whole time-out.
 #[tokio::test]
 async fn a_hanging_broker_leaves_time_for_another() {
     let hanging = ScriptedServer::start(|_| None).await;
@@ -212,7 +212,7 @@ async fn batches_are_stored_in_a_row_with_ids_of_their_own() {
     for (number, sent) in sent.iter().enumerate() {
         let stored = client.admin().message_by_id(&sent.offset_message_id).await.unwrap();
         assert_eq!(stored.body, format!("m{number}").as_bytes());
-        // PRO-4: properties of a message and of its batch ran into each other.
+        // Regression test: properties of a message and of its batch ran into each other.
         assert_eq!(
             (stored.message_id(), stored.keys().collect::<Vec<_>>()),
             (sent.message_id.clone(), vec![&*format!("k{number}")])

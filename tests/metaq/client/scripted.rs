@@ -47,7 +47,7 @@ pub fn found(next: i64, record: Vec<u8>) -> Response {
         .with_body(record)
 }
 
-/// OFF-1: without an answer to where the group is, the client took the beginning.
+/// Without an answer to where the group is, the client took the beginning.
 #[tokio::test]
 async fn nothing_begins_before_its_start_is_known() {
     let asked = Arc::new(AtomicUsize::new(0));
@@ -69,7 +69,7 @@ async fn nothing_begins_before_its_start_is_known() {
     assert_eq!(broker.asked(request::PULL_MESSAGE).len(), 1);
 }
 
-/// RTY-1: the broker refused the hand-back, and the message was lost.
+/// Regression test: the broker refused the hand-back, and the message was lost.
 #[tokio::test]
 async fn a_message_that_nobody_takes_back_is_tried_again_here() {
     let (nameserver, broker) = broker(|command| match command.code {

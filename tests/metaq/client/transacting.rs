@@ -114,7 +114,7 @@ async fn the_local_transaction_does_not_run_for_a_message_in_doubt() {
     assert_eq!(sent.ext("f"), Some("4"), "marked as prepared");
 }
 
-/// TXN-8: a header that one client could not read was never answered. Back-checks come over the connection of the client, and
+/// Regression test: a header that one client could not read was never answered. Back-checks come over the connection of the client, and
 /// the answers go back on it.
 #[tokio::test]
 async fn back_checks_are_answered_whatever_fields_they_have() {

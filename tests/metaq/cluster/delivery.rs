@@ -55,7 +55,7 @@ async fn a_delayed_message_comes_in_time_and_never_early() {
     }
 }
 
-/// DLY-2: progress saved beyond the queue's end is corrected, and what is delayed next comes.
+/// Progress saved beyond the queue's end is corrected, and what is delayed next comes.
 #[tokio::test]
 async fn progress_beyond_the_queue_is_corrected() {
     let broker = Broker::start("messageDelayLevel=1s\n").await;
@@ -76,7 +76,7 @@ async fn progress_beyond_the_queue_is_corrected() {
     client.wait_delivered(1, 2).await;
 }
 
-/// DLY-11: a restart neither hurries nor forgets nor repeats what waits.
+/// A restart neither hurries nor forgets nor repeats what waits.
 #[tokio::test]
 async fn a_restart_keeps_what_is_delayed() {
     let broker = Broker::start("messageDelayLevel=1s 2s\n").await;
@@ -122,7 +122,7 @@ async fn a_level_goes_on_behind_many_messages_that_have_expired() {
     broker.client().await.wait_delivered(1, 300).await;
 }
 
-/// SUB-3, as Java's push consumer meets it: its pulls bring no expression.
+/// The pulls of Java's push consumer bring no expression.
 #[tokio::test]
 async fn a_waiting_pull_goes_by_the_latest_subscription() {
     let broker = Broker::start("").await;

@@ -27,7 +27,7 @@ pub(super) async fn with_messages(settings: &str) -> (Broker, Client) {
     (broker, client)
 }
 
-/// REB-2: a broker that restarted gave a queue to another one while its owner still worked on it.
+/// Regression test: a broker that restarted gave a queue to another one while its owner still worked on it.
 #[tokio::test]
 async fn locks_survive_a_restart() {
     let (broker, a) = with_messages("").await;

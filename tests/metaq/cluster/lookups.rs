@@ -20,7 +20,7 @@ async fn found(client: &Client, topic: &str, key: &str, unique_key_query: bool) 
     bodies(&messages(&answer.body)).into_iter().map(str::to_owned).collect()
 }
 
-/// IDX-1: `Aa` and `BB` have one hash. IDX-2: a key named twice gives the message once.
+/// `Aa` and `BB` have one hash. A key named twice gives the message once.
 #[tokio::test]
 async fn keys_find_their_own_messages_once() {
     let broker = Broker::start("").await;

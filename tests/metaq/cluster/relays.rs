@@ -15,7 +15,7 @@ fn running_info(client: &str) -> Command {
     })
 }
 
-/// WIR-2: two askers use the same number, and so do two answerers; each asker gets its own answer.
+/// Two askers use the same number, and so do two answerers; each asker gets its own answer.
 #[tokio::test]
 async fn answers_go_back_to_who_asked() {
     let broker = Broker::start("").await;

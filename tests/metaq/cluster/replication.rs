@@ -144,7 +144,7 @@ brokerRole=SYNC_MASTER
     new.stop().await;
 }
 
-/// REP-2: what a slave lacks has expired: it begins anew with the oldest file instead of waiting for ever.
+/// What a slave lacks has expired: it begins anew with the oldest file instead of waiting for ever.
 #[tokio::test]
 async fn a_slave_that_was_away_for_too_long_begins_anew() {
     let master = Broker::start(&format!("{SMALL_FILES}haListenPort={}\n", free_port())).await;
@@ -234,7 +234,7 @@ async fn an_apache_slave_gets_the_log_in_its_own_protocol() {
     master.stop().await;
 }
 
-/// REP-4: a send is answered when its copy is there, and else at its time.
+/// A send is answered when its copy is there, and else at its time.
 #[tokio::test]
 async fn a_sync_master_waits_for_its_slave_and_no_longer_than_it_may() {
     let master =
@@ -303,7 +303,7 @@ async fn a_sync_master_that_must_not_be_alone_takes_nothing_alone() {
     master.stop().await;
 }
 
-/// REP-1: eight bytes that mean a huge position are no acknowledgement.
+/// Eight bytes that mean a huge position are no acknowledgement.
 #[tokio::test]
 async fn junk_on_the_ha_port_harms_nobody() {
     let master = master("brokerRole=SYNC_MASTER\n").await;
@@ -323,7 +323,7 @@ async fn junk_on_the_ha_port_harms_nobody() {
     master.stop().await;
 }
 
-/// RES-4 on the port for slaves, which takes 256 connections at a time.
+/// Silent connections must not fill the port for slaves, which takes 256 connections at a time.
 #[tokio::test]
 async fn port_scans_leave_room_for_slaves() {
     let master = master("").await;
@@ -370,7 +370,7 @@ async fn a_slave_counts_again_after_another_had_its_id() {
     eventually(async || master.handle().ha_status().slaves.pop().filter(|slave| slave.behind == Some(0))).await;
 }
 
-/// ROL-2, ROL-4: a start shows nothing that was not confirmed, and gives none of its offsets away.
+/// A start shows nothing that was not confirmed, and gives none of its offsets away.
 #[tokio::test]
 async fn what_is_not_confirmed_keeps_its_offsets_and_stays_unseen() {
     let master = master("brokerRole=SYNC_MASTER\n").await;

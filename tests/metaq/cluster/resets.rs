@@ -39,7 +39,7 @@ async fn consumed(settings: &str) -> (Broker, Client) {
     (broker, client)
 }
 
-/// OFF-3: the consumer that fetched the reset crashes; another starts where the reset said, and a restart keeps it.
+/// The consumer that fetched the reset crashes; another starts where the reset said, and a restart keeps it.
 #[tokio::test]
 async fn a_reset_survives_the_consumer_that_fetched_it() {
     let (broker, a) = consumed("").await;
@@ -82,7 +82,7 @@ async fn a_reset_does_not_stop_short_of_unconfirmed_messages() {
     assert_eq!(client.committed("cg").await, 15);
 }
 
-/// OFF-6: a reset to "now" leaves no lag; one to a time in the future is the same.
+/// A reset to "now" leaves no lag; one to a time in the future is the same.
 #[tokio::test]
 async fn a_reset_to_now_leaves_no_lag() {
     let (broker, _a) = consumed("").await;
@@ -100,7 +100,7 @@ async fn a_reset_to_now_leaves_no_lag() {
     assert_eq!(tool.committed("cg").await, 0, "a refused reset moves nothing");
 }
 
-/// OFF-7: the running consumer's next commits do not undo the reset.
+/// The running consumer's next commits do not undo the reset.
 #[tokio::test]
 async fn a_running_consumer_does_not_undo_a_reset() {
     let (broker, a) = consumed("").await;

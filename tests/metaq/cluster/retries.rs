@@ -5,7 +5,7 @@ use metaq::proto::remoting::Language;
 
 use crate::support::{bodies, create_group, send_command, Broker, Message};
 
-/// RTY-1, RTY-6, DLY-9: a message that always fails is delivered again and again, and is in the dead letters right after
+/// A message that always fails is delivered again and again, and is in the dead letters right after
 /// its last failure.
 #[tokio::test]
 async fn a_hopeless_message_ends_in_the_dead_letters() {
@@ -46,7 +46,7 @@ async fn what_cannot_be_taken_back_is_refused_and_the_broker_goes_on() {
     assert_eq!(client.send_back("TOOLS_CONSUMER", &message, 0, 16).await.code, 0);
 }
 
-/// RTY-2, RTY-3: what clients send to a retry topic themselves: orderly consumers their hopeless messages, which belong
+/// What clients send to a retry topic themselves: orderly consumers their hopeless messages, which belong
 /// to the dead letters at once, and producers whatever they like.
 #[tokio::test]
 async fn sends_to_a_retry_topic() {

@@ -95,7 +95,7 @@ async fn a_slave_takes_nothing() {
     assert_eq!(end.0, 0, "nothing was stored");
 }
 
-/// REP-6: topics with attributes, and those after them, never came to the slave. Here all tables follow each change.
+/// Regression test: topics with attributes, and those after them, never came to the slave. Here all tables follow each change.
 #[tokio::test]
 async fn a_slave_follows_each_change_of_its_masters_tables() {
     let (cluster, master) = with_master("messageDelayLevel=1s\n").await;
@@ -129,7 +129,7 @@ async fn a_slave_follows_each_change_of_its_masters_tables() {
     assert_eq!(at_slave.topics().await, at_master.topics().await, "all was saved");
 }
 
-/// ROL-8: a topic made a moment before the master died was missing on its slave.
+/// Regression test: a topic made a moment before the master died was missing on its slave.
 #[tokio::test]
 async fn a_topic_is_at_the_slave_within_a_moment() {
     let (cluster, master) = with_master("").await;
@@ -174,7 +174,7 @@ async fn a_slave_serves_pulls_by_rocketmqs_rules() {
     master.stop().await;
     for (slave, client) in [(&closed, &at_closed), (&open, &at_open)] {
         wait_master_registered(slave, false).await;
-        // REP-8: "offset illegal, next 0".
+        // "offset illegal, next 0".
         assert_eq!(pull(client, 1000).await, (response::PULL_NOT_FOUND, 1000, 0), "without a master any slave serves");
     }
 }
@@ -221,7 +221,7 @@ async fn offsets_committed_at_a_slave_are_not_lost_when_the_master_returns() {
     eventually(async || committed(&at_slave, "cg").await == Some(3)).await;
 }
 
-/// OTH-6: "no offset" made clients begin at their start policy.
+/// "no offset" made clients begin at their start policy.
 #[tokio::test]
 async fn an_empty_slave_does_not_say_that_a_group_has_no_offset() {
     let slave = Broker::start(SLAVE).await;
@@ -307,7 +307,7 @@ async fn promote(client: &Client, despite_master: bool) -> Command {
     client.ask(Command::request(own_request::PROMOTE_BROKER).with_ext(&header)).await
 }
 
-/// ROL-9: after a promotion by hand queue offsets did not go on where they had been. ROL-10: messages got lost meanwhile.
+/// After a promotion by hand queue offsets did not go on where they had been. Messages got lost meanwhile.
 #[tokio::test]
 async fn a_promoted_slave_goes_on_where_its_master_was() {
     let (cluster, master) = with_master("messageDelayLevel=1s 1h\n").await;

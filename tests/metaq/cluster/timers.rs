@@ -43,7 +43,7 @@ async fn relative_times_count_from_the_arrival() {
     assert!(came[0].stored.since(sent) >= 500 && came[1].stored.since(sent) >= 2_000, "early");
 }
 
-/// DLY-11: a restart neither hurries nor forgets nor repeats what waits.
+/// A restart neither hurries nor forgets nor repeats what waits.
 #[tokio::test]
 async fn a_restart_keeps_what_has_a_time_of_its_own() {
     let broker = Broker::start("").await;
@@ -75,7 +75,7 @@ async fn a_lost_timer_log_is_built_again_and_nothing_comes_twice() {
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 1).await), ["later"]);
 }
 
-/// DLY-8: a message that is taken back does not come, wherever in its second what takes it back stands.
+/// A message that is taken back does not come, wherever in its second what takes it back stands.
 #[tokio::test]
 async fn a_message_that_is_taken_back_does_not_come() {
     let broker = Broker::start("recallMessageEnable=true\n").await;

@@ -96,14 +96,13 @@ async fn a_committed_half_message_is_seen_once_whatever_its_producer_says_later(
     assert_eq!(end(&client, &half, COMMIT).await.0, 0);
     let seen = client.wait_messages("cg", "Orders", 0).await;
     assert_eq!((bodies(&seen), seen[0].property("TAGS")), (vec!["a"], Some("T")));
-    assert_eq!(end(&client, &half, COMMIT).await.0, 0, "T2: repeated, answered, nothing written");
+    assert_eq!(end(&client, &half, COMMIT).await.0, 0, "repeated, answered, nothing written");
     let (code, remark) = end(&client, &half, ROLLBACK).await;
     assert_eq!((code, remark.contains("was already committed")), (604, true), "{remark}");
     assert_eq!(all(&client, "Orders").await.len(), 1);
     assert_eq!(bodies(&all(&client, OP).await), ["0,"]);
 }
 
-/// T3, TXN-4
 #[tokio::test]
 async fn a_rolled_back_half_message_is_never_seen() {
     let broker = Broker::start("").await;
@@ -266,7 +265,7 @@ async fn the_sender_is_known_after_a_restart_and_gets_a_round_to_return() {
     assert_eq!(back_check(&sender, 20).await.1.property("TRANSACTION_CHECK_TIMES"), Some("1"));
 }
 
-/// T1: the producer decides about its half message while it is asked about a later one; then the answer comes too.
+/// The producer decides about its half message while it is asked about a later one; then the answer comes too.
 #[tokio::test]
 async fn a_decision_that_crosses_a_back_check_counts_and_the_answer_does_not() {
     let broker = Broker::start(EAGER).await;
@@ -282,7 +281,7 @@ async fn a_decision_that_crosses_a_back_check_counts_and_the_answer_does_not() {
     assert_eq!(all(&client, "Orders").await.len(), 1);
 }
 
-/// T10, T15: what nobody decides goes to the operator, and can be put into work again.
+/// What nobody decides goes to the operator, and can be put into work again.
 #[tokio::test]
 async fn what_is_asked_about_too_often_is_kept_for_the_operator() {
     let broker = Broker::start(&format!("{EAGER}transactionCheckMax=2\n")).await;
@@ -314,7 +313,7 @@ async fn what_is_asked_about_too_often_is_kept_for_the_operator() {
     assert_eq!(broker.client().await.ask(again).await.code, 604);
 }
 
-/// TXN-6, T10: a group that nobody of is there uses up no back-checks, and is asked when it is back.
+/// A group that nobody of is there uses up no back-checks, and is asked when it is back.
 #[tokio::test]
 async fn a_group_that_comes_back_is_asked() {
     let broker = Broker::start(&format!("{EAGER}transactionCheckMax=1\n")).await;
@@ -344,7 +343,7 @@ async fn a_restart_forgets_neither_what_is_open_nor_what_has_ended() {
     let broker = broker.restarted().await;
     let offsets = broker.handle().shared().offsets();
     let saved = |topic| offsets.committed_offset("CID_RMQ_SYS_TRANS", topic, 0);
-    assert_eq!((saved(HALF), saved(OP)), (Some(2), Some(2)), "TXN-2: both queues are done with");
+    assert_eq!((saved(HALF), saved(OP)), (Some(2), Some(2)), "both queues are done with");
 }
 
 #[tokio::test]
@@ -373,7 +372,7 @@ async fn settings_refuse_half_messages() {
     assert_eq!(client.ask(again("K4")).await.code, 16);
 }
 
-/// TXN-7: cleaning unused topics removed the op topic.
+/// Regression test: cleaning unused topics removed the op topic.
 #[tokio::test]
 async fn topics_of_the_system_are_not_cleaned_up() {
     let broker = Broker::start("").await;

@@ -83,7 +83,7 @@ fn malformed_frames() -> Vec<Vec<u8>> {
     frames
 }
 
-/// WIR-1: malformed frames close their own connection and nothing else.
+/// Malformed frames close their own connection and nothing else.
 #[tokio::test]
 async fn malformed_frames_close_only_their_connection() {
     let broker = Broker::start("").await;
@@ -98,7 +98,7 @@ async fn malformed_frames_close_only_their_connection() {
     assert_eq!(bystander.send("Orders", "b", &[]).await.queue_offset, 1);
 }
 
-/// WIR-3: every code, with nothing in the request, gets exactly one answer that is marked as one; a one-way request
+/// Every code, with nothing in the request, gets exactly one answer that is marked as one; a one-way request
 /// gets none. Unknown codes are answered with 3.
 #[tokio::test]
 async fn every_request_has_one_answer_and_a_oneway_none() {
@@ -137,7 +137,7 @@ async fn every_request_has_one_answer_and_a_oneway_none() {
     assert_eq!((unknown.code, unknown.remark.as_deref()), (3, Some(" request type 999999 not supported")));
 }
 
-/// WIR-4: a batch has one answer, stored or refused, whatever comes with it in one read.
+/// A batch has one answer, stored or refused, whatever comes with it in one read.
 #[tokio::test]
 async fn a_batch_is_answered_once() {
     let broker = Broker::start("").await;
@@ -174,7 +174,7 @@ async fn a_batch_is_answered_once() {
     assert_eq!(answers[&1][0].ext("msgId").map(str::len), Some(32 + 1 + 32), "one id for each message");
 }
 
-/// RES-1: producers and consumers that leave, in order or by a cut, leave nothing behind.
+/// Producers and consumers that leave, in order or by a cut, leave nothing behind.
 #[tokio::test]
 async fn who_has_left_leaves_nothing_behind() {
     let broker = Broker::start("").await;

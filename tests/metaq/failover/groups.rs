@@ -206,7 +206,7 @@ fn three_nodes_grow_one_by_one_and_a_host_is_vacated() {
     let now = masters();
     assert!(hosts.iter().all(|host| now.contains(host) == (*host != vacated)), "{now}");
     trio.fails("cluster vacate nowhere", 1, &["has a member on `nowhere`"]);
-    // DP-1: the balancer sends the NameServer's and the gRPC port to the hosts that have any master.
+    // The balancer sends the NameServer's and the gRPC port to the hosts that have any master.
     let passes = |host: &String| HttpPort(format!("{host}:11082")).get("/masterz?any").status == 200;
     assert!(hosts.iter().all(|host| passes(host) == (*host != vacated)));
     trio.kill(hosts.iter().position(|host| *host == vacated).unwrap());

@@ -130,7 +130,7 @@ async fn a_consumer_without_settings_begins_at_its_route_query_and_is_a_member_a
     eventually(async || master.ask(members.clone()).await.body == br#"{"consumerIdList":["c1"]}"#).await;
 }
 
-/// Otherwise a crash would move the group's start past what was sent meanwhile. The offsets of all groups are not saved (ST-5).
+/// Otherwise a crash would move the group's start past what was sent meanwhile. The offsets of all groups are not saved.
 #[tokio::test]
 async fn a_start_is_saved_with_the_subscription() {
     let broker = Broker::start(&format!("{OLD_LOG}\nflushConsumerOffsetInterval=600000")).await;

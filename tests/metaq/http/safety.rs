@@ -75,7 +75,7 @@ fn a_whitelisted_console_address_lets_nobody_in() {
     assert_eq!(up.http().ask(CREATE.0, &[&basic("anybody", "anything")], CREATE.1).status, 403);
 }
 
-/// DJ-1. Without bounds, each of these requests takes hundreds of megabytes, or seconds.
+/// Without bounds, each of these requests takes hundreds of megabytes, or seconds.
 #[test]
 #[ignore = "long tier"]
 fn a_definition_is_parsed_only_for_who_may_list_and_within_bounds() {

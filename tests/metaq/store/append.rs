@@ -43,7 +43,7 @@ async fn records_stay_whole_when_large_and_small_writes_take_turns() {
     assert!(world.open().await.bodies("T", 0) == bodies);
 }
 
-/// STO-1: a consumer got a message that was not on disk yet.
+/// Regression test: a consumer got a message that was not on disk yet.
 #[tokio::test]
 async fn under_sync_flush_nothing_is_seen_before_its_sync() {
     let world = World::new(FlushMode::Sync);
@@ -61,7 +61,7 @@ async fn under_sync_flush_nothing_is_seen_before_its_sync() {
     assert_eq!(running.bodies("T", 0), [b"m0", b"m1"]);
 }
 
-/// STO-4, DSK-4: a failed sync refuses writes with a clear error, and reads go on.
+/// A failed sync refuses writes with a clear error, and reads go on.
 #[tokio::test]
 async fn a_failed_sync_or_write_ends_writing_but_not_reading() {
     for sync_fails in [true, false] {
@@ -113,7 +113,7 @@ async fn without_space_for_a_segment_sends_are_refused_until_there_is() {
     assert_eq!(running.range("T", 0), (0, 3));
 }
 
-/// STO-5: a refused message used up a queue offset, leaving a hole.
+/// Regression test: a refused message used up a queue offset, leaving a hole.
 #[tokio::test]
 async fn a_refused_message_takes_no_offset() {
     let mut world = World::new(FlushMode::Async);
@@ -134,7 +134,7 @@ async fn a_refused_message_takes_no_offset() {
     assert_eq!(running.bodies("T", 0).iter().map(Vec::len).collect::<Vec<_>>(), [10, 20, 30]);
 }
 
-/// STO-9: batch sends from two producers got the same offsets.
+/// Regression test: batch sends from two producers got the same offsets.
 #[tokio::test]
 async fn batches_are_contiguous_and_whole() {
     let world = World::new(FlushMode::Async);
@@ -303,7 +303,7 @@ async fn a_record_is_found_by_its_position_only() {
     }
 }
 
-/// IDX-5, OFF-6: reset to a time later than every message gave the last one again.
+/// Regression test: reset to a time later than every message gave the last one again.
 #[tokio::test]
 async fn offsets_by_time() {
     let world = World::new(FlushMode::Async);

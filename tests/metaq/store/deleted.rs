@@ -172,7 +172,7 @@ async fn a_topic_made_again_is_no_damage() {
     assert!(!report.is_sound(), "{:?}", report.findings);
 }
 
-/// SM-1. A returning master truncates its log while it learns that a topic was deleted.
+/// Regression test: A returning master truncates its log while it learns that a topic was deleted.
 #[tokio::test]
 async fn a_truncation_passes_over_the_queues_of_a_deleted_topic() {
     let world = World::new(FlushMode::Async);

@@ -18,7 +18,7 @@ fn drain(running: &mut Running) {
     assert_eq!(running.dispatcher.position(), running.store.confirmed());
 }
 
-/// IDX-1, IDX-2: candidates are compared with topic and key, and each record is found once.
+/// Candidates are compared with topic and key, and each record is found once.
 #[tokio::test]
 async fn and_2_queries_give_what_was_asked_for() {
     let world = World::new(FlushMode::Async);
@@ -111,7 +111,7 @@ async fn after_a_kill_every_key_is_found_again() {
     }
 }
 
-/// STO-11: the dispatch position is below the log's minimum.
+/// The dispatch position is below the log's minimum.
 #[tokio::test]
 async fn dispatch_jumps_over_what_has_expired() {
     let world = World::new(FlushMode::Async);

@@ -20,7 +20,7 @@ async fn filled(world: &World, messages: u8) -> Running {
     running
 }
 
-/// DSK-2: cleaning removed a segment from the middle of the log.
+/// Regression test: cleaning removed a segment from the middle of the log.
 #[tokio::test]
 async fn only_the_oldest_segments_go_and_queues_follow() {
     let world = World::new(FlushMode::Async);
@@ -92,7 +92,7 @@ async fn segments_stay_until_their_queue_entries_are_synced() {
     assert_eq!(running.store.delete_oldest_segments(2).await.unwrap(), PhysicalOffset(2 * SEGMENT));
 }
 
-/// DSK-1, DSK-3: the refusal names the limit and ends without a restart.
+/// The refusal names the limit and ends without a restart.
 #[tokio::test]
 async fn a_full_disk_refuses_until_it_is_not() {
     let world = World::new(FlushMode::Async);

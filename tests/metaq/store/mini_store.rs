@@ -50,7 +50,7 @@ async fn opens_unchanged_and_is_read() {
     assert!(!world.path("abort").exists());
 }
 
-/// IDX-6: after an upgrade a key query returned nothing although the index held the key.
+/// Regression test: after an upgrade a key query returned nothing although the index held the key.
 #[tokio::test]
 async fn what_a_java_broker_indexed_is_found() {
     let mut running = mini_store().open().await;

@@ -5,7 +5,7 @@ use metaq::store::{parked, FlushMode};
 
 use super::support::{message, World};
 
-/// OTH-5. Two queues, three segments, and records between them that stand in no queue.
+/// Two queues, three segments, and records between them that stand in no queue.
 #[tokio::test]
 async fn a_log_that_is_cut_at_any_record_agrees_with_its_queues() {
     const RECORDS: u8 = 12;

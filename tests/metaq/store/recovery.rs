@@ -64,7 +64,7 @@ async fn a_queue_of_which_only_a_later_file_is_left_begins_anew() {
     assert_eq!(world.open().await.firsts("T", 0), [9]);
 }
 
-/// STO-2: after an unclean stop one message existed in the log but was never consumable.
+/// Regression test: after an unclean stop one message existed in the log but was never consumable.
 #[tokio::test]
 async fn what_was_not_in_the_queues_is_after_a_kill() {
     for flush in [FlushMode::Async, FlushMode::Sync] {
@@ -83,7 +83,7 @@ async fn what_was_not_in_the_queues_is_after_a_kill() {
     }
 }
 
-/// STO-3: a lost tail file of one queue is made again.
+/// A lost tail file of one queue is made again.
 #[tokio::test]
 async fn a_lost_tail_file_is_rebuilt() {
     let world = World::new(FlushMode::Async);
@@ -122,7 +122,7 @@ async fn a_lost_queue_directory_is_rebuilt_after_a_clean_exit() {
     assert_eq!(world.files("consumequeue"), before);
 }
 
-/// STO-6: a zero-length or half-made segment file kept the broker from starting.
+/// Regression test: a zero-length or half-made segment file kept the broker from starting.
 #[tokio::test]
 async fn an_unfinished_segment_file_does_not_matter() {
     for len in [0, 100, SEGMENT] {
@@ -137,7 +137,7 @@ async fn an_unfinished_segment_file_does_not_matter() {
     }
 }
 
-/// STO-7: messages whose checksum is 0 were reported as corrupt.
+/// Messages whose checksum is 0 were reported as corrupt.
 #[tokio::test]
 async fn a_checksum_of_zero_is_a_checksum() {
     let zero = [0x9D, 0x0A, 0xD9, 0x6D];
@@ -153,7 +153,7 @@ async fn a_checksum_of_zero_is_a_checksum() {
     assert!(matches!(&running.report.repairs[..], [Repair::TailCut { at, .. }, ..] if *at == second.physical));
 }
 
-/// STO-8: a clean stop while dispatch was behind lost messages for consumers.
+/// Regression test: a clean stop while dispatch was behind lost messages for consumers.
 #[tokio::test]
 async fn closing_writes_all_queues() {
     let world = World::new(FlushMode::Async);

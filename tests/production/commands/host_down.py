@@ -6,7 +6,7 @@ from .cluster import NEW, QUEUES_BEFORE, Cluster
 
 
 def prepare(cluster: Cluster) -> None:
-    """GP-1: with `--order`, the NameServers have the key queues too. The lost one is the first that commands know."""
+    """With `--order`, the NameServers have the key queues too. The lost one is the first that commands know."""
     cluster.await_spread()
     cluster.metaq("topic", "create", ORDERED, "--queues", str(QUEUES_BEFORE), "--type", "fifo", "--order")
     cluster.metaq("topic", "create", PLAIN, "--queues", "2")

@@ -10,7 +10,7 @@ THIRD_GROUP_PORT = 11111
 
 
 def prepare(cluster: Cluster) -> None:
-    """GP-3: every replica group has the FIFO topic, but its keys are all at the one that is replaced."""
+    """Every replica group has the FIFO topic, but its keys are all at the one that is replaced."""
     cluster.await_spread()
     cluster.metaq("topic", "create", ORDERED, "--queues", str(QUEUES_BEFORE), "--type", "fifo", "--broker", OLD)
     for broker in ("broker-a", NEW):
@@ -27,14 +27,13 @@ def replace(cluster: Cluster) -> None:
 
 
 def pause(cluster: Cluster) -> None:
-    """GP-2."""
     _kill_in_pause(cluster, cluster.pause)
     cluster.expect_finding(ORDERED, "--ordered pause", state="FAILED")
     cluster.finish_pause()
 
 
 def secret(cluster: Cluster) -> None:
-    """GP-5. The repeated line still has the old secret in its context."""
+    """The repeated line still has the old secret in its context."""
     cluster.new_secret.write_text(secrets.token_hex(16) + "\n")
     words = ["user", "update", "admin", "--reset-secret", "--new-secret-file", str(cluster.new_secret)]
     command = Command(cluster.deployment, words)

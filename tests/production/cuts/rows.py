@@ -54,12 +54,11 @@ _THREE_OTHER = _of_balancer("three-other", (SECOND, FIRST, THIRD), FIRST)
 ROWS = {
     **_of_balancer("one-master", (FIRST,), FIRST),
     **_of_balancer("one-other", (FIRST,), SECOND),
-    # OP-1
     "one-nodes": Row((FIRST,), Cut((SECOND, THIRD))),
     **_of_balancer("three-master", PARTS, FIRST),
     # These reach the sections of haproxy-groups.cfg. The others are the same as at the master of broker-a.
     **{f"three-other-{cut}": _THREE_OTHER[f"three-other-{cut}"] for cut in ("all", "large", "5557", "client-port")},
-    # OP-1, with a host that has no master
+    # With a host that has no master
     "three-idle-all": Row((FIRST, THIRD, THIRD), Cut((SERVICE, SECOND))),
     "three-nodes": Row(PARTS, Cut((FIRST, SECOND))),
     "three-nodes-large": Row(PARTS, Cut((FIRST, SECOND), spares_small=True)),

@@ -34,7 +34,6 @@ SETTING, VALUE = "fileReservedTime", "168"
 
 
 def from_a_survivor(operator: Operator) -> None:
-    """GR-3."""
     change_a_setting(operator)
     _lose(operator, OTHERS)
     operator.follow(RECOVER, FIRST)

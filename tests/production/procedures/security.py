@@ -30,7 +30,6 @@ SECURE = ETC / "secure"
 
 
 def turn_security_on(operator: Operator) -> None:
-    """GR-15."""
     guide.check_out(operator, is_old=False)
     operator.follow(guide.THREE_GROUPS)
     operator.edit(NODE_ENV, r'(?m)^(FLAGS=".*)"', rf'\1 {operator.read(OVERRIDES)}"')
@@ -96,7 +95,7 @@ def rotate_the_inner_secret(operator: Operator) -> None:
 
 
 def take_steps_too_early(operator: Operator) -> None:
-    """GR-11: a host gets a certificate, and then a secret, that the others do not accept yet. Health has to fail."""
+    """A host gets a certificate, and then a secret, that the others do not accept yet. Health has to fail."""
     host = operator.other_than(operator.host_of_master())
     operator.metaq("secure", "init", "--hosts", host, "--also-name", SERVICE, "early")
     for files in (["cert.pem", "key.pem"], ["inner.json"]):

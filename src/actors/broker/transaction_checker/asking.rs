@@ -67,7 +67,7 @@ impl State {
         caller.is_some_and(|caller| rules.permit(&caller, request::END_TRANSACTION, &need).is_ok())
     }
 
-    /// Sends a back-check to one of `recipients`, or to the next if its connection takes no more requests (TXN-6).
+    /// Sends a back-check to one of `recipients`, or to the next if its connection takes no more requests.
     /// Returns whether one took it.
     pub(super) fn send_back_check(
         &mut self,

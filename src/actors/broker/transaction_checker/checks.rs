@@ -222,7 +222,7 @@ impl State {
         let counts = self.counts_as_check(&recipients);
         crate::sometimes!(!recipients.connections().is_empty(), "a producer is asked about a transaction");
         if recipients == Recipients::AnyOf(Vec::new()) {
-            // TXN-6: without a connected producer no back-check is counted. The group may reconnect, and decide then.
+            // Without a connected producer no back-check is counted. The group may reconnect, and decide then.
             crate::sometimes!("nobody was there to be asked about a transaction");
             self.tables.submit(vec![Effect::Report(Report::NobodyToAsk { group: id.group.clone() })]);
         }

@@ -53,13 +53,13 @@ def run(report: Report, binary: Path, directory: Path) -> None:
         for case in cases.ALL:
             check(case.group, partial(judge, case, samples[case.group]))
         for figure in (
-            dj_2_no_false_forecast,
-            dj_3_size_of_unread_topic,
-            ev_5_lag_of_both_brokers,
-            ev_9_lag_of_own_tag,
+            no_false_forecast,
+            size_of_unread_topic,
+            lag_of_both_brokers,
+            lag_of_own_tag,
         ):
             check(name_of(figure), partial(figure, samples))
-        for live in (dj_5_rates, ev_9_metric, all_groups):
+        for live in (rates_of_groups, lag_metric_of_own_tag, all_groups):
             check(name_of(live), partial(live, scene))
         for name, action in messages.checks(scene, parcel):
             check(f"message-{name}", action)
@@ -117,36 +117,36 @@ def score(samples: Samples) -> str:
     )
 
 
-def dj_2_no_false_forecast(samples: Samples) -> None:
+def no_false_forecast(samples: Samples) -> None:
     """These groups are slower than their producers."""
-    for group in ("dj-2-orderly-4-queues", "dj-2-orderly", "dj-2-python-push", "dj-2-simple"):
+    for group in ("orderly-4-queues", "orderly", "python-push", "simple"):
         for sample in samples[group]:
             expect("will catch up" not in json.dumps(sample.explain), f"{group} will catch up, at {sample.time}")
 
 
-def dj_3_size_of_unread_topic(samples: Samples) -> None:
+def size_of_unread_topic(samples: Samples) -> None:
     """A group has no lag before its first read has chosen where it begins, so the finding has the topic's messages."""
-    for sample in samples["dj-3-never-receives"]:
+    for sample in samples["never-receives"]:
         counted = sample.explain["findings"][0]["sentences"]["evidence"][0]["values"][0]["messages"]
         expect(counted > 100, f"the finding counts {counted} messages at {sample.time}")
 
 
-def ev_5_lag_of_both_brokers(samples: Samples) -> None:
-    for sample in samples["ev-5-one-broker"]:
+def lag_of_both_brokers(samples: Samples) -> None:
+    for sample in samples["one-broker"]:
         unread = [row for row in sample.lag if row["broker"] == "broker-b" and row["topic"] == "Trickle"]
         expect_equal(len(unread), cases.TOPICS["Trickle"], "rows of broker-b")
         expect(all(row["lag"] > 0 for row in unread), f"each queue of broker-b has a lag: {unread}")
 
 
-def ev_9_lag_of_own_tag(samples: Samples) -> None:
-    for sample in samples["ev-9-own-tag"]:
+def lag_of_own_tag(samples: Samples) -> None:
+    for sample in samples["own-tag"]:
         expect_equal(sum(row["lag"] for row in sample.lag), 1, "the lag in `group lag`")
         expect_equal(sample.explain["lag"], 1, "the lag in `group explain`")
 
 
-def ev_9_metric(scene: Scene) -> None:
+def lag_metric_of_own_tag(scene: Scene) -> None:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    series = r'^rocketmq_consumer_lag_messages\{.*"ev-9-own-tag".*\} (\S+)'
+    series = r'^rocketmq_consumer_lag_messages\{.*"own-tag".*\} (\S+)'
     lag = 0.0
     for broker in scene.brokers.values():
         with opener.open(f"http://127.0.0.1:{broker.settings['metricsPromExporterPort']}/metrics", timeout=30) as page:
@@ -154,11 +154,11 @@ def ev_9_metric(scene: Scene) -> None:
     expect_equal(lag, 1, "rocketmq_consumer_lag_messages")
 
 
-def dj_5_rates(scene: Scene) -> None:
+def rates_of_groups(scene: Scene) -> None:
     rates = {row["group"]: row["consumedPerSecond"] for row in scene.json("group", "list")}
-    expect_equal(rates["dj-5-hung"], 0, "the rate of a hung listener")
+    expect_equal(rates["hung"], 0, "the rate of a hung listener")
     # Offsets move in steps, so a rate may be off by a third.
-    for group, finished in {"dj-2-backlog": 10, "healthy-push": 4, "hung-message": 4}.items():
+    for group, finished in {"backlog": 10, "healthy-push": 4, "hung-message": 4}.items():
         expect(abs(rates[group] - finished) <= finished / 3, f"{group} finishes {finished}/s, not {rates[group]}")
 
 

@@ -122,7 +122,7 @@ class Scene:
         consumer.call("close")
 
     def _run_old_version(self, producer: Client) -> None:
-        consumer = self.start("remoting", "push", group="dj-3-left-topic", topic="Steady")
+        consumer = self.start("remoting", "push", group="left-topic", topic="Steady")
         for _ in range(QUEUES):
             producer.send("Steady", "first", tag="paid")
         consumer.await_told(QUEUES)

@@ -85,7 +85,7 @@ def started(stack: ExitStack, node: Node) -> Node:
 
 
 def logins(admin: Cli) -> Check:
-    def fld_10_logins(scene: Scene) -> None:
+    def logins_at_apache(scene: Scene) -> None:
         """The proxy checks signatures and rights itself, with what the broker tells it of each user."""
         topic = scene.topic
         admin.run("topic", "create", topic, "--queues", "1", "--type", "normal")
@@ -101,7 +101,7 @@ def logins(admin: Cli) -> Check:
         expect_whole(scene.start("simple", **reader).take(1), [sent])
         expect_equal(admin.bodies(topic), ["kept"], "the topic")
 
-    return fld_10_logins
+    return logins_at_apache
 
 
 class Folder:

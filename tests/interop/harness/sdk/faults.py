@@ -98,8 +98,8 @@ class Parts:
         self.start(up, nginx)
         side_by_side(
             *self.plays("one", up.site, [self.agents["node"]], [*leases.UNREADABLE, leases.large_as_gzip]),
-            *self.plays("nginx", up.site, self.pushing, [leases.fld_2_slow_listener, leases.as_3_retry], nginx),
-            *self.plays("nginx", up.site, [self.agents["python"]], [leases.fld_2_killed_consumer], nginx),
+            *self.plays("nginx", up.site, self.pushing, [leases.slow_listener, leases.retry_after_its_delay], nginx),
+            *self.plays("nginx", up.site, [self.agents["python"]], [leases.killed_consumer], nginx),
         )
         self.expect_calls("nginx", nginx, ["ReceiveMessage", "AckMessage"])
 
@@ -110,13 +110,13 @@ class Parts:
         to_master = dict.fromkeys(["ChangeInvisibleDuration", "AckMessage"], master.grpc)
         split = Nginx(self.directory / "three/split", [slave.grpc], to_master, reuse=True)
         self.start(spread, split)
-        held = [leases.fld_2_slow_listener, leases.as_3_retry]
+        held = [leases.slow_listener, leases.retry_after_its_delay]
         simple = [messages.normal, messages.invisible_time, messages.transactions, messages.simple_fifo_dlq]
         side_by_side(
             *self.plays("slave", site, [self.agents["node"]], [*leases.UNREADABLE, leases.large_as_gzip]),
             *self.plays("split", site, self.pushing, held, split),
             *self.plays("spread", site, self.pushing, [*held, *simple, messages.retry_dlq, messages.fifo], spread),
-            *self.plays("spread", site, [self.agents["python"]], [leases.fld_2_killed_consumer], spread),
+            *self.plays("spread", site, [self.agents["python"]], [leases.killed_consumer], spread),
             *self.plays("listed", replace(site, endpoint=";".join(nodes)), [self.agents["go"]], simple),
         )
         self.expect_calls("split", split, ["ReceiveMessage", *to_master])
@@ -130,13 +130,13 @@ class Parts:
             all_hold.wait(MEET_SECONDS)
             scene.site = replace(scene.site, brokers=[trio.without(master).master.broker])
 
-        def as_3_retry(scene: Scene) -> None:
-            leases.as_3_retry(scene, elect)
+        def retry_after_its_delay(scene: Scene) -> None:
+            leases.retry_after_its_delay(scene, elect)
 
-        def fld_2_slow_listener(scene: Scene) -> None:
-            leases.fld_2_slow_listener(scene, elect)
+        def slow_listener(scene: Scene) -> None:
+            leases.slow_listener(scene, elect)
 
-        checks = [as_3_retry, fld_2_slow_listener]
+        checks = [retry_after_its_delay, slow_listener]
         actions = []
         for number, slave in enumerate(slaves, 1):
             actions += self.plays(f"election-{number}", site_at(slave, master), self.pushing, checks)
@@ -155,7 +155,7 @@ class Parts:
             for number in (signal.SIGSTOP, signal.SIGCONT)
         )
 
-        def fld_4_no_send_fails(scene: Scene) -> None:
+        def no_send_fails(scene: Scene) -> None:
             topic = scene.make_topic(queues=2 * QUEUES)
             producer = scene.start("producer", seconds=SEND_SECONDS)
 
@@ -183,4 +183,4 @@ class Parts:
             wait_until(reaches_far, MEET_SECONDS, "a send to broker-b after its return")
 
         site = Site(f"127.0.0.1:{port}", nameserver.address, [near.address, far.address])
-        side_by_side(*self.plays("hung", site, list(self.agents.values()), [fld_4_no_send_fails]))
+        side_by_side(*self.plays("hung", site, list(self.agents.values()), [no_send_fails]))

@@ -140,7 +140,7 @@ class Parts:
         play(self.report, NAME, "acl", up.site, self.agents, self.partner, [credentials])
 
     def mqadmin(self, classpath: str) -> None:
-        def cl_8_consumer_status(scene: Scene) -> None:
+        def consumer_status_is_served(scene: Scene) -> None:
             """`queryMsgByUniqueKey` finds a message's state as rocketmq-dashboard does."""
             topic, at = scene.make_topic(), ["-n", scene.site.nameserver]
             scene.start("push")
@@ -153,7 +153,7 @@ class Parts:
             expect(f"consumerGroup={scene.group}, trackType=CONSUMED," in track, f"the state: {track[-300:]}")
 
         site, java = self.up("mqadmin").start().site, [agent for agent in self.agents if agent.name == "java"]
-        play(self.report, NAME, "mqadmin", site, java, self.partner, [cl_8_consumer_status])
+        play(self.report, NAME, "mqadmin", site, java, self.partner, [consumer_status_is_served])
 
     def examples(self) -> None:
         """The programs of docs/grpc.md, as they stand there but for the port."""

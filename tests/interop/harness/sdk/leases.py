@@ -43,7 +43,7 @@ def attempts(consumer: Client) -> list[int]:
     return [message["attempt"] for message in consumer.told]
 
 
-def fld_2_slow_listener(scene: Scene, meanwhile: Callable[[Scene], None] = lambda _: None) -> None:
+def slow_listener(scene: Scene, meanwhile: Callable[[Scene], None] = lambda _: None) -> None:
     consumer = hold(scene, "slow")
     meanwhile(scene)
     time.sleep(SLOW_SECONDS)
@@ -54,7 +54,7 @@ def fld_2_slow_listener(scene: Scene, meanwhile: Callable[[Scene], None] = lambd
     expect(not remoting.route(scene.site.nameserver, f"%DLQ%{scene.group}"), "the group has dead letters")
 
 
-def fld_2_killed_consumer(scene: Scene) -> None:
+def killed_consumer(scene: Scene) -> None:
     """Its message goes to another member, though it never said that it leaves."""
     with Agent(scene.agent.name, scene.agent.home / scene.name) as doomed:
         hold(Scene(scene.site, doomed, scene.partner, scene.name), "orphan")
@@ -64,7 +64,7 @@ def fld_2_killed_consumer(scene: Scene) -> None:
     expect_equal(attempts(heir), [2], "attempts")
 
 
-def as_3_retry(scene: Scene, meanwhile: Callable[[Scene], None] = lambda _: None) -> None:
+def retry_after_its_delay(scene: Scene, meanwhile: Callable[[Scene], None] = lambda _: None) -> None:
     consumer = hold(scene, "once")
     meanwhile(scene)
     failed = time.time()
@@ -108,23 +108,23 @@ def unreadable(scene: Scene, body: bytes, flags: int = 0, backlog: bool = False,
     expect_equal(remoting.stored(scene.site.brokers[0], dead, 1), 1, "dead letters")
 
 
-def as_1_large(scene: Scene) -> None:
+def unreadable_large(scene: Scene) -> None:
     unreadable(scene, b"x" * LARGE_BYTES)
 
 
-def as_1_large_in_backlog(scene: Scene) -> None:
+def large_in_backlog(scene: Scene) -> None:
     unreadable(scene, b"x" * LARGE_BYTES, backlog=True)
 
 
-def as_1_large_in_fifo(scene: Scene) -> None:
+def large_in_fifo(scene: Scene) -> None:
     unreadable(scene, b"x" * LARGE_BYTES, backlog=True, orderly=True)
 
 
-def as_1_compressed(scene: Scene) -> None:
+def unreadable_compressed(scene: Scene) -> None:
     unreadable(scene, zlib.compress(b"x" * BEYOND_GZIP_BYTES), COMPRESSED)
 
 
-def as_1_compressed_in_backlog(scene: Scene) -> None:
+def compressed_in_backlog(scene: Scene) -> None:
     unreadable(scene, zlib.compress(b"x" * BEYOND_GZIP_BYTES), COMPRESSED, backlog=True)
 
 
@@ -141,4 +141,4 @@ def large_as_gzip(scene: Scene) -> None:
     expect(got == [body], f"the bodies have {[len(it) for it in got]} bytes")
 
 
-UNREADABLE = [as_1_large, as_1_large_in_backlog, as_1_large_in_fifo, as_1_compressed, as_1_compressed_in_backlog]
+UNREADABLE = [unreadable_large, large_in_backlog, large_in_fifo, unreadable_compressed, compressed_in_backlog]

@@ -157,7 +157,7 @@ def transactions(scene: Scene) -> None:
     expect_equal(scene.stored(), 2, "messages in the topic")
 
 
-def cl_1_late_back_check(scene: Scene) -> None:
+def late_back_check(scene: Scene) -> None:
     """Without its property, the message would be checked within 3 s."""
     topic, producer = scene.make_topic("TRANSACTION"), scene.start("producer")
     began = time.time()
@@ -170,7 +170,7 @@ def cl_1_late_back_check(scene: Scene) -> None:
     expect(waited > 7.9, f"the first back-check came after {waited:.1f} s")
 
 
-def cl_5_values(scene: Scene) -> None:
+def property_values(scene: Scene) -> None:
     """What applications read from messages and receipts behind Apache's proxy."""
     topic, producer = scene.make_topic(), scene.start("producer")
     plain, committed = producer.send(topic, "plain"), producer.send(topic, "committed", "commit")
@@ -229,7 +229,7 @@ def refusals(scene: Scene) -> None:
 
 # Apache's proxy has these too.
 COMMON = [normal, filters, invisible_time, push, retry_dlq, fifo, fifo_dlq, delayed, transactions]
-ALL = COMMON + [priority, to_remoting, from_remoting, refusals, simple_fifo_dlq, cl_1_late_back_check, cl_5_values]
+ALL = COMMON + [priority, to_remoting, from_remoting, refusals, simple_fifo_dlq, late_back_check, property_values]
 
 
 def checks_of(agent: Agent) -> list[Check]:

@@ -25,7 +25,7 @@ def run(report: Report, binary: Path, classpath: str, directory: Path, full: boo
             modes = Modes(admin)
             site = Site("", cluster.nameserver, [cluster.broker])
             checks = [modes.pull, modes.pop, modes.pop_retry, modes.pop_shares_a_queue, modes.pull_pop_pull]
-            checks += [modes.cl_2_new_group]
+            checks += [modes.new_group_by_pop]
             play(report, NAME, "assigned", site, [agent], agent, checks)
             cluster.stop()
         if full:
@@ -82,7 +82,7 @@ class Modes:
         expect_whole(consumer.told, tagged)
         expect(all(map(popped, consumer.told)), "a message came by PULL")
 
-    def cl_2_new_group(self, scene: Scene) -> None:
+    def new_group_by_pop(self, scene: Scene) -> None:
         """The mode is set before the group exists."""
         topic = scene.make_topic()
         self.set(scene, "POP", known=False)

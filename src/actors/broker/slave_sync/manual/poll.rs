@@ -170,8 +170,7 @@ async fn position_in_facts(
 }
 
 /// Fetches one table in pages, if `needed`. An Apache master ignores paging: it sends everything, or closes the
-/// connection if that exceeds a frame. An unreadable table is logged and skipped, so the others are still copied
-/// (REP-6).
+/// connection if that exceeds a frame. An unreadable table is logged and skipped, so the others are still copied.
 async fn pages<T: Paged>(
     node: &Node,
     connection: &ConnectionHandle,
@@ -198,7 +197,7 @@ async fn pages<T: Paged>(
 }
 
 /// Fetches one table in one frame, if `needed`. An unreadable table is logged and skipped, so the others are still
-/// copied (REP-6).
+/// copied.
 async fn table<T: serde::de::DeserializeOwned>(
     node: &Node,
     connection: &ConnectionHandle,

@@ -15,7 +15,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use crate::support::{eventually, pull_command, Broker, LIMIT};
 
-/// RES-4: port scans leaked a thread each. Connections that say nothing, or not enough for a frame, are closed after the
+/// Regression test: port scans leaked a thread each. Connections that say nothing, or not enough for a frame, are closed after the
 /// idle time, and others go on.
 #[tokio::test]
 async fn connections_that_say_nothing_are_freed() {
@@ -38,7 +38,7 @@ async fn connections_that_say_nothing_are_freed() {
     assert_eq!(broker.client().await.send("Orders", "a", &[]).await.queue_offset, 0);
 }
 
-/// RES-5: the table of waiters grew with every wait, however short.
+/// The table of waiters grew with every wait, however short.
 #[tokio::test]
 async fn waits_that_end_leave_no_waiter() {
     let broker = Broker::start("").await;

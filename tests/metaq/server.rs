@@ -1,11 +1,10 @@
-//! Field faults that need a whole broker to show. Every function is named by its case; `tests/CASES.md` lists them all.
+//! Behaviour that only a whole broker shows, by subject.
 
 mod accounting;
 mod connections;
 mod folders;
 mod health;
 mod limits;
-mod listed;
 mod messages;
 mod metadata;
 mod roles;

@@ -20,7 +20,7 @@ async fn found(client: &Client, key: &str) -> Command {
         .await
 }
 
-/// STO-4: after one unexpected error inside append, all later sends were refused as busy for ever.
+/// Regression test: after one unexpected error inside append, all later sends were refused as busy for ever.
 #[tokio::test]
 async fn a_failed_append_fails_alone() {
     let (env, faults) = failing_world();
@@ -45,7 +45,7 @@ async fn a_failed_append_fails_alone() {
     eventually(async || broker.handle().shared().flow.used() == 0).await;
 }
 
-/// STO-8: a clean stop while dispatch was behind lost messages for consumers. Here nothing of what was just sent is in
+/// Regression test: a clean stop while dispatch was behind lost messages for consumers. Here nothing of what was just sent is in
 /// the index yet.
 #[tokio::test]
 async fn a_stop_right_after_sends_loses_nothing() {
@@ -77,7 +77,7 @@ async fn a_stop_right_after_sends_loses_nothing() {
     }
 }
 
-/// STO-10: under SYNC_FLUSH a message sent without waiting was not consumable until another one came.
+/// Regression test: under SYNC_FLUSH a message sent without waiting was not consumable until another one came.
 #[tokio::test]
 async fn a_send_that_does_not_wait_is_consumable_without_more() {
     let broker = Broker::start("flushDiskType=SYNC_FLUSH\n").await;
@@ -87,7 +87,7 @@ async fn a_send_that_does_not_wait_is_consumable_without_more() {
     assert_eq!(bodies(&messages(&pull.body)), ["alone"]);
 }
 
-/// DSK-4: the broker died when its disk turned read-only.
+/// Regression test: the broker died when its disk turned read-only.
 #[tokio::test]
 async fn a_read_only_disk_refuses_sends_and_serves_reads() {
     for flush in ["ASYNC_FLUSH", "SYNC_FLUSH"] {
@@ -118,7 +118,7 @@ async fn a_read_only_disk_refuses_sends_and_serves_reads() {
     }
 }
 
-/// OFF-2: consumers jumped to 0 when the broker was stopped while they were reading.
+/// Regression test: consumers jumped to 0 when the broker was stopped while they were reading.
 #[tokio::test]
 async fn a_stop_while_reading_moves_no_offset() {
     let broker = Broker::start("").await;

@@ -22,7 +22,7 @@ fn read(path: &Path) -> Value {
     serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
 }
 
-/// CFG-4: names with non-ASCII characters were damaged when a file was read back.
+/// Names with non-ASCII characters were damaged when a file was read back.
 #[tokio::test]
 async fn text_in_any_script_survives_load_change_and_save() {
     // The file, its table, what is in it at first, and what is added later.
@@ -57,7 +57,7 @@ async fn text_in_any_script_survives_load_change_and_save() {
     broker.restarted_after(compare).await.stop().await;
 }
 
-/// CFG-4 for the NameServer's key-value config.
+/// Non-ASCII text in the NameServer's key-value config outlasts a restart.
 #[tokio::test]
 async fn a_nameserver_keeps_text_in_any_script() {
     let directory = TempDir::new().unwrap();
@@ -75,7 +75,7 @@ async fn a_nameserver_keeps_text_in_any_script() {
     second.stop().await;
 }
 
-/// NSR-7: a topic made by a first send was on one broker only; when that one left, sends failed for ever. A client then
+/// Regression test: a topic made by a first send was on one broker only; when that one left, sends failed for ever. A client then
 /// asks for the template's route again, which leads to the broker that is left.
 #[tokio::test]
 async fn a_topic_is_made_again_when_its_only_broker_leaves() {
