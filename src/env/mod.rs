@@ -49,7 +49,9 @@ pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
 pub(crate) use disk::{offload, offload_if_many, MANY_ROWS};
 pub use disk::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 pub(crate) use failures::Failures;
-pub use faults::{BuggifySite, Canaries, Canary, Faults};
+#[doc(hidden)]
+pub use faults::{BuggifySite, Canaries, Canary};
+pub use faults::Faults;
 pub(crate) use file_cache::{FileCache, FileKey};
 pub use futures::future::BoxFuture;
 pub use identity::Credentials;
@@ -58,6 +60,7 @@ pub(crate) use identity::{Identity, OnBehalf, Secret};
 pub use invariants::mute_invariants;
 pub(crate) use invariants::{are_invariants_muted, debug_invariant, invariant};
 pub use log_limit::{LogLimit, Pass};
+#[doc(hidden)]
 pub use marks::{is_listed, listen, reached, MARKS};
 pub(crate) use names::name_and_port;
 pub use net::{ConnectionId, Executor, Listener, Net, Stream};

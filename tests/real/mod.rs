@@ -4,7 +4,7 @@
 //! hold, delay and reset what travels; [`machines`] are killed, stopped and started again; [`stage`] does to them what a
 //! [`plan`] says, and the clients' histories are judged by `metaq audit`.
 //!
-//! The folder is compiled into the tests and into `examples/soak.rs`.
+//! The folder is compiled into the tests and into its `soak.rs`.
 
 pub mod machines;
 pub mod plan;

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 
-#[path = "../tests/real/mod.rs"]
+#[path = "mod.rs"]
 mod real;
 
 use real::plan::Plan;
