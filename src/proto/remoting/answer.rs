@@ -11,31 +11,31 @@ use super::language::Language;
 use super::version;
 use super::writer::{close_frame, open_frame, ExtWriter, Members, MAX_BINARY_NAME_LEN};
 
-/// An answer as most handlers give it; the hot ones write a [`ResponseFrame`].
+/// An owned response, as most handlers return it. Handlers on the hot path write a [`ResponseFrame`] instead.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Response {
     /// One of [`response`](super::response).
     pub code: i32,
-    /// What went wrong, for people. Never an empty text: strict readers take even that for an error.
+    /// The error message. Never empty: strict clients treat even an empty remark as an error.
     pub remark: Option<String>,
-    /// The named values.
+    /// The header's `extFields`.
     pub ext: Vec<(Cow<'static, str>, String)>,
     /// What follows the header.
     pub body: Vec<u8>,
 }
 
 impl Response {
-    /// Code 0 with nothing in it.
+    /// A `SUCCESS` response without fields or body.
     pub fn success() -> Self {
         Self::default()
     }
 
-    /// A refusal, with the reason.
+    /// An error response, with `remark` as its message.
     pub fn error(code: i32, remark: impl Into<String>) -> Self {
         Self { code, remark: Some(remark.into()), ..Self::default() }
     }
 
-    /// The answer to a request code that nobody knows.
+    /// The response to an unknown request code.
     pub fn not_supported(request_code: i32) -> Self {
         // The leading space is RocketMQ's.
         Self::error(response::REQUEST_CODE_NOT_SUPPORTED, format!(" request type {request_code} not supported"))
@@ -53,7 +53,7 @@ impl Response {
         self
     }
 
-    /// With the fields that a peer gave its answer, to be passed on. One whose name no header can hold is left out.
+    /// Adds the fields of a peer's response, to forward them. Skips a field whose name is too long for a binary header.
     pub fn with_fields_of_peer(mut self, fields: &ExtList) -> Self {
         let fits = |name: &str| name.len() <= MAX_BINARY_NAME_LEN;
         let fields = fields.iter().filter(|(name, _)| fits(name));
@@ -74,7 +74,7 @@ impl From<FieldError> for Response {
     }
 }
 
-/// Appends the frame of an answer to `out`, in the serialization of the request and with its `opaque`.
+/// Appends the frame of a response to `out`, in the serialization of the request and with its `opaque`.
 pub fn encode_response(out: &mut Vec<u8>, serialization: Serialization, opaque: i32, response: &Response) {
     let remark = response.remark.as_deref();
     let frame = ResponseFrame::begin(out, serialization, opaque, response.code, remark, |ext| {
@@ -86,7 +86,8 @@ pub fn encode_response(out: &mut Vec<u8>, serialization: Serialization, opaque: 
     frame.finish(out);
 }
 
-/// An answer being written straight into a connection's output: begin it, append the body to the same buffer, finish.
+/// A response written directly into a connection's output buffer. Call `begin`, append the body to the same buffer,
+/// then call `finish`.
 #[derive(Debug)]
 #[must_use = "call `finish`: an unfinished frame has no length and breaks the connection"]
 pub struct ResponseFrame {
@@ -118,13 +119,13 @@ impl ResponseFrame {
         Self { start, serialization, opaque }
     }
 
-    /// Where in `out` the frame begins. Whoever gives up truncates to here instead of finishing.
+    /// The frame's start in `out`. To abandon the response, truncate `out` to this length instead of calling `finish`.
     pub fn start(&self) -> usize {
         self.start
     }
 
     /// Fills in the length, now that header and body are at the end of `out`. Peers close a connection on a frame above
-    /// the limit, so such an answer is replaced by one that says so.
+    /// the limit, so such a response is replaced by an error.
     pub fn finish(self, out: &mut Vec<u8>) {
         if let Err(len) = close_frame(out, self.start) {
             let remark = format!("the response has {len} bytes, more than a frame can hold");

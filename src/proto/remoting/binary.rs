@@ -25,7 +25,7 @@ pub(super) fn read<'a>(header: &'a [u8], head: &mut Head<'a>) -> Result<(), Head
     while !fields.rest.is_empty() {
         let name = fields.text2("a field's name")?;
         let value = fields.text4("a field's value")?;
-        // Java takes an empty name for null, under which nobody looks for anything.
+        // Java reads an empty name as null, so such a field is never looked up.
         if let Some(name) = name {
             head.ext.push(name, value)?;
         }
@@ -36,7 +36,7 @@ pub(super) fn read<'a>(header: &'a [u8], head: &mut Head<'a>) -> Result<(), Head
 /// The header with U+FFFD for the bytes of its fields' values that are not UTF-8, as Java reads them. `None` if it is
 /// malformed, or far longer than that of any send.
 pub(crate) fn with_lossy_values(header: &[u8]) -> Option<Vec<u8>> {
-    /// From the code to the flag.
+    /// The length of the fixed-size fields, from the code to the flag.
     const NUMBERS_LEN: usize = 13;
     const HEADER_BYTES_MAX: usize = 128 << 10;
     let put4 = |out: &mut Vec<u8>, piece: &[u8]| {
@@ -58,8 +58,8 @@ pub(crate) fn with_lossy_values(header: &[u8]) -> Option<Vec<u8>> {
     Some(out)
 }
 
-/// The request code behind the 16 bits a binary header has for it: Java cuts the codes of POP off, and nothing else
-/// uses what is left of them.
+/// Restores a request code from the 16 bits of a binary header. Java truncates the POP codes, and no other request uses
+/// the truncated values.
 fn request_code(short: i16) -> i32 {
     const POP: [i32; 8] = [
         request::POP_MESSAGE,
@@ -74,7 +74,7 @@ fn request_code(short: i16) -> i32 {
     POP.into_iter().find(|code| *code as i16 == short).unwrap_or(i32::from(short))
 }
 
-/// Takes pieces off the front of the header.
+/// A cursor over the unread part of the header.
 struct Reader<'a> {
     rest: &'a [u8],
 }
@@ -86,7 +86,7 @@ impl<'a> Reader<'a> {
         Ok(*array)
     }
 
-    /// A piece behind its own length of four bytes.
+    /// Reads bytes with a four-byte length prefix.
     fn piece4(&mut self, what: &'static str) -> Result<&'a [u8], HeadError> {
         let len = i32::from_be_bytes(self.array(what)?);
         self.piece(usize::try_from(len), what)
@@ -96,7 +96,7 @@ impl<'a> Reader<'a> {
         text(self.piece4(what)?)
     }
 
-    /// Text behind its own length of two bytes.
+    /// Reads a string with a two-byte length prefix.
     fn text2(&mut self, what: &'static str) -> Result<Option<Text<'a>>, HeadError> {
         let len = i16::from_be_bytes(self.array(what)?);
         text(self.piece(usize::try_from(len), what)?)
@@ -110,7 +110,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Text of a binary header, where no text and an empty one are the same.
+/// Decodes a string of a binary header, which cannot distinguish an empty string from an absent one.
 fn text(bytes: &[u8]) -> Result<Option<Text<'_>>, HeadError> {
     let text = std::str::from_utf8(bytes).map_err(|_| HeadError::NotUtf8)?;
     Ok((!text.is_empty()).then_some(Text::plain(text)))
@@ -179,7 +179,7 @@ mod tests {
         assert_eq!(parse(&header).unwrap().code, request::POP_MESSAGE);
         header[..2].copy_from_slice(&3543i16.to_be_bytes());
         assert_eq!(parse(&header).unwrap().code, request::BATCH_ACK_MESSAGE);
-        // In a response the same number is what it says.
+        // A response code is never expanded to a POP code.
         header[12] = 1;
         assert_eq!(parse(&header).unwrap().code, 3543);
         header[..2].copy_from_slice(&[0xFC, 0x18]);

@@ -18,8 +18,8 @@ macro_rules! codes {
     };
 }
 
-/// Codes of requests. Where a comment names two ends, the request goes from the first to the second; without one it
-/// goes from a client or a tool to a broker.
+/// Request codes. "A to B" in a comment names the sender and the receiver. By default, a client or an admin tool sends
+/// the request to a broker.
 pub mod request {
     codes! {
         /// One message, with the long (V1) field names.
@@ -151,7 +151,7 @@ pub mod request {
         ADD_WRITE_PERM_OF_BROKER = 327;
         GET_ALL_PRODUCER_INFO = 328;
         DELETE_EXPIRED_COMMITLOG = 329;
-        /// Served only for a mapping that an ordinary topic fulfils.
+        /// Accepted only if an ordinary topic can provide the requested queue mapping.
         UPDATE_AND_CREATE_STATIC_TOPIC = 513;
         DELETE_TOPIC_IN_BROKER_LIST = 5002;
         DELETE_SUBSCRIPTION_GROUP_LIST = 5003;
@@ -180,7 +180,7 @@ pub mod request {
 
         /// Tool to the leading controller.
         CONTROLLER_ELECT_MASTER = 1002;
-        /// Tool to controller: who leads.
+        /// Tool to controller: returns which controller is the leader.
         CONTROLLER_GET_METADATA_INFO = 1005;
         /// Tool to the leading controller.
         CONTROLLER_GET_SYNC_STATE_DATA = 1006;
@@ -207,49 +207,51 @@ pub mod request {
         NOTIFICATION = 200054;
         POLLING_INFO = 200055;
         POP_ROLLBACK = 200056;
-        /// A receive of a lite group.
+        /// A POP receive by a member of a lite group.
         POP_LITE_MESSAGE = 200070;
-        /// A member of a lite group changes its set of names.
+        /// A member of a lite group changes the set of lite topics that it subscribes to.
         LITE_SUBSCRIPTION_CTL = 200071;
-        /// Broker to client: another member of its exclusive lite group has a name.
+        /// Broker to client: another member of its exclusive lite group has taken over a lite topic.
         NOTIFY_UNSUBSCRIBE_LITE = 200073;
         BATCH_ACK_MESSAGE = 200151;
     }
 }
 
-/// Codes of requests that only metaq knows, between its own nodes and from its own tools. RocketMQ's nodes answer that
-/// they do not support them, and do without.
+/// Codes of requests that only metaq knows, between its own nodes and from its own tools. RocketMQ's nodes respond with
+/// `REQUEST_CODE_NOT_SUPPORTED`, and work without them.
 pub mod own_request {
     codes! {
-        /// Slave to master: answered when topics, groups, offsets or delay progress have changed.
+        /// Slave to master: a long poll that returns when topics, groups, offsets or delay progress have changed.
         WAIT_METADATA_CHANGE = 70001;
         /// Master to slave: the offsets that groups committed at the slave while the master was away.
         GET_KEPT_OFFSETS = 70002;
         /// Tool to slave: become the master.
         PROMOTE_BROKER = 70003;
-        /// Slave that is being promoted to other slaves: follow the old master no more.
+        /// Slave that is being promoted to other slaves: stop replicating from the old master.
         LEAVE_MASTER = 70004;
         /// Slave to master: which topics were deleted, and where the log ended then.
         GET_DELETED_TOPICS = 70005;
-        /// Master that starts to the others of its name: whether one of them is the master now, or is about to be.
+        /// Starting master to the rest of its replica group: checks whether another broker is the master, or is being
+        /// promoted.
         GET_STANDING = 70006;
-        /// Promoted slave to the old master: take no messages any more.
+        /// Promoted slave to the old master: stop accepting messages.
         SUPERSEDE = 70007;
-        /// Tool to broker: where the given-up transactions lie that were put into work again.
+        /// Tool to broker: returns the log positions of the given-up transactions that were resumed.
         GET_RESUMED_TRANSACTIONS = 70008;
-        /// Slave to master: the next numbers of queues that have no record left in the log.
+        /// Slave to master: returns the next offsets of queues that have no record left in the log.
         GET_EXPIRED_QUEUES = 70009;
         /// Tool to NameServer: the brokers that vanished without unregistering, were displaced, or are fenced.
         GET_UNROUTED_BROKERS = 70010;
-        /// Fenced master to NameServer, instead of a registration: it still runs.
+        /// Fenced master to NameServer, instead of a registration: reports that it is still running.
         REPORT_FENCED = 70011;
         /// Tool to broker: give a user a second secret, or drop the older one.
         ROTATE_SECRET = 70012;
         /// Slave to master: responds with users and policies once they differ from the slave's.
         WAIT_ACCESS_CHANGE = 70013;
-        /// NameServer to broker: whether the user who signed the request in the body has the right to it.
+        /// NameServer to broker: whether the user who signed the request in the body is authorized to make it.
         CHECK_ACCESS = 70014;
-        /// Broker to every controller: it lives. The response waits for news of its group.
+        /// Broker to every controller: a heartbeat. The response is held until there is an update for the broker's
+        /// replica group.
         CONTROLLER_HEARTBEAT = 70015;
         /// Master to the leading controller: change the in-sync set, hand over, or confirm the mastership.
         CHANGE_GROUP = 70016;
@@ -261,19 +263,22 @@ pub mod own_request {
         CHANGE_CONTROLLERS = 70019;
         /// Controller to controller: Raft's messages.
         CONTROLLER_RAFT = 70020;
-        /// Master without inner credentials to slave: make the change of users whose request code the field `change` names.
+        /// Master without inner credentials to slave: repeat a change of users. The field `change` holds the original
+        /// request code.
         REPEAT_ACCESS_CHANGE = 70022;
         /// Member to master: this connection carries the frames of the client that it names.
         RELAY_OPEN = 70025;
-        /// Member to former master, one-way: return what is not served, and close after the last response.
+        /// Member to former master, one-way: return the requests that were not served, and close after the last
+        /// response.
         RELAY_LEAVE = 70026;
         /// Former master to member, one-way: the next frame is a request of the client that was not served.
         RELAY_RETURN = 70027;
         /// Slave with failover to master: reports the tables that it has saved, and waits for their next change.
         WAIT_TABLE_CHANGE = 70030;
-        /// Slave with failover to master: who holds which queue lock.
+        /// Slave with failover to master: returns the queue locks and their holders.
         GET_QUEUE_LOCKS = 70031;
-        /// Slave with failover to master, after it has fetched tables: whether that is still the master of its epoch.
+        /// Slave with failover to master, after it has fetched tables: checks that the receiver is still the master of
+        /// its epoch.
         CHECK_MASTER = 70032;
         /// Tool to broker: the members and the lag of each group that the caller may see.
         GET_GROUP_SUMMARIES = 70033;
@@ -283,35 +288,36 @@ pub mod own_request {
         GET_TOPIC_REPORTS = 70035;
         /// Tool to master: take users that it lacks, with their secrets, from the master of another broker name.
         COPY_USERS = 70036;
-        /// Tool to broker: what it has in its bucket, and what fails there.
+        /// Tool to broker: returns the status of its object storage, including failures.
         GET_TIER_STATUS = 70037;
         /// Tool to master: make a backup now, or check the bucket.
         ORDER_TIER = 70038;
-        /// Tool to the leading controller: replica groups have missed a change.
+        /// Tool to the leading controller: records a pending change, which some replica groups have missed.
         MARK_CHANGE = 70039;
         /// Tool to broker: the recorded changes that the caller may see.
         GET_CHANGES = 70040;
-        /// Tool to broker: what each user takes of it.
+        /// Tool to broker: returns each user's resource usage at this broker.
         GET_USAGE = 70041;
         /// To a broker: whether it can open new connections to the other servers, and which load balancers check it.
         PROBE_PEERS = 70042;
-        /// Tool to broker: where the messages with a key are, and how far each group is with them.
+        /// Tool to broker: where the messages with a key are, and their state in each consumer group.
         GET_MESSAGE_STATES = 70043;
-        /// Tool to broker: a page of a topic's messages that wait for their time.
+        /// Tool to broker: a page of a topic's scheduled messages that are not yet due.
         GET_WAITING_MESSAGES = 70044;
         /// Tool to master: drop a group's offsets in one topic.
         FORGET_OFFSETS = 70045;
-        /// Tool to master: a parent's lite topics, and how far its lite groups are.
+        /// Tool to master: a parent's lite topics, and the progress of its lite groups.
         GET_LITE_TOPICS = 70046;
         /// Tool to master: take offsets off a group's record of missed messages.
         END_MISSES = 70047;
         /// Standby to every controller: how far it has copied. The response has the replica groups.
         STANDBY_HEARTBEAT = 70048;
-        /// Tool to standby: how far it is behind.
+        /// Tool to standby: returns its replication lag.
         GET_STANDBY = 70049;
         /// Tool to master: make a dead letter of a group's oldest unfinished message in a queue, and move the group past it.
         SKIP_MESSAGE = 70050;
-        /// Broker to broker: how much of each consumer group's rate it could use. The response has the same.
+        /// Broker to broker: how much of each consumer group's rate limit the sender could use. The response has the
+        /// receiver's figures.
         SHARE_RATES = 70051;
     }
 }
@@ -322,15 +328,16 @@ pub mod response {
         SUCCESS = 0;
         /// Anything unexpected, and several kinds of "not found" (38, 204, 307, 315).
         SYSTEM_ERROR = 1;
-        /// Overload; clients try again, elsewhere first.
+        /// The broker is overloaded. Clients retry, at another broker first.
         SYSTEM_BUSY = 2;
         REQUEST_CODE_NOT_SUPPORTED = 3;
         TRANSACTION_FAILED = 4;
-        /// A send that is stored, its flush not confirmed in time.
+        /// The message is stored, but its flush was not confirmed in time.
         FLUSH_DISK_TIMEOUT = 10;
-        /// A send that is stored, with no slave to copy it. Also 37 and 370 asked of a slave.
+        /// The message is stored, but no slave is available to replicate it. Also a slave's response to END_TRANSACTION
+        /// (37) and RECALL_MESSAGE (370).
         SLAVE_NOT_AVAILABLE = 11;
-        /// A send that is stored, the slave's copy not confirmed in time.
+        /// The message is stored, but the slave did not confirm it in time.
         FLUSH_SLAVE_TIMEOUT = 12;
         MESSAGE_ILLEGAL = 13;
         SERVICE_NOT_AVAILABLE = 14;
@@ -352,7 +359,7 @@ pub mod response {
         SUBSCRIPTION_GROUP_NOT_EXIST = 26;
         FILTER_DATA_NOT_EXIST = 27;
         FILTER_DATA_NOT_LATEST = 28;
-        /// 4.x brokers say 1 where 5.x says this.
+        /// Sent by 5.x brokers where 4.x brokers send `SYSTEM_ERROR`.
         INVALID_PARAMETER = 29;
         TRANSACTION_SHOULD_COMMIT = 200;
         TRANSACTION_SHOULD_ROLLBACK = 201;
@@ -361,7 +368,7 @@ pub mod response {
         NO_BUYER_ID = 204;
         NOT_IN_CURRENT_UNIT = 205;
         CONSUMER_NOT_ONLINE = 206;
-        /// The client a request was passed on to did not answer.
+        /// The broker forwarded the request to a client, which did not respond.
         CONSUME_MSG_TIMEOUT = 207;
         NO_MESSAGE = 208;
         POLLING_FULL = 209;
@@ -369,7 +376,7 @@ pub mod response {
         BROKER_NOT_EXIST = 211;
         BROKER_DISPATCH_NOT_COMPLETE = 212;
         BROADCAST_CONSUMPTION = 213;
-        /// On a pull: Java asks again after 20 ms, not after a second.
+        /// After this response to a pull, the Java client retries in 20 ms instead of a second.
         FLOW_CONTROL = 215;
         NOT_LEADER_FOR_QUEUE = 501;
         ILLEGAL_OPERATION = 604;

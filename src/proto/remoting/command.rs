@@ -8,26 +8,26 @@ use super::language::Language;
 use super::version;
 use super::writer::{close_frame, open_frame, Members, MAX_BINARY_NAME_LEN};
 
-/// Room that ext fields get at once, and their text: enough for a send.
+/// Initial capacity for ext fields (their count, and bytes of text): enough for a send.
 const FIELDS_USUAL: usize = 16;
 const TEXT_USUAL: usize = 256;
 
-/// A request or a response with everything in it.
+/// A request or response that owns its header fields and body.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
     /// A request code or, in a response, a response code.
     pub code: i32,
-    /// What the sender is written in.
+    /// The sender's programming language.
     pub language: Language,
     /// The sender's release.
     pub version: i32,
-    /// The number that ties an answer to its request.
+    /// The correlation id that matches a response to its request.
     pub opaque: i32,
     /// [`FLAG_RESPONSE`] and [`FLAG_ONEWAY`].
     pub flag: i32,
-    /// What an error says.
+    /// The error message.
     pub remark: Option<String>,
-    /// The named values, each name once.
+    /// The header's `extFields`. Names are unique.
     pub ext: ExtList,
     /// What follows the header.
     pub body: Vec<u8>,
@@ -67,18 +67,18 @@ impl Command {
         self
     }
 
-    /// Marked as not to be answered.
+    /// Marks the request as one-way: it gets no response.
     pub fn oneway(mut self) -> Self {
         self.flag |= FLAG_ONEWAY;
         self
     }
 
-    /// Whether this answers a request.
+    /// Whether the response flag is set.
     pub fn is_response(&self) -> bool {
         self.flag & FLAG_RESPONSE != 0
     }
 
-    /// Whether this must not be answered.
+    /// Whether this is a one-way request, which must get no response.
     pub fn is_oneway(&self) -> bool {
         self.flag & FLAG_ONEWAY != 0
     }
@@ -133,7 +133,7 @@ impl Command {
                 return Err(EncodeError::NameTooLong(name.len()));
             }
         }
-        // Else a new buffer grows six times on the way.
+        // Without this reservation, a new buffer is reallocated six times.
         out.reserve(USUAL_HEADER_LEN + body.len());
         let start = out.len();
         let members = Members {
@@ -154,10 +154,10 @@ impl Command {
     }
 }
 
-/// Bytes of a frame without its body, about, if it is a send or a pull in JSON.
+/// The approximate size of a send or pull frame with a JSON header, excluding the body.
 const USUAL_HEADER_LEN: usize = 512;
 
-/// A command that has no form on the wire.
+/// Why a command cannot be encoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EncodeError {
     /// A field's name whose length does not fit the 16 bits of a binary header; cutting it would rename the field.

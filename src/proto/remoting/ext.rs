@@ -9,7 +9,7 @@ use super::text::Text;
 /// two or three of the signature.
 const INLINE: usize = 18;
 
-/// The most fields of one header. Real ones stay below 30; without an end, 16 MiB of `"":0,` would take 160 MiB here.
+/// The most fields of one header. Real ones stay below 30; without a limit, 16 MiB of `"":0,` would take 160 MiB here.
 pub const MAX_EXT_FIELDS: usize = 1024;
 
 /// One named value.
@@ -39,7 +39,7 @@ impl Default for ExtFields<'_> {
 }
 
 impl<'a> ExtFields<'a> {
-    /// Fields out of text that was never a header.
+    /// Builds the fields from plain name-value pairs, without parsing a header.
     pub(super) fn from_pairs(pairs: impl Iterator<Item = (&'a str, &'a str)>) -> Result<Self, HeadError> {
         let mut fields = Self::default();
         for (name, value) in pairs {
@@ -57,7 +57,7 @@ impl<'a> ExtFields<'a> {
         Ok(())
     }
 
-    /// The place for a field that `inline` has none for.
+    /// Returns a slot on the heap for a new field, once `inline` is full.
     #[cold]
     fn spill(&mut self) -> Result<&mut ExtField<'a>, HeadError> {
         if self.count == MAX_EXT_FIELDS {
@@ -85,7 +85,8 @@ impl<'a> ExtFields<'a> {
         }
     }
 
-    /// All fields as they came, repeated names and nulls included: whoever collects them lets the last one win.
+    /// All fields as they came, repeated names and nulls included. A caller that collects them must keep the last of a
+    /// repeated name.
     pub fn iter(&self) -> std::slice::Iter<'_, ExtField<'a>> {
         self.as_slice().iter()
     }
@@ -115,7 +116,7 @@ impl<'a> ExtFields<'a> {
         integer(name, self.get(name), "a 64-bit integer")
     }
 
-    /// The truth of `name`: as in Java whatever is not `true` is false. `None` if absent or null.
+    /// The field `name` as a boolean. As in Java, anything but `true` is false. `None` if absent or null.
     pub fn bool(&self, name: &str) -> Option<bool> {
         self.get(name).map(truth)
     }
@@ -148,7 +149,7 @@ pub trait ExtSink {
         self.put_plain(name, itoa::Buffer::new().format(value));
     }
 
-    /// Adds a field that holds a truth.
+    /// Adds a field that holds a boolean.
     #[inline(always)]
     fn put_bool(&mut self, name: &'static str, value: bool) {
         self.put_plain(name, if value { "true" } else { "false" });
@@ -161,7 +162,7 @@ impl ExtSink for Vec<(Cow<'static, str>, String)> {
     }
 }
 
-/// What can be written as ext fields: all of [`requests`](super::requests).
+/// A value that can be written as ext fields, such as any type of [`requests`](super::requests).
 pub trait ToExt {
     /// Writes the fields that are present to `sink`.
     fn encode(&self, sink: &mut impl ExtSink);
@@ -192,24 +193,24 @@ pub(super) fn truth(text: Text<'_>) -> bool {
     text.with(|text| text.eq_ignore_ascii_case("true"))
 }
 
-/// How much of a value that is no number an error repeats.
+/// How many characters of a non-numeric value an error quotes.
 const SHOWN_CHARS: usize = 64;
 
-/// A field that a request needs and that is not there or cannot be read. The request is answered with code 1 and this
-/// text as remark.
+/// A required field is missing, or a field cannot be parsed. The response has the code `SYSTEM_ERROR`, and this error
+/// as its remark.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FieldError {
     /// Absent, null or, where a number belongs, empty.
     #[error("the field `{0}` is missing")]
     Missing(&'static str),
-    /// There, and no number.
+    /// The field is present, but is not a valid number.
     #[error("the field `{name}` is not {wanted}: `{value}`")]
     NotANumber {
-        /// The field.
+        /// The field's name.
         name: &'static str,
-        /// What belongs there.
+        /// The expected type, such as "a 32-bit integer".
         wanted: &'static str,
-        /// The beginning of what stands there.
+        /// The first characters of the actual value.
         value: String,
     },
 }

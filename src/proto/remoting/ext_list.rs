@@ -2,8 +2,8 @@
 
 use super::ext::ExtSink;
 
-/// Named values in their order, each name once. All texts stand in one buffer: a send has 14 fields, and 28 allocations for
-/// one message are half of what it costs its client.
+/// Ext fields in insertion order, with unique names. They share one buffer: a send has 14 fields, and 28 allocations
+/// would be half of the client's cost per message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ExtList {
     /// Names and values one after the other.
@@ -13,7 +13,7 @@ pub struct ExtList {
 }
 
 impl ExtList {
-    /// Makes room for so many more fields with so many bytes of text.
+    /// Reserves capacity for `fields` more fields and `bytes` more bytes of text.
     pub(super) fn reserve(&mut self, fields: usize, bytes: usize) {
         self.text.reserve(bytes);
         self.ends.reserve(fields);
@@ -27,13 +27,13 @@ impl ExtList {
         self.ends.push((name_end, self.text.len()));
     }
 
-    /// Puts a field at the end, in the place of one of that name.
+    /// Appends a field, and removes any earlier field of that name.
     pub fn set(&mut self, name: &str, value: &str) {
         self.retain(|known, _| known != name);
         self.push(name, value);
     }
 
-    /// Keeps the fields that `wanted` wants.
+    /// Keeps only the fields for which `wanted` returns true.
     pub fn retain(&mut self, mut wanted: impl FnMut(&str, &str) -> bool) {
         let kept = self.iter().filter(|(name, value)| wanted(name, value)).collect();
         *self = kept;
@@ -54,12 +54,12 @@ impl ExtList {
         })
     }
 
-    /// How many there are.
+    /// The number of fields.
     pub fn len(&self) -> usize {
         self.ends.len()
     }
 
-    /// Whether there are none.
+    /// Whether the list has no fields.
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()
     }

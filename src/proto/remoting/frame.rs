@@ -7,10 +7,10 @@
 /// The longest frame either side may send, its four length bytes included.
 pub const MAX_FRAME_LEN: usize = 16 * 1024 * 1024;
 
-/// The length field.
+/// The size of a frame's length field.
 pub(super) const LENGTH_LEN: usize = 4;
 
-/// How the header of a frame is written. A peer may change it from frame to frame; an answer uses its request's.
+/// How the header of a frame is written. A peer may change it from frame to frame; a response uses that of its request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Serialization {
     /// `JSON`, type byte 0.
@@ -48,14 +48,14 @@ pub struct RawFrame<'a> {
     pub len: usize,
 }
 
-/// Bytes that are no frame. The stream has lost its step: nothing after them can be read either, and no answer can be
-/// tied to a request, so the connection closes.
+/// A framing error. The next frame's start is unknown and no response can be matched to a request, so the connection
+/// closes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    /// Less than the word that every frame begins with.
+    /// The frame is too short for the four bytes of serialization type and header length.
     #[error("a frame of {0} bytes cannot hold its header length")]
     TooShort(u32),
-    /// Above [`MAX_FRAME_LEN`], or negative in the eyes of a Java peer.
+    /// Above [`MAX_FRAME_LEN`], or negative when read as a Java `int`.
     #[error("a frame of {0} bytes exceeds the limit of {max} bytes", max = MAX_FRAME_LEN - LENGTH_LEN)]
     TooLong(u32),
     /// Neither JSON nor ROCKETMQ.
@@ -83,8 +83,8 @@ impl FrameError {
     }
 }
 
-/// Cuts the first frame off `bytes`; `None` if more bytes have to come first. Looks at nothing behind that frame, and
-/// complains as soon as the bytes at hand show that no more of them would help.
+/// Returns the first frame of `bytes`, or `None` if it is incomplete. Reads nothing past that frame, and fails as soon
+/// as the bytes received so far prove it invalid.
 pub fn next(bytes: &[u8]) -> Result<Option<RawFrame<'_>>, FrameError> {
     let Some((length, rest)) = bytes.split_first_chunk() else { return Ok(None) };
     let length = check_length(u32::from_be_bytes(*length))?;
@@ -100,8 +100,8 @@ pub fn next(bytes: &[u8]) -> Result<Option<RawFrame<'_>>, FrameError> {
     Ok(Some(RawFrame { serialization, header, body, len: LENGTH_LEN + length as usize }))
 }
 
-/// How many bytes the first frame of `bytes` has in all, as soon as its length field is there: what a reader needs
-/// to make room for.
+/// The total size of the first frame of `bytes`, so that a reader can size its buffer. `None` until the length field is
+/// complete.
 pub fn announced_len(bytes: &[u8]) -> Result<Option<usize>, FrameError> {
     let Some(length) = bytes.first_chunk() else { return Ok(None) };
     Ok(Some(LENGTH_LEN + check_length(u32::from_be_bytes(*length))? as usize))

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use super::requests::{self, SendHeader, SendNames};
 use super::{frame, Command, ExtFields, Head, RawFrame, Serialization, ToExt};
 
-/// Bytes off a connection: frames are cut within what is there and their headers are read or refused.
+/// Checks that frames stay within the input, and that each header parses or fails without a panic.
 pub fn frames(bytes: &[u8]) {
     let mut rest = bytes;
     while let Ok(Some(frame)) = frame::next(rest) {
@@ -17,14 +17,13 @@ pub fn frames(bytes: &[u8]) {
     }
 }
 
-/// A header is a value or an error. A value can be written and read back, and so can what each type of request makes
-/// of it.
+/// Checks that a header which parses survives a round trip, both as a command and as each typed request.
 pub fn header(serialization: Serialization, header: &[u8]) {
     let Ok(head) = Head::parse(serialization, header) else { return };
     typed(&head.ext);
     let command = Command::decode(&RawFrame { serialization, header, body: b"body", len: 0 }).expect("it was parsed");
     assert_eq!(rewritten(&command, Serialization::Json), Some(command.clone()), "JSON keeps everything");
-    // A binary header has no empty texts and fewer bits, but what has been through one stays as it is.
+    // The binary encoding drops empty strings and truncates numbers, but a second round trip changes nothing.
     if let Some(binary) = rewritten(&command, Serialization::RocketMq) {
         assert_eq!(rewritten(&binary, Serialization::RocketMq), Some(binary));
     }
@@ -37,7 +36,7 @@ fn rewritten(command: &Command, serialization: Serialization) -> Option<Command>
     Some(Command::decode(&frame).expect("we wrote it"))
 }
 
-/// Each type takes the fields or refuses them, and reads what it writes.
+/// Checks that each typed header either rejects the fields or survives a round trip.
 fn typed(ext: &ExtFields<'_>) {
     for code in [super::request::SEND_MESSAGE, super::request::SEND_MESSAGE_V2] {
         if let Ok(header) = SendHeader::decode(code, ext) {

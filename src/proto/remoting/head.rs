@@ -8,7 +8,8 @@ use super::{binary, json};
 
 /// Bit of `flag`: this is a response.
 pub const FLAG_RESPONSE: i32 = 1;
-/// Bit of `flag`: nobody waits for an answer. The Go client never sets it; the C++ client sets it on answers.
+/// Bit of `flag`: a one-way request, which gets no response. The Go client never sets it; the C++ client sets it on
+/// responses.
 pub const FLAG_ONEWAY: i32 = 2;
 
 /// A request's or response's header. Its texts are slices of the header's bytes.
@@ -16,17 +17,17 @@ pub const FLAG_ONEWAY: i32 = 2;
 pub struct Head<'a> {
     /// A request code or, in a response, a response code; 0 if absent.
     pub code: i32,
-    /// What the sender is written in.
+    /// The sender's programming language.
     pub language: Language,
     /// The sender's release, see [`version`](super::version); 0 if absent.
     pub version: i32,
-    /// The number by which the requester knows the answer. Each end of a connection numbers its own requests.
+    /// The correlation id that matches a response to its request. Each end of a connection numbers its own requests.
     pub opaque: i32,
     /// [`FLAG_RESPONSE`] and [`FLAG_ONEWAY`].
     pub flag: i32,
-    /// What an error says; Go and C++ clients send it empty.
+    /// The error message. Go and C++ clients send it empty.
     pub remark: Option<Text<'a>>,
-    /// The named values.
+    /// The header's `extFields`.
     pub ext: ExtFields<'a>,
 }
 
@@ -39,8 +40,8 @@ impl<'a> Head<'a> {
         Ok(head)
     }
 
-    /// Reads a header in the place of the last one. A head has room for many fields, so where one read brought many
-    /// frames, it is quicker to use one for all of them. After an error its content means nothing.
+    /// Parses a header into `self`, replacing its content. A `Head` is large, so reusing one for all frames of a socket
+    /// read is faster. After an error, its content is unspecified.
     pub fn read(&mut self, serialization: Serialization, header: &'a [u8]) -> Result<(), HeadError> {
         self.clear();
         match serialization {
@@ -60,35 +61,35 @@ impl<'a> Head<'a> {
         ext.clear();
     }
 
-    /// Whether this answers a request.
+    /// Whether the response flag is set.
     pub fn is_response(&self) -> bool {
         self.flag & FLAG_RESPONSE != 0
     }
 
-    /// Whether this must not be answered.
+    /// Whether this is a one-way request, which must get no response.
     pub fn is_oneway(&self) -> bool {
         self.flag & FLAG_ONEWAY != 0
     }
 }
 
-/// A header that cannot be read. There is no `opaque` to answer to: the connection closes.
+/// A header that cannot be read. Without its `opaque` no response is possible, so the connection closes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HeadError {
-    /// Bytes that are no text where text belongs.
+    /// A string in the header is not UTF-8.
     #[error("the header is not UTF-8")]
     NotUtf8,
     /// A JSON header that is not JSON.
     #[error("the JSON header is malformed at byte {at}: expected {expected}")]
     NotJson {
-        /// Where in the header.
+        /// The byte offset in the header.
         at: usize,
-        /// What would have gone on.
+        /// What the parser expected at that offset.
         expected: &'static str,
     },
-    /// A JSON header with too many objects and arrays in each other.
+    /// A JSON header that is nested too deeply.
     #[error("the JSON header is nested deeper than {max} levels", max = json::MAX_DEPTH)]
     TooDeep,
-    /// A member the protocol needs as a number is none.
+    /// The named JSON member must be a 32-bit integer, and is not.
     #[error("the header's `{0}` is not a 32-bit integer")]
     NotANumber(&'static str),
     /// A binary header that ends too early, or a length in it that is negative or too large.

@@ -6,8 +6,7 @@ use super::language::Language;
 use super::text::{separator, Text};
 use crate::proto::words;
 
-/// How deep objects and arrays may sit in each other. The protocol knows two levels; members it does not know may have
-/// more.
+/// The nesting limit for objects and arrays. The protocol uses two levels, but unknown members may have more.
 pub(super) const MAX_DEPTH: u32 = 64;
 
 /// Reads a JSON header into `head`, which is empty. Members may come in any order, be absent or null; unknown ones are
@@ -29,7 +28,7 @@ pub(super) fn read<'a>(header: &'a [u8], head: &mut Head<'a>) -> Result<(), Head
                 Member::Code => code = number(value),
                 Member::Opaque => opaque = number(value),
                 Member::Flag => flag = number(value),
-                // Neither decides how to answer, so whatever a client says here is fine.
+                // Neither version nor language decides how to respond, so any value is accepted.
                 Member::Version => head.version = number(value).unwrap_or_default(),
                 Member::Language => head.language = value.map_or(Language::Java, |text| text.with(Language::from_text)),
                 Member::Remark => head.remark = value,
@@ -91,7 +90,7 @@ fn number(value: Option<Text<'_>>) -> Option<i32> {
     value.map_or(Some(0), Text::integer)
 }
 
-/// What opens and closes a list.
+/// The opening and closing bracket of an object or array.
 type Brackets = (u8, u8);
 const OBJECT: Brackets = (b'{', b'}');
 const ARRAY: Brackets = (b'[', b']');
@@ -100,19 +99,19 @@ const ARRAY: Brackets = (b'[', b']');
 #[derive(Clone, Copy)]
 struct Scanner<'a> {
     rest: &'a str,
-    /// Of the whole text.
+    /// The length of the whole input, for the offsets in errors.
     len: usize,
 }
 
 impl<'a> Scanner<'a> {
-    /// Reads the beginning of a list; `false` if that was all of it.
+    /// Reads the opening bracket. Returns `false` if the object or array is empty.
     #[inline(always)]
     fn open(&mut self, (open, close): Brackets) -> Result<bool, HeadError> {
         self.expect(open, "an object")?;
         Ok(!self.token(close))
     }
 
-    /// Reads what follows an item of a list; `false` if that is its end.
+    /// Reads the comma or the closing bracket after an item. Returns `false` for the bracket.
     #[inline(always)]
     fn goes_on(&mut self, (_, close): Brackets) -> Result<bool, HeadError> {
         if self.token(b',') {
@@ -130,7 +129,8 @@ impl<'a> Scanner<'a> {
         Ok(name)
     }
 
-    /// The same at the top of a header, where to compare with each known name is quicker than to search for the quote.
+    /// Reads a top-level member's name and the colon. Comparing with each known name is faster than searching for the
+    /// closing quote.
     #[inline(always)]
     fn member(&mut self) -> Result<Member, HeadError> {
         for (name, member) in &MEMBERS {
@@ -165,7 +165,7 @@ impl<'a> Scanner<'a> {
         Ok(Some(&from[..from.len() - self.rest.len()]).filter(|text| *text != "null").map(Text::plain))
     }
 
-    /// Reads a string behind its first quote, checks its escapes and leaves them as they are.
+    /// Reads a string after its opening quote, checks its escapes and leaves them as they are.
     #[inline(always)]
     fn string(&mut self) -> Result<Text<'a>, HeadError> {
         let bytes = self.rest.as_bytes();
@@ -257,13 +257,14 @@ impl<'a> Scanner<'a> {
         }
     }
 
-    /// Reads blanks, and then `token` if it stands there. No client sends blanks, so they are looked for second.
+    /// Consumes `token` if it comes next, after any whitespace. No client sends whitespace, so the direct match is
+    /// tried first.
     #[inline(always)]
     fn token(&mut self, token: u8) -> bool {
         self.byte(token) || self.peek() == Some(token) && self.byte(token)
     }
 
-    /// Reads a character of ASCII if it stands here.
+    /// Consumes the ASCII character `byte` if it comes next.
     #[inline(always)]
     fn byte(&mut self, byte: u8) -> bool {
         let is_here = matches!(self.rest.as_bytes(), [first, ..] if *first == byte);
@@ -273,7 +274,7 @@ impl<'a> Scanner<'a> {
         is_here
     }
 
-    /// Reads blanks and tells what follows them.
+    /// Skips whitespace, and returns the next byte without consuming it.
     #[inline(always)]
     fn peek(&mut self) -> Option<u8> {
         if let [..=b' ', ..] = self.rest.as_bytes() {

@@ -1,6 +1,6 @@
 //! The header field `language`: the peer's programming language.
 
-/// `language` of a header. Servers answer [`Language::Java`], the only name that every client knows.
+/// `language` of a header. Servers respond with [`Language::Java`], the only name that every client knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Language {
     /// `JAVA`, and what a header without the member means.

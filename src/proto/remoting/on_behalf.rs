@@ -29,7 +29,7 @@ impl Command {
         }
     }
 
-    /// A voucher can be replayed like a signature, so no client may get one.
+    /// Removes the caller's address and voucher. A voucher can be replayed like a signature, so no client may get one.
     pub(crate) fn remove_caller(&mut self) {
         if self.ext(CALLER_ADDRESS).is_some() {
             self.ext.retain(|name, _| ![CALLER_ADDRESS, CALLER_VOUCHER].contains(&name));

@@ -34,7 +34,7 @@ pub(crate) enum Reason {
     LiteNotSubscribed,
     /// The master has made a change, and its in-sync set has not saved it in time.
     NotConfirmed,
-    /// Other slaves may have acknowledged messages that the one to be promoted lacks.
+    /// Other slaves may have acknowledged messages that the slave to be promoted lacks.
     UnsafePromotion,
     /// The broker's replica group was retired.
     GroupRetired,
@@ -64,7 +64,7 @@ impl Reason {
         Reason::NAMES.iter().find(|(reason, _)| *reason == self).expect("every reason has a name").1
     }
 
-    /// `None` for a reason of a later release.
+    /// Parses a wire name. `None` for a reason that a later release has added.
     pub(crate) fn named(name: &str) -> Option<Reason> {
         Reason::NAMES.iter().find(|(_, known)| *known == name).map(|(reason, _)| *reason)
     }

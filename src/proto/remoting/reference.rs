@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{frame, fuzzing, Command, Head, Language, RawFrame, Serialization};
 
-/// A header as values.
+/// A parsed header in owned form, for comparing the two parsers.
 #[derive(Debug, PartialEq)]
 struct Values {
     numbers: [i32; 4],
@@ -58,7 +58,7 @@ fn value_text(value: &Value) -> Option<String> {
     }
 }
 
-/// JSON between tokens.
+/// Whitespace between JSON tokens.
 fn blank() -> impl Strategy<Value = &'static str> {
     prop_oneof![6 => Just(""), 1 => Just(" "), 1 => Just("\n"), 1 => Just("\t\r\n ")]
 }
@@ -104,7 +104,8 @@ fn value() -> impl Strategy<Value = String> {
     })
 }
 
-/// A value of an ext field. Numbers are whole and nothing is nested: of all else `serde_json` does not keep the text.
+/// A value of an ext field. Numbers are whole and nothing is nested: `serde_json` does not keep the source text of
+/// other values.
 fn ext_value() -> impl Strategy<Value = String> {
     prop_oneof![8 => string(), 1 => any::<i64>().prop_map(|number| number.to_string()), 1 => Just("null".to_owned())]
 }
@@ -216,7 +217,7 @@ proptest! {
     #[test]
     fn any_bytes_are_frames_or_errors(mut bytes in vec(any::<u8>(), 0..300), len in 0..300u32, kind in 0..3u8) {
         fuzzing::frames(&bytes);
-        // With a plausible prefix the rest is looked at, too.
+        // A plausible frame prefix makes the parser reach the header.
         if let Some(prefix) = bytes.first_chunk_mut::<8>() {
             let [_, header @ ..] = (len / 2).to_be_bytes();
             prefix[..4].copy_from_slice(&len.to_be_bytes());

@@ -19,7 +19,7 @@ const UNIQUE_KEY_QUERY: &str = "_UNIQUE_KEY_QUERY";
 const SIGNATURE_LEN: usize = 20;
 
 thread_local! {
-    /// The values of the request at hand, and one of them with its JSON escapes undone.
+    /// Reused buffers: the current request's concatenated field values, and one unescaped value.
     static SCRATCH: RefCell<(Vec<u8>, String)> = const { RefCell::new((Vec::new(), String::new())) };
 }
 
@@ -38,7 +38,8 @@ impl<'a> Signed<'a> {
         Some(Signed { user, ext, body, version })
     }
 
-    /// Whether `secret` signed it. The comparison takes constant time (SEC-3).
+    /// Whether the request was signed with `secret`. The comparison takes constant time, so that its timing does not
+    /// leak the signature.
     pub(crate) fn is_by(&self, secret: &Secret) -> bool {
         // The decoder wants room for whole groups of three bytes.
         let mut signature = [0; SIGNATURE_LEN + 1];
@@ -72,7 +73,8 @@ impl Command {
         self.ext.push(SIGNATURE, &signature);
     }
 
-    /// Whoever receives a signed request can replay it, so one that is passed on to a client must not stay signed.
+    /// Removes the signature and its credential fields. A signed request can be replayed, so this must precede
+    /// forwarding it to a client.
     pub(crate) fn remove_signature(&mut self) {
         let signs = |name: &str| [ACCESS_KEY, SIGNATURE, SECURITY_TOKEN].contains(&name);
         if self.ext.iter().any(|(name, _)| signs(name)) {

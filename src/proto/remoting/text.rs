@@ -5,8 +5,7 @@ use std::fmt;
 
 use crate::proto::words;
 
-/// Text out of a header, still as it stood there. Reading a header copies nothing; a value that holds JSON escapes is
-/// unescaped when it is asked for.
+/// A string borrowed from a header in its wire form. Parsing copies nothing; JSON escapes are decoded on access.
 #[derive(Clone, Copy, Default)]
 pub struct Text<'a> {
     raw: &'a str,
@@ -15,7 +14,7 @@ pub struct Text<'a> {
 }
 
 impl<'a> Text<'a> {
-    /// Text that means what it says.
+    /// Wraps a string that needs no unescaping.
     pub const fn plain(raw: &'a str) -> Self {
         Self { raw, escapes: 0 }
     }
@@ -35,7 +34,7 @@ impl<'a> Text<'a> {
         }
     }
 
-    /// What `inspect` makes of the text. Quicker than [`Text::str`], whose result goes through memory.
+    /// Calls `inspect` with the unescaped text. Faster than [`Text::str`], whose result goes through memory.
     #[inline(always)]
     pub(super) fn with<T>(self, inspect: impl FnOnce(&str) -> T) -> T {
         let owned;
@@ -47,7 +46,7 @@ impl<'a> Text<'a> {
         })
     }
 
-    /// The whole number that it spells, if `T` holds that. As in Java it may have a `+`, and no blanks.
+    /// Parses the text as an integer that fits `T`. As in Java, a leading `+` is allowed and whitespace is not.
     #[inline(always)]
     pub(super) fn integer<T: TryFrom<i64>>(self) -> Option<T> {
         let number = match self.raw.as_bytes() {
@@ -79,7 +78,7 @@ impl<'a> Text<'a> {
         self.raw.contains(word) || self.escapes > 0 && memchr::memchr_iter(b'\\', bytes).any(spells_letter)
     }
 
-    /// Whether there is nothing in it.
+    /// Whether the text is empty.
     pub const fn is_empty(self) -> bool {
         self.raw.is_empty()
     }

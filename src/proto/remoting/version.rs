@@ -2,23 +2,23 @@
 //!
 //! A release 4.a.b is 213 + 20·a + 2·b, 5.a.b is 413 + 20·a + 2·b, the snapshot before it one less.
 
-/// From here on a registration's body is a `RegisterBrokerBody`; below it is a bare topic table.
+/// From this version on, a registration's body is a `RegisterBrokerBody`. Before, it is a bare topic table.
 pub const V3_0_11: i32 = 37;
-/// From here on a client answers 307 and 309.
+/// From this version on, a client handles GET_CONSUMER_RUNNING_INFO (307) and CONSUME_MESSAGE_DIRECTLY (309).
 pub const V3_1_8_SNAPSHOT: i32 = 62;
-/// From here on `maxReconsumeTimes` of a request counts.
+/// From this version on, a request's `maxReconsumeTimes` is honored.
 pub const V3_4_9: i32 = 121;
 /// Below this broker version Java clients refuse SQL92 subscriptions.
 pub const V4_1_0_SNAPSHOT: i32 = 232;
-/// Up to here `_UNIQUE_KEY_QUERY` is outside the signature.
+/// Up to this version, `_UNIQUE_KEY_QUERY` is outside the signature.
 pub const V4_9_3: i32 = 399;
-/// From here on Apache's NameServer answers routes in standard JSON.
+/// For clients from this version on, Apache's NameServer returns routes in standard JSON.
 pub const V4_9_4: i32 = 401;
-/// From here on a compressed registration carries queue mappings.
+/// From this version on, a compressed registration carries queue mappings.
 pub const V5_0_0: i32 = 413;
 /// Clients above this one understand `GO_AWAY`.
 pub const V5_3_1: i32 = 475;
-/// What metaq says of itself in every answer.
+/// The version that metaq reports in every response.
 pub const CURRENT: i32 = 479;
 
 const V4_0_0: i32 = 213;

@@ -5,7 +5,7 @@ use super::frame::{Serialization, MAX_FRAME_LEN};
 use super::language::Language;
 use crate::proto::words;
 
-/// The members of a header but for the ext fields.
+/// All of a header except its ext fields.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Members<'a> {
     pub code: i32,
@@ -55,7 +55,7 @@ pub(super) fn close_frame(out: &mut Vec<u8>, start: usize) -> Result<(), usize> 
 const PREFIX_LEN: usize = 8;
 
 /// Members in alphabetical order and without nulls, as a Java peer writes them. `extFields` is there even if empty,
-/// because clients look into it unasked, and `serializeTypeCurrentRPC` because strict readers miss it.
+/// because clients read it without checking, and `serializeTypeCurrentRPC` because strict parsers require it.
 #[inline]
 fn json_header(out: &mut Vec<u8>, members: Members<'_>, ext: impl FnOnce(&mut ExtWriter<'_>)) {
     out.extend_from_slice(b"{\"code\":");
@@ -133,7 +133,7 @@ impl ExtWriter<'_> {
         }
     }
 
-    /// Writes a field of ours; `push` writes its value into a JSON string.
+    /// Writes a field whose name is a constant. In a JSON header, `push` writes the string's content.
     #[inline(always)]
     fn put_with(&mut self, name: &'static str, value: &str, push: fn(&mut Vec<u8>, &str)) {
         if self.serialization != Serialization::Json || first_to_escape(name.as_bytes()).is_some() {
@@ -150,7 +150,7 @@ impl ExtWriter<'_> {
     }
 }
 
-/// Inlined, so that what is known of a name or value when compiling is not looked at for each answer.
+/// The methods are inlined, so that constant names and values are checked at compile time and not for each response.
 impl ExtSink for ExtWriter<'_> {
     #[inline(always)]
     fn put_str(&mut self, name: &'static str, value: &str) {

@@ -5,33 +5,34 @@ use std::borrow::Cow;
 use super::fields::ext_fields;
 
 ext_fields! {
-    /// 3001 to 3004, and 70012.
+    /// Names the user to create, update, delete or get: AUTH_CREATE_USER (3001) to AUTH_GET_USER (3004), and
+    /// ROTATE_SECRET (70012).
     pub struct UserRequest<'a> {
         username: Option<Cow<'a, str>> = "username",
     }
 }
 
 ext_fields! {
-    /// 3005.
+    /// AUTH_LIST_USER (3005): lists users.
     pub struct ListUsers<'a> {
-        /// A part of the name.
+        /// Lists only users whose name contains this text.
         filter: Option<Cow<'a, str>> = "filter",
     }
 }
 
 ext_fields! {
-    /// 3006 to 3009.
+    /// Names the policy to create, update, delete or get: AUTH_CREATE_ACL (3006) to AUTH_GET_ACL (3009).
     pub struct AclRequest<'a> {
         /// `User:NAME`.
         subject: Option<Cow<'a, str>> = "subject",
         policy_type: Option<Cow<'a, str>> = "policyType",
-        /// What 3008 deletes; all of the user's entries without it.
+        /// The resource whose entry AUTH_DELETE_ACL deletes. If absent, all of the user's entries are deleted.
         resource: Option<Cow<'a, str>> = "resource",
     }
 }
 
 ext_fields! {
-    /// 3010.
+    /// AUTH_LIST_ACL (3010): lists ACL policies.
     pub struct ListAcls<'a> {
         subject_filter: Option<Cow<'a, str>> = "subjectFilter",
         resource_filter: Option<Cow<'a, str>> = "resourceFilter",
@@ -39,16 +40,17 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 70013. The response has the encrypted table as its body, or no body if nothing changed.
+    /// WAIT_ACCESS_CHANGE (70013): a slave's long poll for changes of users and policies. The response has the
+    /// encrypted table as its body, or no body if nothing changed.
     pub struct WaitAccessChange {
         broker_id: i64 = "brokerId",
-        /// Of the table that the slave has saved. Absent until the master has responded once.
+        /// The revision of the table that the slave has saved. Absent until the master has responded once.
         revision: Option<i64> = "revision",
     }
 }
 
 ext_fields! {
-    /// 70014.
+    /// CHECK_ACCESS (70014): a NameServer has a broker authorize the signed request in the body.
     pub struct CheckAccess<'a> {
         /// The `ip:port` that the request came from.
         peer: Cow<'a, str> = "peer",

@@ -8,7 +8,7 @@ use super::fields::ext_fields;
 pub(crate) const MASTER_ONLY: &str = "masterOnly";
 
 ext_fields! {
-    /// 17.
+    /// UPDATE_AND_CREATE_TOPIC (17): creates a topic, or changes its settings.
     pub struct UpdateAndCreateTopic<'a> {
         topic: Cow<'a, str> = "topic",
         /// Ignored.
@@ -27,14 +27,14 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 215.
+    /// DELETE_TOPIC_IN_BROKER (215): deletes a topic at one broker.
     pub struct DeleteTopicInBroker<'a> {
         topic: Cow<'a, str> = "topic",
     }
 }
 
 ext_fields! {
-    /// 351.
+    /// GET_TOPIC_CONFIG (351): returns one topic's settings.
     pub struct GetTopicConfig<'a> {
         topic: Cow<'a, str> = "topic",
         /// Whether a static topic's queues are meant.
@@ -43,33 +43,34 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 207.
+    /// DELETE_SUBSCRIPTIONGROUP (207): deletes a consumer group.
     pub struct DeleteSubscriptionGroup<'a> {
         group_name: Cow<'a, str> = "groupName",
-        /// 4.9 has its own name for it.
+        /// Whether to delete the group's offsets too. RocketMQ 4.9 calls the field `removeOffset`.
         clean_offset: bool = "cleanOffset" | "removeOffset" or false,
     }
 }
 
 ext_fields! {
-    /// 352.
+    /// GET_SUBSCRIPTIONGROUP_CONFIG (352): returns one consumer group's settings.
     pub struct GetSubscriptionGroupConfig<'a> {
         group: Cow<'a, str> = "group",
     }
 }
 
 ext_fields! {
-    /// 353.
+    /// UPDATE_AND_GET_GROUP_FORBIDDEN (353): sets or returns whether a consumer group may read a topic.
     pub struct UpdateAndGetGroupForbidden<'a> {
         group: Cow<'a, str> = "group",
         topic: Cow<'a, str> = "topic",
-        /// Absent: only asked.
+        /// The new permission. If absent, the request only reads the current one.
         readable: Option<bool> = "readable",
     }
 }
 
 ext_fields! {
-    /// 21. Tools after 5.3.3 ask page by page; an answer without `totalTopicNum` counts as complete.
+    /// GET_ALL_TOPIC_CONFIG (21): returns all topics' settings. Tools after 5.3.3 request pages; a response without
+    /// `totalTopicNum` counts as complete.
     pub struct GetAllTopicConfig<'a> {
         topic_seq: Option<i32> = "topicSeq",
         data_version: Option<Cow<'a, str>> = "dataVersion",
@@ -78,7 +79,8 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 201. Tools after 5.3.3 ask page by page; an answer without `totalGroupNum` counts as complete.
+    /// GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201): returns all consumer groups' settings. Tools after 5.3.3 request pages;
+    /// a response without `totalGroupNum` counts as complete.
     pub struct GetAllSubscriptionGroupConfig<'a> {
         group_seq: Option<i32> = "groupSeq",
         data_version: Option<Cow<'a, str>> = "dataVersion",
@@ -87,7 +89,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 906, request and answer.
+    /// EXCHANGE_BROKER_HA_INFO (906), request and response: the master's addresses and flush offset.
     pub struct ExchangeBrokerHaInfo<'a> {
         master_ha_address: Option<Cow<'a, str>> = "masterHaAddress",
         master_flush_offset: Option<i64> = "masterFlushOffset",
@@ -96,7 +98,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 908.
+    /// RESET_MASTER_FLUSH_OFFSET (908): sets the master's flush offset as a slave knows it.
     pub struct ResetMasterFlushOffset {
         master_flush_offset: i64 = "masterFlushOffset",
     }

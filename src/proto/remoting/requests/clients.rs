@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::fields::ext_fields;
 
 ext_fields! {
-    /// 222, from a tool to the broker.
+    /// INVOKE_BROKER_TO_RESET_OFFSET (222), from a tool to the broker: resets a consumer group's offsets in a topic.
     pub struct ResetOffset<'a> {
         topic: Cow<'a, str> = "topic",
         group: Cow<'a, str> = "group",
@@ -15,17 +15,17 @@ ext_fields! {
         is_force: bool = "isForce" or false,
         /// -1 for all queues.
         queue_id: i32 = "queueId" or -1,
-        /// Wins over `timestamp` unless negative.
+        /// The target offset. Overrides `timestamp` unless negative.
         offset: Option<i64> = "offset",
     }
 }
 
 ext_fields! {
-    /// 220, from the broker to the members.
+    /// RESET_CONSUMER_CLIENT_OFFSET (220), from the broker to a group's members: makes them adopt the reset offsets.
     pub struct ResetConsumerClientOffset<'a> {
         topic: Cow<'a, str> = "topic",
         group: Cow<'a, str> = "group",
-        /// In ms.
+        /// The store time that the offsets were reset to, in ms.
         timestamp: i64 = "timestamp",
         is_force: bool = "isForce" or false,
         queue_id: i32 = "queueId" or -1,
@@ -33,17 +33,18 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 223, from a tool to the broker, and 221, from the broker to the members.
+    /// Queries the offsets that consumers hold: INVOKE_BROKER_TO_GET_CONSUMER_STATUS (223) from a tool to the broker,
+    /// and GET_CONSUMER_STATUS_FROM_CLIENT (221) from the broker to the members.
     pub struct GetConsumerStatus<'a> {
         topic: Cow<'a, str> = "topic",
         group: Cow<'a, str> = "group",
-        /// In 223 the id of the one member meant.
+        /// In a tool's request, the client id of the only member to query.
         client_addr: Option<Cow<'a, str>> = "clientAddr",
     }
 }
 
 ext_fields! {
-    /// 307.
+    /// GET_CONSUMER_RUNNING_INFO (307): returns a consumer's report of its own state.
     pub struct GetConsumerRunningInfo<'a> {
         consumer_group: Cow<'a, str> = "consumerGroup",
         client_id: Cow<'a, str> = "clientId",
@@ -53,7 +54,8 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 309. The broker adds the last three on the way to the client.
+    /// CONSUME_MESSAGE_DIRECTLY (309): makes one consumer process a given message. The broker adds the last three
+    /// fields when it forwards the request.
     pub struct ConsumeMessageDirectly<'a> {
         consumer_group: Cow<'a, str> = "consumerGroup",
         client_id: Option<Cow<'a, str>> = "clientId",

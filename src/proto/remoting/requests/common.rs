@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use super::fields::ext_fields;
 
 ext_fields! {
-    /// Who signed a request. The C++ client sends the fields empty when it has no credentials, which counts as absent.
+    /// The credentials of a signed request. The C++ client sends the fields empty when it has no credentials, which
+    /// counts as absent.
     pub struct Credentials<'a> {
         access_key: Option<Cow<'a, str>> = "AccessKey",
         /// Base64 of an HMAC-SHA1 over the other fields and the body.

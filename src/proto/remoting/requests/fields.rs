@@ -74,9 +74,9 @@ macro_rules! ext_fields {
 }
 pub(super) use ext_fields;
 
-/// What a field of [`ext_fields`] may be: text, a number, a truth, or any of them optional.
+/// A type that a field of [`ext_fields`] may have: a string, an integer, a boolean, or an `Option` of one.
 pub(super) trait FieldValue<'a>: Sized {
-    /// Reads the value of the field `name`, of which `text` is the last one that came.
+    /// Parses `text`, the value of the last field called `name` in the header.
     fn read(name: &'static str, text: Option<Text<'a>>) -> Result<Self, FieldError>;
 
     /// Writes the field, unless it is absent.

@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use super::fields::ext_fields;
 
 ext_fields! {
-    /// The answer to 34. A broker that says it supports version 2 is sent heartbeats without subscriptions.
+    /// The response to HEART_BEAT (34). A broker that says it supports version 2 is sent heartbeats without
+    /// subscriptions.
     pub struct HeartbeatResponse {
         is_support_heart_beat_v2: Option<bool> = "IS_SUPPORT_HEART_BEAT_V2",
         /// Whether the client should send its subscriptions with the next heartbeat.
@@ -14,7 +15,8 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 35. The C++ client sends the group it does not mean empty, which counts as absent.
+    /// UNREGISTER_CLIENT (35): a client leaves a group. The C++ client sends the unused group field empty, which counts
+    /// as absent.
     pub struct UnregisterClient<'a> {
         client_id: Cow<'a, str> = "clientID",
         producer_group: Option<Cow<'a, str>> = "producerGroup",
@@ -23,14 +25,14 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 38.
+    /// GET_CONSUMER_LIST_BY_GROUP (38): returns the client ids of a consumer group's members.
     pub struct GetConsumerListByGroup<'a> {
         consumer_group: Cow<'a, str> = "consumerGroup",
     }
 }
 
 ext_fields! {
-    /// 40, from the broker to the members.
+    /// NOTIFY_CONSUMER_IDS_CHANGED (40), from the broker to a group's members: triggers a rebalance.
     pub struct NotifyConsumerIdsChanged<'a> {
         consumer_group: Cow<'a, str> = "consumerGroup",
     }

@@ -5,23 +5,23 @@ use std::borrow::Cow;
 use super::fields::ext_fields;
 
 ext_fields! {
-    /// 36.
+    /// CONSUMER_SEND_MSG_BACK (36): a consumer returns a failed message, for a retry or for dead-lettering.
     pub struct ConsumerSendMsgBack<'a> {
         /// The physical offset of the record.
         offset: i64 = "offset",
         group: Cow<'a, str> = "group",
-        /// Negative: to the dead letters; 0: the broker chooses; else that delay level.
+        /// Negative: dead-letter the message. 0: the broker chooses the delay. Otherwise the delay level of the retry.
         delay_level: i32 = "delayLevel",
         origin_msg_id: Option<Cow<'a, str>> = "originMsgId",
         origin_topic: Option<Cow<'a, str>> = "originTopic",
         unit_mode: bool = "unitMode" or false,
-        /// Wins over the group's limit; heeded from clients of version 121 on.
+        /// Overrides the group's retry limit. Honored for clients from version 121 (3.4.9) on.
         max_reconsume_times: Option<i32> = "maxReconsumeTimes",
     }
 }
 
 ext_fields! {
-    /// 37.
+    /// END_TRANSACTION (37): a producer commits or rolls back a transaction.
     pub struct EndTransaction<'a> {
         topic: Option<Cow<'a, str>> = "topic",
         producer_group: Cow<'a, str> = "producerGroup",
@@ -38,7 +38,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 39, from the broker to a producer.
+    /// CHECK_TRANSACTION_STATE (39): the broker's back-check of an open transaction, sent to a producer.
     pub struct CheckTransactionState<'a> {
         topic: Option<Cow<'a, str>> = "topic",
         /// The half record's queue offset.
@@ -54,7 +54,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 323.
+    /// RESUME_CHECK_HALF_MESSAGE (323): resumes the back-checks of a transaction that the broker has given up.
     pub struct ResumeCheckHalfMessage<'a> {
         /// The offset message id.
         msg_id: Cow<'a, str> = "msgId",
@@ -63,7 +63,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 370.
+    /// RECALL_MESSAGE (370): cancels a timer message before it is delivered.
     pub struct RecallMessage<'a> {
         producer_group: Option<Cow<'a, str>> = "producerGroup",
         topic: Cow<'a, str> = "topic",
@@ -72,7 +72,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// The answer to 370.
+    /// The response to RECALL_MESSAGE (370).
     pub struct RecallMessageResponse<'a> {
         /// The message's unique key.
         msg_id: Cow<'a, str> = "msgId",
@@ -81,7 +81,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 12.
+    /// QUERY_MESSAGE (12): finds messages by key within a range of store times.
     pub struct QueryMessage<'a> {
         topic: Cow<'a, str> = "topic",
         /// One of the message's keys, or its unique key.
@@ -97,16 +97,16 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// The answer to 12.
+    /// The response to QUERY_MESSAGE (12).
     pub struct QueryMessageResponse {
-        /// In ms.
+        /// When the key index was last updated, in ms.
         index_last_update_timestamp: i64 = "indexLastUpdateTimestamp",
         index_last_update_phyoffset: i64 = "indexLastUpdatePhyoffset",
     }
 }
 
 ext_fields! {
-    /// 33.
+    /// VIEW_MESSAGE_BY_ID (33): returns the message at a commit log offset.
     pub struct ViewMessageById<'a> {
         /// The physical offset of the record.
         offset: i64 = "offset",

@@ -1,9 +1,9 @@
-//! The ext fields of requests and their answers, one type each. A type is named after its request code; requests that
+//! The ext fields of requests and their responses, one type each. A type is named after its request code; requests that
 //! are not here carry no fields.
 //!
-//! `decode` picks the fields out of [`Head::ext`](super::Head); where something required is missing or no number, its
-//! error becomes the answer. An optional text that is empty counts as absent, because a binary header cannot tell them
-//! apart and C++ clients do not try to.
+//! `decode` reads the fields from [`Head::ext`](super::Head). If a required field is missing or a number is malformed,
+//! its error becomes the response. An empty optional string counts as absent, because neither a binary header nor C++
+//! clients distinguish the two.
 
 mod access;
 mod administration;

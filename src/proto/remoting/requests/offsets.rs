@@ -6,18 +6,19 @@ use super::fields::{ext_fields, FieldValue};
 use crate::proto::remoting::{ExtSink, FieldError, Text};
 
 ext_fields! {
-    /// 14.
+    /// QUERY_CONSUMER_OFFSET (14): returns a consumer group's committed offset in a queue.
     pub struct QueryConsumerOffset<'a> {
         consumer_group: Cow<'a, str> = "consumerGroup",
         topic: Cow<'a, str> = "topic",
         queue_id: i32 = "queueId",
-        /// Whether 0 is a fine answer for a young queue without a committed offset.
+        /// Whether to return 0 for a young queue without a committed offset.
         set_zero_if_not_found: bool = "setZeroIfNotFound" or true,
     }
 }
 
 ext_fields! {
-    /// 15. What must be there and is not has a code of its own here, so the handler looks.
+    /// UPDATE_CONSUMER_OFFSET (15): commits an offset. A missing queue id or offset has its own response code, so the
+    /// handler checks for them.
     pub struct UpdateConsumerOffset<'a> {
         consumer_group: Cow<'a, str> = "consumerGroup",
         topic: Cow<'a, str> = "topic",
@@ -27,7 +28,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 29.
+    /// SEARCH_OFFSET_BY_TIMESTAMP (29): finds a queue offset by store time.
     pub struct SearchOffsetByTimestamp<'a> {
         topic: Cow<'a, str> = "topic",
         queue_id: i32 = "queueId",
@@ -38,7 +39,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 30.
+    /// GET_MAX_OFFSET (30): returns the offset after a queue's last message.
     pub struct GetMaxOffset<'a> {
         topic: Cow<'a, str> = "topic",
         queue_id: i32 = "queueId",
@@ -47,7 +48,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 31.
+    /// GET_MIN_OFFSET (31): returns the offset of a queue's oldest stored message.
     pub struct GetMinOffset<'a> {
         topic: Cow<'a, str> = "topic",
         queue_id: i32 = "queueId",
@@ -55,7 +56,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 32.
+    /// GET_EARLIEST_MSG_STORETIME (32): returns the store time of a queue's oldest message.
     pub struct GetEarliestMsgStoretime<'a> {
         topic: Cow<'a, str> = "topic",
         queue_id: i32 = "queueId",
@@ -63,21 +64,22 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// The answer to 14, 29, 30 and 31.
+    /// The response to QUERY_CONSUMER_OFFSET (14), SEARCH_OFFSET_BY_TIMESTAMP (29), GET_MAX_OFFSET (30) and
+    /// GET_MIN_OFFSET (31).
     pub struct OffsetResponse {
         offset: i64 = "offset",
     }
 }
 
 ext_fields! {
-    /// The answer to 32.
+    /// The response to GET_EARLIEST_MSG_STORETIME (32).
     pub struct StoretimeResponse {
         /// In ms; -1 if the queue is empty.
         timestamp: i64 = "timestamp",
     }
 }
 
-/// Which of two neighbours a time between them means.
+/// Which message a search by time returns when the time falls between two messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum BoundaryType {
     /// `LOWER`: the first message stored at or after the time.

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::fields::ext_fields;
 
 ext_fields! {
-    /// 11 and 361.
+    /// PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361): read messages of a queue from an offset.
     pub struct PullHeader<'a> {
         consumer_group: Cow<'a, str> = "consumerGroup",
         topic: Cow<'a, str> = "topic",
@@ -15,7 +15,7 @@ ext_fields! {
         max_msg_nums: i32 = "maxMsgNums",
         /// 1: commit `commit_offset`, 2: may be held, 4: `subscription` is there, 8: class filter, 16: lite pull.
         sys_flag: i32 = "sysFlag",
-        /// -1 from clients that have none.
+        /// The offset to commit, or -1 if the client has none.
         commit_offset: i64 = "commitOffset" or 0,
         /// How long the broker may hold the request, in ms.
         suspend_timeout_millis: i64 = "suspendTimeoutMillis" or 0,
@@ -32,7 +32,8 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// The fields of a pull's answer; clients need the first four on the codes 0, 19, 20 and 21.
+    /// The response to a pull. Clients need the first four fields with `SUCCESS`, `PULL_NOT_FOUND`,
+    /// `PULL_RETRY_IMMEDIATELY` and `PULL_OFFSET_MOVED`.
     pub struct PullResponse {
         suggest_which_broker_id: i64 = "suggestWhichBrokerId",
         next_begin_offset: i64 = "nextBeginOffset",
@@ -61,6 +62,6 @@ pub enum ForbiddenType {
 }
 
 impl ForbiddenType {
-    /// The name of the field that says it.
+    /// The response's ext field that holds this value.
     pub const NAME: &'static str = "forbiddenType";
 }

@@ -5,9 +5,9 @@ use std::borrow::Cow;
 use super::fields::ext_fields;
 
 ext_fields! {
-    /// 70033.
+    /// GET_GROUP_SUMMARIES (70033): returns the members and the lag of each consumer group.
     pub struct GetGroupSummaries<'a> {
-        /// Asks for the samples of the last hour, in place of the rows.
+        /// Requests the samples of the last hour instead of the summaries.
         last_hour: Option<bool> = "lastHour",
         /// With `lastHour`: only this group's lag.
         group: Option<Cow<'a, str>> = "group",
@@ -17,7 +17,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 70034.
+    /// GET_GROUP_REPORT (70034): returns one consumer group's settings, members and progress.
     pub struct GetGroupReport<'a> {
         group: Cow<'a, str> = "group",
         topic: Option<Cow<'a, str>> = "topic",
@@ -27,9 +27,9 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 70035.
+    /// GET_TOPIC_REPORTS (70035): returns topics' settings and statistics.
     pub struct GetTopicReports<'a> {
-        /// Without it, all that the caller may see.
+        /// If absent, all topics that the caller may see.
         topic: Option<Cow<'a, str>> = "topic",
         with_figures: Option<bool> = "withFigures",
         with_waiting: Option<bool> = "withWaiting",
@@ -37,27 +37,27 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 70043.
+    /// GET_MESSAGE_STATES (70043): finds the messages with a key, and returns their state in each consumer group.
     pub struct GetMessageStates<'a> {
         topic: Cow<'a, str> = "topic",
         /// One of a message's keys, or its unique id.
         key: Cow<'a, str> = "key",
-        /// A commit log offset whose message counts too, also if only the bucket has it.
+        /// The commit log offset of a message to include as well, even if only object storage has it.
         position: Option<i64> = "position",
     }
 }
 
 ext_fields! {
-    /// 70044.
+    /// GET_WAITING_MESSAGES (70044): returns a page of a topic's scheduled messages that are not yet due.
     pub struct GetWaitingMessages<'a> {
         topic: Cow<'a, str> = "topic",
-        /// `next` of the page before.
+        /// The cursor `next` of the previous page.
         after: Option<Cow<'a, str>> = "after",
     }
 }
 
 ext_fields! {
-    /// 70045.
+    /// FORGET_OFFSETS (70045): deletes a consumer group's offsets in one topic.
     pub struct ForgetOffsets<'a> {
         group: Cow<'a, str> = "group",
         topic: Cow<'a, str> = "topic",
@@ -65,7 +65,8 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 70050. The response has the field [`SKIPPED`].
+    /// SKIP_MESSAGE (70050): dead-letters a group's oldest unfinished message in a queue, and moves the group past it.
+    /// The response has the field [`SKIPPED`].
     pub struct SkipMessage<'a> {
         group: Cow<'a, str> = "group",
         topic: Cow<'a, str> = "topic",
@@ -76,14 +77,14 @@ ext_fields! {
     }
 }
 
-/// `true`, or `false` if the group was already past the message.
+/// A field of the response to SKIP_MESSAGE: `true`, or `false` if the group was already past the message.
 pub const SKIPPED: &str = "skipped";
 
 ext_fields! {
-    /// 70046.
+    /// GET_LITE_TOPICS (70046): returns a parent's lite topics, and the progress of its lite groups.
     pub struct GetLiteTopics<'a> {
         topic: Cow<'a, str> = "topic",
-        /// Only this name.
+        /// Only this lite topic.
         lite_topic: Option<Cow<'a, str>> = "liteTopic",
         /// Only this lite group.
         group: Option<Cow<'a, str>> = "group",
@@ -91,7 +92,8 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// Narrows 70033 to the names from `first` to `last`. Release 0.6.0 ignores it, and returns all rows.
+    /// Narrows GET_GROUP_SUMMARIES (70033) to the names from `first` to `last`. Release 0.6.0 ignores it, and returns
+    /// all rows.
     pub struct NameRange<'a> {
         first: Option<Cow<'a, str>> = "firstName",
         last: Option<Cow<'a, str>> = "lastName",
@@ -103,7 +105,7 @@ impl NameRange<'_> {
 }
 
 ext_fields! {
-    /// Asks 21 for one of RocketMQ's numbered pages.
+    /// Requests one of RocketMQ's numbered pages from GET_ALL_TOPIC_CONFIG (21).
     pub struct TopicsFrom {
         /// The number of rows to skip.
         start: Option<i32> = "topicSeq",
@@ -112,7 +114,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// Asks 201 for one of RocketMQ's numbered pages.
+    /// Requests one of RocketMQ's numbered pages from GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201).
     pub struct GroupsFrom {
         /// The number of rows to skip.
         start: Option<i32> = "groupSeq",

@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use super::fields::{ext_fields, FieldValue};
 use crate::proto::remoting::{request, ExtFields, ExtSink, FieldError, Text, ToExt};
 
-/// The fields of every send: 10, 310, 320, 324 and 325.
+/// The fields of every send: SEND_MESSAGE (10), SEND_MESSAGE_V2 (310), SEND_BATCH_MESSAGE (320), SEND_REPLY_MESSAGE
+/// (324) and SEND_REPLY_MESSAGE_V2 (325).
 ///
 /// Codes 10 and 324 use the long (V1) names, the others one letter per field (V2). Whether the body is a batch is
 /// told by `batch` and never by the code.
@@ -29,22 +30,22 @@ pub struct SendHeader<'a> {
     pub flag: i32,
     /// The properties string. JSON escapes its separators, so it is kept as it came and unescaped into the record.
     pub properties: Text<'a>,
-    /// How often the message has been consumed in vain.
+    /// How many times consuming the message has failed.
     pub reconsume_times: i32,
     /// Unit mode.
     pub unit_mode: bool,
-    /// The limit for `reconsume_times`; heeded from clients of version 121 on.
+    /// The limit for `reconsume_times`; honored for clients from version 121 (3.4.9) on.
     pub max_reconsume_times: Option<i32>,
     /// Whether the body is a batch.
     pub batch: bool,
-    /// The broker meant.
+    /// The broker name that the send is addressed to.
     pub broker_name: Option<Cow<'a, str>>,
 }
 
 /// The names of the fields of a send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendNames {
-    /// Long ones.
+    /// Full names, such as `producerGroup`.
     V1,
     /// `a` to `n`.
     V2,
@@ -66,7 +67,7 @@ impl SendNames {
         }
     }
 
-    /// Which of the fields has this name.
+    /// The index of the field called `name`.
     #[inline(always)]
     fn position(self, name: &str) -> Option<usize> {
         match (self, name.as_bytes()) {
@@ -153,7 +154,7 @@ impl ToExt for (SendNames, &SendHeader<'_>) {
     }
 }
 
-/// What came of a send's fields, in the order of its type.
+/// The raw values of a send's fields, in the order of [`SendHeader`].
 struct Fields<'a> {
     names: &'static [&'static str; FIELDS],
     values: [Option<Text<'a>>; FIELDS],
@@ -172,13 +173,13 @@ impl<'a> Fields<'a> {
 }
 
 ext_fields! {
-    /// The fields of a send's answer. Clients need those of a success on the codes 0, 10, 11 and 12; on others only
+    /// The fields of a send's response. Clients need those of a success on the codes 0, 10, 11 and 12; on others only
     /// `MSG_REGION` and `TRACE_ON` are sent.
     pub struct SendResponse<'a> {
         /// The offset message id; for a batch those of all messages, joined by commas.
         msg_id: Cow<'a, str> = "msgId",
         queue_id: i32 = "queueId",
-        /// Where the message went; for a batch the first.
+        /// The message's queue offset; for a batch, that of the first message.
         queue_offset: i64 = "queueOffset",
         /// The message's unique key.
         transaction_id: Option<Cow<'a, str>> = "transactionId",
@@ -186,13 +187,13 @@ ext_fields! {
         /// The Go client traces only if it is there and true.
         trace_on: Option<bool> = "TRACE_ON",
         batch_uniq_id: Option<Cow<'a, str>> = "batchUniqId",
-        /// What recalls a timer message.
+        /// The handle with which a timer message can be recalled.
         recall_handle: Option<Cow<'a, str>> = "recallHandle",
     }
 }
 
 ext_fields! {
-    /// 326: a reply on its way from the broker to the client that asked.
+    /// PUSH_REPLY_MESSAGE_TO_CLIENT (326): the broker delivers a reply to the client that sent the request message.
     pub struct PushReplyMessage<'a> {
         producer_group: Cow<'a, str> = "producerGroup",
         topic: Cow<'a, str> = "topic",

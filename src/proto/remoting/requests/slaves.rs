@@ -5,100 +5,103 @@ use std::borrow::Cow;
 use super::fields::ext_fields;
 
 ext_fields! {
-    /// 70001, and its answer: how far the tables are that a slave has, and that its master has. Each counts the changes of
-    /// one incarnation of the master's process. The body of either is the replica group as its sender knows it.
+    /// WAIT_METADATA_CHANGE (70001), request and response: the change counters of the slave's and of the master's
+    /// tables. They count within one incarnation of the master's process. Each body describes the replica group as its
+    /// sender knows it.
     pub struct MetadataMarks {
-        /// That incarnation; 0 in a request: none is known yet.
+        /// The incarnation of the master's process. 0 in a request if the slave knows none yet.
         incarnation: i64 = "incarnation",
         topics: i64 = "topics",
         groups: i64 = "groups",
         offsets: i64 = "offsets",
         delays: i64 = "delays",
-        /// In an answer where the master's log begins.
+        /// In a response: the first position of the master's log.
         min_phy_offset: i64 = "minPhyOffset" or 0,
-        /// In a request the slave's id.
+        /// In a request: the slave's broker id.
         broker_id: i64 = "brokerId" or 0,
     }
 }
 
 ext_fields! {
-    /// Asks for a part of a whole table (21, 43, 201, 70002); see [`pages`](crate::proto::pages).
+    /// Requests one page of a table of topics, groups or offsets (requests 21, 43, 201 and 70002); see
+    /// [`pages`](crate::proto::pages).
     pub struct TablePage<'a> {
-        /// About how long the part may be; without it all is wanted.
+        /// The approximate page size in bytes. If absent, the whole table is returned.
         page_bytes: Option<i32> = "pageBytes",
-        /// The last key of the part before; absent of the first one.
+        /// The last key of the previous page. Absent for the first page.
         after: Option<Cow<'a, str>> = "after",
     }
 }
 
 ext_fields! {
-    /// The answer to that.
+    /// The response to a request with [`TablePage`].
     pub struct NextPage<'a> {
-        /// The last key of this part; absent of the last one.
+        /// The last key of this page. Absent on the last page.
         next_key: Option<Cow<'a, str>> = "nextKey",
     }
 }
 
 ext_fields! {
-    /// The answer to 70002, whose body holds the offsets.
+    /// The response to GET_KEPT_OFFSETS (70002), whose body holds the offsets.
     pub struct KeptOffsetsResponse {
-        /// Up to here the slave's log is confirmed; -1 from a slave that does not say.
+        /// The slave's confirmed position, or -1 if the slave does not report it.
         confirmed: i64 = "confirmedPhyOffset" or -1,
-        /// Its last epoch; 0 is none.
+        /// The last epoch of the slave's log, or 0 if it has none.
         epoch: i32 = "epoch" or 0,
-        /// Where it ends; -1 from a slave that does not say.
+        /// The end of the slave's log, or -1 if the slave does not report it.
         end: i64 = "maxPhyOffset" or -1,
     }
 }
 
 ext_fields! {
-    /// The answer to 70006: what a broker is to its group.
+    /// The response to GET_STANDING (70006): a broker's role in its replica group.
     pub struct Standing {
-        /// It takes messages.
+        /// Whether the broker accepts messages.
         is_master: bool = "master" or false,
-        /// It is being promoted.
+        /// Whether the broker is being promoted.
         is_changing: bool = "changing" or false,
-        /// Each promotion raises it. Who is no master tells that of the last one it knew.
+        /// A counter that each promotion raises. A broker that is not the master reports that of the last master it
+        /// knew.
         state_version: i64 = "stateVersion" or 0,
-        /// Where its log ends.
+        /// The end of the broker's log.
         end: i64 = "end" or 0,
     }
 }
 
 ext_fields! {
-    /// 70007.
+    /// SUPERSEDE (70007): a promoted slave tells the old master to stop accepting messages.
     pub struct Supersede<'a> {
-        /// The new master's, which is higher than the old one's.
+        /// The new master's state version, which is higher than the old master's.
         state_version: i64 = "stateVersion",
-        /// Where clients reach it.
+        /// The new master's address for clients.
         address: Cow<'a, str> = "brokerAddr",
     }
 }
 
 ext_fields! {
-    /// 70003.
+    /// PROMOTE_BROKER (70003): makes a slave the master.
     pub struct PromoteBroker {
-        /// Although NameServers name a master.
+        /// Promote even if the NameServers still list a master.
         despite_master: bool = "despiteMaster" or false,
-        /// Although other slaves do not answer, or have more of the log.
+        /// Promote even if other slaves do not respond, or have more of the log.
         despite_others: bool = "despiteOthers" or false,
     }
 }
 
 ext_fields! {
-    /// The answer to 70004, whose body holds the slave's epochs.
+    /// The response to LEAVE_MASTER (70004), whose body holds the slave's epochs.
     pub struct LeaveMasterResponse {
-        /// Where the slave's log ends, for good until it follows another one.
+        /// The end of the slave's log, which stays fixed until the slave follows another master.
         end: i64 = "maxPhyOffset",
     }
 }
 
 ext_fields! {
-    /// The answer to 70003.
+    /// The response to PROMOTE_BROKER (70003).
     pub struct PromoteBrokerResponse {
-        /// The epoch that began.
+        /// The epoch that the promotion began.
         epoch: i64 = "epoch",
-        /// Where the log ended then.
+        /// The end of the log at the promotion.
         end: i64 = "maxPhyOffset",
     }
 }

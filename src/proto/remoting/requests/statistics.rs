@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::fields::ext_fields;
 
 ext_fields! {
-    /// The answer to 26.
+    /// The response to GET_BROKER_CONFIG (26).
     pub struct GetBrokerConfigResponse<'a> {
         /// A data version as JSON text.
         version: Cow<'a, str> = "version",
@@ -13,28 +13,28 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 202.
+    /// GET_TOPIC_STATS_INFO (202): returns the offset range of each queue of a topic.
     pub struct GetTopicStatsInfo<'a> {
         topic: Cow<'a, str> = "topic",
     }
 }
 
 ext_fields! {
-    /// 203.
+    /// GET_CONSUMER_CONNECTION_LIST (203): lists a consumer group's connections.
     pub struct GetConsumerConnectionList<'a> {
         consumer_group: Cow<'a, str> = "consumerGroup",
     }
 }
 
 ext_fields! {
-    /// 204.
+    /// GET_PRODUCER_CONNECTION_LIST (204): lists a producer group's connections.
     pub struct GetProducerConnectionList<'a> {
         producer_group: Cow<'a, str> = "producerGroup",
     }
 }
 
 ext_fields! {
-    /// 208.
+    /// GET_CONSUME_STATS (208): returns a consumer group's progress in each queue.
     pub struct GetConsumeStats<'a> {
         consumer_group: Cow<'a, str> = "consumerGroup",
         topic: Option<Cow<'a, str>> = "topic",
@@ -44,14 +44,14 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 300.
+    /// QUERY_TOPIC_CONSUME_BY_WHO (300): lists the groups that consume a topic.
     pub struct QueryTopicConsumeByWho<'a> {
         topic: Cow<'a, str> = "topic",
     }
 }
 
 ext_fields! {
-    /// 303.
+    /// QUERY_CONSUME_TIME_SPAN (303): returns the store times of each queue's oldest, newest and last consumed message.
     pub struct QueryConsumeTimeSpan<'a> {
         topic: Cow<'a, str> = "topic",
         group: Cow<'a, str> = "group",
@@ -59,7 +59,8 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 308.
+    /// QUERY_CORRECTION_OFFSET (308): returns each queue's lowest committed offset among the groups, compared with
+    /// `compare_group`.
     pub struct QueryCorrectionOffset<'a> {
         topic: Cow<'a, str> = "topic",
         compare_group: Cow<'a, str> = "compareGroup",
@@ -69,7 +70,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 314.
+    /// CLONE_GROUP_OFFSET (314): copies one consumer group's offsets to another.
     pub struct CloneGroupOffset<'a> {
         src_group: Cow<'a, str> = "srcGroup",
         dest_group: Cow<'a, str> = "destGroup",
@@ -79,7 +80,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 315.
+    /// VIEW_BROKER_STATS_DATA (315): returns one of the broker's throughput statistics.
     pub struct ViewBrokerStatsData<'a> {
         stats_name: Cow<'a, str> = "statsName",
         stats_key: Cow<'a, str> = "statsKey",
@@ -87,14 +88,14 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 317.
+    /// GET_BROKER_CONSUME_STATS (317): returns the progress of all consumer groups at a broker.
     pub struct GetBrokerConsumeStats {
         is_order: bool = "isOrder" or false,
     }
 }
 
 ext_fields! {
-    /// 321.
+    /// QUERY_CONSUME_QUEUE (321): returns entries of a consume queue.
     pub struct QueryConsumeQueue<'a> {
         topic: Cow<'a, str> = "topic",
         queue_id: i32 = "queueId",
@@ -106,14 +107,14 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// 343.
+    /// QUERY_TOPICS_BY_CONSUMER (343): lists the topics that a group consumes.
     pub struct QueryTopicsByConsumer<'a> {
         group: Cow<'a, str> = "group",
     }
 }
 
 ext_fields! {
-    /// 345.
+    /// QUERY_SUBSCRIPTION_BY_CONSUMER (345): returns a group's subscription to a topic.
     pub struct QuerySubscriptionByConsumer<'a> {
         group: Cow<'a, str> = "group",
         topic: Option<Cow<'a, str>> = "topic",
