@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ipnet::IpNet;
 
-/// Patterns in one set, at most.
+/// The most patterns in one set.
 const PATTERNS_MAX: usize = 1024;
 /// Patterns that any file may have in all its lists. A file above 800 KB may have one for every 16 of its bytes.
 const FILE_PATTERNS_MIN: usize = 50_000;
@@ -46,7 +46,8 @@ impl Addresses {
         Ok(Addresses(patterns.into()))
     }
 
-    /// Bounds all lists of a file before any is parsed: four bytes of a pattern can take five hundred, and an alias repeats them.
+    /// Limits the total number of patterns in a file before any is parsed. A four-byte pattern can take 500 bytes of
+    /// memory, and a YAML alias can repeat it.
     pub(crate) fn check_total<'a>(lists: impl Iterator<Item = &'a str>, file_len: usize) -> Result<(), String> {
         let patterns_max = FILE_PATTERNS_MIN.max(file_len / 16);
         match lists.flat_map(split).nth(patterns_max) {

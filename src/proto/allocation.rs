@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::body::{permission, MessageQueue, TopicRouteData};
 
-/// A NameServer that names more queues of one broker is wrong.
+/// The most queues of one broker that are taken from a route. A higher number is the NameServer's error.
 const QUEUES_MAX: i32 = 100_000;
 
 /// The rules that need nothing but the sorted lists of queues and members. A broker knows only these.

@@ -1,4 +1,4 @@
-//! What brokers and tools tell a controller, and what it responds: JSON bodies of metaq's own requests.
+//! The JSON bodies of metaq's own requests from brokers and tools to a controller, and of the responses.
 //!
 //! A missing field takes its default and an unknown one is skipped, so releases can be mixed. Random ids have 53 bits,
 //! so that every JSON reader keeps them exact.
@@ -17,31 +17,32 @@ use crate::env::Millis;
 /// Begins the refusal of a member whose group was retired. Brokers of 0.4.0 look for these words.
 pub(crate) const RETIRED: &str = "its group was retired";
 
-/// A field of CONTROLLER_HEARTBEAT and CHANGE_GROUP: the broker does not hear the leader, so a follower should pass the
+/// A field of CONTROLLER_HEARTBEAT and CHANGE_GROUP: the broker cannot reach the leader, so a follower should pass the
 /// request on.
 pub(crate) const RELAY: &str = "relay";
 
 /// The most former ids that a recovered group remembers.
 pub(crate) const FORMER_GROUPS_MAX: usize = 16;
 
-/// The brokers of one name, as the controllers have committed it.
+/// A replica group's state, as the controllers have committed it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Group {
-    /// Drawn when the group is made. It tells this group from one of the same name in another cluster.
+    /// A random id, chosen when the group is created. It distinguishes this group from one of the same name in another
+    /// cluster.
     pub id: u64,
     /// The `brokerClusterName`.
     pub cluster: String,
-    /// Every change raises it.
+    /// The version of this state. Every change raises it.
     pub version: u64,
-    /// Of the last election.
+    /// The epoch of the last election.
     pub epoch: i32,
     /// The member that won the last election, unless its mastership has ended.
     pub master: Option<u64>,
     /// The member that won the last election; 0 before the first.
     pub elected: u64,
-    /// By id, which is above 0.
+    /// The members by id. Ids are above 0.
     pub members: BTreeMap<u64, Member>,
     /// The in-sync set. A byte is confirmed when all of these have it.
     pub set: BTreeSet<u64>,
@@ -49,7 +50,7 @@ pub struct Group {
     pub doubted: BTreeSet<u64>,
     /// The master's `minInSyncReplicas`.
     pub min_in_sync: usize,
-    /// The version that last took the master away.
+    /// The version in which the group last lost its master.
     pub masterless_since: u64,
     /// The last epoch whose master may have lacked acknowledged messages. Tails of older epochs are quarantined.
     pub unsure_epoch: i32,
@@ -57,12 +58,12 @@ pub struct Group {
     pub forced_epoch: i32,
     /// No member has had this id or a higher one.
     pub next_id: u64,
-    /// The group is back to promotion by hand. Nothing changes any more.
+    /// The group has returned to manual promotion. Its state no longer changes.
     pub manual: bool,
-    /// It has left the cluster, and its members are refused.
+    /// The group has left the cluster, and its members are refused.
     #[serde(skip_serializing_if = "is_default")]
     pub retired: bool,
-    /// The changes that it has missed.
+    /// The pending changes that the group has missed.
     #[serde(skip_serializing_if = "is_default")]
     pub marks: Vec<PendingChange>,
     /// The last stores that were forgotten. They cannot join again.
@@ -83,7 +84,7 @@ pub struct Group {
     /// See [`Recovery::time`].
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) recovered_at: Option<Millis>,
-    /// The names of the standbys that have copied it, and were not forgotten.
+    /// The names of the standbys that have copied the group, and were not forgotten.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) standbys: BTreeSet<String>,
 }
@@ -92,29 +93,29 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// One store of a group.
+/// One member of a replica group, identified by its store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Member {
-    /// Drawn when the store first ran with failover.
+    /// The store's random id, chosen when it first ran with failover.
     pub store: u64,
-    /// Drawn by its last committed start.
+    /// The random id of the member's last committed start.
     pub start: u64,
     /// For clients, `host:port`.
     pub address: String,
     /// For slaves, `host:port`.
     pub ha_address: String,
-    /// It copies the log and never joins the set.
+    /// A learner copies the log, and never joins the in-sync set.
     pub learner: bool,
-    /// It reports only what it has synced.
+    /// The member reports only log positions that it has fsynced.
     pub sync_flush: bool,
-    /// Its `minInSyncReplicas`.
+    /// The member's `minInSyncReplicas`.
     pub min_in_sync: usize,
 }
 
 impl Member {
-    /// The machine that it runs on.
+    /// The host part of the member's address.
     pub(crate) fn host(&self) -> &str {
         self.address.rsplit_once(':').map_or(&self.address, |(host, _)| host)
     }
@@ -162,61 +163,63 @@ pub struct Heartbeat {
     pub wait_ms: u64,
     /// The newest version of the group that the broker has received.
     pub seen: u64,
-    /// Until this start is committed.
+    /// The request to commit this start. Sent until the start is committed.
     pub application: Option<Application>,
-    /// How the broker stands.
+    /// The broker's current status.
     pub report: Report,
     /// The broker's address, while it opens a store that has run before. No group of its name is adopted meanwhile.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub opening: Option<String>,
-    /// Of a member whose group was recovered: [`Group::former_ids`].
+    /// For a member whose group was recovered: [`Group::former_ids`].
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) former_groups: Vec<u64>,
-    /// Where it came from. The controller that receives it from the broker fills this in.
+    /// The heartbeat's source address. The controller that receives it from the broker fills this in.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) from: Option<IpAddr>,
-    /// It has come through another controller. The leader fills this in.
+    /// The heartbeat has come through another controller. The leader fills this in.
     #[serde(skip)]
     pub(crate) is_relayed: bool,
 }
 
-/// How a member stands.
+/// A member's status, as sent in each heartbeat.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Report {
-    /// The version of the group that it has acted on.
+    /// The version of the group that the member has acted on.
     pub version: u64,
     /// The epoch of that version.
     pub epoch: i32,
-    /// It is a slave that can be promoted.
+    /// The member is a slave that can be promoted.
     pub ready: bool,
-    /// It was elected, and does not take sends yet.
+    /// The member was elected, and does not accept sends yet.
     pub promoting: bool,
-    /// It is a slave, and its connection to the master is closed or silent.
+    /// The member is a slave, and its connection to the master is closed or silent.
     pub misses_master: bool,
-    /// For so many ms nothing could be confirmed, as far as it can tell.
+    /// How long nothing could be confirmed, as far as the member can tell, in ms.
     pub stuck_ms: u64,
-    /// Where its log ends.
+    /// The end of the member's log.
     pub end: u64,
-    /// Its epoch file, once it has learned that there is no master and has stopped copying.
+    /// The content of the member's epoch file, once it has learned that there is no master and has stopped copying.
     pub epochs: Option<String>,
-    /// Where its log begins.
+    /// The first position of the member's log.
     pub begin: u64,
-    /// Whether it can store messages.
+    /// Whether the member can store messages.
     pub fitness: Fitness,
-    /// Before its group is adopted, until it has caught up with the [`RunningMaster`]: the bytes that it is known to lack.
+    /// The bytes that the member is known to lack. Set only before its group is adopted, until it has caught up with
+    /// the [`RunningMaster`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub behind: Option<u64>,
-    /// The first start of its process. It stays when the store is opened again.
+    /// The id of the process's first start. It stays the same when the store is reopened.
     pub process: u64,
-    /// It is a slave that is still reading the log for timed messages. As the master, it would deliver them late.
+    /// The member is a slave that is still reading the log for timed messages. As the master, it would deliver them
+    /// late.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) timer_lags: bool,
-    /// It is a slave whose settings promise less than its master's, such as a shorter retention.
+    /// The member is a slave whose settings promise less than its master's, such as a shorter retention.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) promises_less: bool,
-    /// Its log has a record that was confirmed.
+    /// The member's log has a record that was confirmed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_confirmed: bool,
 }
@@ -226,18 +229,19 @@ pub struct Report {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Fitness {
-    /// Its disk has room.
+    /// The member's disk has room.
     #[default]
     Fit,
-    /// Its disk is just below the limit of forced cleaning.
+    /// The member's disk is just below the limit of forced cleaning.
     Tight,
-    /// Its clock differs from those of most controllers. Releases before 0.4.0 take this for `Refusing`.
+    /// The member's clock differs from those of most controllers. Releases before 0.4.0 take this for `Refusing`.
     WrongClock,
-    /// Its disk is above that limit: as the master, it deletes messages before they expire.
+    /// The member's disk is above the limit of forced cleaning: as the master, it deletes messages before they expire.
     Full,
-    /// Its certificate is not valid now, so nobody who verifies it can connect. Releases before 0.7.0 take this for `Refusing`.
+    /// The member's certificate is not valid now, so no peer that verifies it can connect. Releases before 0.7.0 take
+    /// this for `Refusing`.
     InvalidCertificate,
-    /// It refuses writes, or is about to. A value of a later release counts as this.
+    /// The member refuses writes, or is about to. A value of a later release counts as this.
     #[serde(other)]
     Refusing,
 }
@@ -258,7 +262,7 @@ impl Fitness {
     }
 }
 
-/// Goes on after "this member".
+/// Prints the rest of a sentence that begins with "this member".
 impl std::fmt::Display for Fitness {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
@@ -272,7 +276,7 @@ impl std::fmt::Display for Fitness {
     }
 }
 
-/// A start that asks to be committed.
+/// A broker's request that the controllers commit its start.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
@@ -281,11 +285,11 @@ pub struct Application {
     pub cluster: String,
     /// The member as it is with this start.
     pub member: Member,
-    /// The id that it has had, or that its settings name.
+    /// The member id that the broker had before, or that its settings name.
     pub id: Option<u64>,
-    /// The [`Group::id`] that its store belongs to.
+    /// The [`Group::id`] that the broker's store belongs to.
     pub group: Option<u64>,
-    /// Its previous start, if that ended in a clean stop and the log is as it was then.
+    /// The id of the broker's previous start, if that ended in a clean stop and the log is as it was then.
     pub clean_start: Option<u64>,
     /// For the adoption of a group that the controllers do not know.
     pub past: Past,
@@ -298,17 +302,17 @@ pub struct Application {
 pub struct Past {
     /// The highest version of the group.
     pub version: u64,
-    /// The highest epoch in its log.
+    /// The highest epoch in the store's log.
     pub epoch: i32,
-    /// The `stateVersion` of its tables.
+    /// The `stateVersion` of the store's tables.
     pub state_version: i64,
     /// The ids of the group's brokers. 0 stands for a master that was not elected.
     pub expected: BTreeSet<u64>,
-    /// Its settings make it the master.
+    /// The broker's settings make it the master.
     pub was_master: bool,
-    /// It takes sends.
+    /// The broker accepts sends.
     pub is_master: bool,
-    /// The store is to found its group anew.
+    /// Set if the store is to re-create its group after `metaq store recover`.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) recovery: Option<Recovery>,
 }
@@ -339,7 +343,7 @@ pub struct HeartbeatAnswer {
     pub leads: bool,
     /// The start is not committed: the next heartbeat has to bring an application.
     pub apply: bool,
-    /// Whom the adoption of the group waits for, in words.
+    /// A readable description of the brokers that the group's adoption waits for.
     pub awaited: Option<String>,
     /// Why the start will never be committed, and what to do.
     pub refusal: Option<String>,
@@ -348,12 +352,12 @@ pub struct HeartbeatAnswer {
     pub(crate) reason: Option<String>,
     /// An operator wants the master of this epoch to hand over to this member.
     pub hand_over: Option<(i32, u64)>,
-    /// Of the slaves that run and are no learners, by id.
+    /// The fitness of the running slaves that are not learners, by id.
     pub fitness: BTreeMap<u64, Fitness>,
-    /// Whom to catch up with, so that the group can be adopted.
+    /// The master that the broker must catch up with before the group can be adopted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub running_master: Option<RunningMaster>,
-    /// The wall-clock time at this controller, in ms. Followers tell it too.
+    /// The wall-clock time at this controller, in ms. Followers send it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time: Option<i64>,
     /// A follower responds with what the leader has told it, `leads` included.
@@ -378,7 +382,7 @@ pub struct RunningMaster {
     pub address: String,
     /// For slaves, `host:port`.
     pub ha_address: String,
-    /// Where its log ended at its last heartbeat.
+    /// Where the master's log ended at its last heartbeat.
     pub end: u64,
 }
 
@@ -392,22 +396,22 @@ pub struct MasterRequest {
     pub id: u64,
     /// The master's epoch.
     pub epoch: i32,
-    /// What it wants.
+    /// The requested operation.
     pub wish: Wish,
 }
 
-/// What a master wants.
+/// An operation that a master requests from the leading controller.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Wish {
-    /// Another in-sync set.
+    /// Change the in-sync set.
     Alter(Alter),
-    /// Elect another member: this one, or the best.
+    /// Hand over to the given member or, with `None`, to the best one.
     HandOver(Option<u64>),
-    /// Nothing but the group, read after a majority of controllers has confirmed the leader.
+    /// Change nothing, and return the group after a majority of controllers has confirmed the leader.
     Probe,
-    /// It has caught up on these pending changes.
+    /// Record that the master has caught up on these pending changes.
     Served(Vec<Served>),
 }
 
@@ -415,7 +419,7 @@ pub enum Wish {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Alter {
-    /// It holds only for this version of the group.
+    /// The change applies only to this version of the group.
     pub version: u64,
     /// The new [`Group::set`].
     pub set: BTreeSet<u64>,
@@ -436,7 +440,7 @@ pub enum Order {
         name: String,
         /// The member; `None` for the best.
         id: Option<u64>,
-        /// Also one that may lack acknowledged messages, or of a group whose adoption still waits.
+        /// Promote even a member that may lack acknowledged messages, or whose group is still waiting for adoption.
         force: bool,
     },
     /// Remove a member that is gone for good.
@@ -455,7 +459,7 @@ pub enum Order {
     Retire {
         /// The `brokerName`.
         name: String,
-        /// Also if no other group has a change that some group lacks.
+        /// Retire the group even if it is the only one with a change that another group lacks.
         force: bool,
     },
     /// Let the members of a retired group return.
@@ -469,7 +473,7 @@ pub enum Order {
         name: String,
         /// The host in its members' addresses.
         host: String,
-        /// End that now.
+        /// Allow masters on the host again now.
         undo: bool,
     },
     /// Stop expecting a standby.
@@ -482,7 +486,7 @@ pub enum Order {
 }
 
 impl Order {
-    /// The `brokerName` that it concerns.
+    /// The `brokerName` that the order concerns.
     pub fn name(&self) -> &str {
         match self {
             Order::Promote { name, .. }
@@ -509,7 +513,7 @@ pub struct Overview {
     pub controllers: Vec<ControllerReport>,
     /// By `brokerName`.
     pub groups: BTreeMap<String, GroupReport>,
-    /// Whom this controller waits for, or what is set up wrongly and how to correct it.
+    /// The peers that this controller waits for, or a misconfiguration and how to correct it.
     pub trouble: Option<String>,
     /// The names of the groups that were retired. `groups` lacks them.
     #[serde(skip_serializing_if = "is_default")]
@@ -535,15 +539,16 @@ pub enum ControllerChange {
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct ControllerReport {
-    /// Its voter id; 0 if that is not known yet.
+    /// The controller's voter id; 0 if that is not known yet.
     pub id: u64,
-    /// Its NameServer's address.
+    /// The address of the controller's NameServer.
     pub address: String,
-    /// It votes; else it still learns.
+    /// Whether the controller is a Raft voter. Otherwise it is still a learner.
     pub votes: bool,
-    /// Whether the leader reaches it, and it stores new entries; `None` if the controller that responds cannot tell.
+    /// Whether the leader reaches this controller, and it stores new entries; `None` if the controller that responds
+    /// cannot tell.
     pub reached: Option<bool>,
-    /// Why it stores no new entries although it responds.
+    /// Why the controller stores no new entries although it responds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) defect: Option<String>,
 }
@@ -553,13 +558,13 @@ pub struct ControllerReport {
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct GroupReport {
-    /// `None` while its adoption waits.
+    /// `None` while the group waits for adoption.
     pub group: Option<Group>,
     /// The members that send heartbeats.
     pub living: BTreeMap<u64, Report>,
     /// The addresses of brokers whose start is not committed yet.
     pub applicants: Vec<String>,
-    /// Whom an election or the adoption waits for, in words.
+    /// A readable description of the brokers that an election or the adoption waits for.
     pub awaited: Option<String>,
     /// The processes that were lately refused for having a member's address.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -569,7 +574,7 @@ pub struct GroupReport {
 /// A second process under a member's address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Twin {
-    /// The address that it claims.
+    /// The address that the process claims.
     pub address: String,
     /// Where its heartbeats come from.
     pub from: IpAddr,

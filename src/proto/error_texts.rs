@@ -10,7 +10,7 @@ use super::{key_pause, key_queues};
 
 /// The reason of an error response that has no field `reason`.
 ///
-/// A remark can repeat a name that the caller chose. So those of access control are recognized by their beginnings.
+/// A remark can repeat a name that the caller chose. So access control's remarks are recognized by their prefixes.
 pub(crate) fn reason_of_remark(code: i32, remark: &str) -> Option<Reason> {
     let begins = |text: &str| remark.starts_with(text);
     let has = |text: &str| remark.contains(text);
@@ -44,7 +44,7 @@ pub(crate) fn reason_of_refused_start(refusal: &str) -> Option<Reason> {
     refusal.starts_with("its group was retired").then_some(Reason::GroupRetired)
 }
 
-/// Whether an Apache broker has accepted the credentials, and misses only a right.
+/// Whether an Apache broker has accepted the credentials, and only a permission is missing.
 pub(crate) fn apache_misses_right(remark: &str) -> bool {
     remark.contains("no permission to access") || remark.contains("Need admin permission")
 }

@@ -9,7 +9,8 @@ use super::key_queues::{self, KeyQueues};
 /// The attribute. Its value is such as `from a:2 to a:3;b:3 queues 2/2 perm 6/6`. RocketMQ's brokers refuse it.
 pub(crate) const ATTRIBUTE: &str = "key.pause";
 
-/// The lists are the same at all brokers of the topic. The other fields are about one broker.
+/// The record of a pause. `from` and `to` are the same at all brokers of the topic. The other fields are about one
+/// broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pause {
     /// Empty if the topic was closed already, and had no list.
@@ -22,7 +23,7 @@ pub(crate) struct Pause {
 }
 
 impl Pause {
-    /// For a broker that has `topic` now.
+    /// Creates the record for a broker whose current settings are `topic`.
     pub(crate) fn new(topic: &TopicConfig, from: KeyQueues, to: KeyQueues, perm_after: i32) -> Pause {
         Pause {
             from,
@@ -72,7 +73,7 @@ impl Pause {
         (format!("+{ATTRIBUTE}"), self.to_string())
     }
 
-    /// The entry that removes it.
+    /// The entry among a request's attributes that removes the record.
     pub(crate) fn removal() -> (String, String) {
         (format!("-{ATTRIBUTE}"), String::new())
     }

@@ -16,7 +16,7 @@ const QUEUES_MAX: i32 = 16_384;
 /// The number of queues at each broker name.
 pub(crate) type KeyQueues = BTreeMap<String, i32>;
 
-/// What is no `NAME:NUMBER` is passed over, as clients do.
+/// Parses a list of key queues. As in clients, entries that are not `NAME:NUMBER` are skipped.
 pub(crate) fn parse(text: &str) -> KeyQueues {
     let entries = text.split(';').filter_map(|entry| entry.split_once(':'));
     entries.filter_map(|(broker, count)| Some((broker.trim().to_owned(), count.trim().parse().ok()?))).collect_map()
@@ -40,7 +40,7 @@ pub(crate) fn of(topic: &TopicConfig) -> Option<KeyQueues> {
     topic.attributes.get(ATTRIBUTE).map(|text| parse(text))
 }
 
-/// Whether its type promises an order by key: by message group, or by lite topic.
+/// Whether the topic's type promises an order by key: by message group, or by lite topic.
 pub(crate) fn has_ordered_type(topic: &TopicConfig) -> bool {
     let kind = topic.attributes.get(ATTRIBUTE_MESSAGE_TYPE);
     kind.is_some_and(|kind| kind.eq_ignore_ascii_case("FIFO") || kind == "LITE")

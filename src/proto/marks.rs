@@ -6,9 +6,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Pending changes in one request. Each replica group has room for so many, and under release 0.4.0 for no more.
+/// The most pending changes in one request. Each replica group has room for this many, and under release 0.4.0 for no
+/// more.
 pub(crate) const PENDING_CHANGES_MAX: usize = 256;
-/// A replica group can have more while all together have at most so many. Each save rewrites the controller's whole state.
+/// A replica group may exceed [`PENDING_CHANGES_MAX`] while the total of all groups stays within this limit. Each save
+/// rewrites the controller's whole state.
 pub(crate) const SHARED_PENDING_CHANGES_MAX: usize = 4096;
 
 /// A topic, a consumer group or a user.
@@ -16,18 +18,18 @@ pub(crate) const SHARED_PENDING_CHANGES_MAX: usize = 4096;
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Row {
-    /// Its settings.
+    /// A topic's settings.
     Topic(String),
-    /// Its settings and consume modes.
+    /// A consumer group's settings and consume modes.
     Group(String),
-    /// Its secrets, type, status and rights.
+    /// A user's secrets, type, status and rights.
     User(String),
     /// Every user. A replica group that was retired may have missed any change.
     AllUsers,
 }
 
 impl Row {
-    /// Whether it decides who may connect.
+    /// Whether the row decides who may connect.
     pub(crate) fn is_about_users(&self) -> bool {
         matches!(self, Row::User(_) | Row::AllUsers)
     }
@@ -54,13 +56,13 @@ impl fmt::Display for Row {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Edit {
-    /// Created it where it was missing.
+    /// Created the row where it was missing.
     Add,
-    /// Changed it where it existed.
+    /// Changed the row where it existed.
     Update,
-    /// Both. Every change of a user is this one, also its deletion.
+    /// Created or changed the row. Every change of a user is a `Replace`, including its deletion.
     Replace,
-    /// Deleted it, with its messages or offsets.
+    /// Deleted the row, with its messages or offsets.
     Delete,
     /// Deleted a consumer group, and kept its offsets.
     DeleteSettings,
@@ -108,7 +110,7 @@ pub struct MissedChange {
     pub edits: Vec<(Row, Edit)>,
     /// The broker names that have the change.
     pub holders: BTreeSet<String>,
-    /// The broker names that lack it.
+    /// The broker names that lack the change.
     pub lacking: BTreeSet<String>,
     #[serde(skip_serializing_if = "KeptFields::is_empty")]
     pub(crate) kept: KeptFields,
@@ -121,7 +123,7 @@ pub struct MissedChange {
 pub struct PendingChange {
     /// The row.
     pub row: Row,
-    /// The version of the group that brought it. A later change of the row raises it.
+    /// The version of the group in which the change was recorded. A later change of the row raises it.
     pub number: u64,
     /// The broker names that have the newest change.
     pub holders: BTreeSet<String>,
@@ -129,7 +131,7 @@ pub struct PendingChange {
     pub deletion: Option<Edit>,
     /// Copy the row if it is missing.
     pub creates: bool,
-    /// Copy it if it exists.
+    /// Copy the row if it exists.
     pub overwrites: bool,
     #[serde(default, skip_serializing_if = "KeptFields::is_empty")]
     pub(crate) kept: KeptFields,
@@ -139,7 +141,7 @@ pub struct PendingChange {
 pub type Mark = PendingChange;
 
 impl PendingChange {
-    /// Whether it needs one of its holders.
+    /// Whether the row must be copied from one of the holders.
     pub(crate) fn copies(&self) -> bool {
         self.creates || self.overwrites
     }

@@ -34,10 +34,10 @@ const PAGES_MAX: usize = 1_024;
 
 /// A table that comes in pages.
 pub trait Paged: DeserializeOwned {
-    /// A field that the request has to set, for a part of the table that others do not get.
+    /// An ext field that the request must set to `true` to get an optional part of the table.
     const FLAG: Option<&'static str> = None;
 
-    /// Adds the page that comes behind what is there.
+    /// Appends the next page to the table.
     fn append(&mut self, page: Self);
 }
 
@@ -92,18 +92,18 @@ pub enum PageError {
     /// The header cannot be read.
     #[error(transparent)]
     Head(#[from] HeadError),
-    /// A field of it cannot be read.
+    /// A field of the header cannot be read.
     #[error(transparent)]
     Field(#[from] FieldError),
     /// A page cannot be read.
     #[error(transparent)]
     Body(#[from] JsonError),
-    /// It has no end.
+    /// The table has more pages than the limit allows.
     #[error("a table of more than {PAGES_MAX} pages")]
     Endless,
 }
 
-/// Asks for the pages of a table and puts them together.
+/// Builds the requests for a table's pages, and assembles the responses.
 #[derive(Debug)]
 pub struct Pages<T> {
     request: Command,
@@ -114,13 +114,13 @@ pub struct Pages<T> {
 }
 
 impl<T: Paged> Pages<T> {
-    /// The table that the request `code` hands over, in pages of about `bytes`.
+    /// Prepares to fetch the table of request `code`, in pages of about `bytes`.
     pub fn new(code: i32, bytes: usize) -> Pages<T> {
         let request = T::FLAG.into_iter().fold(Command::request(code), |request, flag| request.with(flag, "true"));
         Pages::of(request, bytes)
     }
 
-    /// The same for a request with fields of its own.
+    /// Like [`Pages::new`], for a request that has fields of its own.
     pub(crate) fn of(request: Command, bytes: usize) -> Pages<T> {
         Pages { request, bytes, count: 0, table: None }
     }
@@ -130,7 +130,7 @@ impl<T: Paged> Pages<T> {
         self.request(None)
     }
 
-    /// Takes an answer. `Some`: ask this next. `None`: the table is whole.
+    /// Adds a response's page. Returns the next request, or `None` once the table is complete.
     ///
     /// # Errors
     /// [`PageError`]; what has come so far is worth nothing then.
@@ -165,8 +165,8 @@ pub(crate) fn json_len<T: Serialize>(value: &T) -> usize {
     to_vec(value).len()
 }
 
-/// The entries of a page of `table`, behind the key `after`, and the key it ends with if others follow. `bytes` tells about how
-/// long an entry is, without its key.
+/// Returns the page of `table` that follows the key `after`, and its last key if more entries follow. `bytes` estimates
+/// an entry's size without its key.
 pub fn page_of<'a, K, V>(
     table: &'a BTreeMap<K, V>,
     (after, room): (Option<&str>, usize),
@@ -189,7 +189,7 @@ where
     (page, None)
 }
 
-/// A page as RocketMQ's tools ask for it. They add up the rows that they have got, until they reach the total that each
+/// A page as RocketMQ's tools request it. They add up the rows that they have got, until they reach the total that each
 /// response names. They begin anew if the data version changes, so the broker need not compare the one that they send.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NumberedPage {

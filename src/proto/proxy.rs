@@ -12,7 +12,7 @@ const V2_LEN_MAX: usize = 4096;
 /// What a connection begins with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Beginning {
-    /// More bytes have to come.
+    /// More bytes are needed to decide.
     Incomplete,
     /// No header.
     Other,

@@ -9,7 +9,7 @@ use super::marks::{PendingChange, Row};
 
 /// The namespace that maps each broker name without failover to its cluster.
 pub(crate) const KNOWN_NAMES: &str = "METAQ_BROKER_NAMES";
-/// The same for the names that were retired. They cannot register.
+/// The namespace that maps each retired broker name to its cluster. These names cannot register.
 pub(crate) const RETIRED_NAMES: &str = "METAQ_RETIRED_BROKER_NAMES";
 
 /// One replica group.
@@ -23,12 +23,12 @@ pub(crate) struct Listed {
 }
 
 impl Listed {
-    /// The address at which the routes show its master.
+    /// The address at which the routes show the group's master.
     pub(crate) fn routed_master(&self) -> Option<&String> {
         self.routed.as_ref()?.broker_addrs.get(&0)
     }
 
-    /// The changes that it has missed.
+    /// The pending changes that the replica group has missed.
     pub(crate) fn pending_changes(&self) -> &[PendingChange] {
         self.managed.as_ref().map_or(&[], |group| &group.marks)
     }
@@ -38,7 +38,7 @@ impl Listed {
     }
 }
 
-/// By broker name.
+/// The replica groups by broker name.
 pub(crate) type Roster = BTreeMap<String, Listed>;
 
 /// Joins the registered brokers, the pairs of [`KNOWN_NAMES`], and what a controller knows.

@@ -1,5 +1,5 @@
-//! What a standby tells the controllers, and what they and the standby tell operators: JSON bodies of metaq's own
-//! requests. Times are wall-clock times.
+//! The JSON bodies of a standby's heartbeats to the controllers, and of the status reports for operators. Times are
+//! wall-clock times.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ pub(crate) const SILENT_MS: u64 = 30_000;
 /// The longest name of a standby, in bytes.
 const NAME_MAX: usize = 100;
 
-/// Why `name` cannot be that of a standby.
+/// Validates a standby's name. The error states the rule.
 pub(crate) fn check_name(name: &str) -> Result<(), String> {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
     if (1..=NAME_MAX).contains(&name.len()) && name.chars().all(is_plain) {
@@ -29,7 +29,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), String> {
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct StandbyHeartbeat {
     pub name: String,
-    /// Drawn by each process.
+    /// A random id of the standby's process.
     pub run: u64,
     /// By `brokerName`.
     pub copies: BTreeMap<String, CopyReport>,
@@ -43,13 +43,13 @@ pub(crate) struct StandbyHeartbeat {
 pub(crate) struct CopyReport {
     /// The [`Group::id`].
     pub group: u64,
-    /// Where its confirmed log ends.
+    /// The end of the copy's confirmed log.
     pub end: u64,
-    /// Where the master's did when the standby last heard of it.
+    /// The end of the master's confirmed log, as the standby last heard it.
     pub master_end: Option<u64>,
     #[serde(flatten)]
     pub completeness: Completeness,
-    /// Why it does not catch up.
+    /// Why the copy is not catching up.
     pub trouble: Option<String>,
     /// The keys in which the standby's settings promise less than the master's.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -60,9 +60,9 @@ pub(crate) struct CopyReport {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Completeness {
-    /// Of messages, topics, consumer groups, users and settings.
+    /// The time for messages, topics, consumer groups, users and settings.
     pub whole_at: Option<Millis>,
-    /// Of consumer offsets.
+    /// The time for consumer offsets.
     pub offsets_at: Option<Millis>,
 }
 
@@ -77,7 +77,7 @@ pub(crate) struct StandbyAnswer {
     /// The addresses of all controllers.
     pub controllers: Vec<String>,
     pub leads: bool,
-    /// Another process sends heartbeats under this name, so this one's are not believed.
+    /// Another process sends heartbeats under this name, so this one's are ignored.
     pub has_rival: bool,
 }
 
@@ -87,7 +87,7 @@ pub(crate) struct StandbyAnswer {
 pub(crate) struct StandbyLag {
     pub standby: String,
     pub broker: String,
-    /// `None` if that is not known.
+    /// The bytes of the log that the copy lacks, or `None` if unknown.
     pub bytes: Option<u64>,
     #[serde(flatten)]
     pub completeness: Completeness,
@@ -101,7 +101,7 @@ pub(crate) struct StandbyLag {
 }
 
 impl StandbyLag {
-    /// `master_end` is newer than the one in `copy`. `wall` is the present time.
+    /// Computes the lag of `copy`. `master_end`, if given, is newer than the one in `copy`. `wall` is the present time.
     pub(crate) fn of(copy: &CopyReport, master_end: Option<u64>, wall: Millis) -> StandbyLag {
         let Completeness { whole_at, offsets_at } = copy.completeness;
         StandbyLag {
@@ -126,6 +126,6 @@ impl StandbyLag {
 pub(crate) struct StandbyStatus {
     pub name: String,
     pub lags: Vec<StandbyLag>,
-    /// Why it does not hear the leading controller.
+    /// Why the standby gets no response from the leading controller.
     pub trouble: Option<String>,
 }

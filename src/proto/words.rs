@@ -5,17 +5,17 @@
 
 const ONES: u64 = 0x0101_0101_0101_0101;
 
-/// Where the first byte stands that is one of `wanted`.
+/// The index of the first byte that is one of `wanted`.
 #[inline(always)]
 pub(super) fn position<const N: usize>(bytes: &[u8], wanted: [u8; N]) -> Option<usize> {
     position_or_below(bytes, wanted, 0)
 }
 
-/// Where the first byte stands that is one of `wanted` or less than `limit`, which is at most 128.
+/// The index of the first byte that is one of `wanted` or less than `limit`, which is at most 128.
 #[inline(always)]
 pub(super) fn position_or_below<const N: usize>(bytes: &[u8], wanted: [u8; N], limit: u8) -> Option<usize> {
     let in_word = |word: &[u8; 8]| {
-        // The first byte lowest: a borrow then spoils only what lies behind a byte that was found.
+        // Put the first byte lowest, so that a borrow can only corrupt the results of bytes after a match.
         let word = u64::from_be_bytes(*word).swap_bytes();
         let found = wanted.iter().fold(below(word, limit), |found, byte| found | below(word ^ each(*byte), 1));
         (found != 0).then_some(found.trailing_zeros() as usize / 8)

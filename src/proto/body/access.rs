@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// It has no `Debug`, which would show the secret.
+/// A user in requests and responses. The type does not implement `Debug`, which would print the secret.
 #[derive(Clone, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct UserInfo {
@@ -24,7 +24,7 @@ pub(crate) struct UserInfo {
     pub username: Option<String>,
 }
 
-/// What a user may take of one replica group. In a request, 0 removes a limit, and one that is not named stays.
+/// A user's quotas at one replica group. In a request, 0 removes a limit, and an absent limit stays unchanged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct UserLimits {
@@ -42,7 +42,7 @@ impl UserLimits {
         *self == UserLimits::default()
     }
 
-    /// These limits after a request that names `asked`. The error names the limit that is wrong.
+    /// Returns these limits with the changes in `asked` applied. The error names the invalid limit.
     pub(crate) fn changed_by(self, asked: UserLimits) -> Result<UserLimits, String> {
         let one = |name: &str, old: Option<i64>, asked: Option<i64>, least: i64| match asked {
             None => Ok(old),
@@ -57,7 +57,7 @@ impl UserLimits {
         })
     }
 
-    /// What a request names so that a user gets exactly these.
+    /// The limits to send so that a user ends up with exactly these: absent ones become 0.
     #[cfg(feature = "operations")]
     pub(crate) fn replacing(self) -> UserLimits {
         let [connections, send_rate, topics] = [self.connections, self.send_rate, self.topics].map(|it| it.or(Some(0)));
@@ -69,7 +69,7 @@ impl UserLimits {
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct UserCopy {
-    /// A broker name.
+    /// The broker name to copy the users from.
     pub from: String,
     pub users: Vec<String>,
 }

@@ -11,13 +11,13 @@ use super::{ConsumerOffsetSerializeWrapper, DataVersion};
 use crate::env::Millis;
 use crate::proto::pages::Paged;
 
-/// A field of GET_ALL_CONSUMER_OFFSET: pages have the `accountTable` too.
+/// A field of GET_ALL_CONSUMER_OFFSET: requests pages that include the `accountTable`.
 pub(crate) const WITH_ACCOUNTS: &str = "withAccounts";
 
 /// Accounts by `topic@group`.
 pub(crate) type AccountTable = BTreeMap<String, StoredAccounts>;
 
-/// One group in one topic. Each map is by queue id.
+/// The state of one group in one topic, besides its offsets. Each map is keyed by queue id.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct StoredAccounts {
@@ -36,7 +36,7 @@ pub(crate) struct StoredAccounts {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Provisional {
-    /// The group is owed the messages from this offset on.
+    /// The group must receive all messages from this offset on.
     pub owed_from: i64,
     /// A member has pulled the queue, and the position follows the pulls.
     pub is_pulled: bool,
@@ -53,13 +53,13 @@ pub(crate) struct BroadcastReuse {
     pub followers: Vec<u32>,
 }
 
-/// `consumerOffset.json`: a [`ConsumerOffsetSerializeWrapper`] with two more keys, which other brokers pass over.
+/// `consumerOffset.json`: a [`ConsumerOffsetSerializeWrapper`] with two more keys, which other brokers ignore.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "Fields")]
 pub(crate) struct StoredOffsets {
     pub offsets: ConsumerOffsetSerializeWrapper,
     pub accounts: AccountTable,
-    /// A slave or a backup has written the file, so consumers may have read more of the log than lies beside it.
+    /// A slave or a backup has written the file, so consumers may have read more of the log than this store holds.
     pub is_copy: bool,
 }
 

@@ -38,7 +38,7 @@ pub(crate) struct BatchAck {
 }
 
 impl BatchAck {
-    /// The bit set for offsets of which none is below `start`.
+    /// Encodes `offsets` as a Base64 bit set. No offset may be below `start`.
     pub(crate) fn bits_of(start: u64, offsets: &[u64]) -> String {
         let mut bytes = Vec::new();
         for bit in offsets.iter().map(|offset| (offset - start) as usize) {
@@ -48,7 +48,7 @@ impl BatchAck {
         BASE64_STANDARD.encode(bytes)
     }
 
-    /// `None` if the bit set is no Base64.
+    /// The acknowledged offsets, or `None` if the bit set is not valid Base64.
     pub(crate) fn offsets(&self) -> Option<impl Iterator<Item = u64> + use<'_>> {
         let bytes = BASE64_STANDARD.decode(&self.bits).ok()?;
         let bits = (0..bytes.len() * 8).filter(move |bit| bytes[bit / 8] >> (bit % 8) & 1 == 1);

@@ -1,4 +1,5 @@
-//! The record of changes: the body of each of its records in the log, and those of GET_CHANGES. All are standard JSON.
+//! The audit record of administrative changes: the body of each entry in the log, and the bodies of GET_CHANGES. All
+//! are standard JSON.
 
 use std::collections::BTreeMap;
 
@@ -6,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::env::Millis;
 
-/// A field of a reset: a name that all requests of one command have.
+/// A field of an offset reset: an id shared by all requests of one command.
 pub(crate) const COMMAND: &str = "commandId";
 /// Begins a [`COMMAND`] of the form `line:NAME CLIENT`. All runs of one command line have the same `NAME`.
 pub(crate) const LINE: &str = "line:";
-/// A field of a response: the change is not in the record, or not at all replicas.
+/// A field of a response: the change was not recorded, or its entry has not reached all replicas.
 pub(crate) const UNRECORDED: &str = "unrecorded";
 /// The key under which the change of a group names a message that was skipped.
 pub(crate) const SKIPPED: &str = "skipped";
@@ -21,14 +22,14 @@ pub(crate) const OFFSETS: &str = "offsets";
 pub(crate) const USER: &str = "user";
 pub(crate) const SETTINGS: &str = "settings";
 
-/// By field, or for offsets by queue id.
+/// Values keyed by field name or, for offsets, by queue id.
 pub(crate) type Values = BTreeMap<String, String>;
 
-/// What one request has done to one row.
+/// The change that one request made to one topic, group, user, set of offsets or broker's settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct RecordedChange {
-    /// It rises within a run of a broker. A copy of the record has the same.
+    /// Increases within one run of a broker. A copy of the entry keeps the id.
     pub id: u64,
     pub time: Millis,
     pub user: Option<String>,
@@ -36,13 +37,13 @@ pub(crate) struct RecordedChange {
     pub request: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub command: Option<String>,
-    /// One of the five constants above.
+    /// One of [`TOPIC`], [`GROUP`], [`OFFSETS`], [`USER`] and [`SETTINGS`].
     pub kind: String,
     pub name: String,
-    /// Of offsets, whose `name` is the group.
+    /// For a change of offsets, their topic. `name` is then the group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub topic: Option<String>,
-    /// Why the request did not succeed. The values say what has changed all the same.
+    /// Why the request did not succeed. `old` and `new` still show what it changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// The fields that differ.
@@ -54,13 +55,13 @@ pub(crate) struct RecordedChange {
 }
 
 impl RecordedChange {
-    /// The name of its command line; see [`LINE`].
+    /// The name of the command line that made the change; see [`LINE`].
     #[cfg(feature = "operations")]
     pub(crate) fn line(&self) -> Option<&str> {
         self.command.as_deref()?.strip_prefix(LINE)?.split(' ').next()
     }
 
-    /// As rights name it.
+    /// The changed resource in the notation of ACL policies, such as `Topic:orders`.
     pub(crate) fn resource(&self) -> String {
         let kind = match &*self.kind {
             TOPIC => "Topic",
@@ -76,7 +77,7 @@ impl RecordedChange {
     }
 }
 
-/// What is not named matches all.
+/// The filter of GET_CHANGES. An absent field matches every change.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct ChangeQuery {
@@ -85,7 +86,7 @@ pub(crate) struct ChangeQuery {
     pub name: Option<String>,
     pub user: Option<String>,
     pub since: Option<Millis>,
-    /// So many of the newest.
+    /// The most changes to return. The newest are kept.
     pub limit: usize,
 }
 
@@ -103,7 +104,7 @@ impl ChangeQuery {
 pub(crate) struct ChangeList {
     /// Oldest first.
     pub changes: Vec<RecordedChange>,
-    /// The caller may not see all.
+    /// The caller lacks the right to see all changes.
     pub is_partial: bool,
     /// Neither the record nor the log has dropped anything since the store was created.
     pub is_whole: bool,

@@ -9,11 +9,11 @@ use crate::proto::filter::SubscriptionData;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct CheckClientRequestBody {
-    /// Who asks.
+    /// The requesting client's id.
     pub client_id: String,
-    /// Its group.
+    /// The client's consumer group.
     pub group: String,
-    /// Its namespace.
+    /// The client's namespace.
     pub namespace: Option<String>,
     /// The subscription to check.
     pub subscription_data: SubscriptionData,
@@ -25,44 +25,44 @@ pub struct CheckClientRequestBody {
 pub struct QuerySubscriptionResponseBody {
     /// The group.
     pub group: String,
-    /// Its subscription, absent if it has none.
+    /// The group's subscription to the topic, absent if it has none.
     pub subscription_data: Option<SubscriptionData>,
     /// The topic.
     pub topic: String,
 }
 
-/// A client's answer to CONSUME_MESSAGE_DIRECTLY (309). A broker relays the bytes.
+/// A client's response to CONSUME_MESSAGE_DIRECTLY (309). A broker relays the bytes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ConsumeMessageDirectlyResult {
     /// Whether an orderly listener commits by itself.
     pub auto_commit: bool,
-    /// What the listener said.
+    /// The listener's result.
     #[serde(deserialize_with = "known_or_default")]
     pub consume_result: ConsumeResult,
     /// Whether the listener is an orderly one.
     pub order: bool,
     /// The text of an exception.
     pub remark: Option<String>,
-    /// Milliseconds it took.
+    /// How long the listener ran, in ms.
     pub spent_time_mills: i64,
 }
 
-/// What a listener said about a message.
+/// A message listener's result for one message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum ConsumeResult {
-    /// Done.
+    /// The message was consumed.
     #[default]
     CrSuccess,
-    /// Again later.
+    /// The message should be retried later.
     CrLater,
-    /// Take back (orderly, without auto-commit).
+    /// Roll back (orderly, without auto-commit).
     CrRollback,
-    /// Keep (orderly, without auto-commit).
+    /// Commit (orderly, without auto-commit).
     CrCommit,
-    /// It threw.
+    /// The listener threw an exception.
     CrThrowException,
-    /// It said nothing.
+    /// The listener returned null.
     CrReturnNull,
 }

@@ -7,17 +7,17 @@ use serde::{Deserialize, Serialize};
 use super::heartbeat::{ConsumeFromWhere, ConsumeType, MessageModel};
 use crate::proto::filter::SubscriptionData;
 
-/// Answer of GET_CONSUMER_CONNECTION_LIST (203). Tools take every member for granted.
+/// Answer of GET_CONSUMER_CONNECTION_LIST (203). Tools expect every field to be present.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ConsumerConnection {
     /// The members.
     pub connection_set: Vec<Connection>,
-    /// Where they begin.
+    /// Where the members start in a queue without a committed offset.
     pub consume_from_where: ConsumeFromWhere,
-    /// Who asks for messages.
+    /// The kind of consumer: pull, push or POP.
     pub consume_type: ConsumeType,
-    /// Whether they share the messages.
+    /// Clustering or broadcasting.
     pub message_model: MessageModel,
     /// Subscription by topic.
     pub subscription_table: BTreeMap<String, SubscriptionData>,
@@ -35,11 +35,11 @@ pub struct ProducerConnection {
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Connection {
-    /// Its address, `ip:port`.
+    /// The client's address, as `ip:port`.
     pub client_addr: String,
     /// Its id.
     pub client_id: String,
-    /// The name of its language, `JAVA`.
+    /// The client's language, such as `JAVA`.
     pub language: String,
     /// Its version number.
     pub version: i32,
@@ -59,11 +59,11 @@ pub struct ProducerTableInfo {
 pub struct ProducerInfo {
     /// Its id.
     pub client_id: String,
-    /// The name of its language.
+    /// The producer's language, such as `JAVA`.
     pub language: String,
-    /// When it was last heard of, in ms.
+    /// When the broker last heard from the producer, in ms.
     pub last_update_timestamp: i64,
-    /// Its address.
+    /// The producer's address.
     #[serde(rename = "remoteIP")]
     pub remote_ip: String,
     /// Its version number.

@@ -4,32 +4,32 @@ use serde::{Deserialize, Serialize};
 
 use crate::env::Millis;
 
-/// The version of a table. Two are the same if all three members are.
+/// The version of a table. Two versions are equal only if all three fields are.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct DataVersion {
-    /// Changes so far.
+    /// The number of changes so far.
     pub counter: i64,
-    /// How often another broker of the name has become the master, or the epoch that a controller gave.
+    /// The number of promotions in the replica group, or the epoch that a controller assigned.
     pub state_version: i64,
     /// When the last change was made, in ms.
     pub timestamp: i64,
 }
 
 impl DataVersion {
-    /// The version of a table nobody has changed since `now`.
+    /// The initial version of a table that is created at `now`.
     pub fn new(now: Millis) -> DataVersion {
         DataVersion { counter: 0, state_version: 0, timestamp: now.0 }
     }
 
-    /// Notes a change.
+    /// Advances the version after a change.
     pub fn next(&mut self, now: Millis) {
         self.counter = self.counter.saturating_add(1);
         self.timestamp = now.0;
     }
 
-    /// Another broker of the name keeps the table from now on: whatever the last one still says of it is older, however
-    /// often it changes it or starts again. (In RocketMQ's controller mode this is the master's epoch.)
+    /// Advances the version at a promotion. Every version of the old master is then older, however often it changes the
+    /// table or restarts. (In RocketMQ's controller mode this is the master's epoch.)
     pub fn promote(&mut self) {
         self.state_version = self.state_version.saturating_add(1);
     }

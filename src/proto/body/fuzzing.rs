@@ -9,8 +9,7 @@ use serde::Serialize;
 use super::*;
 use crate::proto::filter::SubscriptionData;
 
-/// Bytes are a heartbeat or an error; one that was read and written reads the same, and its subscriptions can be
-/// taken for what they say.
+/// Checks that a heartbeat which parses survives a round trip, and that normalizing its subscriptions is idempotent.
 pub fn heartbeat(bytes: &[u8]) {
     let Some(beat) = survives::<HeartbeatData>(bytes) else { return };
     for mut subscription in beat.consumer_data_set.into_iter().flat_map(|group| group.subscription_data_set) {
@@ -23,13 +22,13 @@ pub fn heartbeat(bytes: &[u8]) {
     }
 }
 
-/// Bytes are a registration or an error, and one survives being written in either form.
+/// Checks that a registration which parses survives a round trip.
 pub fn registration(bytes: &[u8]) {
     let Ok(body) = RegisterBrokerBody::decode(bytes) else { return };
     assert_eq!(RegisterBrokerBody::decode(&body.encode()).as_ref(), Ok(&body));
 }
 
-/// Whatever body the bytes are taken for, they are one or an error.
+/// Parses the bytes as each type of body. Each must fail or survive a round trip.
 pub fn bodies(bytes: &[u8]) {
     heartbeat(bytes);
     registration(bytes);
@@ -71,7 +70,7 @@ pub fn bodies(bytes: &[u8]) {
     survives::<TopicStatsTable>(bytes);
 }
 
-/// What can be read can be written, in both forms, and reads the same again.
+/// Parses a `T`, and checks that it survives a round trip in compact and in pretty JSON.
 fn survives<T: DeserializeOwned + Serialize + PartialEq + Debug>(bytes: &[u8]) -> Option<T> {
     let read: T = from_slice(bytes).ok()?;
     assert_eq!(from_slice::<T>(&to_vec(&read)).as_ref(), Ok(&read));

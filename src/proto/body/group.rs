@@ -19,23 +19,23 @@ pub struct SubscriptionGroupConfig {
     pub consume_broadcast_enable: bool,
     /// Whether the group may consume at all.
     pub consume_enable: bool,
-    /// Whether it may begin at the queue's minimum.
+    /// Whether the group may start at a queue's minimum offset.
     pub consume_from_min_enable: bool,
     /// Whether the group consumes in order (pop).
     pub consume_message_orderly: bool,
     /// Minutes a message may be in consumption.
     pub consume_timeout_minute: i32,
-    /// Its name.
+    /// The group's name.
     pub group_name: String,
-    /// When failed messages come again (pop).
+    /// The delays before failed messages are redelivered (POP only).
     pub group_retry_policy: GroupRetryPolicy,
-    /// Bit 0 unit.
+    /// System flags. Bit 0 marks unit mode.
     pub group_sys_flag: i32,
-    /// Whether members are told when another comes or goes.
+    /// Whether the broker notifies the members when one joins or leaves.
     pub notify_consumer_ids_changed_enable: bool,
     /// How often a message is delivered again before it goes to the dead letters.
     pub retry_max_times: i32,
-    /// Queues of the retry topic; none: failed messages are dropped.
+    /// The retry topic's number of queues. With 0, failed messages are dropped.
     pub retry_queue_nums: i32,
     /// Fixed subscriptions of the group.
     pub subscription_data_set: Option<Vec<SimpleSubscriptionData>>,
@@ -50,7 +50,7 @@ impl Default for SubscriptionGroupConfig {
 }
 
 impl SubscriptionGroupConfig {
-    /// A group as it is created when nobody says otherwise.
+    /// A group with the default settings.
     pub fn new(name: impl Into<String>) -> SubscriptionGroupConfig {
         SubscriptionGroupConfig {
             attributes: BTreeMap::new(),
@@ -72,31 +72,31 @@ impl SubscriptionGroupConfig {
     }
 }
 
-/// When failed messages come again; used for pop only.
+/// The delays before failed messages are redelivered. Used for POP only.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct GroupRetryPolicy {
     /// The steps of a customized policy.
     pub customized_retry_policy: Option<CustomizedRetryPolicy>,
-    /// The numbers of an exponential policy.
+    /// The parameters of an exponential policy.
     pub exponential_retry_policy: Option<ExponentialRetryPolicy>,
-    /// Which of the two counts.
+    /// Which of the two policies applies.
     #[serde(rename = "type", deserialize_with = "known_or_default")]
     pub kind: GroupRetryPolicyType,
 }
 
-/// Which policy counts.
+/// The kind of a retry policy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum GroupRetryPolicyType {
-    /// A growing wait.
+    /// Exponential backoff.
     Exponential,
-    /// Given steps, or the broker's own.
+    /// An explicit list of delays, or the broker's default list.
     #[default]
     Customized,
 }
 
-/// Waits given one by one.
+/// A retry policy with an explicit list of delays.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct CustomizedRetryPolicy {
@@ -104,7 +104,7 @@ pub struct CustomizedRetryPolicy {
     pub next: Vec<i64>,
 }
 
-/// A wait that grows by a factor.
+/// A retry policy with exponential backoff.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct ExponentialRetryPolicy {
@@ -112,7 +112,7 @@ pub struct ExponentialRetryPolicy {
     pub initial: i64,
     /// The longest wait in ms.
     pub max: i64,
-    /// The factor.
+    /// The factor from one delay to the next.
     pub multiplier: i64,
 }
 
@@ -126,13 +126,13 @@ impl Default for ExponentialRetryPolicy {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct SimpleSubscriptionData {
-    /// What is wanted.
+    /// The filter expression.
     pub expression: String,
     /// `TAG` or `SQL92`.
     pub expression_type: String,
-    /// Of which topic.
+    /// The subscribed topic.
     pub topic: String,
-    /// Larger is newer.
+    /// The subscription's version. Larger is newer.
     pub version: i64,
 }
 
@@ -142,7 +142,7 @@ pub struct SimpleSubscriptionData {
 pub struct SubscriptionGroupWrapper {
     /// Version of the table.
     pub data_version: DataVersion,
-    /// What groups may not do: group, topic, bits of [`super::permission`] (4: may not read).
+    /// Denied permissions by group and topic, as bits of [`super::permission`] (4: may not read).
     pub forbidden_table: BTreeMap<String, BTreeMap<String, i32>>,
     /// Group by name.
     pub subscription_group_table: BTreeMap<String, SubscriptionGroupConfig>,
@@ -162,7 +162,7 @@ pub struct SubscriptionGroupList {
 pub struct GroupForbidden {
     /// The group.
     pub group: String,
-    /// Whether it may read the topic.
+    /// Whether the group may read the topic.
     pub readable: bool,
     /// The topic.
     pub topic: String,

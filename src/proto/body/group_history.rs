@@ -9,16 +9,16 @@ use super::{DataVersion, SubscriptionGroupConfig, SubscriptionGroupWrapper};
 use crate::env::Millis;
 use crate::proto::pages::Paged;
 
-/// A field of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: pages have the `historyTable` too.
+/// A field of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: requests pages that include the `historyTable`.
 pub(crate) const WITH_HISTORY: &str = "withHistory";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct GroupHistory {
-    /// By topic.
+    /// Where the group began, by topic.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub starts: BTreeMap<String, GroupStart>,
-    /// Its last use, by the wall clock. Absent while it is in use.
+    /// When the group was last used, by the wall clock. Absent while it is in use.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub idle_since: Option<Millis>,
 }
@@ -27,11 +27,12 @@ pub(crate) struct GroupHistory {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct GroupStart {
-    /// The group is owed every message that was stored after this time.
+    /// The group must receive every message that was stored after this time.
     pub time: Millis,
-    /// The end of the confirmed log when this replica group learnt of the beginning. What follows is owed whatever a clock says.
+    /// The end of the confirmed log when this replica group learnt of the beginning. The group must receive all later
+    /// messages, regardless of their store times.
     pub log_end: u64,
-    /// The group is also owed all of each queue that was young at `log_end`.
+    /// The group must also receive all of each queue that was young at `log_end`.
     pub with_young: bool,
     pub readers: Readers,
     /// The start waits for its topic to be created.
@@ -40,7 +41,7 @@ pub(crate) struct GroupStart {
     /// The members say that they begin with the oldest message.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_from_oldest: bool,
-    /// The group had no position in the topic before, so its first ones follow from this start.
+    /// The group had no position in the topic before, so its first offsets follow from this start.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_first: bool,
     /// The log's store times were far ahead of the clock, so only `log_end` tells which messages came later.
@@ -58,7 +59,8 @@ pub(crate) struct StartChange {
 }
 
 impl StartChange {
-    /// Between the topic and the group in the name of such a change. Apache's broker stores groups with an `@`.
+    /// Separates the topic from the group in a change's key. It is not `@`, because Apache's broker stores group names
+    /// that contain one.
     pub(crate) const SEPARATOR: char = '\n';
 }
 
@@ -66,12 +68,12 @@ impl StartChange {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum Readers {
-    /// The broker tells them.
+    /// The broker decides the first offsets.
     #[default]
     Told,
-    /// They choose by a policy that the broker does not know, and may want earlier messages.
+    /// The members choose by a policy that the broker does not know, and may want earlier messages.
     Choosing,
-    /// Each keeps its own offsets.
+    /// Each member keeps its own offsets.
     Broadcasting,
 }
 
@@ -84,7 +86,7 @@ pub(crate) struct TopicDeletion {
     pub is_outlived: bool,
 }
 
-/// `subscriptionGroup.json`: a [`SubscriptionGroupWrapper`] with one more table, which other brokers pass over.
+/// `subscriptionGroup.json`: a [`SubscriptionGroupWrapper`] with one more table, which other brokers ignore.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct StoredGroups {
@@ -99,7 +101,7 @@ pub(crate) struct StoredGroups {
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
 pub(crate) struct GroupEntry {
     pub config: SubscriptionGroupConfig,
-    /// The topics that it may not read.
+    /// The topics that the group may not read.
     pub forbidden: BTreeMap<String, i32>,
     #[serde(default)]
     pub history: GroupHistory,
@@ -130,7 +132,7 @@ impl StoredGroups {
         self.subscription_group_table.remove(group);
     }
 
-    /// The key of an entry is its group's name, whatever its settings say.
+    /// Splits the tables into one entry per group. The table's key overrides the group name in the settings.
     pub(crate) fn into_entries(self) -> impl Iterator<Item = GroupEntry> {
         let StoredGroups { mut forbidden_table, mut history_table, subscription_group_table, .. } = self;
         subscription_group_table.into_iter().filter(|(name, _)| !name.is_empty()).map(move |(name, config)| {

@@ -2,25 +2,25 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Replication at a master, or at a slave.
+/// The replication status of a master or a slave.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct HaRuntimeInfo {
-    /// metaq's own: the epochs of its log, as their file has them.
+    /// metaq only: the log's epochs, in the format of the epoch file.
     pub epochs: Option<String>,
-    /// Of a slave: how it follows its master.
+    /// At a slave: the state of its replication from the master.
     pub ha_client_runtime_info: HaClientRuntimeInfo,
-    /// Of a master: its slaves.
+    /// At a master: the connected slaves.
     pub ha_connection_info: Vec<HaConnectionRuntimeInfo>,
     /// Slaves in sync; the master does not count.
     pub in_sync_slave_nums: i32,
-    /// Whether it is a master.
+    /// Whether the broker is a master.
     pub master: bool,
     /// Where the log ends.
     pub master_commit_log_max_offset: i64,
-    /// metaq's own: nodes that hold a message before a master acknowledges it, itself included.
+    /// metaq only: how many brokers, the master included, must hold a message before it is acknowledged.
     pub nodes_needed: Option<i32>,
-    /// metaq's own: files of messages that were cut off its log.
+    /// metaq only: the number of quarantine files, which hold messages truncated from the log.
     pub parked_files: Option<i32>,
 }
 
@@ -28,19 +28,19 @@ pub struct HaRuntimeInfo {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct HaConnectionRuntimeInfo {
-    /// Where it comes from.
+    /// The remote address of the slave's connection.
     pub addr: String,
-    /// metaq's own: for how long it has lacked any byte, in ms.
+    /// metaq only: how long the slave has been behind, in ms.
     pub behind_millis: Option<i64>,
-    /// metaq's own: its broker id, if it said.
+    /// metaq only: the slave's broker id, if it sent one.
     pub broker_id: Option<i64>,
-    /// Bytes it lacks; metaq says −1 while the slave has said nothing yet.
+    /// The slave's lag in bytes. metaq sends −1 until the slave's first report.
     pub diff: i64,
-    /// Whether it counts for what is replicated.
+    /// Whether the slave counts as in sync.
     pub in_sync: bool,
-    /// Up to where it has the log.
+    /// The log position that the slave has acknowledged.
     pub slave_ack_offset: i64,
-    /// Where its transfer began; metaq says 0.
+    /// The log position where the transfer began. metaq sends 0.
     pub transfer_from_where: i64,
     /// Bytes a second it gets; metaq says 0.
     pub transferred_byte_in_second: i64,
@@ -50,19 +50,19 @@ pub struct HaConnectionRuntimeInfo {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct HaClientRuntimeInfo {
-    /// Whether it follows a master at present.
+    /// Whether the slave is currently following a master.
     pub activated: bool,
-    /// When it last read from the master, ms since 1970; metaq says 0.
+    /// When the slave last read from the master, in ms since 1970. metaq sends 0.
     pub last_read_timestamp: i64,
-    /// When it last wrote to the master, ms since 1970; metaq says 0.
+    /// When the slave last wrote to the master, in ms since 1970. metaq sends 0.
     pub last_write_timestamp: i64,
     /// The master's address for replication.
     pub master_addr: Option<String>,
-    /// What the master says is flushed, as Apache does; metaq: is confirmed.
+    /// The position that the master reports as flushed (Apache) or as confirmed (metaq).
     pub master_flush_offset: i64,
-    /// Where its own log ends.
+    /// The end of the slave's log.
     pub max_offset: i64,
-    /// metaq's own: why it will not follow its master.
+    /// metaq only: why the slave refuses to follow its master.
     pub refusal: Option<String>,
     /// Bytes a second it gets; metaq says 0.
     pub transferred_byte_in_second: i64,

@@ -9,16 +9,16 @@ use crate::proto::filter::SubscriptionData;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct HeartbeatData {
-    /// The client within its groups.
+    /// The id that identifies the client within its groups.
     #[serde(rename = "clientID")]
     pub client_id: String,
-    /// The consumer groups it is in.
+    /// The client's consumer groups.
     pub consumer_data_set: Vec<ConsumerData>,
-    /// A number that stays while the subscriptions stay; 0: a client that makes none.
+    /// A fingerprint that changes only when the subscriptions change. 0 if the client computes none.
     pub heartbeat_fingerprint: i32,
-    /// The producer groups it is in.
+    /// The client's producer groups.
     pub producer_data_set: Vec<ProducerData>,
-    /// The subscriptions are left out, the broker has them.
+    /// The subscriptions are omitted, because the broker already has them.
     pub without_sub: bool,
 }
 
@@ -34,10 +34,10 @@ pub struct ProducerData {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ConsumerData {
-    /// Where it begins in a queue it has no offset for.
+    /// Where the client starts in a queue without a committed offset.
     #[serde(deserialize_with = "known_or_default")]
     pub consume_from_where: ConsumeFromWhere,
-    /// Who asks for messages.
+    /// The kind of consumer: pull, push or POP.
     #[serde(deserialize_with = "known_or_default")]
     pub consume_type: ConsumeType,
     /// The group.
@@ -45,22 +45,22 @@ pub struct ConsumerData {
     /// Whether members share the messages.
     #[serde(deserialize_with = "known_or_default")]
     pub message_model: MessageModel,
-    /// Its topics, the retry topic among them.
+    /// The client's subscriptions, including that to the retry topic.
     pub subscription_data_set: Vec<SubscriptionData>,
-    /// Whether the client lives in a unit of a divided system.
+    /// Whether the client runs in RocketMQ's unit mode, in which a deployment is split into units.
     pub unit_mode: bool,
 }
 
-/// Who asks for messages.
+/// The kind of a consumer: pull, push or POP.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum ConsumeType {
-    /// The application.
+    /// A pull consumer: the application fetches messages.
     ConsumeActively,
-    /// The client library, which hands them to a listener.
+    /// A push consumer: the client library pulls messages, and passes them to a listener.
     #[default]
     ConsumePassively,
-    /// The client library by pop.
+    /// The client library receives messages by POP.
     ConsumePop,
 }
 
@@ -68,9 +68,9 @@ pub enum ConsumeType {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum MessageModel {
-    /// Each gets all.
+    /// Every member gets every message.
     Broadcasting,
-    /// Each message goes to one.
+    /// Each message goes to one member.
     #[default]
     Clustering,
 }
@@ -82,14 +82,14 @@ pub enum ConsumeFromWhere {
     /// At the end.
     #[default]
     ConsumeFromLastOffset,
-    /// Old name; as the last offset.
+    /// Deprecated. Treated as `ConsumeFromLastOffset`.
     ConsumeFromLastOffsetAndFromMinWhenBootFirst,
-    /// Old name; as the first offset.
+    /// Deprecated. Treated as `ConsumeFromFirstOffset`.
     ConsumeFromMinOffset,
-    /// Old name; as the last offset.
+    /// Deprecated. Treated as `ConsumeFromLastOffset`.
     ConsumeFromMaxOffset,
-    /// At the first message there is.
+    /// At the oldest stored message.
     ConsumeFromFirstOffset,
-    /// At the first message of a time.
+    /// At the first message stored at or after a given time.
     ConsumeFromTimestamp,
 }

@@ -8,7 +8,7 @@ pub(crate) struct LiteSubscriptionBody {
     pub subscription_set: Vec<LiteSubscription>,
 }
 
-/// A change of one client's set of names.
+/// A change of one client's set of subscribed lite topics.
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct LiteSubscription {
@@ -22,14 +22,14 @@ pub(crate) struct LiteSubscription {
     pub offset_option: Option<Start>,
 }
 
-/// Where a group goes on in the names that a member adds.
+/// Where a group resumes in the lite topics that a member adds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(tag = "type", content = "value", rename_all = "SCREAMING_SNAKE_CASE")]
 pub(crate) enum Start {
-    /// 0 is where it was, 1 the first message, and 2 the end.
+    /// 0: at the group's own offset. 1: at the first message. 2: at the end.
     Policy(i64),
     Offset(i64),
-    /// So many messages before its own offset, or before the end if it has none.
+    /// This many messages before the group's offset, or before the end if it has none.
     TailN(i64),
     /// The first message that was stored at this time or later.
     Timestamp(i64),
@@ -48,7 +48,7 @@ impl Start {
     }
 }
 
-/// In the order of their numbers in gRPC.
+/// How a request changes a client's set of lite topics. The variants are in the order of their gRPC numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub(crate) enum LiteAction {
@@ -56,7 +56,7 @@ pub(crate) enum LiteAction {
     PartialRemove,
     /// Replaces the set.
     CompleteAdd,
-    /// Empties it.
+    /// Empties the set.
     CompleteRemove,
 }
 
@@ -67,7 +67,7 @@ impl LiteAction {
     }
 }
 
-/// Rows of a report.
+/// The most rows in a [`LiteReport`].
 pub(crate) const ROWS_MAX: usize = 50;
 
 /// One master's lite topics of one parent.
@@ -75,7 +75,7 @@ pub(crate) const ROWS_MAX: usize = 50;
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct LiteReport {
     pub names: u64,
-    /// Messages that no group has finished, in names that none consumes now.
+    /// Messages that no group has finished, in lite topics that no group consumes now.
     pub unsubscribed: u64,
     pub groups: Vec<LiteGroupReport>,
     /// The largest lags first.
@@ -85,7 +85,7 @@ pub(crate) struct LiteReport {
     pub is_partial: bool,
 }
 
-/// Sums over the names that a lite group consumes.
+/// Sums over the lite topics that a lite group consumes.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct LiteGroupReport {
@@ -95,24 +95,24 @@ pub(crate) struct LiteGroupReport {
     pub open: u64,
 }
 
-/// One name, and how far one group is with it.
+/// One lite topic, and one group's progress in it.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct LiteRow {
     pub name: String,
-    /// The offset of its next message.
+    /// The offset of the lite topic's next message.
     pub end: u64,
     pub last_stored: i64,
     /// `None` if no group consumes it.
     pub group: Option<String>,
-    /// Messages that the group has not finished, and those of them that it was given.
+    /// The messages that the group has not finished. `open` counts those that were already delivered.
     pub lag: u64,
     pub open: u64,
     pub subscribers: Vec<String>,
 }
 
 impl LiteRow {
-    /// A report has the heaviest rows: the largest lags, and among equal ones the newest.
+    /// The key by which a report selects its rows: the largest lags, and among equal lags the newest.
     pub(crate) fn weight(&self) -> (u64, i64) {
         (self.lag, self.last_stored)
     }

@@ -1,4 +1,4 @@
-//! Messages that a consumer group was owed and has missed (INV-ACC-3), as they are saved and reported.
+//! Messages that a consumer group should have received and has missed (INV-ACC-3), as they are saved and reported.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +17,7 @@ pub(crate) enum MissCause {
     RemovedQueue,
     /// A member failed the message, and the broker could not take it back for a retry.
     RefusedSendBack,
-    /// A member did not follow the broker when it was led back to the messages.
+    /// A member did not follow the broker when the broker redirected it back to the messages.
     NotFollowed,
     /// This master learned too late that the group had begun earlier at another master.
     LateStart,
@@ -48,7 +48,7 @@ impl MissCause {
         }
     }
 
-    /// Whether health warns of such a miss. An application that seeks may mean to skip.
+    /// Whether `cluster health` warns of such a miss. An application that seeks may mean to skip.
     pub(crate) fn warns(self) -> bool {
         self != MissCause::Seek
     }

@@ -1,4 +1,4 @@
-//! JSON bodies of requests and responses, and the same types as they lie in the files of `config/`.
+//! JSON bodies of requests and responses, and the same types as stored in the files of `config/`.
 //!
 //! The structs name their members in alphabetical order, because that is the order Java writes and `json` keeps the
 //! order of the declaration. Every member may be missing; its default is the one Java's bean has.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::queue::MessageQueue;
 use super::DataVersion;
 
-/// Between topic and group in the keys of an offset table.
+/// Separates topic and group in the keys of an offset table.
 pub const TOPIC_GROUP_SEPARATOR: char = '@';
 
 /// All offsets of a broker: answer of GET_ALL_CONSUMER_OFFSET (43) and `consumerOffset.json`.
@@ -20,7 +20,7 @@ pub struct ConsumerOffsetSerializeWrapper {
     pub group_topic_map: Option<BTreeMap<String, Vec<String>>>,
     /// The next offset to consume by `topic@group` (or `topic@group@broadcast`) and queue.
     pub offset_table: BTreeMap<String, BTreeMap<i32, i64>>,
-    /// Where groups were reset to that have not taken it up yet, by the same keys. Ours: RocketMQ passes over it, and
+    /// Reset offsets that groups have not adopted yet, by the same keys. metaq only: RocketMQ ignores this table, and
     /// forgets a reset when it restarts.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub reset_table: BTreeMap<String, BTreeMap<i32, i64>>,
@@ -32,7 +32,7 @@ impl ConsumerOffsetSerializeWrapper {
         format!("{topic}{TOPIC_GROUP_SEPARATOR}{group}")
     }
 
-    /// Takes a key apart, at the first separator: a broadcast group's name goes on behind a second one.
+    /// Splits a key into topic and group at the first separator. A broadcast group's part contains a second one.
     pub fn split_key(key: &str) -> Option<(&str, &str)> {
         key.split_once(TOPIC_GROUP_SEPARATOR)
     }
@@ -60,8 +60,8 @@ pub struct DelayOffsetSerializeWrapper {
     pub offset_table: BTreeMap<i32, i64>,
 }
 
-/// Body of RESET_CONSUMER_CLIENT_OFFSET (220) to Java and Go, answer of 222. The queues are objects in the place of
-/// keys; Go reads this form only because it is no JSON.
+/// Body of RESET_CONSUMER_CLIENT_OFFSET (220) to Java and Go clients, and the response to INVOKE_BROKER_TO_RESET_OFFSET
+/// (222). The map's keys are objects; Go reads this form only because it is not valid JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ResetOffsetBody {
@@ -85,7 +85,7 @@ pub struct MessageQueueForC {
     pub broker_name: String,
     /// The new offset.
     pub offset: i64,
-    /// The queue's number there.
+    /// The queue's id at that broker.
     pub queue_id: i32,
     /// The topic.
     pub topic: String,
@@ -103,13 +103,14 @@ impl From<&ResetOffsetBody> for ResetOffsetBodyForC {
     }
 }
 
-/// A client's answer to 221 and the broker's to 223.
+/// A client's response to GET_CONSUMER_STATUS_FROM_CLIENT (221), and the broker's response to
+/// INVOKE_BROKER_TO_GET_CONSUMER_STATUS (223).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct GetConsumerStatusBody {
-    /// In 223: offsets by client and queue.
+    /// In the broker's response: offsets by client and queue.
     pub consumer_table: BTreeMap<String, BTreeMap<MessageQueue, i64>>,
-    /// In 221: offsets by queue.
+    /// In a client's response: offsets by queue.
     pub message_queue_table: BTreeMap<MessageQueue, i64>,
 }
 

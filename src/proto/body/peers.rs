@@ -6,21 +6,21 @@ use serde::{Deserialize, Serialize};
 
 /// The request's field that asks for a [`PeerReport`]. Without it, and up to 0.5.0, the response is the list of refusals.
 pub(crate) const REPORT: &str = "report";
-/// As its value: the broker tries all servers.
+/// A value of [`REPORT`]: the broker probes all servers.
 #[cfg(feature = "operations")]
 pub(crate) const OF_ALL: &str = "all";
-/// As its value: the broker tries only its master.
+/// A value of [`REPORT`]: the broker probes only its master.
 pub(crate) const OF_MASTER: &str = "master";
 
 /// The bytes that a test of a link moves each way. They fill more than one packet.
 pub(crate) const TEST_BYTES: usize = 4 << 10;
 
-/// What a server sends back of the body of a GET_STANDING: all of it, if it is a test of the link.
+/// The body that a server echoes for a GET_STANDING request: the whole body, if it is a test of the link.
 pub(crate) fn echo(body: &[u8]) -> Option<&[u8]> {
     (body.len() == TEST_BYTES).then_some(body)
 }
 
-/// What a broker has found by new connections, and has seen of load balancers.
+/// The results of a broker's probes over new connections, and the load balancers' checks that it has seen.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct PeerReport {
@@ -31,7 +31,7 @@ pub(crate) struct PeerReport {
     pub stalled: Vec<String>,
     /// The master to which this member can relay.
     pub relays_to: Option<String>,
-    /// For how long this member has noted checks.
+    /// How long this member has been recording load balancers' checks.
     pub listened_ms: u64,
     pub checks: Vec<BalancerCheck>,
 }
@@ -41,17 +41,17 @@ pub(crate) struct PeerReport {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PeerRefusal {
     pub address: String,
-    /// Otherwise the inner credentials are the cause.
+    /// Whether TLS is the cause. Otherwise the inner credentials are.
     pub is_tls: bool,
     pub why: String,
 }
 
-/// Who asks for `/masterz`, and about what.
+/// A source of `/masterz` health checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Checker {
     pub from: IpAddr,
-    /// It asks about any replica group, and not about this member's.
+    /// The checks are for the master of any replica group, not of this member's.
     pub is_for_any: bool,
 }
 
@@ -60,9 +60,9 @@ pub(crate) struct Checker {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct BalancerCheck {
     pub checker: Checker,
-    /// The time since the last one.
+    /// The time since the last check.
     pub silent_ms: u64,
-    /// The time in which the last few have arrived. `None` until there are enough.
+    /// The time in which the last few checks have arrived. `None` until there are enough.
     pub series_ms: Option<u64>,
 }
 

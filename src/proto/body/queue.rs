@@ -11,9 +11,9 @@ use super::json::known_or_default;
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct MessageQueue {
-    /// The broker that has it.
+    /// The name of the broker that holds the queue.
     pub broker_name: String,
-    /// Its number there.
+    /// The queue's id within the topic at that broker, from 0.
     pub queue_id: i32,
     /// The topic.
     pub topic: String,
@@ -23,13 +23,13 @@ pub struct MessageQueue {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct LockBatchRequestBody {
-    /// Who wants the locks.
+    /// The id of the client that locks or unlocks.
     pub client_id: String,
-    /// For which group.
+    /// The client's consumer group.
     pub consumer_group: String,
     /// The queues.
     pub mq_set: BTreeSet<MessageQueue>,
-    /// Not to ask the other brokers of a group; has no effect.
+    /// Tells the broker not to consult the rest of its replica group. Has no effect.
     pub only_this_broker: bool,
 }
 
@@ -46,7 +46,7 @@ pub struct LockBatchResponseBody {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct QueryAssignmentRequestBody {
-    /// Who asks.
+    /// The requesting client's id.
     pub client_id: String,
     /// The group.
     pub consumer_group: String,
@@ -73,7 +73,7 @@ pub struct QueryAssignmentResponseBody {
 pub struct MessageQueueAssignment {
     /// Further properties.
     pub attachments: Option<BTreeMap<String, String>>,
-    /// The queue; for pop −1 may stand for all of the broker.
+    /// The queue. For POP, the id −1 may stand for all queues of the broker.
     pub message_queue: MessageQueue,
     /// Pull or pop.
     pub mode: MessageRequestMode,
@@ -96,9 +96,9 @@ pub enum MessageRequestMode {
 pub struct SetMessageRequestModeRequestBody {
     /// The group.
     pub consumer_group: String,
-    /// Its mode for the topic.
+    /// The group's mode for the topic.
     pub mode: MessageRequestMode,
-    /// For pop: queues shared with the neighbours.
+    /// For POP: with how many neighboring members a member shares queues.
     pub pop_share_queue_num: i32,
     /// The topic.
     pub topic: String,

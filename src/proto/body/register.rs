@@ -24,7 +24,7 @@ use super::DataVersion;
 /// The most bytes a compressed body may inflate to: 100,000 topics take about a tenth of it.
 pub const INFLATED_MAX: usize = 64 << 20;
 
-/// What a broker has.
+/// The body of REGISTER_BROKER: a broker's topics.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct RegisterBrokerBody {
@@ -74,7 +74,7 @@ impl From<AnyForm> for RegisterBrokerBody {
     }
 }
 
-/// An object whose members do not matter, written as `{}`.
+/// A JSON object whose content is ignored. It is written as `{}`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub struct Nothing {}
 
@@ -91,10 +91,10 @@ pub enum RegisterBrokerError {
     /// The stream inflates to more than [`INFLATED_MAX`].
     #[error("the registration decompresses to more than 64 MiB")]
     TooLarge,
-    /// A piece is shorter than it says, or a topic's line is not one.
+    /// A section is shorter than its declared length, or a topic's line is malformed.
     #[error("the registration is truncated or malformed in its {piece}")]
     Malformed {
-        /// The piece.
+        /// The name of the malformed section.
         piece: &'static str,
     },
 }
@@ -114,8 +114,8 @@ impl RegisterBrokerBody {
         }
     }
 
-    /// Reads either form: the first byte tells which, for 5.3.2 brokers call a compressed body uncompressed. No body
-    /// at all is a registration without topics.
+    /// Decodes the plain or the compressed form. The first byte decides, because 5.3.2 brokers mark a compressed body
+    /// as uncompressed. An empty body is a registration without topics.
     pub fn decode(body: &[u8]) -> Result<RegisterBrokerBody, RegisterBrokerError> {
         const ZLIB_HEADER: u8 = 0x78;
         match body.first() {
@@ -202,7 +202,7 @@ fn decode_compressed(body: &[u8]) -> Result<RegisterBrokerBody, RegisterBrokerEr
         topic_config_table.insert(topic.topic_name.clone(), topic);
     }
     let filter_server_list = from_slice(pieces.piece("filter servers")?)?;
-    // The mappings behind them, if any, belong to static topics.
+    // Any mappings that follow belong to static topics, and are ignored.
     let topic_config_serialize_wrapper =
         TopicConfigAndMappingSerializeWrapper { data_version, topic_config_table, ..Default::default() };
     Ok(RegisterBrokerBody { filter_server_list, topic_config_serialize_wrapper })

@@ -1,4 +1,5 @@
-//! What a metaq broker tells tools about groups and topics in one response (70033 to 70035). Durations are in milliseconds.
+//! The responses to GET_GROUP_SUMMARIES, GET_GROUP_REPORT and GET_TOPIC_REPORTS (70033 to 70035). Durations are in
+//! milliseconds.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use super::{ConsumerConnection, SubscriptionGroupConfig, TopicConfig, TopicOffse
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Rows<T> {
     pub rows: Vec<T>,
-    /// Others are left out for lack of rights.
+    /// Some rows are left out because the caller lacks the right to them.
     pub is_partial: bool,
 }
 
@@ -26,13 +27,13 @@ pub(crate) struct GroupSummary {
     /// Client ids.
     pub members: Vec<String>,
     pub is_broadcasting: bool,
-    /// Those with offsets.
+    /// The topics in which the group has offsets.
     pub topics: Vec<String>,
     pub lag: i64,
     /// Messages delivered in a second.
     pub per_second: f64,
     pub finished_per_second: Option<f64>,
-    /// Since a consumer last used it. Only a master of this release knows.
+    /// The time since a consumer last used the group. Only a master of this release knows.
     pub idle_ms: Option<i64>,
     /// The broker's record has messages that the group has missed.
     pub has_missed: bool,
@@ -61,7 +62,7 @@ pub(crate) const MINUTE_MS: i64 = 60_000;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct MinuteSample {
-    /// When it was taken.
+    /// When the sample was taken.
     pub at: i64,
     pub lag: i64,
     /// Messages stored, and messages delivered, in the minute before.
@@ -74,9 +75,9 @@ pub(crate) struct MinuteSample {
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct TopicReport {
     pub config: TopicConfig,
-    /// Absent if they were not asked for, or the caller has no right to them.
+    /// The topic's statistics. Absent if they were not requested, or the caller has no right to them.
     pub figures: Option<TopicFigures>,
-    /// Absent in the same cases, and before release 0.7.0.
+    /// Absent if not requested, if the caller has no right to it, and before release 0.7.0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waiting: Option<Waiting>,
 }
@@ -91,7 +92,7 @@ pub(crate) struct Waiting {
     pub next_due: Option<i64>,
     /// Messages of open transactions. A slave counts none.
     pub half: i64,
-    /// The broker has not read all records yet.
+    /// The counts are incomplete, because the broker has not read all records yet.
     pub is_cut: bool,
 }
 
@@ -99,7 +100,7 @@ pub(crate) struct Waiting {
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct TopicFigures {
     pub messages: i64,
-    /// Of their records. Absent if the broker cannot estimate it.
+    /// The size of the messages' records. Absent if the broker cannot estimate it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub estimated_bytes: Option<i64>,
     /// For how long retention keeps a message. Only of a topic that was asked for by name, and absent before release 0.7.0.
@@ -117,7 +118,7 @@ pub(crate) struct TopicFigures {
     /// for by name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub removed_queues: BTreeMap<i32, TopicOffset>,
-    /// Its consumers. Only of a topic that was asked for by name.
+    /// The groups that consume the topic. Only of a topic that was asked for by name.
     pub groups: Vec<String>,
 }
 
@@ -142,23 +143,23 @@ pub(crate) struct GroupReport {
     pub failed_login: Option<FailedLogin>,
     /// The topics with offsets that no member subscribes to.
     pub left_topics: Vec<TopicProgress>,
-    /// For how long its oldest member has been connected.
+    /// How long the group's oldest member has been connected.
     pub members_ms: Option<i64>,
-    /// The addresses of each client id that several processes have.
+    /// The addresses of each client id that several processes use.
     pub twins: BTreeMap<String, Vec<String>>,
-    /// The first topic that some members pull and others receive.
+    /// The first topic that some members pull and others receive by POP.
     pub mixed: Option<MixedReaders>,
-    /// Those of the last [`LATELY_MS`].
+    /// The number of dead letters in the last [`LATELY_MS`].
     pub new_dead_letters: i64,
-    /// By client id, for members that hold POP messages under their name.
+    /// The last acknowledged message by client id, for members that hold POP messages under their own id.
     pub finishing: BTreeMap<String, Finishing>,
-    /// Only with the settings, for the topic that was named.
+    /// Where the group began in the requested topic. Only in the response to `settingsOnly`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start: Option<GroupStart>,
-    /// With the same request: the broker's wall clock, by which its starts count.
+    /// The broker's wall clock, to which the times of its group starts refer. Only in the response to `settingsOnly`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub clock_ms: Option<i64>,
-    /// By topic: messages that were stored after the group began, and that it has lately passed over without a reset.
+    /// By topic: messages that were stored after the group began, and that it has recently skipped without a reset.
     pub passed_over: BTreeMap<String, i64>,
     /// The group's misses. Absent if the broker keeps no record of them, as in release 0.6.0.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -192,23 +193,23 @@ pub(crate) struct Finishing {
     pub delivered_ms: i64,
 }
 
-/// A filter that wants none of a topic's newest messages.
+/// A filter that matches none of a topic's newest messages.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Unmatched {
     pub expression: String,
     pub is_of_tags: bool,
     pub messages: i64,
-    /// Some of their tags.
+    /// A sample of those messages' tags.
     pub tags: Vec<String>,
 }
 
-/// A group in one topic.
+/// A consumer group's progress in one topic.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct TopicProgress {
     pub topic: String,
-    /// Members subscribe to it, but the group has no offset yet.
+    /// Members subscribe to the topic, but the group has no offset yet.
     pub is_new: bool,
     /// The group has only the offsets that it began with.
     pub is_untouched: bool,
@@ -228,11 +229,12 @@ pub(crate) struct TopicProgress {
     pub bucket_failure: Option<String>,
     /// Messages that retention has deleted unread, as far as this master has seen lately.
     pub deleted_unread: i64,
-    /// Of a lite group: unfinished messages that are no lag, because no member has subscribed to their names.
+    /// For a lite group: unfinished messages that do not count as lag, because no member has subscribed to their lite
+    /// topics.
     pub without_subscriber: i64,
-    /// Messages in write queues that are no read queues. They are no lag.
+    /// Messages in write queues that are not read queues. They do not count as lag.
     pub unreachable: i64,
-    /// Of the lag: messages in queues that the topic has lost, which no member that pulls reads.
+    /// The part of the lag in queues that were removed from the topic, which pulling members do not read.
     pub in_removed_queues: i64,
     pub queues: Vec<QueueProgress>,
 }
@@ -247,24 +249,25 @@ pub(crate) enum Barrier {
     BrokerNotReadable,
 }
 
-/// A group in one queue.
+/// A consumer group's progress in one queue.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct QueueProgress {
     pub queue: i32,
     pub begin: i64,
     pub end: i64,
-    /// Below `begin` if retention has deleted unread messages.
+    /// The committed offset. Below `begin` if retention has deleted unread messages.
     pub committed: i64,
     pub pulled: i64,
-    /// Of the messages from there to the end, those that the members' filter leaves out. In a long queue it is an estimate.
+    /// The number of messages between the committed offset and the end that the members' filter excludes. In a long
+    /// queue it is an estimate.
     pub left_out: i64,
-    /// Those of them below `pulled`.
+    /// The part of `left_out` that is below `pulled`.
     pub left_out_pulled: i64,
     pub is_in_flight_estimated: bool,
     /// When the last consumed message was stored; 0 if that is unknown.
     pub last_consumed: i64,
-    /// The oldest message that is not done, and its age.
+    /// The offset of the oldest unfinished message. `oldest_ms` is its age.
     pub oldest: i64,
     pub oldest_ms: Option<i64>,
     /// The age of the oldest message that no member has got.
@@ -273,7 +276,7 @@ pub(crate) struct QueueProgress {
     pub owner: Option<String>,
     /// For how long the group has not got past its oldest message.
     pub still_ms: Option<i64>,
-    /// For how long it has finished no message at all, if it has ever finished one.
+    /// How long the group has finished no message at all, if it has ever finished one.
     pub idle_ms: Option<i64>,
     pub in_per_second: Option<f64>,
     pub out_per_second: Option<f64>,
@@ -288,7 +291,7 @@ pub(crate) struct QueueProgress {
 }
 
 impl QueueProgress {
-    /// Where the group goes on.
+    /// The offset at which the group resumes.
     pub(crate) fn resumes_at(&self) -> i64 {
         self.committed.max(self.begin.min(self.end))
     }
@@ -319,7 +322,7 @@ pub(crate) struct ConsumerRefusal {
     pub age_ms: i64,
     /// The user's entry that denies the right.
     pub denied_by: Option<String>,
-    /// Its entry that allows the right only from other addresses.
+    /// The user's entry that allows the right only from other addresses.
     pub limited_by: Option<String>,
 }
 
@@ -327,10 +330,10 @@ pub(crate) struct ConsumerRefusal {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct FailedLogin {
-    /// Absent if it had no credentials.
+    /// Absent if the client sent no credentials.
     pub user: Option<String>,
     pub is_disabled: bool,
-    /// Its request named the group. A gRPC client that starts names only a topic.
+    /// The client's request named the group. A gRPC client that starts names only a topic.
     pub names_group: bool,
     pub address: String,
     pub age_ms: i64,

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-/// Answer of GET_ROUTEINFO_BY_TOPIC (105). Written without blanks: the Go client takes `brokerAddrs` apart as text.
+/// Answer of GET_ROUTEINFO_BY_TOPIC (105). Written without whitespace, because the Go client parses `brokerAddrs` by
+/// splitting strings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct TopicRouteData {
@@ -18,26 +19,31 @@ pub struct TopicRouteData {
     pub queue_datas: Vec<QueueData>,
 }
 
-/// Ext field of the answer to 105, unknown to RocketMQ: a JSON object with the epoch of each broker name that has automatic
-/// failover.
+/// Ext field of the response to GET_ROUTEINFO_BY_TOPIC (105), unknown to RocketMQ: a JSON object with the epoch of each
+/// broker name that has automatic failover.
 pub(crate) const FAILOVER_EPOCHS: &str = "failoverEpochs";
 
-/// Ext field of 105, unknown to RocketMQ: `true` asks for the brokers' own addresses, also where a group has a service address.
+/// Ext field of GET_ROUTEINFO_BY_TOPIC (105), unknown to RocketMQ: `true` requests the brokers' own addresses, also
+/// where a group has a service address.
 pub(crate) const MEMBER_ADDRESSES: &str = "memberAddresses";
 
-/// Ext field of the answers to 105 and 106, unknown to RocketMQ: another NameServer may know better.
+/// Ext field of the responses to GET_ROUTEINFO_BY_TOPIC (105) and GET_BROKER_CLUSTER_INFO (106), unknown to RocketMQ:
+/// another NameServer may have newer data.
 pub(crate) const MAY_BE_STALE: &str = "mayBeStale";
 
-/// Ext field of 105, unknown to RocketMQ: a client's IP address. In place of the route, the response has [`CLIENT_SIDE`].
+/// Ext field of GET_ROUTEINFO_BY_TOPIC (105), unknown to RocketMQ: a client's IP address. In place of the route, the
+/// response has [`CLIENT_SIDE`].
 pub(crate) const SIDE_OF: &str = "sideOf";
-/// The port at which that client has asked for the topic's route. Absent if the NameServer does not know.
+/// The port at which the client named by [`SIDE_OF`] has requested the topic's route. Absent if the NameServer does not
+/// know.
 pub(crate) const CLIENT_SIDE: &str = "clientSide";
 
-/// Ext field of a controller's answers, unknown to RocketMQ: it was asked at the outside port, so the addresses that it names
-/// are out of the caller's reach.
+/// Ext field of a controller's responses, unknown to RocketMQ: the request arrived at the outside port, so the
+/// addresses that it names are out of the caller's reach.
 pub(crate) const ASKED_OUTSIDE: &str = "askedOutside";
 
-/// Ext field of the answer to 319, unknown to RocketMQ: an id that one running NameServer gives at all its addresses.
+/// Ext field of the response to GET_NAMESRV_CONFIG (319), unknown to RocketMQ: an id that one running NameServer gives
+/// at all its addresses.
 pub(crate) const NAMESERVER_ID: &str = "nameServerId";
 /// A field of the responses to GET_NAMESRV_CONFIG and GET_BROKER_CONFIG: the values in effect of the keys whose saved value
 /// waits for a restart, `key=value` a line.
@@ -46,11 +52,12 @@ pub(crate) const SETTINGS_IN_EFFECT: &str = "inEffect";
 /// A field of the response to GET_BROKER_CONFIG, from a member with a service address: its replica group's id.
 pub(crate) const REPLICA_GROUP_ID: &str = "replicaGroupId";
 
-/// Ends the write-only broker names that NameServers with `standbyRoutes` add.
+/// The suffix of the write-only broker names that NameServers with `standbyRoutes` add.
 pub(crate) const STANDBY_SUFFIX: &str = "@standby";
 
 impl TopicRouteData {
-    /// For a client that fetches routes after a failure, and so needs no standby.
+    /// Removes the `@standby` broker names, for a client that refetches routes after a failure and so does not need
+    /// them.
     pub(crate) fn without_standbys(mut self) -> TopicRouteData {
         let is_standby = |queues: &&QueueData| {
             let name = queues
@@ -77,7 +84,7 @@ pub struct QueueData {
     pub perm: i32,
     /// Queues that consumers read.
     pub read_queue_nums: i32,
-    /// Bit 0 unit, bit 1 unit subscription.
+    /// System flags. Bit 0 marks a unit topic, and bit 1 a unit subscription.
     pub topic_sys_flag: i32,
     /// Queues that producers write.
     pub write_queue_nums: i32,

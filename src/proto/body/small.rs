@@ -4,20 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-/// Topic names: answer of 206, 224, 304, 305, 311 to 313 and 343.
+/// Topic names: the response to GET_ALL_TOPIC_LIST_FROM_NAMESERVER (206) and the other requests that list topics (224,
+/// 304, 305, 311 to 313 and 343).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct TopicList {
-    /// An address of some broker, in 304 and 343.
+    /// The address of one broker, in the responses to GET_SYSTEM_TOPIC_LIST_FROM_NS (304) and QUERY_TOPICS_BY_CONSUMER
+    /// (343).
     pub broker_addr: Option<String>,
     /// The names.
     pub topic_list: BTreeSet<String>,
 }
 
-/// Ext field of request 219 and of its response, unknown to RocketMQ: the table has a checksum of each namespace instead.
+/// Ext field of GET_KVLIST_BY_NAMESPACE (219) and of its response, unknown to RocketMQ: the table has a checksum of
+/// each namespace instead.
 pub(crate) const KV_DIGESTS: &str = "kvDigests";
 
-/// Names and texts: answer of 28, 103 and 219.
+/// A table of strings: the response to GET_BROKER_RUNTIME_INFO (28), REGISTER_BROKER (103) and GET_KVLIST_BY_NAMESPACE
+/// (219).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct KvTable {

@@ -32,13 +32,13 @@ impl ConsumeStats {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct OffsetWrapper {
-    /// The queue's maximum.
+    /// The offset of the queue's next message.
     pub broker_offset: i64,
-    /// What the group committed.
+    /// The group's committed offset.
     pub consumer_offset: i64,
     /// Store time of the last message consumed, 0 if not known.
     pub last_timestamp: i64,
-    /// What the group pulled up to.
+    /// The offset up to which the group has pulled.
     pub pull_offset: i64,
 }
 
@@ -52,7 +52,7 @@ pub struct TopicStatsTable {
     pub topic_put_tps: f64,
 }
 
-/// The ends of one queue.
+/// The offset range of one queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct TopicOffset {
@@ -82,15 +82,15 @@ pub struct ConsumeStatsList {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct BrokerStatsData {
-    /// Of the last day.
+    /// The statistic over the last day.
     pub stats_day: BrokerStatsItem,
-    /// Of the last hour.
+    /// The statistic over the last hour.
     pub stats_hour: BrokerStatsItem,
-    /// Of the last minute.
+    /// The statistic over the last minute.
     pub stats_minute: BrokerStatsItem,
 }
 
-/// One number over a time.
+/// One statistic over a time window.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct BrokerStatsItem {

@@ -7,11 +7,12 @@ use serde::{Deserialize, Serialize};
 use super::json::known_or_default;
 use super::{permission, DataVersion};
 
-/// Queues of a topic whose configuration names no number.
+/// The number of queues of a topic whose configuration does not specify one.
 pub const DEFAULT_QUEUES: i32 = 16;
 /// Attribute that says how a topic's messages are used: NORMAL, FIFO, DELAY, TRANSACTION, MIXED or UNSPECIFIED.
 pub const ATTRIBUTE_MESSAGE_TYPE: &str = "message.type";
-/// The attribute with the ordinary user who has created a topic at one replica group. Commands copy it nowhere. metaq only.
+/// The attribute with the ordinary user who has created a topic at one replica group. Commands never copy it. metaq
+/// only.
 pub(crate) const ATTRIBUTE_CREATOR: &str = "creator";
 
 /// One topic on one broker.
@@ -29,9 +30,9 @@ pub struct TopicConfig {
     /// Whether messages have one tag or several.
     #[serde(deserialize_with = "known_or_default")]
     pub topic_filter_type: TopicFilterType,
-    /// Its name.
+    /// The topic's name.
     pub topic_name: String,
-    /// Bit 0 unit, bit 1 unit subscription.
+    /// System flags. Bit 0 marks a unit topic, and bit 1 a unit subscription.
     pub topic_sys_flag: i32,
     /// Queues that producers write.
     pub write_queue_nums: i32,
@@ -57,7 +58,7 @@ impl TopicFilterType {
         }
     }
 
-    /// The type of that name; of an unknown one, single.
+    /// Parses RocketMQ's name of a type. An unknown name gives `SingleTag`.
     pub fn of_name(name: &str) -> TopicFilterType {
         if name == TopicFilterType::MultiTag.name() {
             TopicFilterType::MultiTag
@@ -134,7 +135,7 @@ pub struct DeletedTopics {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ExpiredQueues {
-    /// The number of the next message, by topic and queue id.
+    /// The offset of the next message, by topic and queue id.
     pub next: BTreeMap<String, BTreeMap<u32, u64>>,
 }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// An optional field of GET_UNROUTED_BROKERS.
+/// An optional field of GET_UNROUTED_BROKERS: the topic that [`WITHOUT_TOPIC`] refers to.
 pub(crate) const ASKED_TOPIC: &str = "topic";
 /// A field of its response, as a JSON array: the broker names that lacked that topic when they left the routes.
 pub(crate) const WITHOUT_TOPIC: &str = "withoutTopic";
@@ -15,6 +15,6 @@ pub(crate) struct UnroutedBroker {
     pub broker_id: i64,
     pub broker_name: String,
     pub cluster: String,
-    /// It vanished without unregistering. Otherwise another process holds its name and id, or it is fenced.
+    /// The broker vanished without unregistering. Otherwise another process holds its name and id, or it is fenced.
     pub lost: bool,
 }

@@ -7,7 +7,8 @@ use super::access::UserLimits;
 /// The most rows in a response to GET_USAGE.
 pub(crate) const USAGE_ROWS_MAX: usize = 10_000;
 
-/// What a user, or else an address, takes of one broker. The first five numbers are totals since its start.
+/// The resource usage of a user, or else of an address, at one broker. The first five numbers are totals since the
+/// broker's start.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct UserUsage {

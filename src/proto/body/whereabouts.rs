@@ -43,7 +43,7 @@ pub(crate) struct FoundMessage {
     pub stored: i64,
     pub state: MessageState,
     pub due: Option<i64>,
-    /// These three only once it is in a queue of its topic.
+    /// `queue`, `offset` and `readers` are set only once the message is in a queue of its topic.
     pub queue: Option<i32>,
     pub offset: Option<i64>,
     pub readers: Vec<Reader>,
@@ -53,7 +53,7 @@ pub(crate) struct FoundMessage {
 #[serde(rename_all = "camelCase")]
 pub(crate) enum MessageState {
     Waiting,
-    /// Its time has come, and it is not in its topic.
+    /// The delivery time has passed, but the message is not in its topic.
     Due,
     Recalled,
     OpenTransaction,
@@ -67,17 +67,17 @@ pub(crate) enum MessageState {
     Unknown,
 }
 
-/// One group and one message.
+/// The state of one message in one consumer group.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Reader {
     pub group: String,
     pub state: ReaderState,
-    /// The retry that is in flight or awaited, from 1. Of a dead letter, its failed deliveries.
+    /// The retry that is in flight or awaited, from 1. For a dead letter, the number of failed deliveries.
     pub retry: Option<i32>,
     pub due: Option<i64>,
     pub client: Option<String>,
-    /// The expression that leaves it out.
+    /// The filter expression that excludes the message.
     pub filter: Option<String>,
 }
 
@@ -90,14 +90,14 @@ pub(crate) enum ReaderState {
     WaitsForRetry,
     DeadLetter,
     Passed,
-    /// Its lite topic has ended.
+    /// The message's lite topic has ended.
     Expired,
     #[default]
     #[serde(other)]
     Unknown,
 }
 
-/// A copy that a group's failure has made of a message.
+/// A retry or dead-letter copy of a message that a group has failed.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct FailedMessage {

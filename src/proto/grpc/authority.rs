@@ -10,7 +10,7 @@ const FRAME_BYTES_MAX: usize = 16_384;
 const HEADERS: u8 = 1;
 const PADDED: u8 = 0x8;
 const PRIORITY: u8 = 0x20;
-/// Its number in HPACK's static table.
+/// The index of `:authority` in HPACK's static table.
 const AUTHORITY_INDEX: usize = 1;
 /// The name as a string literal, plain and in Huffman's code.
 const AUTHORITY_NAMES: [&[u8]; 2] = [b"\x0a:authority", b"\x88\xb8\x3b\x53\x39\xec\x32\x7d\x7f"];
@@ -61,7 +61,7 @@ impl AuthorityFilter {
     }
 }
 
-/// A frame that cannot be read stays as it is, for `h2` to judge.
+/// Replaces `:authority` in a HEADERS frame. A frame that cannot be read stays as it is, for `h2` to accept or reject.
 fn replace_authority(frame: &mut Vec<u8>) -> Option<()> {
     let flags = frame[4];
     let padding = if flags & PADDED != 0 { Some(usize::from(*frame.get(HEAD_BYTES)?)) } else { None };
@@ -76,7 +76,8 @@ fn replace_authority(frame: &mut Vec<u8>) -> Option<()> {
     Some(())
 }
 
-/// The bytes of a literal value that is not empty, with its length, and how many follow it in the block.
+/// Finds a non-empty literal value of `:authority`. Returns its encoded size, including the length prefix, and the
+/// number of bytes after it in the block.
 fn find_authority(mut block: &[u8]) -> Option<(usize, usize)> {
     loop {
         let index = match block.first()? {
@@ -97,7 +98,7 @@ fn find_authority(mut block: &[u8]) -> Option<(usize, usize)> {
     }
 }
 
-/// Takes an integer whose first byte has so many `bits` of it (RFC 7541, 5.1).
+/// Reads an HPACK integer with a prefix of `bits` bits (RFC 7541, 5.1).
 fn integer(block: &mut &[u8], bits: u32) -> Option<usize> {
     let mask = (1 << bits) - 1;
     let mut value = usize::from(*block.split_off_first()?) & mask;
@@ -114,7 +115,7 @@ fn integer(block: &mut &[u8], bits: u32) -> Option<usize> {
     None
 }
 
-/// Takes a string literal, and returns it with its length.
+/// Reads a string literal, and returns it including its length prefix.
 fn string<'a>(block: &mut &'a [u8]) -> Option<&'a [u8]> {
     let whole = *block;
     let len = integer(block, 7)?;

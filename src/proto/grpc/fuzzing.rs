@@ -20,7 +20,7 @@ pub fn all(bytes: &[u8]) {
     texts(&String::from_utf8_lossy(bytes));
 }
 
-/// Bytes are a request or an error, and one that was read and written reads the same.
+/// Checks that each request which decodes survives a round trip.
 pub fn requests(bytes: &[u8]) {
     survives::<QueryRouteRequest>(bytes);
     survives::<HeartbeatRequest>(bytes);
@@ -44,7 +44,7 @@ pub fn requests(bytes: &[u8]) {
 fn survives<T: Rpc + Debug>(bytes: &[u8]) -> Option<T> {
     frame::weigh::<T>(bytes).ok()?;
     let request: T = frame::decode(Bytes::copy_from_slice(bytes)).ok()?;
-    // By their bytes, since a float can be NaN.
+    // Compare the encoded bytes, since a float can be NaN.
     let written = request.encode_to_vec();
     frame::weigh::<T>(&written).unwrap();
     assert_eq!(frame::decode::<T>(written.clone().into()).unwrap().encode_to_vec(), written);
@@ -111,7 +111,8 @@ pub fn streams(bytes: &[u8]) {
     assert_eq!(read(3), read(usize::MAX));
 }
 
-/// A text is a handle or a header's value, or it is none.
+/// Checks that a handle which parses survives a round trip, and that the header parsers accept any text without a
+/// panic.
 pub fn texts(text: &str) {
     if let Some(handle) = ReceiptHandle::parse(text) {
         assert_eq!(ReceiptHandle::parse(&handle.text()), Some(handle));

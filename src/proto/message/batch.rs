@@ -28,7 +28,7 @@ pub struct Item<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum BatchError {
-    /// An item ends behind the batch, or its body length is negative.
+    /// An item extends past the end of the batch, or its body length is negative.
     #[error("the batch item at byte {at} has inconsistent lengths")]
     Malformed {
         /// Where the item begins.
@@ -40,7 +40,7 @@ pub enum BatchError {
         /// Where the item begins.
         at: usize,
     },
-    /// Properties are text.
+    /// The item's properties are not UTF-8.
     #[error("the properties of the batch's item at byte {at} are not UTF-8")]
     PropertiesNotText {
         /// Where the item begins.

@@ -18,7 +18,7 @@ pub struct DelayLevels {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DelayLevelsError {
-    /// An entry is not a number with `s`, `m`, `h` or `d` behind it.
+    /// An entry is not a number with `s`, `m`, `h` or `d` after it.
     #[error("`{entry}` is not a delay: write a number and s, m, h or d, like 30s")]
     Entry {
         /// The entry.
@@ -48,7 +48,7 @@ impl DelayLevels {
         self.delays_ms.len() as i32
     }
 
-    /// `level` cut to the highest there is; 0 and below stay, they mean no delay.
+    /// Caps `level` at the highest level. 0 and below mean no delay, and are unchanged.
     pub fn clamp(&self, level: i32) -> i32 {
         level.min(self.max())
     }

@@ -19,7 +19,7 @@ pub const TOPIC_MAX: usize = 255;
 /// A message about to be stored. Offsets and storeTimestamp are not known yet: [`patch_offsets`] fills them in.
 #[derive(Clone, Copy, Debug)]
 pub struct NewRecord<'a> {
-    /// Where it goes, at most [`TOPIC_MAX`] bytes.
+    /// The topic, at most [`TOPIC_MAX`] bytes.
     pub topic: &'a str,
     /// The queue within the topic.
     pub queue_id: i32,
@@ -27,15 +27,15 @@ pub struct NewRecord<'a> {
     pub flag: i32,
     /// Compression and transaction bits; the address bits are set from the two hosts.
     pub sys_flag: i32,
-    /// When the producer made it.
+    /// When the producer created the message.
     pub born_timestamp: Millis,
-    /// Whose connection brought it.
+    /// The producer's address.
     pub born_host: SocketAddr,
     /// The address this broker is reached at.
     pub store_host: SocketAddr,
-    /// How often consumers gave it back.
+    /// How many times consumers have sent the message back for a retry.
     pub reconsume_times: i32,
-    /// Place of the half message for a committed message, else 0.
+    /// For a committed message, the commit log offset of its half message. Otherwise 0.
     pub prepared_transaction_offset: i64,
     /// The body as sent.
     pub body: &'a [u8],
@@ -46,8 +46,8 @@ pub struct NewRecord<'a> {
 }
 
 impl<'a> NewRecord<'a> {
-    /// The message of `view` again, for another topic or queue or with other properties: what retries, delayed
-    /// deliveries and commits are made of.
+    /// Copies the message of `view`, for another topic or queue or with other properties. Retries, delayed deliveries
+    /// and commits are such copies.
     pub fn copy_of(view: &RecordView<'a>, topic: &'a str, properties: &'a str) -> NewRecord<'a> {
         NewRecord {
             topic,
@@ -121,7 +121,8 @@ pub(crate) fn set_store_hosts(mut records: &mut [u8], host: SocketAddr) {
 /// Appends the whole record to `out` and returns its size, with queueOffset, physicalOffset and storeTimestamp 0.
 /// On an error `out` is as before.
 ///
-/// V1 wherever the topic fits: the Go and C++ clients ignore the magic and always read one length byte.
+/// The V1 format is used wherever the topic fits: the Go and C++ clients ignore the magic and always read one length
+/// byte.
 pub fn encode_record(out: &mut Vec<u8>, record: &NewRecord<'_>) -> Result<usize, EncodeError> {
     let topic = record.topic.as_bytes();
     if topic.is_empty() || topic.len() > TOPIC_MAX {
@@ -176,7 +177,8 @@ pub fn encode_record(out: &mut Vec<u8>, record: &NewRecord<'_>) -> Result<usize,
     Ok(size)
 }
 
-/// Fills in what only the log writer knows. `bytes` starts with a record of [`encode_record`].
+/// Fills in the queue offset, physical offset and store time, which only the log writer knows. `bytes` starts with a
+/// record of [`encode_record`].
 ///
 /// # Panics
 ///
@@ -188,7 +190,7 @@ pub fn patch_offsets(bytes: &mut [u8], queue: QueueOffset, physical: PhysicalOff
     bytes[stored_at..stored_at + 8].copy_from_slice(&stored.0.to_be_bytes());
 }
 
-/// The defined part of a filler that reaches `size` bytes, at least 8, to the end of its file.
+/// The header of a filler that covers the last `size` bytes of its file, at least 8. The rest of a filler is undefined.
 pub fn blank(size: u32) -> [u8; BLANK_SIZE] {
     let mut bytes = [0; BLANK_SIZE];
     bytes[..4].copy_from_slice(&size.to_be_bytes());

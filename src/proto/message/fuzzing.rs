@@ -5,7 +5,7 @@ use super::properties::{self, Edit};
 use super::record::{self, BodyCrc, Parsed, RecordView};
 use super::{batch, encode_record, patch_offsets, NewRecord};
 
-/// Bytes are a record, a filler or an error; a record written again from its fields is the same record.
+/// Checks that the bytes parse as a record or a filler, or fail, and that a record survives re-encoding.
 pub fn record(bytes: &[u8]) {
     for crc in [BodyCrc::Verify, BodyCrc::Trust] {
         match record::parse(bytes, crc) {
@@ -39,7 +39,7 @@ fn record_survives(view: &RecordView<'_>) {
     assert_eq!(copy.prepared_transaction_offset(), view.prepared_transaction_offset());
 }
 
-/// Any text has properties; edits change what they name and nothing else.
+/// Checks that any text parses as properties, and that an edit changes only the property that it names.
 pub fn properties(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     assert_eq!(properties::edited(&text, &[]), text);
@@ -63,14 +63,14 @@ pub fn properties(bytes: &[u8]) {
     assert!(properties::keys(&appended).all(|key| !key.is_empty()));
 }
 
-/// Bytes are a batch or an error; the items written again are the same bytes.
+/// Checks that the items of a batch survive re-encoding.
 pub fn batch(bytes: &[u8]) {
     let mut again = Vec::new();
     for item in batch::items(bytes) {
         let Ok(item) = item else { break };
         assert_eq!(batch::push_item(&mut again, &item), Ok(()));
     }
-    // Two words of an item say nothing, so they need not come back: compare lengths and what is read.
+    // Some fields of an item are ignored and need not survive, so compare the lengths and the parsed items.
     assert!(again.len() <= bytes.len());
     assert!(batch::items(&again).flatten().eq(batch::items(bytes).map_while(Result::ok)));
 }

@@ -5,13 +5,14 @@ pub fn java_hash(text: &str) -> i32 {
     extend(0, text)
 }
 
-/// The hash of the text hashed so far with `text` behind it: `java_hash("ab") == extend(java_hash("a"), "b")`.
-/// Bytes that are not UTF-8 count as U+FFFD.
+/// Continues `hash` over `text`: `java_hash("ab") == extend(java_hash("a"), "b")`. Bytes that are not UTF-8 count as
+/// U+FFFD.
 #[inline]
 pub fn extend(hash: i32, text: impl AsRef<[u8]>) -> i32 {
     const BYTES: u64 = 0x00FF_00FF_00FF_00FF;
     const PAIRS: u64 = 0x0000_FFFF_0000_FFFF;
-    // As if it were ASCII, eight bytes at a time: neighbours are joined to pairs, those to fours, side by side in one word.
+    // Assume ASCII, and hash eight bytes at a time: combine adjacent bytes into pairs, then pairs into fours, within
+    // one word.
     let (words, rest) = text.as_ref().as_chunks::<8>();
     let mut of_ascii = hash;
     let mut bits = 0;
@@ -71,7 +72,7 @@ mod tests {
         }
     }
 
-    /// IDX-4: a key whose hash is the smallest 32-bit number crashed the indexer.
+    /// A key whose hash is the smallest 32-bit number has no absolute value, and must not crash the indexer.
     #[test]
     fn the_smallest_hash_is_indexed_as_zero() {
         assert_eq!(java_hash("TopicTest#vlsoaerz"), i32::MIN);

@@ -23,7 +23,7 @@ pub fn offset_message_id(host: SocketAddr, at: PhysicalOffset) -> String {
     offset_message_ids(&mut Vec::new(), host, std::iter::once(at)).to_owned()
 }
 
-/// The ids of a batch, which are all of one broker, joined by `,`. `room` is where they are made.
+/// The ids of a batch, which are all of one broker, joined by `,`. `room` is the buffer that holds the result.
 pub fn offset_message_ids(room: &mut Vec<u8>, host: SocketAddr, records: impl Iterator<Item = PhysicalOffset>) -> &str {
     room.clear();
     let port = hex_digits(u32::from(host.port())).to_be_bytes();

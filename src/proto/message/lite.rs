@@ -9,9 +9,10 @@ use super::properties::{INNER_MULTI_DISPATCH, INNER_MULTI_QUEUE_OFFSET};
 use super::RecordView;
 
 pub(crate) const NAME_BYTES_MAX: usize = 64;
-/// For the refusal of a name.
+/// The error message for an invalid name.
 pub(crate) const NAME_RULE: &str = "the name of a lite topic has 1 to 64 letters, digits, `_` or `-`";
-/// The property with the log position of the name's first message. A name that has expired comes back with another.
+/// The property with the log position of the name's first message. A name that is reused after it expired gets a new
+/// value.
 pub(crate) const INCARNATION: &str = "LITE_LIFE";
 /// The properties that only the broker sets.
 pub(crate) const OWN_PROPERTIES: [&str; 3] = [INNER_MULTI_DISPATCH, INNER_MULTI_QUEUE_OFFSET, INCARNATION];
@@ -53,13 +54,13 @@ pub(crate) fn ending(parent: &str, name: &str) -> String {
     .concat()
 }
 
-/// `false` for nearly every record that has nothing to do with lite topics. It looks at a few bytes.
+/// A cheap check of a record's last bytes: `false` for nearly every record that is unrelated to lite topics.
 #[inline]
 pub(crate) fn is_marked(record: &[u8]) -> bool {
     record.last_chunk::<{ MARK.len() }>().is_some_and(|end| end.starts_with(&MARK.as_bytes()[..=INCARNATION.len()]))
 }
 
-/// `None` also for a copy in another topic, such as a dead letter.
+/// The record's place in its lite topic. `None` if it has none, or is a copy in another topic, such as a dead letter.
 pub(crate) fn place_of<'a>(record: &RecordView<'a>) -> Option<LitePlace<'a>> {
     let (rest, incarnation) = last_number(record.properties_bytes(), INCARNATION)?;
     let (rest, offset) = last_number(rest, INNER_MULTI_QUEUE_OFFSET)?;

@@ -1,9 +1,9 @@
 //! Messages: stored records, properties, batches, ids and names.
 //!
-//! A message travels as a body and a text of properties, and lies in the commit log as a *record*, the same bytes a
-//! consumer gets. Reading is zero-copy ([`record::RecordView`] borrows from the log), writing appends straight to the
-//! batch that goes to the log ([`encode::encode_record`]). No map is built from properties and nothing is allocated
-//! per message on the way in or out.
+//! A message travels as a body and a text of properties, and is stored in the commit log as a *record*, the same bytes
+//! a consumer gets. Reading is zero-copy ([`record::RecordView`] borrows from the log), writing appends straight to the
+//! batch that goes to the log ([`encode::encode_record`]). No map is built from properties and nothing is allocated per
+//! message on the way in or out.
 
 pub mod batch;
 pub mod delay_levels;

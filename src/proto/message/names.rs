@@ -7,29 +7,29 @@ pub const TOPIC_MAX: usize = 127;
 /// The longest group, in characters.
 pub const GROUP_MAX: usize = 255;
 
-/// Begins the topic a group's failed messages go to.
+/// The prefix of the topic that a group's failed messages go to.
 pub const RETRY_PREFIX: &str = "%RETRY%";
-/// Begins the topic of a group's messages that failed too often.
+/// The prefix of the topic for a group's messages that failed too often.
 pub const DLQ_PREFIX: &str = "%DLQ%";
-/// Begins the topic that says which of a group's dead letters were redriven or discarded. It is no longer than
-/// [`DLQ_PREFIX`], so it fits every group that has dead letters.
+/// The prefix of the topic that records which of a group's dead letters were redriven or discarded. It is no longer
+/// than [`DLQ_PREFIX`], so it fits every group that has dead letters.
 const MARKS_PREFIX: &str = "%DLM%";
-/// Begins a light queue.
+/// The prefix of a light message queue (LMQ).
 pub const LMQ_PREFIX: &str = "%LMQ%";
-/// Ends a cluster's topic for replies.
+/// The suffix of a cluster's reply topic.
 pub const REPLY_SUFFIX: &str = "_REPLY_TOPIC";
 
 /// Why a name is refused. Clients get INVALID_PARAMETER (29) with [`NameError::remark`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the {kind} {fault}")]
 pub struct NameError {
-    /// What was to be named.
+    /// Whether the name is a topic's or a group's.
     pub kind: NameKind,
     /// What is wrong with the name.
     pub fault: NameFault,
 }
 
-/// What a name names.
+/// The kind of a validated name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NameKind {
     /// A topic.
@@ -69,10 +69,10 @@ impl std::fmt::Display for NameFault {
 }
 
 impl NameError {
-    /// RocketMQ's response code for it: INVALID_PARAMETER.
+    /// RocketMQ's response code for an invalid name: INVALID_PARAMETER.
     pub const CODE: i32 = response::INVALID_PARAMETER;
 
-    /// RocketMQ's text for it, which users search for.
+    /// RocketMQ's remark for this error, which users search for.
     pub fn remark(&self) -> String {
         let kind = self.kind;
         match self.fault {
@@ -117,7 +117,7 @@ pub fn dlq_topic(group: &str) -> String {
     [DLQ_PREFIX, group].concat()
 }
 
-/// The topic with the marks of a group's dead letters.
+/// The topic that records which of a group's dead letters were redriven or discarded.
 #[cfg(feature = "operations")]
 pub(crate) fn marks_topic(group: &str) -> String {
     [MARKS_PREFIX, group].concat()

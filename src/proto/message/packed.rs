@@ -9,8 +9,8 @@ use ruzstd::decoding::{FrameDecoder as ZstdDecoder, StreamingDecoder};
 
 use super::sys_flag::Compression;
 
-/// The longest body that is unpacked: a small one may claim to become anything. A Zstandard frame that wants its reader to
-/// look back further is not unpacked either.
+/// The size limit of a decompressed body, since a small body can expand to any size. It also limits the window of a
+/// Zstandard frame.
 pub(crate) const UNPACKED_MAX: u64 = 64 * 1024 * 1024;
 
 /// Why a body was not decompressed.
@@ -20,7 +20,7 @@ pub enum UnpackError {
     /// The compressed data is corrupt.
     #[error("the compressed body is corrupt: {0}")]
     Damaged(String),
-    /// It would exceed 64 MiB.
+    /// The decompressed body would exceed 64 MiB.
     #[error("the body decompresses to more than {UNPACKED_MAX} bytes")]
     TooLong,
     /// The compression type is unknown.
@@ -32,7 +32,7 @@ pub enum UnpackError {
     Deferred,
 }
 
-/// The body as its producer made it, if that has at most `max` bytes.
+/// Decompresses a body according to its sysFlag `flags`. Fails if decompression yields more than `max` bytes.
 pub(crate) fn unpack_within(flags: i32, body: &[u8], max: u64) -> Result<Vec<u8>, UnpackError> {
     match Compression::of(flags) {
         Compression::None => Ok(body.to_vec()),
@@ -40,7 +40,7 @@ pub(crate) fn unpack_within(flags: i32, body: &[u8], max: u64) -> Result<Vec<u8>
     }
 }
 
-/// Reads the body as its producer made it.
+/// Returns a reader that decompresses the body according to its sysFlag `flags`.
 pub(crate) fn decoder(flags: i32, body: &[u8]) -> Result<Box<dyn Read + '_>, UnpackError> {
     Ok(match Compression::of(flags) {
         Compression::None => Box::new(body),
@@ -86,8 +86,8 @@ pub(crate) fn read_all(decoder: impl Read, max: u64) -> Result<Vec<u8>, UnpackEr
     Ok(unpacked)
 }
 
-/// What stands behind the bytes of an LZ4 frame. Their decoder takes an end of its input between two blocks for the end of
-/// the frame, so half a body would pass for a whole one.
+/// A reader that always fails, chained after an LZ4 frame. The LZ4 decoder treats an end of input between two blocks as
+/// the end of the frame, so a truncated body would pass as complete.
 struct CutShort;
 
 impl Read for CutShort {

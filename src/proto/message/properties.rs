@@ -1,22 +1,22 @@
 //! The properties of a message: one text, `name` U+0001 `value` U+0002, repeated.
 //!
-//! The last U+0002 may be missing (Java 4.9.1 to 5.1.4), so whoever appends has to add it. Of a repeated name the last
+//! The last U+0002 may be missing (Java 4.9.1 to 5.1.4), so code that appends must add it. Of a repeated name the last
 //! one counts. Segments without U+0001, with an empty name or with an empty value do not exist for a reader. There is
 //! no escaping, and the order carries no meaning. A stored text is never parsed and printed again: what the broker
 //! changes, it changes by [`Edit`], and all other bytes stay as the producer sent them.
 
 use crate::proto::words;
 
-/// Between a name and its value.
+/// Separates a name from its value.
 pub const NAME_END: char = '\u{1}';
-/// Behind a value.
+/// Terminates a value.
 pub const VALUE_END: char = '\u{2}';
 
 /// Index keys, separated by one space each.
 pub const KEYS: &str = "KEYS";
 /// The one tag.
 pub const TAGS: &str = "TAGS";
-/// `false`: answer without waiting for disk and replicas.
+/// `false`: respond without waiting for disk and replicas.
 pub const WAIT: &str = "WAIT";
 /// Delay level, decimal, from 1.
 pub const DELAY: &str = "DELAY";
@@ -28,18 +28,18 @@ pub const TIMER_DELAY_MS: &str = "TIMER_DELAY_MS";
 pub const TIMER_DELIVER_MS: &str = "TIMER_DELIVER_MS";
 /// Time of delivery as the broker rounded it.
 pub const TIMER_OUT_MS: &str = "TIMER_OUT_MS";
-/// When the timer took a message in.
+/// When the message entered the timer.
 pub const TIMER_ENQUEUE_MS: &str = "TIMER_ENQUEUE_MS";
-/// When the timer let a message out.
+/// When the timer released the message.
 pub const TIMER_DEQUEUE_MS: &str = "TIMER_DEQUEUE_MS";
 /// How often the timer wheel turned for a message.
 pub const TIMER_ROLL_TIMES: &str = "TIMER_ROLL_TIMES";
-/// metaq's own: the number in the timer topic's queue of the record that this one is a copy of. By it the timer knows after
-/// a crash what it has delivered.
+/// metaq only: the offset, in the timer topic's queue, of the record that this one is a copy of. After a crash, it
+/// tells the timer what was already delivered.
 pub const TIMER_QUEUE_OFFSET: &str = "TIMER_QUEUE_OFFSET";
 /// Marks a record that cancels a timer message.
 pub const TIMER_DEL_UNIQKEY: &str = "TIMER_DEL_UNIQKEY";
-/// When a producer asked for a message to be taken back.
+/// When a producer requested the recall of a message.
 pub const BORN_TIMESTAMP: &str = "BORN_TIMESTAMP";
 /// The client's message id.
 pub const UNIQ_KEY: &str = "UNIQ_KEY";
@@ -57,11 +57,11 @@ pub const TRANSACTION_ID: &str = "__transactionId__";
 pub(crate) const TRANSACTION_RECEIPT: &str = "TRAN_RECEIPT";
 /// The client id of a half message's sender, which gets its back-checks. The commit removes it. metaq only.
 pub(crate) const TRANSACTION_SENDER: &str = "TRAN_SENDER";
-/// How often the producer was asked about a half message.
+/// The number of back-checks of a half message.
 pub const TRANSACTION_CHECK_TIMES: &str = "TRANSACTION_CHECK_TIMES";
-/// Age in seconds below which a half message is not asked about.
+/// The age in seconds below which a half message gets no back-check.
 pub const CHECK_IMMUNITY_TIME_IN_SECONDS: &str = "CHECK_IMMUNITY_TIME_IN_SECONDS";
-/// Queue offset of the half message that was put again.
+/// Queue offset of the half message that was stored again.
 pub const TRANSACTION_PREPARED_QUEUE_OFFSET: &str = "TRAN_PREPARED_QUEUE_OFFSET";
 /// Destination of a half, delayed or timer message.
 pub const REAL_TOPIC: &str = "REAL_TOPIC";
@@ -107,7 +107,7 @@ pub const INNER_MULTI_DISPATCH: &str = "INNER_MULTI_DISPATCH";
 pub const INNER_MULTI_QUEUE_OFFSET: &str = "INNER_MULTI_QUEUE_OFFSET";
 /// Namespace of the sender.
 pub const INSTANCE_ID: &str = "INSTANCE_ID";
-/// CRC over a whole record, appended last by brokers that are told to.
+/// A CRC over the whole record. Brokers with `enabledAppendPropCRC` append it as the last property.
 pub const CRC32: &str = "__CRC32#";
 
 /// The pairs of a text in order, repeated names included.
@@ -212,11 +212,11 @@ pub fn is_writable(name_or_value: &str) -> bool {
 /// One change the broker makes to a message's properties.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Edit<'a> {
-    /// The name gets this value, whatever it had.
+    /// Sets the property, replacing any earlier value.
     Set(&'a str, &'a str),
-    /// The name gets this value unless it has one: `UNIQ_KEY` of a message sent without, properties of a batch.
+    /// Sets the property unless it has a value. Used for a missing `UNIQ_KEY`, and for the properties of a batch.
     SetIfAbsent(&'a str, &'a str),
-    /// The name goes.
+    /// Removes the property.
     Remove(&'a str),
     /// Whole properties, closed by their separators, with names that neither the text nor another edit holds.
     Append(&'a str),
@@ -226,17 +226,17 @@ impl Edit<'_> {
     fn name(&self) -> &str {
         match self {
             Edit::Set(name, _) | Edit::SetIfAbsent(name, _) | Edit::Remove(name) => name,
-            // No property is called that.
+            // No property has an empty name.
             Edit::Append(_) => "",
         }
     }
 
-    /// Whether it may take something out of the text.
+    /// Whether the edit may remove an existing property.
     fn may_replace(&self) -> bool {
         matches!(self, Edit::Set(..) | Edit::Remove(_))
     }
 
-    /// Whether what `name` had before is gone.
+    /// Whether the edit removes the earlier value of `name`.
     fn replaces(&self, name: &str) -> bool {
         self.may_replace() && self.name() == name
     }
@@ -302,11 +302,11 @@ fn is_absent(text: &str, name: &str, edits: &[Edit<'_>]) -> bool {
 pub fn edited(text: &str, edits: &[Edit<'_>]) -> String {
     let mut out = Vec::with_capacity(text.len() + 128);
     write_edited(&mut out, text, edits);
-    // Only whole pieces of texts went in.
+    // Only complete UTF-8 strings were written, so this cannot fail.
     String::from_utf8(out).unwrap_or_default()
 }
 
-/// Where a separator first stands.
+/// The index of the first `separator` in `bytes`.
 #[inline(always)]
 fn position(separator: char, bytes: &[u8]) -> Option<usize> {
     words::position(bytes, [separator as u8])
@@ -320,7 +320,7 @@ fn pair(segment: &str) -> Option<(&str, &str)> {
     (!name.is_empty() && !value.is_empty()).then_some((name, value))
 }
 
-/// Whether a value says no. Java reads booleans without regard to case.
+/// Whether a value is `false`. Java reads booleans without regard to case.
 pub(crate) fn is_false(value: &str) -> bool {
     value.eq_ignore_ascii_case("false")
 }

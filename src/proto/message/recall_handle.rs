@@ -8,14 +8,14 @@ const LEN_MAX: usize = 2048;
 const VERSION: &str = "v1";
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-/// A handle, read.
+/// A decoded recall handle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecallHandle {
     /// The message's topic.
     pub topic: String,
-    /// The name of the broker that holds it.
+    /// The name of the broker that holds the message.
     pub broker: String,
-    /// `TIMER_OUT_MS` and one millisecond: a time of delivery in the message's second.
+    /// `TIMER_OUT_MS` plus one millisecond: a time of delivery in the message's second.
     pub deliver_at: Millis,
     /// The message's unique key.
     pub unique_key: String,
@@ -28,7 +28,7 @@ impl RecallHandle {
         base64_url(format!("{VERSION} {topic} {broker} {} {unique_key}", deliver_at.0).as_bytes())
     }
 
-    /// Reads a handle; `None` if it is none.
+    /// Decodes a handle, or returns `None` if it is malformed.
     pub fn decode(text: &str) -> Option<RecallHandle> {
         let bytes = from_base64_url(text)?;
         let mut parts = std::str::from_utf8(&bytes).ok()?.split(' ');
@@ -79,7 +79,7 @@ mod tests {
 
     use super::*;
 
-    /// What a 5.3.2 broker answered to a timed send, as captured.
+    /// The handle that a 5.3.2 broker returned for a timed send, as captured.
     const CAPTURED: &str = include_str!("../../../tests/vectors/wire/40_real_send_response_timer.hex");
 
     fn captured() -> String {

@@ -10,8 +10,8 @@ use super::names;
 /// `reviveQid` is this plus the master's epoch. Apache's broker has queues of its revive topic there, all below this.
 const EPOCH_BASE: i32 = 1000;
 
-/// Where a received message lies. Apache's broker copies retries to one of the two retry topics; metaq puts redriven
-/// dead letters in the second, and retries that pulling members have left.
+/// Which topic stores a received message. Apache's broker copies retries to one of the two retry topics; metaq puts
+/// redriven dead letters in the second, and retries that pulling members have left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Origin {
     Topic = 0,
@@ -35,7 +35,7 @@ impl Origin {
         }
     }
 
-    /// The topic that a group consumes if its messages lie in `stored`.
+    /// The topic that a group consumes if its messages are stored in `stored`.
     pub(crate) fn consumed<'a>(group: &str, stored: &'a str) -> &'a str {
         let rest = names::group_of_retry_topic(stored).and_then(|rest| rest.strip_prefix(group));
         rest.and_then(|rest| rest.strip_prefix(['_', '+'])).unwrap_or(stored)
@@ -54,7 +54,7 @@ pub(crate) struct Receipt {
     pub broker_name: String,
     pub queue_id: i32,
     pub offset: u64,
-    /// For a lite group: the name within which `offset` counts. It is no part of the text.
+    /// For a lite group: the lite topic within which `offset` counts. It is not part of the handle's text.
     pub lite_topic: Option<Arc<str>>,
 }
 
@@ -67,12 +67,12 @@ pub(crate) fn epoch_of(revive_queue: i32) -> i32 {
 }
 
 impl Receipt {
-    /// Proxies append the message's position in the log, and the oldest clients leave out the offset.
+    /// Parses a handle. Proxies append the message's position in the log, and the oldest clients leave out the offset.
     pub(crate) fn parse(text: &str) -> Option<Receipt> {
         Receipt::of_words(&mut text.split(' '))
     }
 
-    /// Takes eight of them at most.
+    /// Parses a handle from its space-separated words, and consumes at most eight.
     pub(crate) fn of_words<'a>(words: &mut impl Iterator<Item = &'a str>) -> Option<Receipt> {
         let start = words.next()?.parse().ok()?;
         Some(Receipt {
@@ -88,7 +88,7 @@ impl Receipt {
         })
     }
 
-    /// It has room for a position behind it. `format!` would take three times as long.
+    /// The handle's text, with spare capacity for appending a log position. `format!` would take three times as long.
     pub(crate) fn text(&self) -> String {
         let mut text = String::with_capacity(80 + self.broker_name.len());
         let mut digits = itoa::Buffer::new();

@@ -1,4 +1,4 @@
-//! Reading a stored record: the unit of the commit log, of pull answers and of replication.
+//! Reading a stored record: the unit of the commit log, of pull responses and of replication.
 //!
 //! ```text
 //!   0 totalSize i32        whole record, this field included
@@ -82,7 +82,7 @@ pub fn body_crc(body: &[u8]) -> u32 {
 pub enum BodyCrc {
     /// A body that differs from its CRC is an error. Zero is a CRC like any other.
     Verify,
-    /// The field is not looked at.
+    /// The CRC is not checked.
     Trust,
 }
 
@@ -91,7 +91,7 @@ pub enum BodyCrc {
 pub enum Parsed<'a> {
     /// A message.
     Record(RecordView<'a>),
-    /// The filler behind the last record of a file: go on at the next file's start.
+    /// The filler after the last record of a file. Reading continues at the next file's start.
     Blank {
         /// Bytes from the filler's start to the end of the file.
         size: u32,
@@ -102,7 +102,7 @@ pub enum Parsed<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecordError {
-    /// Not even a size and a magic.
+    /// Too few bytes for a size and a magic.
     #[error("{have} bytes are too few for a record")]
     TooShort {
         /// Bytes there are.
@@ -119,7 +119,7 @@ pub enum RecordError {
     /// Neither a record nor a filler; 0 where nothing was written yet.
     #[error("bad record magic 0x{magic:08x}")]
     Magic {
-        /// What stands in the magic's place.
+        /// The value found instead of a valid magic.
         magic: u32,
     },
     /// A length inside the record is negative or reaches beyond the bytes.
@@ -156,10 +156,10 @@ impl RecordError {
     }
 }
 
-/// Reads the record at the start of `bytes`, which may go on behind it.
+/// Reads the record at the start of `bytes`, which may extend past the record.
 ///
 /// The checks and their order are those of the reference broker's recovery, so the two agree on where a damaged log
-/// ends. Whether physicalOffset is the place where the bytes were found is the caller's to compare.
+/// ends. The caller must check that physicalOffset matches the position where the bytes were found.
 #[inline]
 pub fn parse(bytes: &[u8], crc: BodyCrc) -> Result<Parsed<'_>, RecordError> {
     if bytes.len() < BLANK_SIZE {
@@ -180,7 +180,7 @@ pub fn parse(bytes: &[u8], crc: BodyCrc) -> Result<Parsed<'_>, RecordError> {
     fields(record, total_size, magic, crc).map(Parsed::Record)
 }
 
-/// Takes a record of exactly these bytes apart.
+/// Parses the fields of a record that fills `bytes` exactly.
 #[inline]
 fn fields(bytes: &[u8], total_size: i32, magic: u32, crc: BodyCrc) -> Result<RecordView<'_>, RecordError> {
     if bytes.len() < SYS_FLAG_AT + 4 {
@@ -249,7 +249,7 @@ pub(super) fn host_sizes(sys_flag: i32) -> (usize, usize) {
     (size(sys_flag::BORN_HOST_V6), size(sys_flag::STORE_HOST_V6))
 }
 
-/// Reads on behind a position, every length checked.
+/// A cursor over a record that checks every length.
 struct Rest<'a> {
     bytes: &'a [u8],
     at: usize,

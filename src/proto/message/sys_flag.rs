@@ -14,9 +14,9 @@ pub const TRANSACTION_PREPARED: i32 = 0x4;
 pub const TRANSACTION_COMMIT: i32 = 0x8;
 /// Transaction bits of a rollback record.
 pub const TRANSACTION_ROLLBACK: i32 = 0xC;
-/// The born host is an IPv6 address. Set by whoever encodes the record, whatever the client sent.
+/// The born host is an IPv6 address. The record's encoder sets this bit, regardless of what the client sent.
 pub const BORN_HOST_V6: i32 = 0x10;
-/// The store host is an IPv6 address. Set by whoever encodes the record, whatever the client sent.
+/// The store host is an IPv6 address. The record's encoder sets this bit, regardless of what the client sent.
 pub const STORE_HOST_V6: i32 = 0x20;
 /// The consumer has to split an inner batch.
 pub const NEED_UNWRAP: i32 = 0x40;
@@ -28,7 +28,7 @@ pub const COMPRESSION_MASK: i32 = 0x700;
 /// How a body was compressed by its producer. The broker stores and serves the bytes as they came.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compression {
-    /// As sent.
+    /// Not compressed.
     None,
     /// A zlib stream (RFC 1950), type 0 (old clients, Go, C++) or 3.
     Zlib,
@@ -41,7 +41,7 @@ pub enum Compression {
 }
 
 impl Compression {
-    /// The compression that a sysFlag tells of.
+    /// The compression that a sysFlag specifies.
     pub fn of(sys_flag: i32) -> Compression {
         if sys_flag & COMPRESSED == 0 {
             return Compression::None;

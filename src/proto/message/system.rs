@@ -9,48 +9,49 @@ pub const AUTO_CREATE_TOPIC: &str = "TBW102";
 pub const SCHEDULE_TOPIC: &str = "SCHEDULE_TOPIC_XXXX";
 /// Queues of [`SCHEDULE_TOPIC`] in its topic configuration.
 pub const SCHEDULE_TOPIC_QUEUES: i32 = 18;
-/// For measuring.
+/// The topic for benchmarks.
 pub const BENCHMARK_TOPIC: &str = "BenchmarkTest";
 /// Half messages.
 pub const TRANS_HALF_TOPIC: &str = "RMQ_SYS_TRANS_HALF_TOPIC";
-/// Marks of half messages that are done.
+/// Op records, which mark half messages as committed or rolled back.
 pub const TRANS_OP_HALF_TOPIC: &str = "RMQ_SYS_TRANS_OP_HALF_TOPIC";
 /// Half messages whose producer never decided.
 pub const TRANS_CHECK_MAX_TIME_TOPIC: &str = "TRANS_CHECK_MAX_TIME_TOPIC";
-/// Marks of those of them that were put into work again; our own, and known to no client.
+/// Marks the given-up transactions that were resumed. metaq only, and known to no client.
 pub const TRANS_RESUMED_TOPIC: &str = "rmq_sys_trans_resumed";
-/// The journal of POP consumers; our own, and known to no client.
+/// The journal of POP consumers. metaq only, and known to no client.
 pub(crate) const POP_JOURNAL_TOPIC: &str = "rmq_sys_pop";
-/// The catalog of object storage; our own, and known to no client.
+/// The catalog of object storage. metaq only, and known to no client.
 pub(crate) const TIER_TOPIC: &str = "rmq_sys_tier";
-/// The record of changes; our own, and known to no client.
+/// The audit record of administrative changes. metaq only, and known to no client.
 pub(crate) const CHANGES_TOPIC: &str = "rmq_sys_changes";
-/// The ends of lite topics; our own, and known to no client.
+/// Records that end incarnations of lite topics. metaq only, and known to no client.
 pub(crate) const LITE_ENDS_TOPIC: &str = "rmq_sys_lite";
-/// Traces of clients.
+/// The message traces that clients write.
 pub const TRACE_TOPIC: &str = "RMQ_SYS_TRACE_TOPIC";
-/// Legacy of self tests.
+/// A legacy topic of RocketMQ's self tests.
 pub const SELF_TEST_TOPIC: &str = "SELF_TEST_TOPIC";
-/// News of offsets that were moved.
+/// RocketMQ's topic for events about consumer offsets that were moved.
 pub const OFFSET_MOVED_EVENT: &str = "OFFSET_MOVED_EVENT";
-/// Legacy of pop.
+/// A legacy topic of POP.
 pub const CHECKPOINT_TOPIC: &str = "CHECKPOINT_TOPIC";
-/// Messages with a delay of their own.
+/// Timer messages, which have their own delivery time instead of a delay level.
 pub const TIMER_TOPIC: &str = "rmq_sys_wheel_timer";
-/// Begins every other topic of the system.
+/// The prefix of all other system topics.
 pub const SYSTEM_TOPIC_PREFIX: &str = "rmq_sys_";
-/// Begins every other group of the system.
+/// The prefix of all other system groups.
 pub const SYSTEM_GROUP_PREFIX: &str = "CID_RMQ_SYS_";
 /// The group that reads half and op messages.
 pub const TRANS_CONSUMER_GROUP: &str = "CID_RMQ_SYS_TRANS";
-/// Begins the namespaces of a NameServer's KV config that metaq itself writes.
+/// The prefix of the namespaces of a NameServer's KV config that metaq itself writes.
 #[cfg(feature = "operations")]
 pub(crate) const OWN_KV_PREFIX: &str = "METAQ_";
 /// The namespace of a NameServer's KV config whose keys are ordered topics.
 pub(crate) const ORDER_TOPIC_CONFIG: &str = "ORDER_TOPIC_CONFIG";
 /// The group under which tools read without joining one.
 pub(crate) const TOOLS_GROUP: &str = "TOOLS_CONSUMER";
-/// It has an offset in each new topic whose consumer groups at other brokers are not known yet. metaq only.
+/// A placeholder group that has an offset in each new topic whose consumer groups at other brokers are not known yet.
+/// metaq only.
 pub(crate) const UNSEEDED_GROUP: &str = "CID_RMQ_SYS_UNSEEDED";
 
 const SYSTEM_TOPICS: [&str; 10] = [
@@ -94,8 +95,8 @@ pub const BOOT_GROUPS: [&str; 8] = [
     TRANS_CONSUMER_GROUP,
 ];
 
-/// Topics that belong to the system whatever the names of cluster and brokers; those belong to it too, see
-/// [`boot_topics`]. They cannot be created or deleted by admin requests.
+/// Whether `topic` is a system topic with a fixed name or prefix. The topics named after the cluster and its brokers
+/// are system topics too; see [`boot_topics`]. Admin requests cannot create or delete system topics.
 pub fn is_system_topic(topic: &str) -> bool {
     SYSTEM_TOPICS.contains(&topic) || topic.starts_with(SYSTEM_TOPIC_PREFIX)
 }
@@ -157,11 +158,11 @@ pub struct BootOptions<'a> {
 /// A topic that a broker makes at its start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BootTopic {
-    /// Its name.
+    /// The topic's name.
     pub name: String,
-    /// Its read and write queues.
+    /// The number of read queues, and of write queues.
     pub queues: i32,
-    /// Its permission bits.
+    /// The topic's permission bits.
     pub permission: i32,
 }
 

@@ -6,19 +6,19 @@
 
 use std::fmt::Write;
 
-/// Between two fields.
+/// Separates two fields.
 const FIELD_END: char = '\u{1}';
-/// Behind a record.
+/// Terminates a record.
 pub(crate) const RECORD_END: char = '\u{2}';
 
-/// Something that happened to a message, as a client tells it.
+/// One event in a message's life, as a client reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Trace {
     /// What happened.
     pub kind: TraceKind,
-    /// When, ms since 1970 by the client's clock; 0: not told.
+    /// The event's time in ms since 1970, by the client's clock. 0 if not reported.
     pub at: i64,
-    /// The group it happened in.
+    /// The client's producer or consumer group.
     pub group: String,
     /// The message's id; those of a batch with commas between them.
     pub message_id: String,
@@ -26,67 +26,67 @@ pub struct Trace {
     pub keys: String,
 }
 
-/// The things that happen.
+/// The kinds of trace events.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TraceKind {
-    /// It was sent, or should have been.
+    /// A producer sent the message, or tried to.
     Sent {
         /// The broker's region.
         region: String,
-        /// Where it was sent.
+        /// The destination topic.
         topic: String,
-        /// Its tag.
+        /// The message's tag.
         tags: String,
         /// The broker's address.
         store_host: String,
-        /// Bytes of its body.
+        /// The body's size in bytes.
         body_bytes: i64,
-        /// How long it took, in ms.
+        /// How long the send took, in ms.
         took_ms: i64,
         /// 0 plain, 1 half, 2 committed, 3 delayed, 4 ordered.
         message_type: i32,
-        /// The id of its place.
+        /// The offset message id.
         offset_message_id: String,
-        /// Whether it is stored.
+        /// Whether the message was stored.
         success: bool,
-        /// The client's address; older clients do not tell.
+        /// The client's address. Older clients do not report it.
         client_host: String,
     },
-    /// A listener gets it.
+    /// The message is passed to a listener.
     Consuming {
         /// The broker's region.
         region: String,
-        /// Ties it to its end.
+        /// Matches this event to its `Consumed` event.
         request_id: String,
-        /// How often it came before.
+        /// The number of earlier deliveries.
         retry_times: i32,
-        /// The client's address or id; most clients do not tell.
+        /// The client's address or id. Most clients do not report it.
         client_host: String,
     },
-    /// A listener is done with it.
+    /// A listener has returned.
     Consumed {
-        /// Ties it to its beginning.
+        /// Matches this event to its `Consuming` event.
         request_id: String,
         /// How long the call took, in ms.
         took_ms: i64,
-        /// Whether it is consumed.
+        /// Whether the message was consumed successfully.
         success: bool,
-        /// 0 success, 1 time-out, 2 exception, 3 no answer, 4 failure.
+        /// 0 success, 1 time-out, 2 exception, 3 no result, 4 failure.
         code: i32,
     },
-    /// The end of a transaction was told to the broker.
+    /// A producer sent a transaction's outcome to the broker.
     EndTransaction {
         /// The topic.
         topic: String,
         /// `COMMIT_MESSAGE`, `ROLLBACK_MESSAGE` or `UNKNOW`.
         state: String,
-        /// Whether the broker had asked.
+        /// Whether the outcome was sent in response to a back-check.
         checked: bool,
     },
 }
 
 impl Trace {
-    /// Sorts oldest first. Ends that do not tell their time stay behind what was noted before them.
+    /// A sort key for oldest first. Events without a time sort last.
     pub(crate) fn order(&self) -> i64 {
         if self.at == 0 {
             i64::MAX
@@ -98,7 +98,7 @@ impl Trace {
     /// Appends the record as Java's clients write it.
     pub fn encode(&self, out: &mut String) {
         let Trace { at, group, message_id, keys, .. } = self;
-        // Writing to a String never fails. Separators within fields would make two of one.
+        // Writing to a String never fails. Separators within fields would split a field in two.
         let mut fields = Fields { out, first: true };
         match &self.kind {
             TraceKind::Sent {
@@ -133,7 +133,7 @@ impl Trace {
         out.push(RECORD_END);
     }
 
-    /// The records of a trace message, as far as they are known.
+    /// Decodes the records of a trace message, and skips unknown or incomplete ones.
     pub fn decode_all(body: &str) -> impl Iterator<Item = Trace> + '_ {
         body.split(RECORD_END).filter_map(Trace::decode)
     }
@@ -144,7 +144,7 @@ impl Trace {
         let number = |index: usize| text(index).parse::<i64>().unwrap_or(0);
         let (kind, at, group, message_id, keys) = match *fields.first()? {
             "Pub" if fields.len() >= 12 => {
-                // The oldest clients did not tell the place's id.
+                // The oldest clients do not send the offset message id.
                 let old = fields.len() == 13;
                 let kind = TraceKind::Sent {
                     region: text(2),
@@ -187,7 +187,7 @@ impl Trace {
         Some(Trace { kind, at, group, message_id, keys })
     }
 
-    /// Whether it is about the message with this id, or with this key.
+    /// Whether the event is about the message with this id, or with this key.
     pub fn is_about(&self, id_or_key: &str) -> bool {
         let in_place =
             matches!(&self.kind, TraceKind::Sent { offset_message_id, .. } if offset_message_id == id_or_key);
@@ -197,7 +197,7 @@ impl Trace {
     }
 }
 
-/// Writes fields, with what parts them between.
+/// Writes fields with separators between them.
 struct Fields<'a> {
     out: &'a mut String,
     first: bool,

@@ -7,7 +7,7 @@ use super::ids::{push_address, push_hex};
 use crate::env::Millis;
 
 /// Makes UNIQ_KEYs: address, process id (16 bits), a number of this instance (32 bits), i32 ms since the month began
-/// (UTC), counter (16 bits), in upper-case hex. Readers take it for an opaque text.
+/// (UTC), counter (16 bits), in upper-case hex. Readers treat the key as an opaque string.
 #[derive(Debug)]
 pub struct UniqueKeys {
     prefix: String,

@@ -10,7 +10,7 @@ use super::record::{
 use crate::env::Millis;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-/// A valid record, borrowed from where it lies.
+/// A validated record, borrowed from the buffer that holds it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct RecordView<'a> {
     pub(super) bytes: &'a [u8],
@@ -50,12 +50,12 @@ impl<'a> RecordView<'a> {
         i32_at(self.bytes, FLAG_AT)
     }
 
-    /// The record's number in its queue.
+    /// The record's offset in its queue.
     pub fn queue_offset(&self) -> QueueOffset {
         QueueOffset(i64_at(self.bytes, QUEUE_OFFSET_AT) as u64)
     }
 
-    /// The place in the log the record was written for.
+    /// The commit log offset that the record was written for.
     pub fn physical_offset(&self) -> PhysicalOffset {
         PhysicalOffset(i64_at(self.bytes, PHYSICAL_OFFSET_AT) as u64)
     }
@@ -70,7 +70,7 @@ impl<'a> RecordView<'a> {
         Millis(i64_at(self.bytes, BORN_TIMESTAMP_AT))
     }
 
-    /// Where the message came from.
+    /// The producer's address.
     pub fn born_host(&self) -> SocketAddr {
         host_at(self.bytes, BORN_HOST_AT, self.born_size())
     }
@@ -85,12 +85,12 @@ impl<'a> RecordView<'a> {
         host_at(self.bytes, self.store_timestamp_at() + 8, self.store_size())
     }
 
-    /// How often consumers gave the message back.
+    /// How many times consumers have sent the message back for a retry.
     pub fn reconsume_times(&self) -> i32 {
         i32_at(self.bytes, self.after_store_host())
     }
 
-    /// For a committed message the place of its half message, else 0.
+    /// For a committed message, the commit log offset of its half message. Otherwise 0.
     pub fn prepared_transaction_offset(&self) -> i64 {
         i64_at(self.bytes, self.after_store_host() + 4)
     }
@@ -197,7 +197,7 @@ fn host_at(bytes: &[u8], at: usize, size: usize) -> SocketAddr {
     SocketAddr::new(address, i32_at(bytes, at + size - 4) as u16)
 }
 
-/// Bytes as text. Nearly all are, and to find that out is quicker than to look for those that are not.
+/// Decodes UTF-8 lossily. Nearly all input is valid, and validating first is faster than the lossy conversion.
 fn text(bytes: &[u8]) -> Cow<'_, str> {
     match std::str::from_utf8(bytes) {
         Ok(text) => Cow::Borrowed(text),

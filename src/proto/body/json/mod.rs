@@ -1,8 +1,8 @@
 //! JSON as RocketMQ's servers and clients write it.
 //!
-//! Apache's side prints Java beans with fastjson, whose output is not always JSON: integer keys stand there unquoted
+//! Apache RocketMQ prints Java beans with fastjson, whose output is not always JSON: integer keys are unquoted
 //! (`{0:"a"}`), and a map whose keys are beans has objects for keys (`{{"topic":"T"}:5}`). C++ and Go write numbers as
-//! texts and enums as numbers. [`from_slice`] reads all of it into ordinary serde types, [`to_vec`] writes what every
+//! strings and enums as numbers. [`from_slice`] reads all of it into ordinary serde types, [`to_vec`] writes what every
 //! client can read: compact, members in the order of the struct (declare them alphabetically, as Java prints them),
 //! integer keys quoted, object keys raw (Java reads no other form), and no nulls. [`to_vec_pretty`] writes the form of
 //! the files in `config/`.
@@ -24,11 +24,11 @@ pub struct JsonError {
     pub what: String,
 }
 
-/// Reads one value with nothing but white space behind it.
+/// Parses one value. Only whitespace may follow it.
 ///
-/// What is wanted decides how text is taken: a number may stand in quotes and a text may be a bare number or boolean,
-/// an enum may be its name or its place in the list, a member or element that is `null` counts as not there, and
-/// unknown members are passed over. Bytes that are not UTF-8 read as U+FFFD.
+/// The target type decides how the input is read. A number may be quoted, a string may be a bare number or boolean, and
+/// an enum may be its name or its ordinal. A `null` member or element counts as absent, and unknown members are
+/// skipped. Bytes that are not UTF-8 read as U+FFFD.
 pub fn from_slice<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
     let text = String::from_utf8_lossy(bytes);
     read::read(&text)
@@ -44,8 +44,7 @@ pub fn to_vec_pretty<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     write::write(value, write::Form::Pretty)
 }
 
-/// For a field whose type has a value for "not known": text that is none of an enum's names reads as that, as it does
-/// in Java, instead of spoiling the whole body.
+/// Deserializes an unknown enum name as the type's default, as Java does, instead of failing the whole body.
 pub fn known_or_default<'de, D, T>(deserializer: D) -> Result<T, D::Error>
 where
     D: serde::Deserializer<'de>,

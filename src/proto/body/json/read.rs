@@ -112,7 +112,7 @@ impl<'de> de::MapAccess<'de> for &mut Members<'_, 'de> {
             if self.done {
                 break;
             }
-            // A member that is null is not there: look at the value before the key is given away.
+            // A null member counts as absent, so check the value before passing the key to the visitor.
             self.reader.skip_blanks();
             let key_at = self.reader.at;
             self.reader.skip_value()?;

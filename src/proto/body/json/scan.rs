@@ -7,10 +7,10 @@ const DEPTH_MAX: usize = 64;
 /// Memory that the elements of all lists may take, beyond twice the text's length. `{},` can be an element of 200 bytes.
 const ELEMENT_BYTES_MAX: usize = 32 << 20;
 
-/// A place in a text.
+/// A cursor in JSON text.
 pub(super) struct Reader<'de> {
     pub(super) text: &'de str,
-    /// The next byte.
+    /// The offset of the next byte.
     pub(super) at: usize,
     /// Lists and objects that are open.
     depth: usize,
@@ -46,7 +46,7 @@ impl<'de> Reader<'de> {
         Reader { text, at: 0, depth: 0, element_bytes: 0 }
     }
 
-    /// Counts an element that takes so much memory in its list.
+    /// Accounts for a list element that takes `bytes` of memory. Fails once the limit is exceeded.
     pub(super) fn add_element(&mut self, bytes: usize) -> Result<(), JsonError> {
         self.element_bytes += bytes;
         if self.element_bytes > ELEMENT_BYTES_MAX + 2 * self.text.len() {
@@ -59,7 +59,7 @@ impl<'de> Reader<'de> {
         JsonError { at: self.at, what: what.into() }
     }
 
-    /// Errors of visitors do not know where they happened.
+    /// Adds the current offset to an error that has none, such as a visitor's.
     pub(super) fn place(&self, mut error: JsonError) -> JsonError {
         if error.at == 0 {
             error.at = self.at;
@@ -77,7 +77,7 @@ impl<'de> Reader<'de> {
         }
     }
 
-    /// The first byte of what comes next.
+    /// Skips whitespace, and returns the next byte without consuming it.
     pub(super) fn next_byte(&mut self) -> Result<u8, JsonError> {
         self.skip_blanks();
         self.peek().ok_or_else(|| self.error("unexpected end of input"))
@@ -146,7 +146,7 @@ impl<'de> Reader<'de> {
         self.unescape(plain.to_owned()).map(Text::Unescaped)
     }
 
-    /// Reads on from a backslash behind `text`.
+    /// Reads the rest of a string from its first backslash. `text` is the part before it.
     fn unescape(&mut self, mut text: String) -> Result<String, JsonError> {
         loop {
             let rest = &self.text[self.at..];
@@ -197,7 +197,7 @@ impl<'de> Reader<'de> {
         Ok(unit)
     }
 
-    /// Passes over one value of any kind.
+    /// Skips one value of any kind.
     pub(super) fn skip_value(&mut self) -> Result<(), JsonError> {
         match self.next_byte()? {
             open @ (b'{' | b'[') => {
@@ -219,7 +219,7 @@ impl<'de> Reader<'de> {
         }
     }
 
-    /// In a list or object: takes its end, or the comma before the next element.
+    /// Consumes the closing bracket and returns `true`, or consumes the comma before the next element.
     pub(super) fn closes(&mut self, close: u8, first: &mut bool) -> Result<bool, JsonError> {
         if self.next_byte()? == close {
             self.at += 1;

@@ -7,7 +7,7 @@ use super::JsonError;
 /// How values are laid out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
-    /// No blanks at all: the Go client takes a route apart as text.
+    /// No whitespace at all, because the Go client parses a route by splitting strings.
     Compact,
     /// Tabs and lines, as in fastjson's pretty format.
     Pretty,
@@ -221,7 +221,7 @@ impl<'w> ser::Serializer for &'w mut Writer {
         self.serialize_f64(f64::from(value))
     }
 
-    /// With a point, as Java prints a double; what is not a number is null there.
+    /// Writes a decimal point, as Java does for a double. NaN and infinities become null.
     fn serialize_f64(self, value: f64) -> Result<(), JsonError> {
         if value.is_finite() {
             self.display(format_args!("{value:?}"));
@@ -293,8 +293,8 @@ impl<'w> ser::Serializer for &'w mut Writer {
     }
 }
 
-/// Writes what stands before a colon: texts and integers in quotes, objects as they are. In the pretty form every key
-/// but an integer begins a line.
+/// Writes an object's key: strings and integers in quotes, objects as they are. In the pretty form, every key but an
+/// integer begins a line.
 struct KeyWriter<'w> {
     writer: &'w mut Writer,
 }
