@@ -102,9 +102,9 @@ pub struct Member {
     pub store: u64,
     /// The random id of the member's last committed start.
     pub start: u64,
-    /// For clients, `host:port`.
+    /// The address for clients, as `host:port`.
     pub address: String,
-    /// For slaves, `host:port`.
+    /// The address for slaves, as `host:port`.
     pub ha_address: String,
     /// A learner copies the log, and never joins the in-sync set.
     pub learner: bool,
@@ -378,9 +378,9 @@ impl HeartbeatAnswer {
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct RunningMaster {
-    /// For clients, `host:port`.
+    /// The address for clients, as `host:port`.
     pub address: String,
-    /// For slaves, `host:port`.
+    /// The address for slaves, as `host:port`.
     pub ha_address: String,
     /// Where the master's log ended at its last heartbeat.
     pub end: u64,

@@ -7,7 +7,7 @@
 //! The table may change between pages. The copy takes the version of its first page, so a reader that compares versions
 //! will fetch it again.
 //!
-//! RocketMQ's tools after 5.3.3 ask for topics and groups by row numbers instead: see [`NumberedPage`].
+//! RocketMQ's tools after 5.3.3 request topics and groups by row numbers instead: see [`NumberedPage`].
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
@@ -133,7 +133,7 @@ impl<T: Paged> Pages<T> {
     /// Adds a response's page. Returns the next request, or `None` once the table is complete.
     ///
     /// # Errors
-    /// [`PageError`]; what has come so far is worth nothing then.
+    /// [`PageError`]. The pages received so far must then be discarded.
     pub fn take(&mut self, answer: &Command) -> Result<Option<Command>, PageError> {
         let page: T = from_slice(&answer.body)?;
         match &mut self.table {

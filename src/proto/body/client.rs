@@ -19,7 +19,7 @@ pub struct CheckClientRequestBody {
     pub subscription_data: SubscriptionData,
 }
 
-/// Answer of QUERY_SUBSCRIPTION_BY_CONSUMER (345).
+/// The response to QUERY_SUBSCRIPTION_BY_CONSUMER (345).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct QuerySubscriptionResponseBody {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::heartbeat::{ConsumeFromWhere, ConsumeType, MessageModel};
 use crate::proto::filter::SubscriptionData;
 
-/// Answer of GET_CONSUMER_CONNECTION_LIST (203). Tools expect every field to be present.
+/// The response to GET_CONSUMER_CONNECTION_LIST (203). Tools expect every field to be present.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ConsumerConnection {
@@ -23,7 +23,7 @@ pub struct ConsumerConnection {
     pub subscription_table: BTreeMap<String, SubscriptionData>,
 }
 
-/// Answer of GET_PRODUCER_CONNECTION_LIST (204).
+/// The response to GET_PRODUCER_CONNECTION_LIST (204).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ProducerConnection {
@@ -37,15 +37,15 @@ pub struct ProducerConnection {
 pub struct Connection {
     /// The client's address, as `ip:port`.
     pub client_addr: String,
-    /// Its id.
+    /// The client's id.
     pub client_id: String,
     /// The client's language, such as `JAVA`.
     pub language: String,
-    /// Its version number.
+    /// The client's version number.
     pub version: i32,
 }
 
-/// Answer of GET_ALL_PRODUCER_INFO (328).
+/// The response to GET_ALL_PRODUCER_INFO (328).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct ProducerTableInfo {
@@ -57,7 +57,7 @@ pub struct ProducerTableInfo {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ProducerInfo {
-    /// Its id.
+    /// The client's id.
     pub client_id: String,
     /// The producer's language, such as `JAVA`.
     pub language: String,
@@ -66,6 +66,6 @@ pub struct ProducerInfo {
     /// The producer's address.
     #[serde(rename = "remoteIP")]
     pub remote_ip: String,
-    /// Its version number.
+    /// The client's version number.
     pub version: i32,
 }

@@ -136,7 +136,7 @@ pub struct SimpleSubscriptionData {
     pub version: i64,
 }
 
-/// All groups of a broker: answer of GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201) and `subscriptionGroup.json`.
+/// All groups of a broker: the response to GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201) and `subscriptionGroup.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct SubscriptionGroupWrapper {
@@ -156,7 +156,7 @@ pub struct SubscriptionGroupList {
     pub group_config_list: Vec<SubscriptionGroupConfig>,
 }
 
-/// Answer of UPDATE_AND_GET_GROUP_FORBIDDEN (353).
+/// The response to UPDATE_AND_GET_GROUP_FORBIDDEN (353).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct GroupForbidden {

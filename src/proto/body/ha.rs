@@ -42,7 +42,7 @@ pub struct HaConnectionRuntimeInfo {
     pub slave_ack_offset: i64,
     /// The log position where the transfer began. metaq sends 0.
     pub transfer_from_where: i64,
-    /// Bytes a second it gets; metaq says 0.
+    /// The transfer rate to the slave, in bytes a second. metaq sends 0.
     pub transferred_byte_in_second: i64,
 }
 
@@ -64,6 +64,6 @@ pub struct HaClientRuntimeInfo {
     pub max_offset: i64,
     /// metaq only: why the slave refuses to follow its master.
     pub refusal: Option<String>,
-    /// Bytes a second it gets; metaq says 0.
+    /// The transfer rate to the slave, in bytes a second. metaq sends 0.
     pub transferred_byte_in_second: i64,
 }

@@ -10,7 +10,7 @@ use super::DataVersion;
 /// Separates topic and group in the keys of an offset table.
 pub const TOPIC_GROUP_SEPARATOR: char = '@';
 
-/// All offsets of a broker: answer of GET_ALL_CONSUMER_OFFSET (43) and `consumerOffset.json`.
+/// All offsets of a broker: the response to GET_ALL_CONSUMER_OFFSET (43) and `consumerOffset.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ConsumerOffsetSerializeWrapper {
@@ -50,7 +50,7 @@ impl ConsumerOffsetSerializeWrapper {
     }
 }
 
-/// Progress of delayed delivery: answer of GET_ALL_DELAY_OFFSET (45) and `delayOffset.json`.
+/// Progress of delayed delivery: the response to GET_ALL_DELAY_OFFSET (45) and `delayOffset.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct DelayOffsetSerializeWrapper {
@@ -114,7 +114,7 @@ pub struct GetConsumerStatusBody {
     pub message_queue_table: BTreeMap<MessageQueue, i64>,
 }
 
-/// Answer of QUERY_CORRECTION_OFFSET (308).
+/// The response to QUERY_CORRECTION_OFFSET (308).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct QueryCorrectionOffsetBody {

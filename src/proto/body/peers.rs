@@ -4,7 +4,8 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-/// The request's field that asks for a [`PeerReport`]. Without it, and up to 0.5.0, the response is the list of refusals.
+/// The request's field that selects a [`PeerReport`]. Without it, and up to 0.5.0, the response is the list of
+/// refusals.
 pub(crate) const REPORT: &str = "report";
 /// A value of [`REPORT`]: the broker probes all servers.
 #[cfg(feature = "operations")]

@@ -33,7 +33,7 @@ pub struct LockBatchRequestBody {
     pub only_this_broker: bool,
 }
 
-/// Answer of LOCK_BATCH_MQ (41): the queues the client now holds.
+/// The response to LOCK_BATCH_MQ (41): the queues the client now holds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct LockBatchResponseBody {
@@ -59,7 +59,7 @@ pub struct QueryAssignmentRequestBody {
     pub topic: String,
 }
 
-/// Answer of QUERY_ASSIGNMENT (400).
+/// The response to QUERY_ASSIGNMENT (400).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct QueryAssignmentResponseBody {

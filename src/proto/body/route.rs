@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-/// Answer of GET_ROUTEINFO_BY_TOPIC (105). Written without whitespace, because the Go client parses `brokerAddrs` by
-/// splitting strings.
+/// The response to GET_ROUTEINFO_BY_TOPIC (105). Written without whitespace, because the Go client parses `brokerAddrs`
+/// by splitting strings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct TopicRouteData {
@@ -106,7 +106,7 @@ pub struct BrokerData {
     pub zone_name: Option<String>,
 }
 
-/// Answer of GET_BROKER_CLUSTER_INFO (106).
+/// The response to GET_BROKER_CLUSTER_INFO (106).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ClusterInfo {
@@ -116,7 +116,7 @@ pub struct ClusterInfo {
     pub cluster_addr_table: BTreeMap<String, BTreeSet<String>>,
 }
 
-/// Answer of GET_BROKER_MEMBER_GROUP (901).
+/// The response to GET_BROKER_MEMBER_GROUP (901).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct GetBrokerMemberGroupResponseBody {

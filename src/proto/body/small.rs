@@ -29,7 +29,7 @@ pub struct KvTable {
     pub table: BTreeMap<String, String>,
 }
 
-/// Group names: answer of QUERY_TOPIC_CONSUME_BY_WHO (300).
+/// Group names: the response to QUERY_TOPIC_CONSUME_BY_WHO (300).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct GroupList {
@@ -37,7 +37,7 @@ pub struct GroupList {
     pub group_list: BTreeSet<String>,
 }
 
-/// Answer of GET_CONSUMER_LIST_BY_GROUP (38).
+/// The response to GET_CONSUMER_LIST_BY_GROUP (38).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct GetConsumerListByGroupResponseBody {

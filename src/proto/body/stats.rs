@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::queue::MessageQueue;
 
-/// Answer of GET_CONSUME_STATS (208).
+/// The response to GET_CONSUME_STATS (208).
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ConsumeStats {
@@ -42,7 +42,7 @@ pub struct OffsetWrapper {
     pub pull_offset: i64,
 }
 
-/// Answer of GET_TOPIC_STATS_INFO (202).
+/// The response to GET_TOPIC_STATS_INFO (202).
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct TopicStatsTable {
@@ -64,7 +64,7 @@ pub struct TopicOffset {
     pub min_offset: i64,
 }
 
-/// Answer of GET_BROKER_CONSUME_STATS (317).
+/// The response to GET_BROKER_CONSUME_STATS (317).
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ConsumeStatsList {
@@ -78,7 +78,7 @@ pub struct ConsumeStatsList {
     pub total_inflight_diff: i64,
 }
 
-/// Answer of VIEW_BROKER_STATS_DATA (315).
+/// The response to VIEW_BROKER_STATS_DATA (315).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct BrokerStatsData {
@@ -102,7 +102,7 @@ pub struct BrokerStatsItem {
     pub tps: f64,
 }
 
-/// Answer of QUERY_CONSUME_TIME_SPAN (303).
+/// The response to QUERY_CONSUME_TIME_SPAN (303).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct QueryConsumeTimeSpanBody {

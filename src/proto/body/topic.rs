@@ -110,7 +110,7 @@ impl std::fmt::Display for TopicConfig {
     }
 }
 
-/// All topics of a broker: answer of GET_ALL_TOPIC_CONFIG (21), part of a registration, and `topics.json`.
+/// All topics of a broker: the response to GET_ALL_TOPIC_CONFIG (21), part of a registration, and `topics.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct TopicConfigSerializeWrapper {
@@ -120,7 +120,7 @@ pub struct TopicConfigSerializeWrapper {
     pub topic_config_table: BTreeMap<String, TopicConfig>,
 }
 
-/// Answer of our own GET_DELETED_TOPICS (70005).
+/// The response to metaq's own GET_DELETED_TOPICS (70005).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct DeletedTopics {
@@ -131,7 +131,7 @@ pub struct DeletedTopics {
     pub epoch: Option<i32>,
 }
 
-/// Answer of our own GET_EXPIRED_QUEUES (70009).
+/// The response to metaq's own GET_EXPIRED_QUEUES (70009).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ExpiredQueues {

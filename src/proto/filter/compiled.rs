@@ -5,33 +5,33 @@ use super::module_call::ModuleCall;
 use super::sql::{Sql, SqlError};
 use super::subscription::{ExpressionType, SubscriptionData};
 
-/// Decides which messages are wanted.
+/// A compiled filter, which decides which messages match a subscription.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Filter {
     /// By the tag, from the consume-queue entry alone.
     Tags(TagFilter),
     /// By the properties, which are in the record.
     Sql(Sql),
-    /// By a module of the broker's, which sees the record.
+    /// By one of the broker's filter modules, which sees the record.
     Module(ModuleCall),
 }
 
-/// An expression that is none.
+/// Why a filter expression cannot be compiled.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FilterError {
-    /// A tag expression.
+    /// The tag expression is invalid.
     #[error(transparent)]
     Tags(#[from] TagExpressionError),
-    /// An SQL92 expression.
+    /// The SQL92 expression is invalid.
     #[error(transparent)]
     Sql(#[from] SqlError),
-    /// It names a module that the broker lacks.
+    /// The expression names a module that the broker lacks.
     #[error("there is no filter module `{name}`; a broker loads the modules in filterModulesDir at startup")]
     NoModule {
         /// The module.
         name: String,
     },
-    /// In a language this broker does not know.
+    /// The broker does not know the expression's type.
     #[error("unknown expression type `{kind}`")]
     Type {
         /// The type.
@@ -40,13 +40,13 @@ pub enum FilterError {
 }
 
 impl Filter {
-    /// Every message.
+    /// The filter that matches every message.
     pub const ALL: Filter = Filter::Tags(TagFilter::All);
 
     /// Compiles an expression.
     ///
     /// # Errors
-    /// If it is none.
+    /// If the expression is invalid, or its type is unknown.
     pub fn compile(kind: &ExpressionType, expression: &str) -> Result<Filter, FilterError> {
         match kind {
             ExpressionType::Tag => Ok(Filter::Tags(TagFilter::parse(expression)?)),
@@ -61,7 +61,7 @@ impl Filter {
     /// The filter of a subscription that was normalized.
     ///
     /// # Errors
-    /// If its expression is none.
+    /// If its expression is invalid, or its type is unknown.
     pub fn of(subscription: &SubscriptionData) -> Result<Filter, FilterError> {
         match &subscription.expression_type {
             ExpressionType::Tag => Ok(Filter::Tags(subscription.tag_filter())),
@@ -69,7 +69,7 @@ impl Filter {
         }
     }
 
-    /// Whether a message may be wanted, as far as its consume-queue entry tells.
+    /// Whether a message may match, judging only by the tags code in its consume-queue entry.
     pub fn matches_code(&self, tags_code: i64) -> bool {
         match self {
             Filter::Tags(tags) => tags.matches(tags_code),

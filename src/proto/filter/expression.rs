@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use crate::proto::message::hash::java_hash;
 use crate::proto::remoting::response;
 
-/// The expression that wants every message.
+/// The expression that matches every message.
 pub const ALL: &str = "*";
 
-/// An expression of nothing but separators.
+/// The error for a tag expression that has only separators.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the tag expression `{expression}` has no tag in it")]
 pub struct TagExpressionError {
@@ -17,14 +17,14 @@ pub struct TagExpressionError {
 }
 
 impl TagExpressionError {
-    /// RocketMQ's response code for it: SUBSCRIPTION_PARSE_FAILED.
+    /// RocketMQ's response code for this error: SUBSCRIPTION_PARSE_FAILED.
     pub const CODE: i32 = response::SUBSCRIPTION_PARSE_FAILED;
 }
 
-/// The tags of an expression, none if it wants all messages.
+/// The tags of an expression, or none if it matches all messages.
 ///
-/// Tags stand between `||`, blanks around them do not count, empty ones neither. Empty and exactly `*` want all; a `*`
-/// with blanks is a tag like any other.
+/// Tags are separated by `||`. Surrounding whitespace and empty tags are ignored. An empty expression, or exactly `*`,
+/// matches all messages; a `*` with whitespace is an ordinary tag.
 pub fn parse_tags(expression: &str) -> Result<BTreeSet<String>, TagExpressionError> {
     if expression.is_empty() || expression == ALL {
         return Ok(BTreeSet::new());
@@ -37,7 +37,7 @@ pub fn parse_tags(expression: &str) -> Result<BTreeSet<String>, TagExpressionErr
     Ok(tags)
 }
 
-/// What Java takes for blanks: everything up to U+0020.
+/// Trims as Java does: every character up to U+0020 counts as whitespace.
 fn java_trim(text: &str) -> &str {
     text.trim_matches(|c| c <= ' ')
 }
@@ -67,7 +67,7 @@ impl TagFilter {
         TagFilter::Hashes(hashes.into_iter().collect())
     }
 
-    /// Whether a message with this tags code is wanted. Only the low 32 bits are the tag's hash.
+    /// Whether a message with this tags code matches. Only the low 32 bits are the tag's hash.
     pub fn matches(&self, tags_code: i64) -> bool {
         match self {
             TagFilter::All => true,

@@ -2,8 +2,8 @@
 
 use super::sql::Sql;
 
-/// An expression up to the first line end, and behind it properties. It compiles or its error has a place; what compiles
-/// decides the same each time, and what is false is not also true when negated.
+/// The input's first line is an expression, and the rest is properties. Checks that a compile error has a valid
+/// position, that evaluation is deterministic, and that an expression and its negation never both match.
 pub fn sql(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     let (expression, properties) = text.split_once('\n').unwrap_or((&text, ""));
@@ -11,7 +11,7 @@ pub fn sql(bytes: &[u8]) {
         Ok(sql) => {
             let matches = sql.matches(properties);
             assert_eq!(sql.matches(properties), matches);
-            // The expression may be as deep or as long as it can be already, or end with a comment.
+            // The negation may not compile: the expression may be at the depth or length limit, or end with a comment.
             if let Ok(opposite) = Sql::compile(&format!("NOT ({expression})")) {
                 assert!(!(matches && opposite.matches(properties)), "{expression}");
             }

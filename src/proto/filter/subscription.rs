@@ -10,7 +10,7 @@ use crate::proto::message::hash::java_hash;
 /// The language of a filter expression.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ExpressionType {
-    /// Tags; also what is meant when nothing is said.
+    /// A tag expression. This is the default.
     #[default]
     Tag,
     /// SQL92 over properties.
@@ -29,7 +29,7 @@ impl ExpressionType {
         }
     }
 
-    /// RocketMQ's name for it.
+    /// RocketMQ's name for the type.
     pub fn name(&self) -> &str {
         match self {
             ExpressionType::Tag => "TAG",
@@ -52,7 +52,7 @@ impl<'de> Deserialize<'de> for ExpressionType {
     }
 }
 
-/// What a group wants of one topic.
+/// A consumer group's subscription to one topic.
 ///
 /// Clients fill the sets in many ways (strings for codes, zeros, hashes of untrimmed tags, nothing); what counts is
 /// `sub_string`, and [`SubscriptionData::normalize`] makes the sets agree with it.
@@ -76,14 +76,14 @@ pub struct SubscriptionData {
     pub topic: String,
 }
 
-/// Codes are computed anew from the expression, so those that came may be anything.
+/// Reads `codeSet` leniently. The codes are recomputed from the expression, so the received ones may be anything.
 fn codes_or_nothing<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeSet<i32>, D::Error> {
     let codes = BTreeSet::<i64>::deserialize(deserializer)?;
     Ok(codes.into_iter().map(|code| code as i32).collect())
 }
 
 impl SubscriptionData {
-    /// The subscription of an expression. Only tag expressions are taken apart.
+    /// Builds a subscription from an expression. Only tag expressions are parsed.
     pub fn new(
         topic: &str,
         expression_type: ExpressionType,
@@ -111,7 +111,7 @@ impl SubscriptionData {
         } else if self.tags_set.is_empty() {
             self.sub_string = super::expression::ALL.to_owned();
         } else {
-            // The tags count as far as an expression can say them: blanks around a tag are no part of it.
+            // Pass the tags through an expression, which trims the whitespace around each.
             let tags: Vec<&str> = self.tags_set.iter().map(String::as_str).collect();
             let expression = tags.join(" || ");
             self.tags_set = parse_tags(&expression)?;
@@ -121,7 +121,7 @@ impl SubscriptionData {
         Ok(())
     }
 
-    /// What a pull of this subscription is filtered by in the consume queue. SQL92 is decided on the record.
+    /// The filter that a pull applies to consume-queue entries. SQL92 is evaluated on the record instead.
     pub fn tag_filter(&self) -> TagFilter {
         TagFilter::of_tags(self.tags_set.iter().map(String::as_str))
     }

@@ -36,7 +36,7 @@ impl ReceiptHandle {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TransactionHandle<'a> {
     pub broker_name: &'a str,
-    /// In the half topic's queue, and in the commit log.
+    /// The half message's offset in the half topic's queue. `position` is its offset in the commit log.
     pub queue_offset: i64,
     pub position: i64,
     /// The message's id.
@@ -61,11 +61,11 @@ impl fmt::Display for TransactionHandle<'_> {
     }
 }
 
-/// The properties for a copy of a half message. A gRPC producer's get the transaction id of its receipt, which names the
-/// place of the first half, so that consumers see that id.
+/// The properties for a copy of a half message. For a gRPC producer, they gain the transaction id from its receipt,
+/// which names the original half message, so that consumers see that id.
 pub(crate) fn with_receipt<'a>(half: &RecordView<'a>, broker_name: &str) -> Cow<'a, str> {
     use properties::{Edit, TRANSACTION_RECEIPT, UNIQ_KEY};
-    /// For the id, and for what else a copy gets.
+    /// Room for the transaction id, and for the other properties that a copy gains.
     const SPARE_BYTES: usize = 2 << 10;
     let text = half.properties();
     let find = |name| properties::find(&text, name);

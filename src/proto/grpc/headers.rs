@@ -20,7 +20,7 @@ pub(crate) const CONTENT_TYPE: &str = "application/grpc";
 
 const SIGNATURE_LEN: usize = 20;
 
-/// The headers that a broker reads of a call. One that is absent, or no text, is empty.
+/// The headers of a call that a broker uses. One that is absent or not UTF-8 is empty.
 #[derive(Default)]
 pub(crate) struct Known<'a> {
     pub content_type: &'a str,
@@ -34,7 +34,7 @@ pub(crate) struct Known<'a> {
 }
 
 impl<'a> Known<'a> {
-    /// One pass costs less than two look-ups by name.
+    /// Collects the headers in one pass, which costs less than two look-ups by name.
     pub(crate) fn of(all: &'a http::HeaderMap) -> Known<'a> {
         let mut known = Known::default();
         for (name, value) in all {
@@ -77,7 +77,7 @@ pub(crate) fn language(text: &str) -> Language {
     match text {
         "GOLANG" => Language::Go,
         "DOT_NET" => Language::DotNet,
-        // Node's SDK says so.
+        // The Node.js SDK reports its language as HTTP.
         "HTTP" => Language::NodeJs,
         other => Language::from_text(other),
     }
@@ -122,7 +122,8 @@ impl<'a> Signed<'a> {
         Some(Signed { user, signature: field("Signature=").unwrap_or_default(), date_time })
     }
 
-    /// Whether `secret` signed it. The comparison takes constant time (SEC-3).
+    /// Whether the call was signed with `secret`. The comparison takes constant time, so that its timing does not leak
+    /// the signature.
     pub(crate) fn is_by(&self, secret: &Secret) -> bool {
         let digits = self.signature.as_bytes();
         let mut signature = [0; SIGNATURE_LEN];

@@ -13,13 +13,14 @@ use crate::proto::message::{hash, lite, names, sys_flag, system};
 pub(super) const BORN_HOST: &str = "__BORNHOST";
 pub(super) const TRACE_CONTEXT: &str = "TRACE_CONTEXT";
 
-/// With a prefix such as `%RETRY%` it is a topic's name.
+/// The longest group name. With a prefix such as `%RETRY%`, it must still be a valid topic name.
 const GROUP_BYTES_MAX: usize = 120;
 const MESSAGE_ID_BYTES_MAX: usize = 255;
 const RECOVERY_MS_MAX: i64 = 3_600_000;
 
 /// Whether brokers or remoting clients give this property a meaning. gRPC clients neither set nor see it as their own.
-/// As through Apache's proxy, they do both with the message group, the trace context, the transaction id and its immunity.
+/// As with Apache's proxy, they can set and see the message group, the trace context, the transaction id and its check
+/// immunity time.
 pub(super) fn is_system_property(name: &str) -> bool {
     #[rustfmt::skip]
     let is_system = matches!(
@@ -37,7 +38,7 @@ pub(super) fn is_system_property(name: &str) -> bool {
     is_system
 }
 
-/// The name of a topic that clients may use.
+/// Returns the topic's name, or an error if clients may not use it.
 pub(crate) fn topic(resource: &Option<Resource>) -> Result<&str, Status> {
     topic_name(Resource::name_of(resource))
 }
@@ -50,7 +51,7 @@ pub(crate) fn topic_name(name: &str) -> Result<&str, Status> {
     }
 }
 
-/// The name of a group that clients may use.
+/// Returns the group's name, or an error if clients may not use it.
 pub(crate) fn group(resource: &Option<Resource>) -> Result<&str, Status> {
     let name = Resource::name_of(resource);
     let illegal = |why| Status::refusal(code::ILLEGAL_CONSUMER_GROUP, why);
@@ -64,7 +65,7 @@ pub(crate) fn group(resource: &Option<Resource>) -> Result<&str, Status> {
     }
 }
 
-/// No expression, or an empty one, takes all messages.
+/// Returns a filter's type and text. A missing filter, or an empty tag expression, matches all messages.
 pub(crate) fn expression(filter: &Option<FilterExpression>) -> Result<(ExpressionType, &str), Status> {
     match filter.as_ref().map(|filter| (filter.kind, filter.expression.as_str())) {
         None | Some((0 | filter_type::TAG, "")) => Ok((ExpressionType::Tag, "*")),
@@ -87,9 +88,9 @@ pub(crate) struct Limits {
     pub body_bytes_max: usize,
     pub delay_ms_max: i64,
     pub properties_max: usize,
-    /// Names and values, with tag and keys.
+    /// The limit on the total size of the properties' names and values, the tag and the keys.
     pub property_bytes_max: usize,
-    /// Of a message group.
+    /// The longest message group, in bytes.
     pub group_bytes_max: usize,
     pub now: Millis,
 }
@@ -166,7 +167,7 @@ pub(crate) fn message(topic: &str, message: &Message, limits: &Limits) -> Result
     Ok(Checked { id, kind, group_hash, sys_flag, born, properties: text, body })
 }
 
-/// A producer's group is its topic.
+/// Adds the properties of a half message to `text`. A gRPC producer's topic serves as its producer group.
 fn mark_half(topic: &str, system: &SystemProperties, text: &mut String) -> Result<(), Status> {
     if system.delivery_timestamp.is_some() {
         let why = "a transactional message cannot have a delivery time";
@@ -212,7 +213,8 @@ fn is_text(text: &str) -> bool {
     !text.trim().is_empty() && !has_control(text)
 }
 
-/// A consumer that passes a message on copies its properties, among them these.
+/// The value of `field`, or else of the user property `name`. A consumer that resends a message copies its user
+/// properties, which include this one.
 fn field_or_property<'a>(field: &'a Option<String>, message: &'a Message, name: &str) -> &'a str {
     field
         .as_ref()
@@ -221,7 +223,8 @@ fn field_or_property<'a>(field: &'a Option<String>, message: &'a Message, name: 
         .map_or("", String::as_str)
 }
 
-/// The property text for all that the application chose.
+/// Validates the properties, tag, keys and other values that the application set, and encodes them as a record's
+/// properties.
 fn own_properties(message: &Message, system: &SystemProperties, limits: &Limits) -> Result<String, Status> {
     let &Limits { properties_max, property_bytes_max, group_bytes_max, .. } = limits;
     let tag = system.tag();
@@ -273,7 +276,7 @@ fn own_properties(message: &Message, system: &SystemProperties, limits: &Limits)
     Ok(text)
 }
 
-/// Which of so many `queues` a message group has: the jump consistent hash that Apache's proxy uses.
+/// Maps a message group to one of `queues` queues, by the jump consistent hash that Apache's proxy uses.
 pub(crate) fn queue_of_group(group_hash: i32, queues: usize) -> usize {
     let mut state = i64::from(group_hash) as u64;
     let mut queue = 0;

@@ -1,5 +1,6 @@
-//! The Telemetry commands of a lite consumer. Programs build [`Subscription`](super::Subscription) by its fields, so it cannot get the two that
-//! lite topics add. They are appended to its bytes. No field may stand twice: Node's decoder keeps only the last value.
+//! The Telemetry commands of a lite consumer. Programs build [`Subscription`](super::Subscription) by its fields, so it
+//! cannot get the two that lite topics add. They are appended to its bytes. No field may occur twice: Node's decoder
+//! keeps only the last value.
 
 use prost::Message;
 
@@ -40,12 +41,12 @@ struct Unsubscribe {
     lite_topic: String,
 }
 
-/// The framed Telemetry command that takes a name from a client.
+/// The framed Telemetry command that unsubscribes a client from the lite topic `name`.
 pub(crate) fn unsubscribe_command(name: &str) -> Vec<u8> {
     frame::encode(&Notice { unsubscribe: Some(Unsubscribe { lite_topic: name.to_owned() }) })
 }
 
-/// The framed Telemetry command with the settings of a client that may subscribe to `quota` names.
+/// The framed Telemetry command with the settings of a client that may subscribe to `quota` lite topics.
 pub(crate) fn settings_reply(settings: &Settings, quota: usize) -> Vec<u8> {
     let more = MoreSubscription {
         lite_subscription_quota: Some(i32::try_from(quota).unwrap_or(i32::MAX)),

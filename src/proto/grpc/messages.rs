@@ -110,7 +110,7 @@ messages! {
         1 message: Option<Message> = (message, optional),
         2 transaction_id: String = (string),
     }
-    /// What pairs a command with its reply.
+    /// The id that matches a Telemetry command to its reply.
     Nonce {
         1 nonce: String = (string),
     }
@@ -123,7 +123,7 @@ messages! {
         1 nonce: String = (string),
         2 message: Option<Message> = (message, optional),
     }
-    /// It has `publishing` or `subscription`.
+    /// A client's settings. Either `publishing` or `subscription` is set.
     Settings {
         1 client_type: Option<i32> = (int32, optional),
         2 access_point: Option<Endpoints> = (message, optional),
@@ -145,7 +145,7 @@ messages! {
         1 on: bool = (bool),
         2 endpoints: Option<Endpoints> = (message, optional),
     }
-    /// It has one of the two backoffs.
+    /// A retry policy. One of the two backoffs is set.
     RetryPolicy {
         1 max_attempts: i32 = (int32),
         2 exponential_backoff: Option<ExponentialBackoff> = (message, optional),
@@ -182,7 +182,7 @@ impl Time {
         Time { seconds: ms.div_euclid(1000), nanos: ms.rem_euclid(1000) as i32 * 1_000_000 }
     }
 
-    /// Saturates.
+    /// The value in milliseconds, saturating on overflow.
     pub fn ms(&self) -> i64 {
         self.seconds.saturating_mul(1000).saturating_add(i64::from(self.nanos / 1_000_000))
     }
@@ -193,7 +193,8 @@ impl Status {
         Status { code, message: message.into() }
     }
 
-    /// Its text ends with the code's name: Java's SDK throws one class for many codes, so programs search the text.
+    /// An error status whose text ends with the code's name: Java's SDK throws one class for many codes, so programs
+    /// search the text.
     pub(crate) fn refusal(code: i32, why: impl std::fmt::Display) -> Status {
         Status::new(code, format!("{why} ({})", code::name(code)))
     }
@@ -217,7 +218,7 @@ impl Resource {
         Some(Resource { resource_namespace: String::new(), name: name.into() })
     }
 
-    /// Empty if the field is absent.
+    /// The resource's name, or an empty string if the field is absent.
     pub fn name_of(resource: &Option<Resource>) -> &str {
         resource.as_ref().map_or("", |resource| &resource.name)
     }

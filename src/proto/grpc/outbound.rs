@@ -90,8 +90,9 @@ fn digest(body: &[u8], reader: Language) -> Digest {
     }
 }
 
-/// Only Java's SDK reads what remoting clients compress, so it is unpacked. Above `max` bytes, the others get it as
-/// gzip. What is left is passed on as stored and marked as GZIP; a consumer that cannot read it treats it as corrupt.
+/// The body for a gRPC consumer, and its encoding. Only Java's SDK can read what remoting clients compress, so the body
+/// is decompressed. If that exceeds `max` bytes, the other SDKs get it as gzip. Any other compressed body is passed on
+/// as stored and marked as GZIP; a consumer that cannot read it treats it as corrupt.
 fn body(record: &RecordView<'_>, max: usize, reader: Language) -> (Bytes, i32) {
     let flags = record.sys_flag();
     let stored = record.body();

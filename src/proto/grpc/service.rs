@@ -4,7 +4,7 @@ use super::declare::messages;
 use super::messages::*;
 use super::Weigh;
 
-/// What a method's name follows in a request's path.
+/// The part of a request's path before the method's name.
 pub const PATH_PREFIX: &str = "/apache.rocketmq.v2.MessagingService/";
 
 /// A request of one method.
@@ -48,7 +48,7 @@ macro_rules! methods {
     };
 }
 
-// Those without types are not served.
+// Methods without request and response types are not served.
 methods! {
     QueryRoute(QueryRouteRequest) -> QueryRouteResponse,
     Heartbeat(HeartbeatRequest) -> StatusResponse,
@@ -181,7 +181,8 @@ messages! {
     NotifyClientTerminationRequest {
         1 group: Option<Resource> = (message, optional),
     }
-    /// One item of a stream in either direction. It has a status and one of the other fields. Clients send 2 to 4.
+    /// One item of a stream in either direction. It has a status and one of the other fields. Clients send the fields 2
+    /// to 4.
     TelemetryCommand {
         1 status: Option<Status> = (message, optional),
         2 settings: Option<Settings> = (message, optional),

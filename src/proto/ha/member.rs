@@ -4,20 +4,21 @@
 //! magic (4)  epoch (4)  id (8)  start (8)  lost before (8)
 //! ```
 
-/// Read as a report of DefaultHA it is a negative position, so no other slave begins with it.
+/// The first bytes of a [`Hello`]. As a DefaultHA report they would be a negative position, so no other slave begins
+/// with them.
 pub(crate) const MAGIC: [u8; 4] = [0xFF, b'M', b'Q', 1];
 /// Bytes of a [`Hello`].
 pub(crate) const HELLO_LEN: usize = 32;
 
-/// Who the slave is, and whom it means to follow.
+/// Identifies the slave, and the epoch of the master that it intends to follow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Hello {
-    /// The epoch whose master the controllers have named to it.
+    /// The epoch whose master the controllers have named to the slave.
     pub epoch: i32,
     pub id: u64,
-    /// The number of its start.
+    /// The id of the slave's current start.
     pub start: u64,
-    /// Its disk has lost the log before this position; 0 if it has lost nothing.
+    /// The slave's disk has lost the log before this position; 0 if it has lost nothing.
     pub lost_before: u64,
 }
 
@@ -27,7 +28,7 @@ impl Hello {
         [&MAGIC[..], &self.epoch.to_be_bytes(), numbers.as_flattened()].concat()
     }
 
-    /// `None` unless `bytes` begin with a whole one.
+    /// Decodes a `Hello`, or returns `None` unless `bytes` begin with a complete one.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Hello> {
         let rest = bytes.strip_prefix(&MAGIC)?;
         let number = |at: usize| Some(u64::from_be_bytes(*rest.get(at..)?.first_chunk()?));

@@ -12,33 +12,33 @@ pub mod switch;
 pub enum Decoded<T> {
     /// A frame's head and its length; what follows is its body, if it has one.
     Frame(T, usize),
-    /// More bytes have to come first.
+    /// The buffer does not hold a complete frame head yet.
     Incomplete,
 }
 
-/// Why bytes are no frame.
+/// Why a frame cannot be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum FrameError {
-    /// The first number of a frame says what it is, or in what state the peer is.
+    /// The frame's first number, which gives its type or the peer's state, is not the expected one.
     #[error("a frame begins with {found}, expected {expected}")]
     State {
-        /// What stands there.
+        /// The value in the frame.
         found: i32,
-        /// What has to.
+        /// The required value.
         expected: i32,
     },
-    /// A number that cannot be.
+    /// A field has an invalid value.
     #[error("a frame has an invalid {field}: {found}")]
     Field {
-        /// Which number.
+        /// The field's name.
         field: &'static str,
-        /// What stands there.
+        /// The value in the frame.
         found: i64,
     },
 }
 
-/// The bytes at `at`, if they have come.
+/// The `N` bytes at `at`, or `None` if they have not arrived yet.
 fn bytes<const N: usize>(from: &[u8], at: usize) -> Option<[u8; N]> {
     from.get(at..)?.first_chunk().copied()
 }

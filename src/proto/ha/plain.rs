@@ -10,22 +10,22 @@ use crate::proto::PhysicalOffset;
 
 /// Length of a slave's report.
 pub const REPORT_SIZE: usize = 8;
-/// Length of what stands before bytes of the log.
+/// Length of a [`DataHeader`].
 pub const DATA_HEADER_SIZE: usize = 12;
 
 const _: () = assert!(REPORT_SIZE == size_of::<i64>());
 const _: () = assert!(DATA_HEADER_SIZE == size_of::<i64>() + size_of::<i32>());
 
-/// Stands before bytes of the log.
+/// The header that precedes each chunk of the log from the master.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DataHeader {
-    /// Where in the log they belong.
+    /// The chunk's position in the log.
     pub at: PhysicalOffset,
-    /// How many they are.
+    /// The chunk's size in bytes. 0 is a heartbeat.
     pub size: u32,
 }
 
-/// A slave's report: up to where it has the log.
+/// Encodes a slave's report of where its log ends.
 pub fn report(end: PhysicalOffset) -> [u8; REPORT_SIZE] {
     end.0.to_be_bytes()
 }
@@ -42,7 +42,7 @@ pub fn decode_report(from: &[u8]) -> Result<Decoded<PhysicalOffset>, FrameError>
 }
 
 impl DataHeader {
-    /// The header.
+    /// Encodes the header.
     pub fn encode(&self) -> [u8; DATA_HEADER_SIZE] {
         let mut bytes = [0; DATA_HEADER_SIZE];
         bytes[..8].copy_from_slice(&self.at.0.to_be_bytes());

@@ -16,9 +16,9 @@ pub const SLAVE_HANDSHAKE_SIZE: usize = 16;
 pub const REPORT_SIZE: usize = 12;
 /// Length of a master's handshake without its list of epochs.
 pub const MASTER_HANDSHAKE_SIZE: usize = 20;
-/// Length of what stands before bytes of the log.
+/// Length of a [`DataHeader`].
 pub const DATA_HEADER_SIZE: usize = 36;
-/// Most epochs of a handshake.
+/// The most epochs that a handshake may list.
 pub const EPOCHS_MAX: usize = 1000;
 
 /// The first number of handshakes.
@@ -31,50 +31,50 @@ const _: () = assert!(SLAVE_HANDSHAKE_SIZE == 4 + 2 * 2 + 8);
 const _: () = assert!(MASTER_HANDSHAKE_SIZE == 2 * 4 + 8 + 4);
 const _: () = assert!(DATA_HEADER_SIZE == 2 * 4 + 8 + 4 + 2 * 8);
 
-/// A stretch of the log that one master wrote in one go: from `start` to the next one's start.
+/// The range of the log that one start of one master wrote: from `start` to the next epoch's start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Epoch {
-    /// Its number; higher is later.
+    /// The epoch's number. Higher is later.
     pub number: i32,
-    /// Where it begins.
+    /// The log position at which the epoch begins.
     pub start: PhysicalOffset,
 }
 
-/// How a slave introduces itself.
+/// The handshake that a slave sends after it connects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SlaveHandshake {
-    /// Without a log of its own it wants the newest file only.
+    /// If the slave has no log, it copies only from the master's newest file on.
     pub sync_from_last_file: bool,
-    /// It does not count for what is confirmed.
+    /// The slave does not count towards the confirmed position.
     pub async_learner: bool,
-    /// Its broker id.
+    /// The slave's broker id.
     pub broker_id: u64,
 }
 
-/// How a master answers.
+/// The master's response to a [`SlaveHandshake`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MasterHandshake {
-    /// Where its log ends.
+    /// The end of the master's log.
     pub end: PhysicalOffset,
-    /// Its epochs in order, [`EPOCHS_MAX`] at most.
+    /// The master's epochs in order, [`EPOCHS_MAX`] at most.
     pub epochs: Vec<Epoch>,
 }
 
-/// Stands before bytes of the log.
+/// The header that precedes each chunk of the log from the master.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DataHeader {
     /// How many bytes follow; 0 is a heartbeat.
     pub size: u32,
-    /// Where in the log they belong.
+    /// The chunk's position in the log.
     pub at: PhysicalOffset,
-    /// Whose bytes they are.
+    /// The epoch that the chunk belongs to.
     pub epoch: Epoch,
-    /// Up to here consumers may read.
+    /// The confirmed position, up to which consumers may read.
     pub confirmed: PhysicalOffset,
 }
 
 impl SlaveHandshake {
-    /// The frame.
+    /// Encodes the frame.
     pub fn encode(&self) -> [u8; SLAVE_HANDSHAKE_SIZE] {
         let mut bytes = [0; SLAVE_HANDSHAKE_SIZE];
         bytes[..4].copy_from_slice(&HANDSHAKE.to_be_bytes());
@@ -107,7 +107,7 @@ impl SlaveHandshake {
     }
 }
 
-/// A slave's report: up to where it has the log.
+/// Encodes a slave's report of where its log ends.
 pub fn report(end: PhysicalOffset) -> [u8; REPORT_SIZE] {
     let mut bytes = [0; REPORT_SIZE];
     bytes[..4].copy_from_slice(&TRANSFER.to_be_bytes());
@@ -128,7 +128,7 @@ pub fn decode_report(from: &[u8]) -> Result<Decoded<PhysicalOffset>, FrameError>
 }
 
 impl MasterHandshake {
-    /// The frame.
+    /// Encodes the frame.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(MASTER_HANDSHAKE_SIZE + self.epochs.len() * EPOCH_SIZE);
         bytes.extend_from_slice(&HANDSHAKE.to_be_bytes());
@@ -170,7 +170,7 @@ impl MasterHandshake {
 }
 
 impl DataHeader {
-    /// The header.
+    /// Encodes the header.
     pub fn encode(&self) -> [u8; DATA_HEADER_SIZE] {
         let mut bytes = [0; DATA_HEADER_SIZE];
         bytes[..4].copy_from_slice(&TRANSFER.to_be_bytes());

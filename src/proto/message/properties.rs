@@ -45,7 +45,7 @@ pub const BORN_TIMESTAMP: &str = "BORN_TIMESTAMP";
 pub const UNIQ_KEY: &str = "UNIQ_KEY";
 /// Sharding key of an ordered message.
 pub const SHARDING_KEY: &str = "__SHARDINGKEY";
-/// The lite topic within the message's topic; not supported.
+/// The lite topic within the message's topic.
 pub(crate) const LITE_TOPIC: &str = "__LITE_TOPIC";
 /// Producer group of a half message.
 pub const PRODUCER_GROUP: &str = "PGROUP";

@@ -105,7 +105,7 @@ pub enum RecordError {
     /// Too few bytes for a size and a magic.
     #[error("{have} bytes are too few for a record")]
     TooShort {
-        /// Bytes there are.
+        /// The number of bytes available.
         have: usize,
     },
     /// The record says it is longer than what is there.
@@ -113,7 +113,7 @@ pub enum RecordError {
     Truncated {
         /// The record's totalSize.
         total_size: i32,
-        /// Bytes there are.
+        /// The number of bytes available.
         have: usize,
     },
     /// Neither a record nor a filler; 0 where nothing was written yet.

@@ -41,13 +41,13 @@ impl Response {
         Self::error(response::REQUEST_CODE_NOT_SUPPORTED, format!(" request type {request_code} not supported"))
     }
 
-    /// With the fields of `ext` added.
+    /// Adds the fields of `ext`.
     pub fn with_ext(mut self, ext: &impl ToExt) -> Self {
         ext.encode(&mut self.ext);
         self
     }
 
-    /// With one field added.
+    /// Adds one ext field.
     pub fn with(mut self, name: &'static str, value: impl Into<String>) -> Self {
         self.ext.push((name.into(), value.into()));
         self
@@ -61,7 +61,7 @@ impl Response {
         self
     }
 
-    /// With this body.
+    /// Sets the body.
     pub fn with_body(mut self, body: impl Into<Vec<u8>>) -> Self {
         self.body = body.into();
         self

@@ -48,20 +48,20 @@ impl Command {
         }
     }
 
-    /// With the fields of `ext` added.
+    /// Adds the fields of `ext`.
     pub fn with_ext(mut self, ext: &impl ToExt) -> Self {
         self.ext.reserve(FIELDS_USUAL, TEXT_USUAL);
         ext.encode(&mut self.ext);
         self
     }
 
-    /// With one field added.
+    /// Adds one ext field.
     pub fn with(mut self, name: &str, value: &str) -> Self {
         self.ext.push(name, value);
         self
     }
 
-    /// With this body.
+    /// Sets the body.
     pub fn with_body(mut self, body: impl Into<Vec<u8>>) -> Self {
         self.body = body.into();
         self

@@ -22,21 +22,22 @@ pub(crate) struct Catalog {
     pub to: u64,
     /// When the last range was cut.
     pub cut_at: Millis,
-    /// From here on the ranges have all their packs, and so give the log back.
+    /// From this position on, the ranges have all their packs, so the log can be rebuilt from them.
     pub whole_from: u64,
     pub ranges: VecDeque<LogRange>,
     pub queues: BTreeMap<QueueName, Kept>,
-    /// The ranges here may have packs of deleted topics.
+    /// The part of the log whose ranges may still have packs of deleted topics.
     pub unswept: Range<u64>,
-    /// The log behind `to`, without a gap.
+    /// The objects that hold the log after `to`, without a gap.
     pub tails: Vec<Object>,
     /// Oldest first.
     pub backups: Vec<KeptBackup>,
     pub next_serial: u64,
-    /// Dropped, and not deleted yet; oldest first. Backups stand apart, because they are deleted before what they need.
+    /// Objects that are dropped but not deleted yet, oldest first. Backups have their own list, because they are
+    /// deleted before the objects that they need.
     pub trash: VecDeque<Trash>,
     pub backup_trash: VecDeque<Trash>,
-    /// Of all objects.
+    /// The total size of all objects.
     pub bytes: u64,
     /// This log is a restored copy that has not taken the bucket over.
     pub is_read_only: bool,
@@ -61,14 +62,15 @@ pub(crate) struct LogRange {
 pub(crate) struct Pack {
     pub number: u16,
     pub len: u32,
-    /// It holds the broker's own topics and the bytes that are in no queue, which only a restore needs.
+    /// The pack holds the broker's own topics and the bytes that are in no queue, which only a restore needs.
     pub is_rest: bool,
 }
 
 /// The messages of a queue that are in the bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Kept {
-    /// They lie at or above this position. What ranges below have under the queue's name has expired or was deleted.
+    /// The messages are at or above this log position. The queue's messages in earlier ranges have expired or were
+    /// deleted.
     pub since: u64,
     pub lowest: u64,
     pub next: u64,
@@ -78,14 +80,14 @@ pub(crate) struct Kept {
 pub(crate) struct KeptBackup {
     pub object: Object,
     pub time: Millis,
-    /// Where its log ends.
+    /// The end of the log in the backup.
     pub end: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Trash {
     pub object: Object,
-    /// Where the change that dropped it ends in the log.
+    /// Where the change that dropped the object ends in the log.
     pub dropped_at: u64,
 }
 
@@ -120,11 +122,11 @@ pub(crate) struct Dropped {
     pub raised: Vec<(QueueName, Kept)>,
     /// Queues of deleted topics.
     pub deleted: Vec<QueueName>,
-    /// By their range's `from` and their number.
+    /// The dropped packs, each by its range's `from` and its number.
     pub packs: Vec<(u64, u16)>,
-    /// Ranges up to here go with their index.
+    /// Ranges up to this position are dropped, including their index.
     pub ranges_to: u64,
-    /// Ranges up to here have left the local log.
+    /// Ranges up to this position are no longer in the local log.
     pub left_to: u64,
     pub swept_to: u64,
     pub backups: Vec<Name>,
@@ -174,7 +176,7 @@ impl LogRange {
     }
 }
 
-/// By more than a day.
+/// Whether `time` is more than a day ahead of `now`.
 fn is_of_future(time: Millis, now: Millis) -> bool {
     time.since(now) > 86_400_000
 }
@@ -186,7 +188,7 @@ impl Kept {
 }
 
 impl Catalog {
-    /// For a log that begins at `from`.
+    /// An empty catalog for a log that begins at `from`.
     pub(crate) fn new(id: u64, from: u64, now: Millis) -> Catalog {
         Catalog { id, to: from, whole_from: from, cut_at: now, ..Catalog::default() }
     }
@@ -201,8 +203,8 @@ impl Catalog {
         self.ranges.range(self.range_after(position)..)
     }
 
-    /// For each range a time at or after its store times. They never fall. A range of the future was cut under a wrong clock, and
-    /// gets the time of the next one.
+    /// An upper bound of each range's store times. The bounds never decrease. A range dated in the future was cut under
+    /// a wrong clock, and gets the next range's time.
     pub(crate) fn times(&self, now: Millis) -> Vec<Millis> {
         let mut times = Vec::from_iter(self.ranges.iter().map(|range| range.newest));
         let mut next = Millis(i64::MAX);
@@ -218,8 +220,8 @@ impl Catalog {
         times
     }
 
-    /// [`LogRange::newest`] of the next range, whose last record says that it was `stored` then. Store times stay ahead once a
-    /// clock was, but no record is younger than its range.
+    /// [`LogRange::newest`] of the next range, whose last record says that it was `stored` then. Once a clock has run
+    /// ahead, store times stay ahead, but no record is younger than its range.
     pub(crate) fn next_time(&self, stored: Millis, now: Millis) -> Millis {
         let before = self.ranges.iter().rev().map(|range| range.newest).find(|time| !is_of_future(*time, now));
         before.unwrap_or_default().max(if is_of_future(stored, now) { now } else { stored })
@@ -316,7 +318,7 @@ impl Catalog {
         self.backup_trash.extend(outdated.map(|backup| Trash { object: backup.object, dropped_at: at }));
     }
 
-    /// No backup will need the log below `position`.
+    /// Drops the packs below `position` that only a restore needs, since no backup will need that part of the log.
     fn leave(&mut self, position: u64, at: u64) {
         if position > self.whole_from {
             let places = self.range_after(self.whole_from)..self.range_after(position);

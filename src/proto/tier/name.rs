@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// `run` is drawn for each upload, so a name never gets two contents.
+/// An object's name. `run` is chosen at random for each upload, so a name is never reused for other content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Name {
     Backup {

@@ -20,8 +20,8 @@ pub(crate) struct TierRetentionPolicy {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Retention {
-    /// What is in force.
+    /// The retention in force, in ms.
     pub ms: i64,
-    /// What replaces it, and when.
+    /// A shorter retention that will replace `ms`, and when it takes effect.
     pub shorter: Option<(i64, Millis)>,
 }

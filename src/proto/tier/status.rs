@@ -12,7 +12,7 @@ pub(crate) enum TierOrder {
         is_deep: bool,
         deletes_orphans: bool,
     },
-    /// Put the shorter retention of this topic in force now, or without one the default.
+    /// Apply this topic's shorter retention now. Without a topic, apply the shorter default.
     Shorten {
         topic: Option<String>,
     },
@@ -24,15 +24,15 @@ pub(crate) enum TierOrder {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Shortening {
-    /// `None` for the default.
+    /// The topic, or `None` for the default retention.
     pub topic: Option<String>,
     pub hours: i64,
     pub new_hours: i64,
-    /// `None` if it waits for an order.
+    /// When the shorter retention takes effect. `None` if it waits for an operator's order.
     pub due: Option<Millis>,
 }
 
-/// The response to both. A broker without a bucket has an empty `url`.
+/// The response to GET_TIER_STATUS and ORDER_TIER. A broker without a bucket has an empty `url`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct TierStatus {
@@ -45,7 +45,7 @@ pub(crate) struct TierStatus {
     pub is_replaced: bool,
     /// `tieredStoreFileReservedTime`.
     pub default_hours: Option<i64>,
-    /// Of all objects that the catalog knows, also those that wait to be deleted.
+    /// The size of all objects in the catalog, including those that wait to be deleted.
     pub bytes: u64,
     pub ranges: u64,
     /// Bytes of the log that are in no range yet.
@@ -54,20 +54,20 @@ pub(crate) struct TierStatus {
     pub newest_backup: Option<Millis>,
     /// At a master that writes to the bucket: how long ago a backup last held everything.
     pub backup_age_ms: Option<u64>,
-    /// What fails at present.
+    /// The current failures.
     pub errors: Vec<String>,
     /// What an operator should know, although nothing fails.
     pub notices: Vec<String>,
-    /// The first hundred.
+    /// The first hundred pending shortenings of a retention.
     pub shortenings: Vec<Shortening>,
     /// Orders to shorten that are not carried out yet.
     pub orders_open: usize,
-    /// Orders to flush that this run has got, and has carried out.
+    /// The flush orders that this run has received. `flushes_done` counts those it has carried out.
     pub flushes_asked: u64,
     pub flushes_done: u64,
     /// The last check of this run.
     pub check: Option<CheckReport>,
-    /// Of this run.
+    /// The requests to the bucket in this run. The byte counts below cover the same time.
     pub requests: u64,
     pub bytes_read: u64,
     pub bytes_written: u64,
@@ -80,7 +80,7 @@ pub(crate) struct CheckReport {
     pub is_rebuilt: bool,
     pub objects: u64,
     pub checked: u64,
-    /// Objects that are missing or corrupt, and what is wrong with the first of them.
+    /// The number of missing or corrupt objects. `findings` describes the first of them.
     pub damaged: u64,
     pub findings: Vec<String>,
     /// Objects that were damaged, and have been written again from the local log.
@@ -88,6 +88,6 @@ pub(crate) struct CheckReport {
     pub orphans: u64,
     pub orphan_bytes: u64,
     pub orphans_deleted: u64,
-    /// Why it could not be finished.
+    /// Why the check could not be finished.
     pub error: Option<String>,
 }

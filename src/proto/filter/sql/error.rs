@@ -14,11 +14,11 @@ const SHOWN: usize = 32;
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct SqlError {
-    /// The character that is wrong, counted from 1; one more than there are at the end.
+    /// The position of the offending character, from 1. At the end of the expression, it is the length plus one.
     pub character: usize,
     /// What is wrong.
     pub what: String,
-    /// The expression around it, on one line.
+    /// The part of the expression around the error, on one line.
     excerpt: String,
     /// The character's place in the excerpt.
     caret: usize,

@@ -5,10 +5,10 @@ use std::cmp::Ordering;
 use super::node::{Constant, Like, Node, Order, Place};
 use crate::proto::message::properties;
 
-/// Names whose values are looked up in one pass over the properties; those of further ones are looked for one by one.
+/// How many property names are looked up in one pass. Any further names are looked up one by one.
 const IN_ONE_PASS: usize = 16;
 
-/// A value.
+/// The value of a subexpression.
 #[derive(Clone, Copy)]
 enum Value<'a> {
     /// Absent, or unknown.
@@ -102,13 +102,14 @@ impl<'a> Message<'a> {
         }
     }
 
-    /// How a value stands to its lower and to its upper limit.
+    /// Compares a value with its lower and its upper limit.
     fn limits(&self, parts: &'a (Node, Node, Node)) -> (Option<Ordering>, Option<Ordering>) {
         let value = self.value(&parts.0);
         (compare(value, self.value(&parts.1)), compare(value, self.value(&parts.2)))
     }
 
-    /// False in both forms for what is no text, and for an empty text to look for.
+    /// Evaluates CONTAINS, STARTSWITH or ENDSWITH. False, even with NOT, if the value is not a string or the pattern is
+    /// empty.
     fn like(&self, like: &'a Like, of: &'a Node) -> bool {
         let Value::Text(text) = self.value(of) else { return false };
         if like.text.is_empty() {
@@ -123,7 +124,8 @@ impl<'a> Message<'a> {
     }
 }
 
-/// Whether one condition is `decisive`, and the opposite if all are known not to be.
+/// Three-valued AND (`decisive` is false) or OR (true). Returns `decisive` if any condition has that value, the
+/// opposite if all are known, and otherwise unknown.
 fn chain(conditions: impl IntoIterator<Item = Option<bool>>, decisive: bool) -> Option<bool> {
     let mut known = true;
     for condition in conditions {
@@ -136,7 +138,7 @@ fn chain(conditions: impl IntoIterator<Item = Option<bool>>, decisive: bool) -> 
     known.then_some(!decisive)
 }
 
-/// `=`. Nothing equals nothing; a left side that is absent leaves it unknown, a right side that is makes it false.
+/// Evaluates `=`. Two nulls are equal. Otherwise a null on the left gives unknown, and a null on the right gives false.
 fn equal(left: Value<'_>, right: Value<'_>) -> Option<bool> {
     match (left, right) {
         (Value::Null, Value::Null) => Some(true),
@@ -152,7 +154,7 @@ fn equal(left: Value<'_>, right: Value<'_>) -> Option<bool> {
     }
 }
 
-/// The order of two numbers, texts read as numbers; `None` if one is none.
+/// Compares two values as numbers, parsing strings. `None` if either is not a number.
 fn compare(left: Value<'_>, right: Value<'_>) -> Option<Ordering> {
     match (number(left)?, number(right)?) {
         (Value::Integer(left), Value::Integer(right)) => Some(left.cmp(&right)),
@@ -160,7 +162,7 @@ fn compare(left: Value<'_>, right: Value<'_>) -> Option<Ordering> {
     }
 }
 
-/// A value as a number: whole if it is one of 64 bits.
+/// Converts a value to an integer if it is one of 64 bits, and otherwise to a double.
 fn number(value: Value<'_>) -> Option<Value<'_>> {
     let Value::Text(text) = value else {
         return matches!(value, Value::Integer(_) | Value::Double(_)).then_some(value);
@@ -168,7 +170,7 @@ fn number(value: Value<'_>) -> Option<Value<'_>> {
     if let Ok(number) = text.parse() {
         return Some(Value::Integer(number));
     }
-    // As Java reads doubles: blanks around them and a letter for the type behind do not count.
+    // As in Java, surrounding whitespace and a type suffix are ignored.
     let text = text.trim_matches(|c| c <= ' ');
     let text = match text.strip_suffix(['d', 'D', 'f', 'F']) {
         Some(number) if number.ends_with(|c: char| c.is_ascii_digit() || c == '.') => number,
@@ -177,7 +179,8 @@ fn number(value: Value<'_>) -> Option<Value<'_>> {
     text.parse().ok().map(Value::Double)
 }
 
-/// A number as a double whose order is that of values: one zero, and one that is no number, above all others.
+/// Converts a number to a double for `total_cmp`. Both zeros become +0, and every NaN becomes one NaN above all
+/// numbers.
 fn double(value: Value<'_>) -> Option<f64> {
     match value {
         Value::Integer(number) => Some(number as f64),

@@ -2,7 +2,7 @@
 
 use super::error::SqlError;
 
-/// One word.
+/// One token of an expression.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Token<'a> {
     Name(&'a str),
@@ -15,7 +15,7 @@ pub(super) enum Token<'a> {
     End,
 }
 
-/// The words that name no property, in any case.
+/// The keywords. They are case-insensitive, and cannot name a property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Word {
     Not,
@@ -50,7 +50,7 @@ const WORDS: [(&str, Word); 12] = [
 /// The symbols, longer ones first.
 const SYMBOLS: [&str; 11] = ["<>", ">=", "<=", "=", ">", "<", "+", "-", "(", ")", ","];
 
-/// What people write out of habit, and what to write instead.
+/// Syntax that users know from other languages, with the error message for each.
 const HABITS: [(&str, &str); 7] = [
     ("!=", "use `<>` for not equal"),
     ("!", "use `NOT` to negate"),
@@ -61,10 +61,10 @@ const HABITS: [(&str, &str); 7] = [
     ("/", "arithmetic is not supported"),
 ];
 
-/// Cuts an expression into words.
+/// Splits an expression into tokens.
 pub(super) struct Lexer<'a> {
     text: &'a str,
-    /// Where the next word is looked for.
+    /// The byte offset at which the search for the next token begins.
     at: usize,
 }
 
@@ -73,7 +73,7 @@ impl<'a> Lexer<'a> {
         Lexer { text, at: 0 }
     }
 
-    /// The next word and the byte it begins at.
+    /// The next token, and its byte offset.
     pub(super) fn next(&mut self) -> Result<(usize, Token<'a>), SqlError> {
         self.skip_blanks()?;
         let start = self.at;
@@ -113,7 +113,7 @@ impl<'a> Lexer<'a> {
         word.map_or(Token::Name(name), |(_, word)| Token::Word(*word))
     }
 
-    /// `0`, `15`, `15L`; `1.5`, `1.`, `.5`, `5e3`.
+    /// Reads an integer (`0`, `15`, `15L`) or a double (`1.5`, `1.`, `.5`, `5e3`).
     fn number(&mut self) -> Result<Token<'a>, SqlError> {
         let start = self.at;
         let bytes = self.text.as_bytes();
@@ -158,7 +158,7 @@ impl<'a> Lexer<'a> {
         Ok(Token::Double(value))
     }
 
-    /// `'it''s'`
+    /// Reads a string literal. Two quotes stand for one, as in `'it''s'`.
     fn string(&mut self) -> Result<Token<'a>, SqlError> {
         let start = self.at;
         let mut text = String::new();

@@ -4,30 +4,30 @@
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Node {
     Constant(Constant),
-    /// The value of a property, by its place among the names.
+    /// The value of a property, by its index in the expression's list of names.
     Property(usize),
-    /// Of a number the negative one, of anything else unknown.
+    /// Unary minus. Unknown for anything but a number.
     Negate(Box<Node>),
-    /// A property alone where a condition should be: RocketMQ takes whatever text it has for false.
+    /// A bare property used as a condition. As in RocketMQ, it is false whatever its text.
     Condition(Box<Node>),
     Not(Box<Node>),
-    /// Two or more.
+    /// A conjunction of two or more conditions.
     And(Vec<Node>),
-    /// Two or more.
+    /// A disjunction of two or more conditions.
     Or(Vec<Node>),
     Equal(Box<(Node, Node)>),
     Order(Order, Box<(Node, Node)>),
     /// A value, its lower and its upper limit.
     Between(Box<(Node, Node, Node)>),
-    /// A value below a lower or above an upper limit. Not the opposite of the former: each comparison may be unknown.
+    /// A value below a lower or above an upper limit. Not the opposite of `Between`: each comparison may be unknown.
     NotBetween(Box<(Node, Node, Node)>),
     IsNull(Box<Node>),
-    /// Whether a property's text is one of those, which are sorted.
+    /// Whether a property's text is in the sorted list.
     In(usize, Box<[Box<str>]>),
     Like(Like, Box<Node>),
 }
 
-/// A value that stands in the expression.
+/// A literal.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Constant {
     Null,
@@ -37,7 +37,7 @@ pub(super) enum Constant {
     Text(Box<str>),
 }
 
-/// Which order two numbers must have.
+/// An ordering operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
     Less,
@@ -46,7 +46,7 @@ pub(super) enum Order {
     GreaterOrEqual,
 }
 
-/// What a text must hold.
+/// A CONTAINS, STARTSWITH or ENDSWITH test.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Like {
     pub(super) place: Place,
@@ -54,7 +54,7 @@ pub(super) struct Like {
     pub(super) text: Box<str>,
 }
 
-/// Where in the other a text must stand.
+/// Where the pattern must occur in the string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Place {
     Anywhere,
@@ -63,7 +63,7 @@ pub(super) enum Place {
 }
 
 impl Node {
-    /// Whether it is true, false or unknown, whatever the message.
+    /// Whether the node is a condition: true, false or unknown for every message.
     pub(super) fn is_boolean(&self) -> bool {
         match self {
             Node::Constant(constant) => matches!(constant, Constant::Null | Constant::Boolean(_)),

@@ -17,18 +17,18 @@ use super::{DEPTH_MAX, EXPRESSION_BYTES_MAX, PROPERTIES_MAX};
 /// A node, and what errors and limits need to know about it.
 struct Part {
     node: Node,
-    /// The byte it begins at.
+    /// The node's byte offset in the expression.
     start: usize,
-    /// Nodes above one another.
+    /// The height of the node's subtree.
     depth: usize,
 }
 
 pub(super) struct Parser<'a> {
     lexer: Lexer<'a>,
-    /// The word to look at, and where it begins.
+    /// The current token. `start` is its byte offset.
     token: Token<'a>,
     start: usize,
-    /// Levels of parentheses and signs around it.
+    /// How many parentheses and unary operators enclose the current token.
     nested: usize,
     names: Vec<Box<str>>,
 }
@@ -59,7 +59,7 @@ impl<'a> Parser<'a> {
         self.chain(Word::And, Parser::equality, Node::And)
     }
 
-    /// Conditions with a word between them; one alone may be any value.
+    /// Parses conditions joined by `word` (AND or OR). A single operand is returned as it is, and may be any value.
     fn chain(
         &mut self,
         word: Word,
@@ -130,7 +130,8 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// What may have NOT before it; the left side back if none of these stands here.
+    /// Parses BETWEEN, IN, CONTAINS, STARTSWITH or ENDSWITH, which NOT may precede. If none follows, the inner `Err`
+    /// returns `left`.
     fn predicate(&mut self, left: Part, negated: bool) -> Result<Result<Part, Part>, SqlError> {
         let place = match self.token {
             Token::Word(Word::Between) => return self.between(left, negated).map(Ok),
@@ -278,7 +279,7 @@ impl<'a> Parser<'a> {
         self.above(start, 0, Node::Constant(constant))
     }
 
-    /// A node above others that are `depth` deep.
+    /// Wraps `node`, whose children are `depth` deep, and enforces the depth limit.
     fn above(&self, start: usize, depth: usize, node: Node) -> Result<Part, SqlError> {
         if depth >= DEPTH_MAX {
             return Err(self.too_deep(start));

@@ -98,7 +98,8 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// RESET_MASTER_FLUSH_OFFSET (908): sets the master's flush offset as a slave knows it.
+    /// RESET_MASTER_FLUSH_OFFSET (908): in RocketMQ, sets the master's flush offset as a slave knows it. metaq does not
+    /// serve it.
     pub struct ResetMasterFlushOffset {
         master_flush_offset: i64 = "masterFlushOffset",
     }

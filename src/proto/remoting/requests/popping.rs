@@ -53,7 +53,7 @@ ext_fields! {
         invisible_time: i64 = "invisibleTime",
         /// How long the broker may hold the request, in ms.
         poll_time: i64 = "pollTime" or 0,
-        /// By the client's clock, so metaq does not use it.
+        /// When the request was made, by the client's clock. metaq therefore does not use it.
         born_time: i64 = "bornTime" or 0,
         attempt_id: Option<Cow<'a, str>> = "attemptId",
     }
@@ -80,7 +80,7 @@ ext_fields! {
         invisible_time: i64 = "invisibleTime",
         /// How long the broker may hold the request, in ms.
         poll_time: i64 = "pollTime" or 0,
-        /// By the client's clock, so metaq does not use it.
+        /// When the request was made, by the client's clock. metaq therefore does not use it.
         born_time: i64 = "bornTime" or 0,
         /// Where a new group starts. 0: at the first message, 1: at the end.
         init_mode: i32 = "initMode" or 0,

@@ -82,7 +82,7 @@ enum Value {
     Text(String),
 }
 
-/// The evaluation ends: a text cannot be read as what it is compared with.
+/// Aborts the evaluation: a string cannot be parsed as the type that it is compared with.
 struct Failed;
 
 type Outcome = Result<Option<bool>, Failed>;
@@ -286,7 +286,7 @@ fn condition() -> impl Strategy<Value = Condition> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(2000))]
 
-    /// What RocketMQ decides without an error we decide alike; where it fails we go by our own rules.
+    /// Where RocketMQ evaluates without an error, metaq must agree. Where it fails, metaq's own rules apply.
     #[test]
     fn decides_as_a_naive_evaluator(
         condition in condition(),

@@ -171,7 +171,7 @@ fn and_binds_tighter_than_or_and_words_have_no_case() {
     assert!(holds("\t price\r\n=\u{c}5 "));
 }
 
-/// Expressions, the character that is wrong, and a part of what is said of it.
+/// Invalid expressions, each with the position of its error and a part of the error message.
 const WRONG: &[(&str, usize, &str)] = &[
     ("", 1, "or `(`, but the expression ends"),
     ("5", 1, "a value, not a condition"),
