@@ -14,7 +14,7 @@ pub fn resolve(address: &str) -> Result<SocketAddr> {
     addresses.next().with_context(|| format!("`{address}` has no address"))
 }
 
-/// The address that `bindAddress` and `listenPort` name. Of a host name's addresses IPv4 goes first, as in Java.
+/// Resolves `bindAddress` and `listenPort`. If a host name has several addresses, IPv4 is preferred, as in Java.
 pub fn resolve_bind_address(host: &str, port: u16) -> Result<SocketAddr> {
     let found = (host.trim_matches(['[', ']']), port).to_socket_addrs().ok();
     let unknown = || format!("bindAddress `{host}` is neither an IP address nor a resolvable host name");

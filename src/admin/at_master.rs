@@ -77,7 +77,8 @@ impl Cluster {
         }
     }
 
-    /// Runs `read` with the group's master and its address, and again during an election. No slave answers in its place.
+    /// Runs `read` with the group's master and its address, and retries during an election. It never falls back to a
+    /// slave.
     pub async fn read_master<T>(
         &self,
         broker: &BrokerData,
@@ -112,7 +113,7 @@ impl Cluster {
         }
     }
 
-    /// Completes when the routes show another master. A host that hangs would take a request's whole time-out.
+    /// Completes when the routes show another master, so that a request to a hung host need not wait for its time-out.
     async fn successor(&self, name: &str, master: &str) {
         let mut retry = Retry::every(&self.env.clock, WATCH_INTERVAL);
         loop {

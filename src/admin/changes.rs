@@ -13,7 +13,7 @@ use super::{record, Cluster};
 use crate::env::Millis;
 use crate::proto::body::changes::{ChangeQuery, RecordedChange, Values, GROUP, OFFSETS, SETTINGS, TOPIC, USER};
 
-/// Fields that a row shows.
+/// The most changed fields that a row shows.
 const SHOWN_MAX: usize = 4;
 /// Further requests to read from each broker if they are merged: a reset can take one for each queue.
 const SPARE_REQUESTS: usize = 1000;
@@ -40,7 +40,8 @@ pub struct ChangesArgs {
 }
 
 record! {
-    /// What one request has done to one row at one replica group, or with `perCommand` one command at all of them.
+    /// One request's change to one table row at one replica group. With `perCommand`, one command's change at all
+    /// replica groups.
     Change, "no changes are recorded";
     time: Millis, "TIME";
     broker: String, "BROKER";
@@ -50,21 +51,21 @@ record! {
     request: String, "";
     /// `topic`, `group`, `offsets`, `user` or `settings`. A user's row has its rights.
     kind: String, "KIND";
-    /// Of offsets, the group.
+    /// The name of what was changed. For offsets, the consumer group.
     name: String, "";
     topic: Option<String>, "";
-    /// For eyes: the name, and the topic of offsets.
+    /// Display text: the name, and for offsets also the topic.
     subject: String, "NAME";
-    /// For eyes.
+    /// Display text: a summary of the change.
     what: String, "CHANGE";
     /// Why the request did not succeed.
     error: Option<String>, "";
-    /// The fields that differ; of offsets, the queues.
+    /// The previous values of the changed fields. For offsets, the keys are the queues.
     old: Pairs, "";
     new: Pairs, "";
 }
 
-/// Oldest first.
+/// Lists the recorded changes, oldest first.
 pub async fn list(cluster: Cluster, args: ChangesArgs) -> Result<Vec<Change>> {
     let since = args.since.map(|since| cluster.start_time(since)).transpose()?;
     let limit = args.last.saturating_add(if args.per_command { SPARE_REQUESTS } else { 1 });
@@ -118,9 +119,9 @@ fn row(broker: &str, change: RecordedChange, summary: Option<String>) -> Change 
     }
 }
 
-/// `None` if nothing has changed. `describe` gives a text for each field that differs.
+/// Summarizes a change, or returns `None` if nothing has changed. `describe` gives a text for each changed field.
 fn summary(change: &RecordedChange, describe: fn(&RecordedChange) -> Vec<String>) -> Option<String> {
-    // Each row of these kinds has one such field.
+    // Every topic, group or user has one of these fields, so its presence shows that the row exists.
     let exists =
         |values: &Values| ["topicSysFlag", "groupSysFlag", "userType"].iter().any(|key| values.contains_key(*key));
     let fields = describe(change);

@@ -19,7 +19,7 @@ use crate::config::keys::nearest;
 use crate::env::{Env, Millis, Retry};
 use crate::proto::body::TopicRouteData;
 
-/// Gives the caller a line at once. A warning begins with `warning: `, and a remark with `note: `.
+/// Sends the caller a line of text immediately. A warning begins with `warning: `, and a remark with `note: `.
 macro_rules! note {
     ($cluster:expr, $($text:tt)*) => {
         $cluster.caller().note(&format!($($text)*))
@@ -43,20 +43,20 @@ pub struct ScopeArgs {
 }
 
 impl ScopeArgs {
-    /// As `--cluster` and `--broker` choose.
+    /// The scope that these values of `--cluster` and `--broker` select.
     pub fn of(only_cluster: Option<String>, only_broker: Option<String>) -> ScopeArgs {
         ScopeArgs { only_cluster, only_broker, partial: false }
     }
 
-    /// All brokers that run.
+    /// The scope of `--partial`: all running brokers, with no error for a replica group that is down.
     pub fn partial() -> ScopeArgs {
         ScopeArgs { partial: true, ..ScopeArgs::default() }
     }
 }
 
-/// Who runs an operation.
+/// The front end that runs an operation, such as the command line or the HTTP API.
 pub trait Caller {
-    /// A line for people, beside the data.
+    /// Shows the user a line of text that is not part of the result, such as a warning.
     fn note(&self, text: &str);
 
     /// The saved context that names the cluster.
@@ -64,26 +64,28 @@ pub trait Caller {
         None
     }
 
-    /// Whether a person has typed the arguments, who may name any address.
+    /// Whether the arguments come from the command line. Only then may the operation contact any address that they
+    /// name.
     fn is_at_terminal(&self) -> bool {
         false
     }
 
-    /// Long work on `total` things begins. The result is told how many are done, and is dropped at the end.
+    /// Starts a progress display for `total` items. Call the returned closure with the number done, and drop it at the
+    /// end.
     fn progress(&self, _env: &Env, _what: &'static str, _total: u64) -> Box<dyn FnMut(u64)> {
         Box::new(drop)
     }
 }
 
-/// How much an operation may take, and how much of its result the caller will use.
+/// Limits on an operation's running time and on the size of its result.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     pub time: Option<Duration>,
-    /// What it may hold for its result.
+    /// The most bytes that the operation may buffer for its result.
     pub result_bytes: usize,
-    /// Of each body in a list.
+    /// The most bytes of each message body in a list.
     pub listed_body_bytes: usize,
-    /// Of the messages that a plan lists.
+    /// The most messages that a plan lists.
     pub plan_rows: usize,
 }
 
@@ -91,7 +93,7 @@ impl Limits {
     pub const NONE: Limits =
         Limits { time: None, result_bytes: usize::MAX, listed_body_bytes: usize::MAX, plan_rows: usize::MAX };
 
-    /// Refuses once an operation holds more bytes for its result than it may.
+    /// Fails if a result of `bytes` bytes exceeds the limit.
     pub fn check(self, bytes: usize) -> Result<()> {
         if bytes <= self.result_bytes {
             return Ok(());
@@ -110,13 +112,13 @@ pub struct Session {
     pub scope: ScopeArgs,
     /// The operation waits for brokers, so a cluster that is not registered yet is no error.
     pub awaits_brokers: bool,
-    /// ` -n …` and the like for the commands that hints show.
+    /// Connection flags, such as ` -n …`, to append to the commands that hints suggest.
     pub hint_flags: String,
     pub limits: Limits,
     pub caller: Rc<dyn Caller>,
 }
 
-/// Cheap to clone.
+/// The context of one admin operation: its client, the brokers in scope, its caller and its limits. Cheap to clone.
 #[derive(Clone)]
 pub struct Cluster {
     pub client: Client,
@@ -132,7 +134,7 @@ pub struct Cluster {
 type Work<'a> = Box<dyn FnOnce(Cluster) -> LocalBoxFuture<'a, Result<()>> + 'a>;
 
 impl Session {
-    /// The caller closes its client.
+    /// Creates the operation's [`Cluster`]. The caller must close its client.
     pub fn open(mut self, env: Env) -> Result<Cluster, Error> {
         self.options.silence = Some(Arc::default());
         let scope = Scope { cluster: self.scope.only_cluster.clone(), broker: self.scope.only_broker.clone() };
@@ -162,7 +164,7 @@ impl Session {
         Ok(result.expect("the work has succeeded"))
     }
 
-    /// One runtime for all operations: a copy for each makes the binary a tenth larger.
+    /// Not generic, so that all operations share this code: a copy for each makes the binary a tenth larger.
     fn run_boxed(self, work: Work<'_>) -> Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let outcome = runtime.block_on(async {
@@ -201,12 +203,12 @@ impl Cluster {
         &*self.session.caller
     }
 
-    /// See [`Caller::progress`].
+    /// Starts a progress display for `total` items; see [`Caller::progress`].
     pub fn progress(&self, what: &'static str, total: u64) -> Box<dyn FnMut(u64)> {
         self.caller().progress(&self.env, what, total)
     }
 
-    /// A note that the caller gets after the data, once.
+    /// Queues a note to be shown after the result. Duplicates are dropped.
     pub fn closing_note(&self, text: String) {
         let mut notes = self.closing_notes.borrow_mut();
         if !notes.contains(&text) {
@@ -225,7 +227,7 @@ impl Cluster {
         }
     }
 
-    /// A further client of the chosen brokers, with an id of its own.
+    /// Creates another client for the brokers in scope, with its own client id.
     pub fn new_client(&self) -> Result<Client, Error> {
         Client::within(&self.env, &self.session.nameservers, self.scope.clone(), self.session.options.clone())
     }
@@ -235,14 +237,15 @@ impl Cluster {
         self.session.options.clone()
     }
 
-    /// The same caller at one broker, with a client of its own that has to be closed. It says nothing of the others.
+    /// A copy of this context that is limited to one broker, and does not warn of other brokers that are down. It has
+    /// its own client, which the caller must close.
     pub fn narrowed_to(&self, broker: &str) -> Result<Cluster, Error> {
         let scope = Scope { broker: Some(broker.to_owned()), ..self.scope.clone() };
         let client = Client::within(&self.env, &self.session.nameservers, scope.clone(), self.session.options.clone())?;
         Ok(Cluster { admin: client.admin(), client, scope, has_named_lost: Rc::new(Cell::new(true)), ..self.clone() })
     }
 
-    /// The same with `--broker` as the routes spell that address.
+    /// Replaces an address in `--broker` with the address under which that broker is registered.
     #[cfg(feature = "tokio")]
     async fn with_registered_address(self) -> Result<Cluster, Error> {
         let Some(typed) = &self.scope.broker else { return Ok(self) };
@@ -251,14 +254,15 @@ impl Cluster {
         Ok(Cluster { has_named_lost: Rc::default(), ..self.narrowed_to(&address)? })
     }
 
-    /// The same caller without `--broker`, with a client of its own that has to be closed.
+    /// A copy of this context without `--broker`. It has its own client, which the caller must close.
     pub fn widened(&self) -> Result<Cluster, Error> {
         let scope = Scope { broker: None, ..self.scope.clone() };
         let client = Client::within(&self.env, &self.session.nameservers, scope.clone(), self.session.options.clone())?;
         Ok(Cluster { admin: client.admin(), client, scope, ..self.clone() })
     }
 
-    /// The same caller after its secret has changed, with a client of its own that has to be closed.
+    /// A copy of this context with new credentials, for use after the user's secret has changed. It has its own client,
+    /// which the caller must close.
     pub fn with_credentials(&self, credentials: Credentials) -> Result<Cluster, Error> {
         let options = self.session.options.clone().credentials(credentials);
         let client = Client::within(&self.env, &self.session.nameservers, self.scope.clone(), options)?;
@@ -270,22 +274,22 @@ impl Cluster {
         self.session.scope.partial
     }
 
-    /// Who signs the requests.
+    /// The user whose credentials sign the requests.
     pub fn user(&self) -> Option<&str> {
         self.session.options.credentials.as_ref().map(|credentials| credentials.user.as_str())
     }
 
-    /// Now.
+    /// The current wall-clock time.
     pub fn now(&self) -> Millis {
         self.env.clock.now()
     }
 
-    /// The instant that a time of the command line means.
+    /// Resolves a time argument, such as `5m` or `12:30`, to a timestamp.
     pub fn time(&self, when: When) -> Result<Millis, Failure> {
         when.resolve(self.now(), when.local_zone()?)
     }
 
-    /// The same of a time from which messages are read: one far in the future is refused.
+    /// Resolves a time from which messages are to be read. A time far in the future is refused.
     pub fn start_time(&self, when: When) -> Result<Millis, Failure> {
         when.resolve_start(self.now(), when.local_zone()?)
     }
@@ -339,8 +343,8 @@ impl Cluster {
             .into())
     }
 
-    /// A command for hints, complete; build one with arguments by `words!`.
-    /// It keeps `--cluster` and `--broker`, so that it cannot reach further than this one.
+    /// Formats a complete `metaq` command line for a hint; build one with arguments by `words!`. It keeps this
+    /// operation's `--cluster` and `--broker`, so that the suggested command cannot affect more brokers.
     pub fn command(&self, command: &str) -> String {
         format!("`metaq {}`", with_flags(&self.scoped(command), &self.session.hint_flags))
     }
@@ -350,25 +354,25 @@ impl Cluster {
         self.scope.broker.is_some()
     }
 
-    /// The words with this operation's `--cluster` and `--broker`.
+    /// Appends this operation's `--cluster` and `--broker` to a command line.
     pub(super) fn scoped(&self, words: &str) -> String {
         format!("{words}{}{}", option("cluster", &self.scope.cluster), option("broker", &self.scope.broker))
     }
 
-    /// Says what to type next.
+    /// Shows a hint that suggests the next command to run.
     pub fn hint(&self, text: &str, command: &str) {
         note!(self, "hint: {text} {}", self.command(command));
     }
 
-    /// The same after the data.
+    /// Queues a hint that suggests the next command, to be shown after the result.
     pub fn closing_hint(&self, text: &str, command: &str) {
         self.closing_note(format!("hint: {text} {}", self.command(command)));
     }
 
-    /// The route of a topic that has to be there.
+    /// Fetches the route of a topic that must exist.
     ///
     /// # Errors
-    /// If it is not there, with the name that was probably meant.
+    /// If the topic does not exist. The error suggests a similar name.
     pub async fn route(&self, topic: &str) -> Result<TopicRouteData> {
         match self.admin.route(topic).await {
             Err(Error::NoRoute { .. }) => Err(self.no_topic(topic).await.into()),
@@ -376,7 +380,7 @@ impl Cluster {
         }
     }
 
-    /// The error of a topic that is not there.
+    /// Builds the error for a missing topic, with hints.
     pub async fn no_topic(&self, topic: &str) -> Failure {
         if let Some(failure) = self.may_be_elsewhere("topic", topic).await {
             return failure;
@@ -393,7 +397,8 @@ impl Cluster {
         }
     }
 
-    /// Nothing is said not to exist while a replica group is down, or no broker is registered.
+    /// The error to report instead of "not found" while a replica group is down or no broker is registered, since the
+    /// name may still exist.
     async fn may_be_elsewhere(&self, kind: &str, name: &str) -> Option<Failure> {
         let Some(down) = self.admin.lost_brokers().await.pop_first().filter(|_| !self.accepts_partial()) else {
             let Err(error @ Error::NoBroker { .. }) = self.admin.brokers().await else { return None };
@@ -405,7 +410,7 @@ impl Cluster {
         Some(failure.hint(format!("{} shows the replica groups", self.command("cluster groups"))))
     }
 
-    /// The error of a group that is not there.
+    /// Builds the error for a missing consumer group, with hints.
     pub async fn no_group(&self, group: &str) -> Failure {
         if let Some(failure) = self.may_be_elsewhere("group", group).await {
             return failure;
@@ -419,7 +424,7 @@ impl Cluster {
         }
     }
 
-    /// The error of a broker that is not among the `known` names.
+    /// Builds the error for a broker that is not among the `known` names.
     pub fn no_broker<'a>(&self, broker: &str, known: impl Iterator<Item = &'a String>) -> Failure {
         let near =
             nearest(broker, known.map(String::as_str)).map_or_else(String::new, |it| format!("did you mean `{it}`? "));
@@ -433,7 +438,8 @@ impl Cluster {
         brokers.into_keys().find(|broker| !holders.contains(broker))
     }
 
-    /// The error of `topic create` or `group create`, by `kind`, for a name that the brokers in `holders` have.
+    /// Builds the "already exists" error of `topic create` or `group create`. `holders` are the brokers that have the
+    /// name.
     pub async fn exists_already(&self, kind: &str, name: &str, holders: &BTreeSet<String>) -> Failure {
         let failure = Failure::refused(format!("{kind} `{name}` already exists"));
         let update = self.command(&words!("{} update {}", kind, name));
@@ -445,7 +451,7 @@ impl Cluster {
             .hint(format!("{lacking} lacks it: add it there with {create}; {update} changes it only where it exists"))
     }
 
-    /// Waits until something is so, at most for `limit`.
+    /// Polls the condition `so` for at most `limit`. Returns whether it became true.
     pub async fn until(&self, limit: Duration, mut so: impl AsyncFnMut() -> bool) -> bool {
         let mut retry = Retry::every(&self.env.clock, Duration::from_millis(100)).within(limit);
         while !so().await {

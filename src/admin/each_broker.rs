@@ -11,7 +11,7 @@ use crate::client::Error;
 use crate::proto::body::BrokerData;
 
 impl Cluster {
-    /// Each broker's name and response.
+    /// Sends a request to all `brokers` concurrently. Returns each broker's name and result.
     pub async fn ask<'a, T, F>(
         &self,
         brokers: &'a [BrokerData],
@@ -24,7 +24,8 @@ impl Cluster {
         names.zip(join_all(brokers.iter().map(ask)).await).collect()
     }
 
-    /// For a list that is of use without one broker: that one gets a warning, unless none responds.
+    /// Queries all `brokers` for a result that is useful even if incomplete. A broker that fails causes a warning; if
+    /// all fail, the call fails.
     pub async fn ask_each<'a, T, F>(
         &self,
         brokers: &'a [BrokerData],
@@ -47,7 +48,7 @@ impl Cluster {
         Ok(answers.into_iter().filter_map(known).collect())
     }
 
-    /// For figures that would be wrong without one broker.
+    /// Queries all `brokers`, and fails if any of them does. For figures that would be wrong with a broker missing.
     pub async fn ask_all<'a, T, F>(
         &self,
         brokers: &'a [BrokerData],
@@ -61,7 +62,7 @@ impl Cluster {
         Ok(answers)
     }
 
-    /// [`Cluster::ask_all`] for what only masters know. It follows an election.
+    /// Like [`Cluster::ask_all`], for data that only masters have. After an election it queries the new master.
     pub async fn ask_masters<T>(
         &self,
         brokers: &[BrokerData],
@@ -85,7 +86,7 @@ impl Cluster {
         }
     }
 
-    /// Says that a list has only what the user may see.
+    /// If `is_partial`, adds a hint that the list has only the entries that the user may see.
     pub fn hint_if_partial(&self, is_partial: bool, what: &str) {
         if is_partial {
             self.closing_note(format!("hint: these are the {what} that this user has a right to"));
@@ -93,14 +94,15 @@ impl Cluster {
     }
 }
 
-/// For a read that a change depends on. A slave's copy may have a change that its master has lost, or lack one.
+/// Drops a broker's slave addresses, for a read that a change depends on. A slave's copy may have a change that its
+/// master has lost, or lack one.
 pub fn only_master(broker: &BrokerData) -> BrokerData {
     let mut broker = broker.clone();
     broker.broker_addrs.retain(|id, _| *id == 0);
     broker
 }
 
-/// The error of a broker that does not respond gets its name.
+/// Adds the broker's name to the error if the broker did not respond.
 pub fn of_broker<T>(broker: &str, answer: Result<T, Error>) -> Result<T> {
     match answer {
         Err(refusal @ (Error::Refused { .. } | Error::Invalid(_))) => Err(refusal.into()),
@@ -112,7 +114,8 @@ fn named<T>(answers: Vec<(String, Result<T, Error>)>) -> Result<Vec<(String, T)>
     answers.into_iter().map(|(broker, answer)| of_broker(&broker, answer).map(|answer| (broker, answer))).collect()
 }
 
-/// Requests about single rows that a command has under way at one server.
+/// The most concurrent requests about single table rows that a command sends to one server.
 pub const REQUESTS_AT_ONCE: usize = 32;
-/// The same for changes at a NameServer, which checks a user's right for 16 at a time and refuses further ones.
+/// The most concurrent changes that a command sends to a NameServer. A NameServer checks a user's rights for 16 at a
+/// time, and refuses further ones.
 pub const ROUTE_CHANGES_AT_ONCE: usize = 8;

@@ -22,7 +22,7 @@ use crate::proto::body::BrokerData;
 use crate::proto::marks::{Edit, KeptFields, MissedChange, Row, PENDING_CHANGES_MAX, SHARED_PENDING_CHANGES_MAX};
 use crate::proto::roster::Listed;
 
-/// How long a replica group that runs gets to catch up, and the controllers' leader to respond.
+/// How long to wait for a running replica group to catch up, or for the controllers' leader to respond.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// What a command needs of each replica group.
@@ -30,14 +30,14 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(4);
 pub enum Needs {
     /// Any member, to read messages.
     Messages,
-    /// Any member, with all changes.
+    /// Any member, and no pending changes.
     Tables,
-    /// Its master, with all changes.
+    /// Its master, and no pending changes.
     Master,
 }
 
 impl Needs {
-    /// Goes on after the group's name.
+    /// Why the replica group does not meet this need, as a phrase to follow its name. `None` if it does.
     fn unmet_by(self, listed: &Listed) -> Option<&'static str> {
         match self {
             _ if listed.routed.is_none() => Some("is down"),
@@ -97,12 +97,13 @@ impl Cluster {
         }
     }
 
-    /// Waits while a replica group that matters elects its master. It is no error if none comes.
+    /// Waits while a replica group that `matters` selects is electing a master. It is no error if none is elected.
     pub async fn await_elections(&self, matters: impl Fn(&String) -> bool) -> Result<()> {
         self.once_caught_up(matters, Needs::Master).await.map(drop)
     }
 
-    /// Gives the groups that matter a moment for their pending changes, and for an election if their masters are needed.
+    /// Waits briefly until the groups that `matters` selects have applied their pending changes, and have elected a
+    /// master if `needs` requires one.
     async fn once_caught_up(&self, matters: impl Fn(&String) -> bool, needs: Needs) -> Result<KnownGroups> {
         let schedule = || Retry::every(&self.env.clock, Duration::from_millis(100));
         let mut retry = schedule().within(CATCH_UP_TIMEOUT);
@@ -116,7 +117,7 @@ impl Cluster {
                 };
                 matters(name) && is_busy
             };
-            // The controllers may have spent most of the moment on electing their leader.
+            // The controllers may have spent most of the time-out on electing their own leader.
             let gets_master = |(name, it): (&String, &Listed)| {
                 it.routed_master().is_none()
                     && known.controllers.as_ref().is_some_and(|all| all.have_majority() && all.can_elect(name))
@@ -151,8 +152,9 @@ impl Cluster {
             .hint("`--partial` goes on without it; `metaq broker retire NAME` removes one that is gone for good")
     }
 
-    /// Has `change` make these edits at each master. It returns whether that broker has the rows, which then is a source for the
-    /// groups that miss the change. So is each name in the result. [`Cluster::at_master`] may repeat `change`.
+    /// Runs `change` at each master to make these edits. `change` returns whether that broker has the rows; if so,
+    /// groups that miss the change can copy them from it. Returns the names of these source brokers.
+    /// [`Cluster::at_master`] may repeat `change`.
     pub async fn change_every_group(
         &self,
         edits: Vec<(Row, Edit)>,
@@ -161,7 +163,8 @@ impl Cluster {
         self.change_every_group_as(self, edits, change).await
     }
 
-    /// The same for a change of the caller's own secret: `afterwards` stores the pending changes.
+    /// Like `change_every_group`, for a change of the caller's own secret. The pending changes are stored through
+    /// `afterwards`, which has the new credentials.
     pub async fn change_every_group_as(
         &self,
         afterwards: &Cluster,
@@ -223,7 +226,7 @@ impl Cluster {
         Ok(missed.holders)
     }
 
-    /// Fails if [`Cluster::change_every_group`] would refuse these edits before it asks any master.
+    /// Fails if [`Cluster::change_every_group`] would refuse these edits before it contacts any master.
     pub async fn check_change(&self, edits: Vec<(Row, Edit)>) -> Result<()> {
         let known = self.admin.known_groups().await?;
         let mut missed = MissedChange { edits, ..MissedChange::default() };
@@ -251,7 +254,8 @@ impl Cluster {
             return Err(self.nobody_to_change(known).await);
         }
         if missed.edits.iter().any(|(_, edit)| edit.deletes()) {
-            // What is deleted at some groups comes back with the others, and cannot be deleted again by its name meanwhile.
+            // A row that is deleted at only some groups reappears when the others return, and until then cannot be
+            // deleted again by its name.
             self.refuse_undeferrable(known, missed)?;
         }
         Ok(reached)
@@ -319,7 +323,8 @@ impl Cluster {
         Err(self.incomplete(what).hint(repeat).into())
     }
 
-    /// A request whose outcome is unknown is repeated. That stores the pending changes again, which does no harm.
+    /// Stores the pending changes at the controllers. A request whose outcome is unknown is repeated, which is
+    /// harmless.
     async fn store_pending_changes(&self, mut known: KnownGroups, missed: &MissedChange) -> Result<()> {
         let mut retry = Retry::every(&self.env.clock, Duration::from_millis(200)).within(ELECTION_LIMIT);
         loop {
@@ -335,7 +340,8 @@ impl Cluster {
         }
     }
 
-    /// A leader that hangs is replaced long before the request would time out.
+    /// Stores the pending changes at `leader`, with a short time-out: a hung leader is replaced long before an ordinary
+    /// request would time out.
     async fn store_at(&self, leader: &str, missed: &MissedChange) -> Result<()> {
         let stored = pin!(self.admin.defer_change(leader, missed));
         match select(stored, self.env.clock.sleep(CATCH_UP_TIMEOUT)).await {

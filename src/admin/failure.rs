@@ -7,7 +7,7 @@ use crate::proto::error_texts::ConnectionFailure;
 use crate::proto::remoting::{response, Reason};
 use crate::store::OpenError;
 
-/// It gives a command's exit code, and a response's status.
+/// The class of an error. It determines a command's exit code and an HTTP response's status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Refused,
@@ -16,12 +16,12 @@ pub enum Kind {
     Unreachable,
 }
 
-/// The command line asks for what cannot be.
+/// An error for invalid command-line arguments.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct UsageError(pub String);
 
-/// A failure that an operation explains itself.
+/// An operation's error, with its message, its kind and hints for the user.
 #[derive(Debug, thiserror::Error)]
 #[error("{what}")]
 pub struct Failure {
@@ -31,34 +31,34 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// Something was refused.
+    /// An error for an operation that was refused.
     pub fn refused(what: impl Into<String>) -> Failure {
         Failure { what: what.into(), hints: Vec::new(), kind: Kind::Refused }
     }
 
-    /// Something is not there.
+    /// An error for a topic, group or other object that does not exist.
     pub fn not_found(what: impl Into<String>) -> Failure {
         Failure { what: what.into(), hints: Vec::new(), kind: Kind::NotFound }
     }
 
-    /// The arguments ask for what cannot be.
+    /// An error for invalid arguments.
     pub fn usage(what: impl Into<String>) -> Failure {
         Failure { what: what.into(), hints: Vec::new(), kind: Kind::Usage }
     }
 
-    /// A server is unreachable or late.
+    /// An error for a server that is unreachable or has timed out.
     pub fn unreachable(what: impl Into<String>) -> Failure {
         Failure { what: what.into(), hints: Vec::new(), kind: Kind::Unreachable }
     }
 
-    /// With what to try next.
+    /// Adds a hint on what to try next.
     pub fn hint(mut self, hint: impl Into<String>) -> Failure {
         self.hints.push(hint.into());
         self
     }
 }
 
-/// An error with its causes; those that it tells itself are not told again.
+/// Formats an error with its chain of causes, omitting any cause whose text is already included.
 pub fn story(error: &anyhow::Error) -> String {
     error.chain().map(ToString::to_string).fold(String::new(), |story, cause| {
         if story.contains(&cause) {
@@ -90,7 +90,8 @@ pub fn kind(error: &anyhow::Error) -> Kind {
     Kind::Refused
 }
 
-/// Whether a server has not judged the request, has not confirmed it, or has changed its role meanwhile.
+/// Whether the error is transient: the server has not decided on the request, has not confirmed it, or has changed its
+/// role meanwhile.
 pub(super) fn is_passing(error: &anyhow::Error) -> bool {
     let cause = error.downcast_ref::<Error>();
     kind(error) == Kind::Unreachable
@@ -114,7 +115,7 @@ fn client_kind(error: &Error) -> Kind {
     }
 }
 
-/// What to try next, where that is known.
+/// The hints on what to try after this error, if any are known.
 pub fn hints(error: &anyhow::Error) -> Vec<String> {
     for cause in error.chain() {
         if let Some(failure) = cause.downcast_ref::<Failure>() {

@@ -23,16 +23,16 @@ record! {
     /// One minute's sample, of the groups and topics that the user has a right to.
     Minute, "the masters have no samples";
     at: Millis, "TIME";
-    /// Over the minute before; null for one group.
+    /// Messages received per second, over the preceding minute; null if a consumer group was selected.
     in_per_second: Option<f64>, "IN/S";
     out_per_second: Option<f64>, "OUT/S";
-    /// It includes the messages that a group's filter will leave out.
+    /// The consumer lag. It includes the messages that a group's filter will leave out.
     lag: i64, "LAG";
     /// Some replica group has no sample of this minute, as before its last election, so the sums are too low.
     is_partial: bool, "";
 }
 
-/// Oldest first.
+/// Returns the samples of the last hour, summed over the replica groups, oldest first.
 pub async fn samples(cluster: Cluster, args: LastHourArgs) -> Result<Vec<Minute>> {
     let brokers = cluster.admin.brokers().await?;
     let group = args.group.as_deref();
@@ -54,11 +54,12 @@ pub async fn samples(cluster: Cluster, args: LastHourArgs) -> Result<Vec<Minute>
 #[derive(Debug, Default, PartialEq)]
 struct Total {
     sum: MinuteSample,
-    /// How many of them have a sample.
+    /// The number of replica groups that have a sample of this minute.
     replica_groups: usize,
 }
 
-/// The newest minute is left out until every master that keeps samples has taken its own.
+/// Sums the masters' samples by minute. The newest minute is left out until every master that keeps samples has one for
+/// it.
 fn add_up(parts: &[Vec<MinuteSample>]) -> Vec<Total> {
     let mut minutes = BTreeMap::<i64, Total>::new();
     for sample in parts.iter().flatten() {

@@ -7,7 +7,7 @@ use super::text::count;
 use super::{Cluster, Failure};
 use crate::proto::body::access::UserLimits;
 
-/// Largest first. The decimal ones are written where they fit.
+/// Size units, in the order in which they are tried for output: decimal units are preferred where they divide evenly.
 const UNITS: [(&str, i64); 7] = [
     ("GB", 1_000_000_000),
     ("MB", 1_000_000),
@@ -38,7 +38,7 @@ impl LimitArgs {
     }
 }
 
-/// `none` is 0, as in a request.
+/// Parses a count limit. `none` becomes 0, as on the wire.
 fn number(text: &str) -> Result<i64, &'static str> {
     match text {
         NONE => Ok(0),
@@ -64,7 +64,8 @@ pub(super) fn rate(text: &str) -> Result<i64, &'static str> {
     bytes.map(|bytes| bytes as i64).ok_or("it is neither `none` nor a size from 1KB, in KB, MB, GB, KiB, MiB or GiB")
 }
 
-/// The `B` is optional, and the case is free. `Mb` and a lone `b` are refused, because they mean bits.
+/// The bytes in a size unit. The `B` is optional, and case is ignored. `Mb` and a lone `b` are refused, because they
+/// mean bits.
 fn unit_bytes(unit: &str) -> Option<i64> {
     if unit == "b" || unit.ends_with('b') && unit.starts_with(char::is_uppercase) {
         return None;
@@ -73,20 +74,20 @@ fn unit_bytes(unit: &str) -> Option<i64> {
     UNITS.iter().find(|(known, _)| known.eq_ignore_ascii_case(&name)).map(|(_, factor)| *factor)
 }
 
-/// What [`rate`] reads as the same number.
+/// Formats a rate so that [`rate`] parses it back exactly.
 pub(super) fn rate_text(bytes: i64) -> String {
     let (unit, factor) = UNITS.into_iter().find(|(_, factor)| bytes % factor == 0).unwrap_or(("B", 1));
     format!("{}{unit}", bytes / factor)
 }
 
-/// `None` if there are none.
+/// Formats a user's limits for display. `None` if the user has none.
 pub(super) fn text(UserLimits { send_rate, connections, topics }: UserLimits) -> Option<String> {
     let rate = send_rate.map(|rate| format!("{}/s", rate_text(rate)));
     let parts = [rate, connections.map(|it| count(it, "connection")), topics.map(|it| count(it, "topic"))];
     Some(Vec::from_iter(parts.into_iter().flatten()).join(", ")).filter(|text| !text.is_empty())
 }
 
-/// Apache's brokers, and metaq's before 0.4.0, take a user's limits without a word and drop them.
+/// Checks that the master has stored a user's limits. Apache's brokers, and metaq's before 0.4.0, silently drop them.
 pub(super) async fn confirm(cluster: &Cluster, master: &str, user: &str, asked: UserLimits) -> Result<()> {
     if UserLimits::default().changed_by(asked).is_ok_and(|set| set.is_empty()) {
         return Ok(());

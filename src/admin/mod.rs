@@ -42,6 +42,6 @@ pub use self::failure::Failure;
 pub use self::plan::{Partial, Plan};
 pub(crate) use self::record::record;
 
-/// Of an operation that takes no arguments.
+/// An operation that takes no arguments.
 #[derive(Debug, clap::Args)]
 pub struct NoArgs {}

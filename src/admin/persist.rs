@@ -1,4 +1,4 @@
-//! Repeats a step of a command through elections and other passing failures.
+//! Retries a step of a command through elections and other transient failures.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use super::failure::{self, story, Kind};
 use super::{note, Cluster};
 use crate::env::Retry;
 
-/// Steps may fail for so long, which outlasts an election.
+/// How long a failing step is retried. It is longer than an election takes.
 pub(crate) const FAILING_LIMIT: Duration = Duration::from_secs(60);
 
-/// Repeats a step until it awaits nothing, and says what it awaits.
+/// Repeats `step` until it returns `None`. `Some` names what the step is still waiting for, which is shown to the user.
 pub(crate) async fn persist(cluster: &Cluster, mut step: impl AsyncFnMut() -> Result<Option<String>>) -> Result<()> {
     let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(500)).within(FAILING_LIMIT);
     loop {
@@ -31,7 +31,7 @@ pub(crate) async fn persist(cluster: &Cluster, mut step: impl AsyncFnMut() -> Re
     }
 }
 
-/// Repeats a step whose outcome is unknown. A refusal ends it at once.
+/// Retries `step` while its outcome is unknown. A refusal is returned at once.
 pub(crate) async fn ask_again<T>(cluster: &Cluster, mut step: impl AsyncFnMut() -> Result<T>) -> Result<T> {
     let mut judged = None;
     persist(cluster, async || {

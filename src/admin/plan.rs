@@ -23,7 +23,7 @@ impl<Changes, Done> Plan<Changes, Done> {
         Plan { question: None, apply: Box::pin(outcome) }
     }
 
-    /// The same with `then` applied to its result.
+    /// Returns this plan with `then` applied to its result.
     pub fn and_then<T>(self, then: fn(Done) -> Result<T>) -> Plan<Changes, T>
     where
         Done: 'static,

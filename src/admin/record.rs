@@ -9,8 +9,9 @@ use serde::{Serialize, Serializer};
 use super::text::Sentence;
 use crate::env::Millis;
 
-/// Declares a result. After its name comes what stands for an empty table of it, and after each field its column's title.
-/// A field with an empty title is only in JSON and templates, where its key is its name in camel case.
+/// Declares a result type. The literal after its name is printed in place of an empty table, and the literal after each
+/// field is its column title. A field with an empty title appears only in JSON and templates, where its key is its name
+/// in camel case.
 macro_rules! record {
     (
         $(#[$outer:meta])* $name:ident, $empty:literal;
@@ -36,23 +37,23 @@ macro_rules! record {
 
 pub(crate) use record;
 
-/// What [`record!`] implements.
+/// A result type that can be shown as a table row. [`record!`] implements it.
 pub trait Record: Serialize {
-    /// Names as Rust has them, and titles.
+    /// Each field's Rust name and column title.
     const FIELDS: &[(&str, &str)];
     const EMPTY: &str;
 
     fn into_cells(self) -> Vec<Cell>;
 }
 
-/// A field's value, before it is known who will read it. Its JSON is that of the field.
+/// A field's value, independent of the output format. It serializes to the same JSON as the field.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum Cell {
     None,
     Text(String),
     Number(i64),
-    /// A number of something a second, or a share.
+    /// A rate per second, or a ratio.
     Rate(f64),
     Time(Millis),
     Flag(bool),
@@ -101,12 +102,12 @@ impl<R: Record> From<Vec<R>> for Cell {
     }
 }
 
-/// A time, of which servers say 0 or less if there is none.
+/// Converts a server's timestamp, where 0 or less means that there is none.
 pub fn known_time(millis: i64) -> Option<Millis> {
     (millis > 0).then_some(Millis(millis))
 }
 
-/// A message's body. Its JSON is a text, or `{"base64": …}` for bytes that are none.
+/// A message body. In JSON it is a string, or `{"base64": …}` if it is not valid UTF-8.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Body(pub Vec<u8>);
 
@@ -154,17 +155,17 @@ schemas! {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Column {
-    /// As JSON and templates have it.
+    /// The field's key in JSON and templates.
     pub key: String,
-    /// An empty one is left out of tables.
+    /// The column title. A column with an empty title is left out of tables.
     pub title: &'static str,
 }
 
-/// Records of one kind, without their type. Its JSON is that of the records.
+/// A type-erased list of records of one kind. It serializes to the same JSON as the records.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listing {
     pub columns: Vec<Column>,
-    /// Each as long as `columns`.
+    /// The cells of each record, one for each of `columns`.
     pub rows: Vec<Vec<Cell>>,
     /// What is printed instead of an empty table.
     pub empty: &'static str,
@@ -188,14 +189,14 @@ impl Listing {
         self.position(key).map_or(&Cell::None, |at| &row[at])
     }
 
-    /// With another title for a column. An empty one leaves it out of the table.
+    /// Changes a column's title. An empty title hides the column in the table.
     pub fn titled(mut self, key: &str, title: &'static str) -> Listing {
         let at = self.position(key).expect("the record has this field");
         self.columns[at].title = title;
         self
     }
 
-    /// Without a column, also in JSON and templates.
+    /// Removes a column, also from JSON and templates.
     pub fn without(mut self, key: &str) -> Listing {
         let at = self.position(key).expect("the record has this field");
         self.columns.remove(at);

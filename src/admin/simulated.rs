@@ -64,11 +64,11 @@ struct Rotation {
     finish: bool,
 }
 
-/// Runs a command such as `topic create` with these arguments, without asking, and returns its result as JSON. `note` gets
-/// its other lines.
+/// Runs a command such as `topic create` with these arguments, without a confirmation prompt, and returns its result as
+/// JSON. `note` receives its warnings, hints and other notes.
 ///
 /// # Errors
-/// Those of the command.
+/// If the command fails.
 pub async fn run(
     env: Env,
     (nameservers, options): (String, ClientOptions),
@@ -91,7 +91,7 @@ pub async fn replace(
     run(env, connection, ("broker replace", words), note).await.map(drop)
 }
 
-/// Whether a command that fails so exits with 1.
+/// Whether this error makes a command exit with code 1.
 pub fn is_refusal(error: &anyhow::Error) -> bool {
     matches!(failure::kind(error), Kind::Refused | Kind::NotFound)
 }

@@ -1,4 +1,5 @@
-//! Tells `metaq cluster health` of a command whose half-made change looks like an intended state (INV-OP-2).
+//! Stores a note at the NameServers while a command runs, so that `metaq cluster health` can report an interrupted
+//! command whose half-made change looks like an intended state (INV-OP-2).
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,9 +19,9 @@ const MAY_NOT_REMOVE: &str =
 pub struct Note {
     /// Names what the command changes. A later command with this subject replaces the note, and removes it at its end.
     pub subject: String,
-    /// Finishes the command, at any later time. Build it with `words!`.
+    /// The command line that finishes the change, at any later time. Build it with `words!`.
     pub line: String,
-    /// The requests that make the change. A single one cannot be half made.
+    /// The number of requests that make the change. A single request cannot be half applied, so it needs no note.
     pub steps: usize,
 }
 
@@ -42,7 +43,8 @@ pub struct StoredNote {
 }
 
 impl StoredNote {
-    /// A line has no line break: [`words!`](super::text::words) escapes them.
+    /// Parses a stored note. Its command line contains no line break, because [`words!`](super::text::words) escapes
+    /// them.
     pub fn parse(value: &str) -> StoredNote {
         let mut lines = value.lines().map(str::to_owned);
         StoredNote { line: lines.next().unwrap_or_default(), recorded_as: lines.next() }
@@ -50,8 +52,8 @@ impl StoredNote {
 }
 
 impl Cluster {
-    /// Runs `work` under a note. The note stays if `work` fails, unless it was refused before its first step. A success also
-    /// removes the notes of narrower commands, whose subjects go on with options.
+    /// Runs `work` while a note is stored. The note stays if `work` fails, unless it was refused before its first step.
+    /// A success also removes the notes of narrower commands, whose subjects are this one plus options.
     pub async fn with_note<T>(&self, note: Note, work: impl AsyncFnOnce(&Progress) -> Result<T>) -> Result<T> {
         let key = self.scoped(&note.subject);
         let mut obsolete = self.notes().await;
@@ -73,7 +75,7 @@ impl Cluster {
                 }
             }
             Err(error) if is_noted && !is_repeat && !progress.0.get() && !is_passing(error) => {
-                // The refusal matters more than this outcome.
+                // Ignore a failure to remove the note: the caller needs the original refusal.
                 let _ = self.remove_note(&key).await;
             }
             Err(_) => {}
@@ -91,7 +93,8 @@ impl Cluster {
         self.notes().await.get(&self.scoped(subject)).map(|value| StoredNote::parse(value))
     }
 
-    /// The plan of a command that finds nothing to do. If it was interrupted after its last step, that removes its note.
+    /// The plan of a command that finds nothing to do. If an earlier run was interrupted after its last step, the plan
+    /// removes that run's note.
     pub async fn nothing_to_do<C: Default, D: 'static>(&self, subject: String, done: D) -> Plan<C, D> {
         let Some(StoredNote { line, .. }) = self.stored_note(&subject).await else {
             return Plan::without_change(async { Ok(done) });
@@ -108,7 +111,7 @@ impl Cluster {
         self.admin.unfinished_commands(&Vec::from_iter(working.iter().map(String::as_str))).await
     }
 
-    /// `false` if the user may not.
+    /// Removes a note. Returns `false` if the user lacks the right to.
     async fn remove_note(&self, key: &str) -> Result<bool> {
         ask_again(self, async || Ok(self.admin.note_command(key, None).await?)).await
     }

@@ -11,34 +11,35 @@ use super::{record, Cluster};
 use crate::maps::CollectMap;
 use crate::proto::body::usage::UserUsage;
 
-/// Between the two readings that give the rates.
+/// The interval between the two readings from which rates are computed.
 const SAMPLE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Args)]
 pub struct TopArgs {
-    /// At most so many rows
+    /// Most rows to show
     #[arg(long, value_name = "N", default_value_t = 50)]
     max: usize,
 }
 
 record! {
-    /// What a user takes of one replica group; without access control, an address.
+    /// One user's usage of one replica group. Without access control, one client address's usage.
     Usage, "nobody has used the cluster since its masters started";
     user: String, "USER";
     is_address: bool, "";
     broker: String, "BROKER";
     bytes_per_second: f64, "";
-    /// For eyes: bytes a second, and the limit.
+    /// Display text: the bytes sent per second, and the limit.
     sent: String, "SENT/S";
     sends_per_second: f64, "SENDS/S";
     requests_per_second: f64, "REQUESTS/S";
     connections: usize, "";
-    /// For eyes.
+    /// Display text: the number of connections, and the limit.
     connected: String, "CONNECTIONS";
     topics: usize, "";
-    /// For eyes.
+    /// Display text: the number of topics created, and the limit.
     created: String, "TOPICS";
-    /// The totals since the broker started: bytes, the time that sends have waited for the rate, and what limits have refused.
+    /// The bytes sent since the broker started. The time that sends were throttled and the number of refusals by limits
+    /// are totals since then too.
     sent_bytes: u64, "";
     total: String, "SENT";
     waited_millis: u64, "";
@@ -49,7 +50,7 @@ record! {
     topic_limit: Option<i64>, "";
 }
 
-/// Those who send the most come first.
+/// Lists the usage of each user, highest send rate first.
 pub async fn top(cluster: Cluster, TopArgs { max }: TopArgs) -> Result<Vec<Usage>> {
     let brokers = cluster.admin.brokers().await?;
     let clock = &cluster.env.clock;

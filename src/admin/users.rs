@@ -60,7 +60,8 @@ pub struct UpdateUser {
 /// The secret that a change gives a user.
 pub enum Secret<'a> {
     Given(String),
-    /// A random one, which the caller gets before any master does: the command may not live to see a response.
+    /// A random secret. The callback receives it before any master does, because the command may be killed before a
+    /// response arrives.
     Generated(&'a mut dyn FnMut(&str)),
 }
 
@@ -71,13 +72,13 @@ record! {
     /// `super` or `normal`.
     r#type: String, "TYPE";
     enabled: bool, "ENABLED";
-    /// It has two valid secrets.
+    /// Whether a secret rotation is in progress, so that the user has two valid secrets.
     rotating: bool, "ROTATING";
-    /// Its limits at each replica group. The rate is in bytes a second.
+    /// The limit on bytes sent per second. Like the other limits, it applies at each replica group.
     send_rate: Option<i64>, "";
     connections: Option<i64>, "";
     topics: Option<i64>, "";
-    /// For eyes.
+    /// Display text: the user's limits.
     limits: Option<String>, "LIMITS";
     brokers: Vec<String>, "BROKERS";
 }
@@ -116,7 +117,7 @@ pub async fn create(cluster: &Cluster, args: CreateUser, secret: Secret<'_>) -> 
     Ok(())
 }
 
-/// A `secret` replaces all earlier ones.
+/// Updates a user. A `secret` replaces all earlier ones.
 pub async fn update(cluster: &Cluster, args: UpdateUser, secret: Option<Secret<'_>>) -> Result<()> {
     let info = UserInfo {
         user_type: args.user_type,
@@ -127,7 +128,7 @@ pub async fn update(cluster: &Cluster, args: UpdateUser, secret: Option<Secret<'
     change(cluster, &args.name, (request::AUTH_UPDATE_USER, "updated"), info, secret).await
 }
 
-/// Adds a second secret, or without one revokes the older.
+/// Adds `secret` as the user's second secret. With `None`, revokes the older secret.
 pub async fn rotate(cluster: &Cluster, OneUser { name }: OneUser, secret: Option<Secret<'_>>) -> Result<()> {
     let begins = secret.is_some();
     let done = if begins { "added a secret to" } else { "revoked the old secret of" };
@@ -145,12 +146,13 @@ pub async fn delete(cluster: Cluster, OneUser { name }: OneUser) -> Result<Plan<
     }))
 }
 
-/// The first line of a file or pipe.
+/// Reads a secret from the first line of a file or pipe.
 pub fn read_secret(disk: &dyn Disk, path: &Path) -> Result<String> {
     read_with(disk, path, |bytes| Ok(first_line(bytes)?.0))
 }
 
-/// The same for a secret that a user is to get.
+/// Reads a secret to assign to a user, from the first line of a file or pipe. It refuses a line that looks like a
+/// heading, or has white space around it.
 pub fn read_new_secret(disk: &dyn Disk, path: &Path) -> Result<String> {
     read_with(disk, path, new_secret_in)
 }
@@ -170,7 +172,7 @@ fn first_line(bytes: &[u8]) -> Result<(&str, &str)> {
     Ok((first, rest))
 }
 
-/// A heading must not become a user's secret: anybody could guess it.
+/// Extracts a new secret from a file's content. A heading is refused, because it would be easy to guess.
 fn new_secret_in(bytes: &[u8]) -> Result<&str> {
     let (first, rest) = first_line(bytes)?;
     let is_heading = first.starts_with('#') || first.starts_with('[') && first.ends_with(']');
@@ -187,14 +189,14 @@ pub(super) fn not_found(cluster: &Cluster, user: &str) -> Failure {
         .hint(format!("list all with {}", cluster.command("user list")))
 }
 
-/// Passes on what a broker remarked on a change that it made.
+/// Shows the remark in a broker's response to a change as a warning.
 pub(super) fn warn(cluster: &Cluster, broker: &str, remark: Option<String>) {
     if let Some(remark) = remark {
         note!(cluster, "warning: {broker}: {remark}");
     }
 }
 
-/// Sorts rows, and makes one of those that differ only in their `brokers`.
+/// Sorts rows, and merges those that differ only in their `brokers`.
 pub(super) fn merge_brokers<R: Debug>(rows: Vec<R>, brokers: fn(&mut R) -> &mut Vec<String>) -> Vec<R> {
     let mut merged = BTreeMap::new();
     for mut row in rows {

@@ -7,7 +7,8 @@ use crate::admin::{note, Cluster, Failure};
 use crate::config::{properties, retirement};
 use crate::proto::remoting::request;
 
-/// Records the command line that finishes the retirement. With failover, the master responds once its in-sync set has saved it.
+/// Closes the group to sends by recording the command line that finishes the retirement. With failover, the master
+/// responds once its in-sync set has saved it.
 pub(super) async fn close(cluster: &Cluster, name: &str, line: &str) -> Result<()> {
     if !record(cluster, name, line).await? {
         note!(cluster, "warning: {name} is Apache's or of a release before 0.5.0, so it takes sends until it stops");
@@ -15,12 +16,12 @@ pub(super) async fn close(cluster: &Cluster, name: &str, line: &str) -> Result<(
     Ok(())
 }
 
-/// The group stays drained.
+/// Reopens the group to sends. It stays drained.
 pub(super) async fn open(cluster: &Cluster, name: &str) -> Result<()> {
     ask_again(cluster, async || record(cluster, name, "").await.map(drop)).await
 }
 
-/// Returns whether the master has the setting.
+/// Writes `line` to the master's retirement setting. Returns whether the master supports that setting.
 async fn record(cluster: &Cluster, name: &str, line: &str) -> Result<bool> {
     let table = cluster.admin.clusters().await?.broker_addr_table;
     let master = table.get(name).and_then(|broker| broker.broker_addrs.get(&0));

@@ -14,7 +14,7 @@ use crate::env::Retry;
 use crate::proto::controller::{ControllerChange, ControllerReport, Group, Order};
 use crate::proto::remoting::response;
 
-/// How often an order is given again after other changes of its group have overtaken it.
+/// How often an order is retried after it has conflicted with a concurrent change of its replica group.
 const OVERTAKEN_REPEATS: u32 = 4;
 /// Longer than the election of a leader takes.
 const ELECTION_LIMIT: Duration = Duration::from_secs(4);
@@ -78,7 +78,7 @@ record! {
     voters: usize, "VOTERS THEN";
 }
 
-/// Its result is the controllers afterwards.
+/// Plans adding or removing a controller. Applying the plan returns the new list of controllers.
 pub async fn change(cluster: Cluster, args: ControllersArgs) -> Result<Plan<Vec<PlannedController>, Vec<Controller>>> {
     let adds = args.add.is_some();
     let Some(address) = args.add.or(args.remove) else { return Ok(Plan::without_change(list(cluster))) };
@@ -117,7 +117,7 @@ pub(super) fn role(all: &Controllers, controller: &ControllerReport) -> &'static
     }
 }
 
-/// Why nothing can be elected, and what helps.
+/// Explains why the controllers cannot elect a master, and how to fix that.
 pub(super) fn no_majority(all: &Controllers) -> Sentence {
     let listed: Vec<&str> = all.overview.controllers.iter().map(|controller| controller.address.as_str()).collect();
     let why = match (&all.overview.trouble, all.voters().count()) {
@@ -143,7 +143,7 @@ pub(super) fn require_inside(all: &Controllers) -> Result<(), Failure> {
     Err(failure.hint("run it in one of the containers or pods"))
 }
 
-/// The address that takes orders.
+/// The address of the controllers' leader, which accepts orders. Fails if there is no leader.
 pub(super) fn leader<'a>(cluster: &Cluster, all: &'a Controllers) -> Result<&'a str, Failure> {
     require_inside(all)?;
     if all.have_majority() {
@@ -157,7 +157,7 @@ pub(super) fn leader<'a>(cluster: &Cluster, all: &'a Controllers) -> Result<&'a 
     Err(Failure::unreachable(no_majority(all).to_string()).hint(hint))
 }
 
-/// The controllers, once they have a leader or an election has had its time.
+/// Fetches the controllers' state, waiting up to the length of an election for them to have a leader.
 pub(super) async fn after_election(cluster: &Cluster) -> Result<Controllers> {
     let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(250)).within(ELECTION_LIMIT);
     loop {
@@ -169,16 +169,17 @@ pub(super) async fn after_election(cluster: &Cluster) -> Result<Controllers> {
     }
 }
 
-/// Gives an order to whichever controller leads, until it is judged. `is_done` recognizes a try whose response was lost.
+/// Sends an order to the current leader, and retries until it is accepted or refused. `is_done` detects an attempt that
+/// succeeded but whose response was lost.
 pub(super) async fn give_order(cluster: &Cluster, order: &Order, is_done: impl Fn(&Controllers) -> bool) -> Result<()> {
     let is_due = |all: &Controllers| anyhow::Ok(!is_done(all));
     ask_again(cluster, async || order_if_due(cluster, order, &is_due).await).await.map(drop)
 }
 
-/// Gives an order to the leader, and returns the group afterwards.
+/// Sends an order to the leader, and returns the group's resulting state.
 ///
-/// The leader refuses an order that another change of the group overtakes. So a refusal counts only if the group is still
-/// the same. `is_due` judges the group before each try.
+/// The leader refuses an order that conflicts with a concurrent change of the group. So a refusal is final only if the
+/// group is unchanged. Before each attempt, `is_due` decides whether the order is still needed.
 pub(super) async fn order_if_due(
     cluster: &Cluster,
     order: &Order,
@@ -195,7 +196,7 @@ pub(super) async fn order_if_due(
         }
         let refusal = match cluster.admin.order(leader, order).await {
             Err(error) if error.code() == Some(response::SYSTEM_ERROR) && !retry.is_over() => error,
-            // It has proposed nothing.
+            // A controller that is not the leader has proposed nothing, so a retry is safe.
             Err(error) if error.code() == Some(response::CONTROLLER_NOT_LEADER) && !retry.is_over() => {
                 retry.pause().await;
                 all = after_election(cluster).await?;

@@ -124,7 +124,7 @@ pub async fn undrain(cluster: Cluster, args: DrainArgs) -> Result<()> {
     Ok(())
 }
 
-/// A drain moves no key.
+/// Warns of ordered topics whose keys stay at this broker, since draining does not move keys.
 async fn warn_of_keys(cluster: &Cluster, name: &str) {
     let topics = named(topics_with_keys_at(cluster, name).await.unwrap_or_default().into_keys());
     if !topics.is_empty() {
@@ -133,7 +133,7 @@ async fn warn_of_keys(cluster: &Cluster, name: &str) {
     }
 }
 
-/// The topics of applications that this broker takes sends for, and no other one does.
+/// The application topics that are writable only at this broker.
 async fn only_writable_at(cluster: &Cluster, name: &str) -> Result<Vec<String>> {
     let kinds = Kinds::of(cluster).await?;
     let mut own = Vec::new();
@@ -180,7 +180,8 @@ fn master(members: &[Target]) -> Result<&Target, Failure> {
     members.first().filter(|first| first.id == Some(0)).ok_or_else(missing)
 }
 
-/// Returns whether the master was writable. Only slaves with failover take the bit from their master by themselves.
+/// Sets or clears the write bit at all `members`, and returns whether the master was writable. Only slaves with
+/// failover copy the bit from their master.
 async fn set_group_writable(cluster: &Cluster, members: &[Target], writable: bool) -> Result<bool> {
     let name = &master(members)?.name;
     let mut was_writable = None;
@@ -225,7 +226,8 @@ async fn set_writable(
     let before = permission_in(settings, &broker.address)?;
     let after = if writable { before | WRITE } else { before & !WRITE };
     let cancels = writable && settings.get(retirement::KEY).is_some_and(|line| !line.is_empty());
-    // The in-sync set may lack what an earlier try has changed at the master.
+    // With failover, write even if nothing changes: the in-sync set may lack what an earlier attempt changed at the
+    // master.
     let confirms = broker.id == Some(0) && settings.get("enableFailover").is_some_and(|it| it == "true");
     if after != before || cancels || confirms {
         let mut text = format!("{KEY}={after}\n");
@@ -235,7 +237,8 @@ async fn set_writable(
     Ok(())
 }
 
-/// Waits for the route of the topic that every broker has under its own name. Without that topic there is nothing to see.
+/// Waits until the routes show the new permission. It watches the topic that every broker has under its own name, and
+/// succeeds at once if there is no such topic.
 async fn routes_show(cluster: &Cluster, name: &str, writable: bool) -> bool {
     let shows = async || {
         let queues = cluster.admin.route(name).await.map(|route| route.queue_datas).unwrap_or_default();

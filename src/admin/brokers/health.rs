@@ -54,7 +54,7 @@ use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{BrokerData, ClusterInfo};
 use crate::proto::remoting::response;
 
-/// Requests at a time to servers that have responded.
+/// The most concurrent requests to servers that have already responded.
 const PROBES_MAX: usize = 32;
 
 #[derive(Debug, Args)]
@@ -66,7 +66,7 @@ pub struct HealthArgs {
 
 /// Why a broker with this runtime information fails the check, whatever the state of the others.
 pub fn own_failure(runtime: BTreeMap<String, String>) -> Option<String> {
-    // Without the others, a slave would be found to have no master.
+    // Check it as a master: with no other brokers in view, a slave would be reported as having no master.
     let broker = Broker { state: Ok(runtime), ..Broker::unasked("", "", 0, "") };
     let (state, sentences) = findings::of_registered(&broker, &[], None);
     (state == State::Failed).then(|| english(&sentences))
@@ -78,7 +78,7 @@ record! {
     state: State, "STATE";
     /// `host`, `link`, `nameserver`, `controller`, `replicas`, `broker`, `service`, `standby`, `probe` or `cluster`.
     kind: &'static str, "KIND";
-    /// The broker name, if it is about one.
+    /// The broker name, if the finding concerns one.
     name: Option<String>, "NAME";
     address: String, "ADDRESS";
     what: String, "DETAILS";
@@ -86,7 +86,7 @@ record! {
     denied: bool, "";
     /// The parts of `what`, for translation.
     sentences: Vec<Sentence>, "";
-    /// The host whose loss explains it. That host's own row comes before it.
+    /// The lost host that explains this finding. That host's own row comes before this one.
     host: Option<String>, "";
 }
 
@@ -122,10 +122,10 @@ impl HealthCheck {
     }
 }
 
-/// What each NameServer says of the brokers.
+/// Each NameServer's address and its response to the request for the broker list.
 type Answers = [(String, Result<ClusterInfo, Error>)];
 
-/// The brokers of one table of routes, and when they were asked.
+/// The survey of the brokers in one route table, and the time span in which it ran.
 struct Surveyed {
     table: BTreeMap<String, BrokerData>,
     survey: Survey,
@@ -144,17 +144,17 @@ impl Surveyed {
         Surveyed { table, survey, asked: began..cluster.now() }
     }
 
-    /// By the first NameServer that responds.
+    /// Surveys the brokers listed by the first NameServer that responds.
     async fn ask_at_once(cluster: &Cluster, silent: &SilentBrokers) -> Surveyed {
         let table = cluster.admin.clusters().await.unwrap_or_default().broker_addr_table;
         Surveyed::ask(cluster, table, controllers_if_known(cluster), silent).await
     }
 }
 
-/// Bad health is a result, not a failure.
+/// Runs all health checks. Bad health is reported in the rows, not as an error.
 ///
-/// NameServers and brokers are asked side by side, and later steps leave out those that have not responded. So a silent
-/// host costs one time-out.
+/// NameServers and brokers are queried concurrently, and later steps skip those that have not responded. So an
+/// unresponsive host costs only one time-out.
 pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let silent = SilentBrokers::default();
     let (answers, mut surveyed) = join(cluster.admin.each_nameserver(), Surveyed::ask_at_once(cluster, &silent)).await;
@@ -254,7 +254,8 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     Findings { survey: &survey, names: &names, answers: &answers, summaries }.fold(rows, servers.lost_hosts(&names))
 }
 
-/// Those that respond to this command. The leader's word counts too, unless a host may have died since it was given.
+/// The NameServers that respond to this command, plus those that the controllers' leader reports as reachable. The
+/// leader's report is ignored if a broker did not respond, since a host may have died after the report.
 fn running_nameservers(survey: &Survey, reach: &Reach) -> BTreeSet<String> {
     let mut running = reach.responding.clone();
     if let Some(all) = survey.controllers.as_ref().filter(|_| survey.all.iter().all(|broker| broker.state.is_ok())) {
@@ -263,7 +264,7 @@ fn running_nameservers(survey: &Survey, reach: &Reach) -> BTreeSet<String> {
     running
 }
 
-/// The brokers whose time lies far outside of `asked`, by this command's clock.
+/// Warns of each broker whose clock is far outside `asked`, the time span of the survey by this command's clock.
 fn clock_rows(all: &[Broker], asked: Range<Millis>) -> Vec<HealthCheck> {
     let row = |broker: &Broker| {
         let time = broker.text(CLOCK)?.parse::<i64>().ok()?;
@@ -279,12 +280,13 @@ fn clock_rows(all: &[Broker], asked: Range<Millis>) -> Vec<HealthCheck> {
     all.iter().filter_map(row).collect()
 }
 
-/// Masters and slaves.
+/// The number of registered broker processes, masters and slaves.
 fn processes(info: &ClusterInfo) -> usize {
     info.broker_addr_table.values().map(|broker| broker.broker_addrs.len()).sum()
 }
 
-/// A NameServer that is cut off still names a deposed master, and one that has just started does not know all brokers yet.
+/// Picks the most reliable NameServer response. A NameServer that is cut off still names a deposed master, and one that
+/// has just started does not know all brokers yet.
 fn best_informed<'a>(answers: &'a Answers, controllers: Option<&Controllers>) -> Option<&'a ClusterInfo> {
     let deposed = |info: &ClusterInfo| {
         let is_deposed = |(name, broker): &(&String, &BrokerData)| {
@@ -302,8 +304,8 @@ fn nameserver_rows(
     best: Option<&ClusterInfo>,
     controllers: Option<&Controllers>,
 ) -> Vec<HealthCheck> {
-    // A cluster with failover is made to run without one of its nodes. But some NameServer has to list the brokers: the
-    // controllers are asked separately, so they can respond although none has.
+    // A cluster with failover is designed to run without one of its nodes. But at least one NameServer must have listed
+    // the brokers: the controllers are queried separately, so they may respond although no NameServer did.
     let can_lose_one = best.is_some() && controllers.is_some_and(Controllers::have_majority);
     let if_one_fails = if can_lose_one { State::Warning } else { State::Failed };
     let finding = |answer: &Result<ClusterInfo, Error>| match answer {
@@ -323,7 +325,7 @@ fn nameserver_rows(
     answers.iter().map(|(address, answer)| HealthCheck::new("nameserver", None, address, finding(answer))).collect()
 }
 
-/// The controllers, the groups, and the brokers that routes or controllers know.
+/// The rows for the controllers, the replica groups, and the brokers known to the routes or the controllers.
 fn surveyed_rows(Survey { all, unlisted, controllers }: &Survey, reach: &Reach) -> Vec<HealthCheck> {
     let mut rows = Vec::new();
     if let Some(controllers) = controllers {
@@ -363,10 +365,10 @@ fn surveyed_rows(Survey { all, unlisted, controllers }: &Survey, reach: &Reach) 
     rows
 }
 
-/// The brokers that NameServers remember outside their routes.
+/// The rows for brokers that the NameServers remember but that are in no route.
 async fn unrouted_rows(cluster: &Cluster, Survey { all, unlisted, controllers }: &Survey) -> Vec<HealthCheck> {
     let mut unrouted = cluster.admin.unrouted_brokers().await;
-    // The controllers know better who is missing from their groups.
+    // For a group with failover, the controllers' list of missing members is more reliable.
     let is_managed = |name: &str| controllers.as_ref().is_some_and(|controllers| controllers.managed(name).is_some());
     unrouted.retain(|it| {
         !(it.lost && is_managed(&it.broker_name)) && unlisted.iter().all(|member| member.address != it.address)

@@ -39,7 +39,7 @@ record! {
     changes: String, "CHANGES";
 }
 
-/// Its result has a line for each entry that was replaced.
+/// Plans the import. Applying the plan returns a line for each entry that was replaced.
 pub async fn import(cluster: Cluster, args: ImportArgs) -> Result<Plan<Vec<ImportedEntry>, Vec<String>>> {
     match args.kind {
         Kind::Topics => import_all::<TopicConfig>(cluster, &args).await,
@@ -47,7 +47,7 @@ pub async fn import(cluster: Cluster, args: ImportArgs) -> Result<Plan<Vec<Impor
     }
 }
 
-/// What one master has, and what it gets.
+/// One master's existing entries, and the entries to write to it.
 struct Master<T> {
     name: String,
     address: String,
@@ -90,7 +90,8 @@ async fn import_all<T: Entry + 'static>(
     }))
 }
 
-/// An entry leaves alone the attributes that it does not name, so an ordered topic stays one.
+/// The key queues that each imported topic needs. An entry keeps the attributes that it does not name, so an ordered
+/// topic stays ordered.
 fn wanted_keys<T: Entry>(masters: &[Master<T>]) -> BTreeMap<String, Wanted> {
     let mut all = BTreeMap::<String, Wanted>::new();
     for master in masters {
@@ -125,7 +126,7 @@ async fn prepare<T: Entry>(cluster: &Cluster, entries: &[T]) -> Result<Vec<Maste
 const NEW: &str = "new";
 const UNCHANGED: &str = "none";
 
-/// What becomes of the entry at `index`. Brokers are named if they differ.
+/// Describes what the import changes in the entry at `index`. Brokers are named if they differ.
 fn describe<T: Entry>(masters: &[Master<T>], index: usize) -> String {
     let on = |master: &Master<T>| {
         let new = &master.new[index];

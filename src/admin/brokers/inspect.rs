@@ -95,7 +95,7 @@ pub async fn producers(cluster: Cluster, args: InspectArgs) -> Result<Vec<Connec
     Ok(connected_producers(&cluster, &args).await?.into_iter().map(row).collect())
 }
 
-/// Each producer with the names of its broker and its group.
+/// Each connected producer, with the names of its broker and its producer group.
 pub(crate) async fn connected_producers(
     cluster: &Cluster,
     args: &InspectArgs,

@@ -49,7 +49,7 @@ pub async fn delete(cluster: Cluster, Key { of, key }: Key) -> Result<Plan<Vec<K
     refuse_narrowed(&cluster)?;
     let namespace = of.namespace.clone();
     let mut changes = list(cluster.clone(), of).await?;
-    // No error if it is missing: another NameServer may still have it.
+    // A missing key is no error, because another NameServer may still have it.
     changes.retain(|pair| pair.key == key);
     let what = format!("`{key}` in `{namespace}` on {}", count(cluster.admin.nameservers().len() as i64, "NameServer"));
     Ok(Plan::new(format!("delete {what}"), changes, async move {

@@ -10,16 +10,17 @@ use crate::broker::admin::health::FENCED;
 use crate::env::Canary;
 use crate::proto::body::peers::{BalancerCheck, Checker, PeerReport};
 
-/// Requests at a time.
+/// The most concurrent requests.
 const PROBES_MAX: usize = 32;
-/// Members on so many other hosts have to get a balancer's checks. Some balancers check only the host of their own zone.
+/// A member counts as missing a balancer's health checks only if members on this many other hosts get them. Some
+/// balancers check only the host of their own zone.
 const WITNESSES_MIN: usize = 2;
-/// A series of checks that is older or slower than this comes from no balancer in use.
+/// A series of health checks that is older or slower than this is not from a balancer that is in use.
 const SERIES_MS_MAX: u64 = 180_000;
 /// Allows for checks that time out, and for reports that are made at different moments.
 const SLACK_MS: u64 = 4_000;
 
-/// A way that is broken.
+/// A broken network link.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Cut {
     /// The broker at the address `from` cannot connect to the address `to`.
@@ -30,11 +31,11 @@ pub(super) enum Cut {
     Checks { checker: Checker, group: String, to: String },
 }
 
-/// What metaq's brokers have found by new connections.
+/// Each metaq broker's report on opening new connections to its peers.
 pub(super) struct Reports<'a>(pub Vec<(&'a Broker, PeerReport)>);
 
 impl<'a> Reports<'a> {
-    /// Brokers that do not respond are left out.
+    /// Has each of metaq's brokers probe its peers. Brokers that do not respond are left out.
     pub async fn ask(cluster: &Cluster, all: &'a [Broker]) -> Reports<'a> {
         let probe = async |broker: &'a Broker| Some((broker, cluster.admin.probe_peers(&broker.address).await.ok()?));
         let brokers = all.iter().filter(|broker| broker.text(FENCED).is_some());
@@ -42,7 +43,7 @@ impl<'a> Reports<'a> {
         Reports(reports.into_iter().flatten().collect())
     }
 
-    /// The cuts that a second round confirms. `nameservers` are those that are known to run.
+    /// The broken links that a second round of probes confirms. `nameservers` are the NameServers known to be running.
     pub async fn cuts(&self, cluster: &Cluster, survey: &Survey, nameservers: &BTreeSet<String>) -> BTreeSet<Cut> {
         let running = running_members(survey).into_iter().chain(nameservers.iter().map(String::as_str)).collect();
         let first = self.suspects(&running);
@@ -86,7 +87,8 @@ impl<'a> Reports<'a> {
         cuts
     }
 
-    /// The checkers from which other members have got a whole series while this one has got nothing.
+    /// The balancers from which other members have received a whole series of health checks, while this member has
+    /// received none.
     fn missed_checkers(&self, broker: &Broker, own: &PeerReport) -> Vec<Checker> {
         let mut witnesses = BTreeSet::new();
         let is_candidate = broker.membership.as_ref().is_some_and(|it| !it.is_learner);
@@ -115,7 +117,8 @@ impl<'a> Reports<'a> {
     }
 }
 
-/// Both ports of each member that responds to this command. One that reopens its store has no replication port.
+/// The client and replication addresses of each member that responds to this command. A member that is reopening its
+/// store has no replication port.
 fn running_members(survey: &Survey) -> Vec<&str> {
     let routed = survey.all.iter().filter(|broker| broker.state.is_ok()).map(|broker| &broker.address);
     let unrouted = survey.unlisted.iter().filter(|member| member.is_cut_off).map(|member| &member.address);
@@ -131,7 +134,8 @@ mod tests {
     use super::super::memberships::Membership;
     use super::*;
 
-    /// The hosts that miss the checks, if each has last got one so long ago, and a series in so much time.
+    /// The hosts that miss the balancer's checks. `checks` has, for each host, the ms since its last check and the ms
+    /// that its last series took.
     fn missing(listened_ms: u64, checks: [Option<(u64, Option<u64>)>; 3]) -> Vec<String> {
         missing_from([1; 3], listened_ms, checks)
     }

@@ -15,20 +15,21 @@ record! {
     id: Option<i64>, "ID";
     /// `master` or `slave`.
     role: Option<&'static str>, "ROLE";
-    /// With failover. Unlike `id`, it stays when the member becomes the master.
+    /// The member id, with failover. Unlike `id`, it does not change when the member becomes the master.
     member_id: Option<u64>, "MEMBER";
     epoch: Option<i32>, "EPOCH";
     in_set: Option<bool>, "";
     doubted: Option<bool>, "";
-    /// Whom an election in its group waits for.
+    /// The members that an election in this replica group is waiting for.
     awaited: Option<String>, "";
     address: String, "ADDRESS";
-    /// For eyes: of a master `1 of 2`; of a slave `yes`, `no`, `doubted` or `learner`.
+    /// Display text: for a master, its slaves in sync, such as `1 of 2`; for a slave, `yes`, `no`, `doubted` or
+    /// `learner`.
     in_sync: Option<String>, "IN SYNC";
-    /// Of a master.
+    /// For a master: the number of its slaves that are in sync.
     slaves_in_sync: Option<i64>, "";
     slaves: Option<i64>, "";
-    /// Of a slave.
+    /// For a slave: whether it is in sync.
     is_in_sync: Option<bool>, "";
     lag_bytes: Option<i64>, "";
     lag_millis: Option<i64>, "";

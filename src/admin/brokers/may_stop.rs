@@ -106,10 +106,10 @@ async fn refuse_fewer_groups(cluster: &Cluster, name: &str, groups: u16) -> Resu
     Err(failure.hint("first retire the replica groups that would be left out, with `metaq broker retire`").into())
 }
 
-/// What would fail if the host stopped now.
+/// Lists what would fail if the host stopped now.
 ///
-/// The controllers hear of a lost server only after a time-out. So a server counts only if it also responds to this command.
-/// The checks from `no_balancers` do not count.
+/// The controllers notice a lost server only after a time-out, so a server counts only if it also responds to this
+/// command. Health checks from the addresses in `no_balancers` are ignored.
 pub(super) async fn objections(cluster: &Cluster, name: &str, no_balancers: &[IpAddr]) -> Result<Vec<String>> {
     let mut table = cluster.admin.clusters().await?.broker_addr_table;
     let controllers = cluster.admin.controllers().await?;
@@ -157,7 +157,8 @@ pub(super) async fn objections(cluster: &Cluster, name: &str, no_balancers: &[Ip
     Ok(objections)
 }
 
-/// Asks a member that has given no report once more. One that refuses is of a release without the request.
+/// Probes again each remaining member that sent no report on its links, and objects unless it refuses. A refusal means
+/// that its release lacks the request.
 async fn of_untried_links(cluster: &Cluster, survey: &Survey, reports: &Reports<'_>, host: &Host) -> Option<String> {
     let has_reported = |address: &str| reports.0.iter().any(|(broker, _)| broker.address == address);
     let left = survey.all.iter().filter(|it| it.membership.is_some() && it.state.is_ok() && !host.has(&it.address));
@@ -169,7 +170,8 @@ async fn of_untried_links(cluster: &Cluster, survey: &Survey, reports: &Reports<
     None
 }
 
-/// The servers that are left need every link between them, since any of them may become a master or the leader.
+/// Objects to a broken link between the remaining servers. They need every link, since any of them may become a master
+/// or the leader.
 fn of_link(cut: &Cut, host: &Host, no_balancers: &[IpAddr]) -> Option<String> {
     const NEEDED: &str = "the hosts that are left need that link";
     let objection = match cut {
@@ -203,7 +205,8 @@ async fn probe(cluster: &Cluster, nameservers: &[String]) -> Responding {
 
 type Table = BTreeMap<String, BrokerData>;
 
-/// Adds the brokers that any NameServer knows, because one that has just started lacks some. Returns those that lack a name.
+/// Adds to `table` the brokers that any NameServer knows, because a NameServer that has just started lacks some.
+/// Returns the NameServers that lack a broker name.
 fn complete(table: &mut Table, of_each: Vec<(String, Table)>) -> Vec<String> {
     for (name, data) in of_each.iter().flat_map(|(_, known)| known) {
         table.entry(name.clone()).or_insert_with(|| data.clone()).broker_addrs.extend(data.broker_addrs.clone());
@@ -232,13 +235,14 @@ impl Host {
         Ok(found)
     }
 
-    /// Beside addresses of a network, a loopback address means this machine: Debian resolves its own name to 127.0.1.1.
+    /// Finds the host's spellings among `known`. If the cluster has non-loopback addresses, a loopback address means
+    /// this machine: Debian resolves its own name to 127.0.1.1.
     fn among((name, its_ips): (&str, Vec<IpAddr>), known: Vec<(&str, Vec<IpAddr>)>, this_machine: IpAddr) -> Host {
         let has_network = known.iter().flat_map(|(_, ips)| ips).any(|ip| !ip.is_loopback());
         let machine = |ip: &IpAddr| if has_network && ip.is_loopback() { this_machine } else { *ip };
         let its = BTreeSet::from_iter(its_ips.iter().map(machine));
         let is_it = |(spelling, ips): &(&str, Vec<IpAddr>)| {
-            // The names of a pod that does not run have no address. One of them may add a domain to the other.
+            // The names of a stopped pod do not resolve, so compare them as text. One may be the other plus a domain.
             let adds_domain = spelling.strip_prefix(name).is_some_and(|domain| domain.starts_with('.'));
             let is_unresolved = its.is_empty() && ips.is_empty();
             *spelling == name || is_unresolved && adds_domain || ips.iter().any(|ip| its.contains(&machine(ip)))
@@ -290,7 +294,7 @@ fn of_nameservers(responding: &Responding, lacking: &[String], host: &Host) -> O
     })
 }
 
-/// Of a replica group with failover, whose sends need `needed` members.
+/// Objects if a replica group with failover, whose sends need `needed` members, cannot do without the host.
 fn of_set(name: &str, needed: usize, brokers: &[&Broker], survey: &Survey, host: &Host) -> Option<String> {
     let unrouted = survey.unlisted.iter().filter(|it| it.name == name && (it.is_joining || it.is_cut_off));
     let mut running = brokers.iter().map(|it| &it.address).chain(unrouted.map(|it| &it.address));
@@ -309,7 +313,7 @@ fn of_set(name: &str, needed: usize, brokers: &[&Broker], survey: &Survey, host:
     })
 }
 
-/// Of a replica group without failover. One that is drained takes no sends anyway.
+/// Objects if a replica group without failover cannot do without the host. A drained group takes no sends anyway.
 async fn of_manual(cluster: &Cluster, brokers: &[&Broker], all: &[Broker], host: &Host) -> Result<Option<String>> {
     let Some(master) = brokers.iter().find(|it| it.id == 0) else { return Ok(None) };
     if master.state.is_err() {

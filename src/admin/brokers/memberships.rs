@@ -11,18 +11,18 @@ use crate::proto::controller::{Group, GroupReport};
 /// A member's place in a group with automatic failover.
 #[derive(Clone, Debug)]
 pub(super) struct Membership {
-    /// Unlike the id in the routes, it stays when the member becomes the master.
+    /// The member id. Unlike the id in the routes, it does not change when the member becomes the master.
     pub id: u64,
     pub epoch: i32,
     pub is_master: bool,
     pub in_set: bool,
     pub is_doubted: bool,
     pub is_learner: bool,
-    /// It sends heartbeats.
+    /// Whether the controllers receive its heartbeats.
     pub is_alive: bool,
     /// Its heartbeats say that it does not hear from the master.
     pub misses_master: bool,
-    /// Of the master's slaves: those that could take over, and all but learners.
+    /// Two counts of the master's slaves: those that could take over, and all except learners.
     pub slaves: [i64; 2],
 }
 
@@ -47,7 +47,7 @@ impl Membership {
         self.in_set && !self.is_doubted
     }
 
-    /// For the column IN SYNC.
+    /// The member's text in the column IN SYNC.
     pub fn in_sync(&self) -> &'static str {
         match self {
             Membership { is_learner: true, .. } => "learner",
@@ -78,16 +78,17 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
         let group = controllers.managed(name).map(|(group, _)| group);
         let cluster = group.map(|group| group.cluster.clone());
         let mut members: Vec<_> = group.iter().flat_map(|group| &group.members).collect();
-        // After a disk was wiped, two members have one address: it goes to the one that lives, else to the newer.
+        // After a disk was wiped, two members have the same address. Match the live one first, otherwise the newer.
         members.sort_by_key(|(id, _)| std::cmp::Reverse((report.living.contains_key(id), **id)));
         for (id, member) in members {
             let membership = group.map(|group| Membership::of(group, report, *id));
             let is_it = |broker: &Broker| match controllers.is_outside {
-                // The routes have other addresses than the controllers know.
+                // At an outside port the routes have other addresses than the controllers, so match by id.
                 true => broker.id == *id as i64 || broker.id == 0 && membership.as_ref().is_some_and(|it| it.is_master),
                 false => broker.address == member.address,
             };
-            // The last one: a member that is still registered as a slave is not yet the master of the routes.
+            // Search from the end: a new master that is still registered as a slave is not yet the master in the
+            // routes.
             match all.iter_mut().rfind(|broker| broker.name == *name && broker.membership.is_none() && is_it(broker)) {
                 Some(broker) => broker.membership = membership,
                 // Members that share an outside address are listed once.
@@ -121,14 +122,14 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
     unlisted
 }
 
-/// Asks the members that the controllers do not hear: they may be running behind a broken link.
+/// Probes the members whose heartbeats do not reach the controllers: they may be running behind a broken link.
 pub(super) async fn find_cut_off(
     cluster: &Cluster,
     routed: &[String],
     unlisted: &mut [Unlisted],
     silent: &SilentBrokers,
 ) {
-    // Whoever responds at the address of a wiped disk is its successor.
+    // Skip addresses that are in use: a broker that responds at the address of a wiped member is its replacement.
     let joining = unlisted.iter().filter(|member| member.is_joining).map(|member| member.address.clone());
     let taken: Vec<String> = routed.iter().cloned().chain(joining).collect();
     let ask = async |member: &mut Unlisted| {

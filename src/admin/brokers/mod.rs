@@ -53,16 +53,16 @@ struct Broker {
     name: String,
     id: i64,
     address: String,
-    /// Its own words, or why there are none.
+    /// The broker's runtime information, or the error of the request for it.
     state: Result<BTreeMap<String, String>, Error>,
-    /// How replication stands there, if it tells.
+    /// The broker's replication state, if it reports one.
     replication: Option<HaRuntimeInfo>,
-    /// In a group with automatic failover.
+    /// The broker's membership, if its group has automatic failover.
     membership: Option<Membership>,
 }
 
 impl Broker {
-    /// Its state is empty until [`Broker::ask`].
+    /// A broker that has not been queried yet. Its state is empty until [`Broker::ask`].
     fn unasked(cluster: &str, name: &str, id: i64, address: &str) -> Broker {
         Broker {
             cluster: cluster.to_owned(),
@@ -79,7 +79,7 @@ impl Broker {
         let admin = &cluster.admin;
         self.state = silent.unless_silent(cluster, &self.address, admin.broker_state(&self.address)).await;
         if matches!(self.state, Ok(_) | Err(Error::Refused { .. })) {
-            // RocketMQ before 5.0 does not know the question.
+            // RocketMQ before 5.0 does not support this request.
             self.replication = admin.replication(&self.address).await.ok();
         }
     }
@@ -88,7 +88,7 @@ impl Broker {
         self.state.as_ref().ok()?.get(key).map(String::as_str)
     }
 
-    /// Why it has no state to show.
+    /// The text shown for a broker whose runtime information could not be fetched.
     fn silence(&self) -> &'static str {
         match self.state {
             Err(Error::Refused { code: response::NO_PERMISSION, .. }) => "no access",
@@ -101,11 +101,11 @@ impl Broker {
         self.text(key)?.split_whitespace().next()?.parse().ok()
     }
 
-    /// What its master says of a slave.
+    /// This slave's replication state, as its master reports it.
     fn at_master<'a>(&self, all: &'a [Broker]) -> Option<&'a HaConnectionRuntimeInfo> {
         let master = all.iter().find(|other| other.id == 0 && other.name == self.name && self.id != 0)?;
         let slaves = &master.replication.as_ref()?.ha_connection_info;
-        // An Apache master knows only where a slave comes from.
+        // An Apache master reports only a slave's address, not its id.
         let same_host = |slave: &&HaConnectionRuntimeInfo| host(&slave.addr) == host(&self.address);
         let same = slaves.iter().find(|slave| slave.broker_id == Some(self.id));
         same.or_else(|| slaves.iter().filter(|slave| slave.broker_id.is_none()).find(same_host))
@@ -161,7 +161,7 @@ struct SyncState {
     lag: Option<String>,
 }
 
-/// What the brokers and the controllers say.
+/// The state of the cluster, as the brokers and the controllers report it.
 struct Survey {
     /// The brokers of the routes.
     all: Vec<Broker>,
@@ -170,7 +170,7 @@ struct Survey {
 }
 
 impl Survey {
-    /// Whether a broker of this name is registered, or asks the controllers to be.
+    /// Whether a broker of this name is registered, or is applying to the controllers.
     fn has(&self, name: &str) -> bool {
         self.all.iter().any(|it| it.name == name) || self.unlisted.iter().any(|it| it.name == name)
     }
@@ -185,7 +185,8 @@ async fn survey(cluster: &Cluster) -> Result<Survey> {
     Ok(with_all_members(cluster, survey, &silent).await)
 }
 
-/// A NameServer lacks the members behind a cut link. The leader's has all that the controllers hear.
+/// Repeats the survey with the routes of the leader's NameServer if a live member is missing. A NameServer lacks the
+/// members behind a broken link, but the leader's has all whose heartbeats reach the controllers.
 async fn with_all_members(cluster: &Cluster, survey: Survey, silent: &SilentBrokers) -> Survey {
     let lacks_one = survey.unlisted.iter().any(|member| member.membership.as_ref().is_some_and(|it| it.is_alive));
     let Some(all) = survey.controllers.as_ref().filter(|all| lacks_one && all.have_majority()) else { return survey };
@@ -199,7 +200,8 @@ async fn controllers_if_known(cluster: &Cluster) -> Option<Controllers> {
     cluster.admin.controllers().await.ok().flatten()
 }
 
-/// Asks the controllers and all brokers side by side, so that a silent host costs one time-out however many it has.
+/// Queries the controllers and all brokers concurrently, so that an unresponsive host costs one time-out, however many
+/// servers it has.
 async fn survey_of(
     cluster: &Cluster,
     table: &BTreeMap<String, BrokerData>,
@@ -244,7 +246,7 @@ async fn within<T>(
     }
 }
 
-/// The name and the master's address of a broker that is called by its name or, as Apache's tools do, by an address.
+/// Looks up a broker by its name or, as Apache's tools do, by its master's address. Returns the name and that address.
 ///
 /// # Errors
 /// If there is no such broker.
@@ -267,7 +269,8 @@ fn host(address: &str) -> &str {
     without_name.rsplit_once(':').map_or(address, |(host, _)| host)
 }
 
-/// `0 B`, or `1.5 KiB, 2 s`; REP-7: what is not known is said so.
+/// Formats a replication lag as `0 B` or `1.5 KiB, 2 s`. An unknown lag is shown as `unknown`, so that it is not
+/// mistaken for none.
 fn lag_text(bytes: Option<i64>, millis: Option<i64>) -> String {
     match (bytes, millis) {
         (None, _) => "unknown".to_owned(),

@@ -44,12 +44,12 @@ record! {
     broker: String, "BROKER";
     id: u64, "MEMBER";
     address: String, "ADDRESS";
-    /// Where its log ends; null while it is down.
+    /// The end offset of the member's commit log; null while the member is down.
     log_end: Option<u64>, "";
     log: Option<String>, "LOG END";
 }
 
-/// For a group that the controllers manage or are about to adopt.
+/// Plans a promotion in a replica group that the controllers manage or are about to adopt.
 pub(super) async fn promote(cluster: Cluster, all: Controllers, args: PromoteArgs) -> Result<Plan<Candidates>> {
     let name = args.broker.clone();
     let settled = if all.have_majority() { None } else { Some(after_election(&cluster).await?) };
@@ -86,7 +86,8 @@ fn may_lose_more(planned: Option<&Group>, now: &Group, id: Option<u64>) -> bool 
     has_new_master || planned.zip(id).is_some_and(|(group, id)| group.trusts(id))
 }
 
-/// `planned` is the group that the plan was made for; `None` before its adoption.
+/// Orders the promotion, and waits for the new master. `planned` is the group's state when the plan was made; `None`
+/// before its adoption.
 async fn elect(cluster: &Cluster, name: &str, id: Option<u64>, force: bool, planned: Option<&Group>) -> Result<()> {
     let is_due = |all: &Controllers| -> Result<bool> {
         if id.and_then(|id| led_by(all, name, id)).is_some() {
@@ -100,7 +101,7 @@ async fn elect(cluster: &Cluster, name: &str, id: Option<u64>, force: bool, plan
     };
     let promotion = Order::Promote { name: name.to_owned(), id, force };
     let order = async || order_if_due(cluster, &promotion, &is_due).await;
-    // An order that names no member would elect another one each time.
+    // Do not retry an order that names no member: each attempt would elect another one.
     let mut group = if id.is_some() { ask_again(cluster, order).await? } else { order().await? };
     // A group that was adopted by this order elects its master afterwards.
     let has_master = async || {
@@ -134,7 +135,8 @@ async fn elect(cluster: &Cluster, name: &str, id: Option<u64>, force: bool, plan
     Ok(())
 }
 
-/// Without inner credentials, member `id` may have missed changes of users.
+/// Warns if member `id` has other users than the master. Without inner credentials, it may have missed changes of
+/// users.
 async fn warn_of_other_users(cluster: &Cluster, group: &Group, report: &GroupReport, id: u64) {
     let Some(master) = group.master.filter(|master| report.living.contains_key(master)) else { return };
     let addresses = [master, id].map(|id| group.members[&id].address.as_str());

@@ -38,13 +38,13 @@ record! {
     log: String, "LOG END";
 }
 
-/// Who may become the master.
+/// The brokers that may become the master.
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Candidates {
     Slaves(Vec<SlaveLog>),
     Members(Vec<MemberLog>),
-    /// Of a group that the controllers have not adopted yet.
+    /// The brokers of a replica group that the controllers have not adopted yet.
     Applicants(Vec<BrokerAddress>),
 }
 
@@ -58,10 +58,10 @@ impl From<Candidates> for Listing {
     }
 }
 
-/// How many slaves are asked to become the master, if another one turns out to have more of the log each time.
+/// The most promotion attempts. Another attempt follows when a different slave turns out to have a newer log.
 const TRIES: usize = 3;
 
-/// A slave that answers.
+/// A slave that responded, with the state of its log.
 #[derive(Clone)]
 struct Slave {
     id: i64,
@@ -99,13 +99,13 @@ async fn refuse_second_master(cluster: &Cluster, data: &BrokerData, args: &Promo
 }
 
 async fn promote_slave(cluster: Cluster, args: PromoteArgs, data: BrokerData, mut chosen: Slave) -> Result<()> {
-    // INV-OP-3: the master may have returned while the operator was asked.
+    // INV-OP-3: check again, since the master may have returned during the confirmation prompt.
     if let Some(now) = cluster.admin.clusters().await?.broker_addr_table.get(&args.broker) {
         refuse_second_master(&cluster, now, &args).await?;
     }
     let mut tries = 1;
     loop {
-        // The slave may not have heard yet that the master is gone; here it was looked at.
+        // The slave may not have noticed yet that the master is gone, but this command has checked that.
         let refused = match cluster.admin.promote(&chosen.address, true, args.force).await {
             Ok(end) => {
                 let Slave { id, address, .. } = chosen;
@@ -115,7 +115,8 @@ async fn promote_slave(cluster: Cluster, args: PromoteArgs, data: BrokerData, mu
             }
             Err(refused) => refused,
         };
-        // Another one may have been writing what it had got of the master when it was asked where its log ends.
+        // Compare the logs again: another slave may still have been writing data from the master when it reported its
+        // log's end.
         let newest = choose(&slaves(&cluster, &data).await, &args)?.clone();
         if newest.id == chosen.id || tries == TRIES {
             let is_unsafe = refused.reason() == Some(Reason::UnsafePromotion);
@@ -130,7 +131,7 @@ async fn promote_slave(cluster: Cluster, args: PromoteArgs, data: BrokerData, mu
     }
 }
 
-/// Says what the new master waits for.
+/// Tells the operator how many replicas the new master's sends wait for.
 async fn note_promise(cluster: &Cluster, address: &str) {
     match cluster.admin.replication(address).await.ok().and_then(|state| state.nodes_needed) {
         Some(1) => note!(cluster, "it is an ASYNC_MASTER: sends wait for no slave"),
@@ -144,7 +145,7 @@ async fn note_promise(cluster: &Cluster, address: &str) {
     }
 }
 
-/// The slaves that answer.
+/// Fetches the log state of each slave, and warns of slaves that do not respond.
 async fn slaves(cluster: &Cluster, data: &BrokerData) -> Vec<Slave> {
     let mut slaves = Vec::new();
     for (id, address) in data.broker_addrs.iter().filter(|(id, _)| **id > 0) {
@@ -156,7 +157,7 @@ async fn slaves(cluster: &Cluster, data: &BrokerData) -> Vec<Slave> {
     slaves
 }
 
-/// The slave asked for, or the one whose log is newest.
+/// The slave that `--id` names, or else the one with the newest log.
 fn choose<'a>(slaves: &'a [Slave], args: &PromoteArgs) -> Result<&'a Slave> {
     let Some(newest) = slaves.iter().max_by(|one, other| one.log.compare(&other.log).then(other.id.cmp(&one.id)))
     else {

@@ -12,7 +12,7 @@ use crate::client::KnownGroups;
 use crate::proto::roster::Listed;
 
 record! {
-    /// The brokers of one name.
+    /// A replica group: the master and slaves that share a broker name.
     ReplicaGroup, "no broker has registered yet";
     broker: String, "BROKER";
     cluster: String, "CLUSTER";
@@ -24,9 +24,9 @@ record! {
     hosts: Vec<String>, "HOSTS";
     /// The hosts that `cluster vacate` keeps the master off.
     vacated: Vec<String>, "VACATED";
-    /// The topics, groups and users whose last change it has missed.
+    /// The topics, consumer groups and users whose last change this replica group has missed.
     lacks: Vec<String>, "";
-    /// For eyes.
+    /// Display text: a summary of `lacks`.
     lacking: Option<String>, "LACKS";
 }
 
@@ -36,7 +36,7 @@ pub async fn list(cluster: Cluster, _: NoArgs) -> Result<Vec<ReplicaGroup>> {
     Ok(known.roster.iter().map(|(name, listed)| row(&known, name, listed)).collect())
 }
 
-/// Those of its members, also of the ones that are down.
+/// The addresses of a replica group's members, including those that are down.
 pub(super) fn addresses(listed: &Listed) -> impl Iterator<Item = &String> {
     let routed = listed.routed.iter().flat_map(|broker| broker.broker_addrs.values());
     let members = listed.managed.iter().flat_map(|group| group.members.values()).map(|member| &member.address);

@@ -70,7 +70,7 @@ pub async fn retire(cluster: Cluster, args: RetireArgs) -> Result<Plan<Vec<Repli
         return Ok(reinstate(cluster, known, name));
     }
     let Some(listed) = known.roster.get(&name) else {
-        // An earlier try may have ended halfway.
+        // An earlier run may have been interrupted.
         return Ok(Plan::new(format!("finish retiring {name}"), Vec::new(), async move {
             finish(&cluster, &known, &name).await?;
             Ok(refuse_applicants(&known, &name)?)
@@ -95,7 +95,7 @@ pub async fn retire(cluster: Cluster, args: RetireArgs) -> Result<Plan<Vec<Repli
     let changes = vec![row(&known, &name, listed)];
     let is_routed = listed.routed.is_some();
     Ok(Plan::new(what, changes, async move {
-        // A group that was down may have returned while the operator was asked.
+        // A group that was down may have returned during the confirmation prompt.
         let closes = is_checked || !args.force && runs(&cluster.admin.known_groups().await?, &name);
         let closes = closes && !cluster.env.canary(Canary::RetireChecksOnlyBefore);
         match check_and_order(&cluster, &args, closes, has_failover).await {
@@ -123,7 +123,8 @@ fn runs(known: &KnownGroups, name: &str) -> bool {
         || known.roster.get(name).is_some_and(|listed| listed.routed.is_some())
 }
 
-/// INV-OP-3: the check that counts comes after the operator's answer, and after the group has begun to refuse sends.
+/// Checks that the group is empty, and with failover orders its retirement. INV-OP-3: the decisive check comes after
+/// the operator's confirmation, and after the group has begun to refuse sends.
 async fn check_and_order(cluster: &Cluster, args: &RetireArgs, closes: bool, has_failover: bool) -> Result<()> {
     let name = &args.broker;
     if !args.force {
@@ -145,7 +146,7 @@ async fn check_and_order(cluster: &Cluster, args: &RetireArgs, closes: bool, has
     Ok(())
 }
 
-/// Takes the name off the NameServers' list, and off the lists of ordered topics.
+/// Removes the broker name from the NameServers' list, and from the key queues of ordered topics.
 async fn finish(cluster: &Cluster, known: &KnownGroups, name: &str) -> Result<()> {
     let has_failover = |all: &Controllers| all.managed(name).is_some() || all.overview.retired.contains(name);
     if known.controllers.as_ref().is_some_and(has_failover) {
@@ -181,7 +182,8 @@ async fn finish(cluster: &Cluster, known: &KnownGroups, name: &str) -> Result<()
     Ok(())
 }
 
-/// A name counts as retired while any NameServer says so. So a repeat, also of `--undo`, writes to all of them again.
+/// Warns of NameServers that missed the change. A name counts as retired while any NameServer says so, so a repeated
+/// command, also with `--undo`, writes to all of them again.
 fn warn_of_missed_nameservers(cluster: &Cluster) {
     let missed = named(&cluster.admin.missed_masters().nameservers);
     if !missed.is_empty() {
@@ -189,7 +191,8 @@ fn warn_of_missed_nameservers(cluster: &Cluster) {
     }
 }
 
-/// Takes the name off the lists in the records of pauses. Resuming or cancelling would write it back.
+/// Removes the broker name from the key queues recorded in pauses. Otherwise resuming or cancelling a pause would write
+/// it back.
 async fn remove_from_pauses(cluster: &Cluster, name: &str) -> Result<()> {
     let brokers = cluster.admin.clusters().await?.broker_addr_table;
     for broker in brokers.values().filter(|it| it.broker_name != name) {
@@ -231,7 +234,8 @@ async fn cluster_of(cluster: &Cluster, known: &KnownGroups, name: &str) -> Resul
     Ok(pairs.remove(name).unwrap_or_default())
 }
 
-/// No order stops a broker that asks for a retired name with an empty store.
+/// Fails if brokers with empty stores are applying under the retired name, since no order of the controllers stops
+/// them.
 fn refuse_applicants(known: &KnownGroups, name: &str) -> Result<(), Failure> {
     let report = known.controllers.as_ref().and_then(|all| all.overview.groups.get(name));
     let Some(report) = report.filter(|report| !report.applicants.is_empty()) else { return Ok(()) };
@@ -268,14 +272,14 @@ fn reinstate(cluster: Cluster, known: KnownGroups, name: String) -> Plan<Vec<Rep
     })
 }
 
-/// The lists that name a broker.
+/// The key queues that include this broker, by topic.
 pub(super) async fn topics_with_keys_at(cluster: &Cluster, name: &str) -> Result<BTreeMap<String, KeyQueues>> {
     let lists = key_lists(cluster, |broker| broker == name).await?;
     Ok(lists.into_iter().filter(|(_, list)| list.contains_key(name)).collect_map())
 }
 
-/// Each topic's list at each broker that runs, or else at the NameServers. Brokers differ after an interrupted command.
-/// A broker that `leaves` need not respond.
+/// Each topic's key queues at each running broker, or else at the NameServers. Brokers can differ after an interrupted
+/// command. A broker for which `leaves` is true need not respond.
 pub(super) async fn key_lists(cluster: &Cluster, leaves: impl Fn(&str) -> bool) -> Result<Vec<(String, KeyQueues)>> {
     let mut lists: Vec<(String, KeyQueues)> = Vec::new();
     for broker in cluster.admin.clusters().await?.broker_addr_table.into_values() {
@@ -307,7 +311,7 @@ async fn refuse_keys(cluster: &Cluster, name: &str) -> Result<()> {
     Err(Failure::refused(format!("{name} has keys of {}", named(keyed.keys()))).hint(move_hint(cluster, name)).into())
 }
 
-/// One round of `broker remaining`. Returns the `since` for the next one.
+/// Runs one round of `broker remaining`, and fails if messages remain. Returns the `since` for the next round.
 async fn refuse_remaining(cluster: &Cluster, args: &RetireArgs, since: Option<Since>) -> Result<Option<Since>> {
     let name = &args.broker;
     let patience = Patience { settle: Duration::ZERO, ignore_group: args.ignore_group.clone(), abandon: args.abandon };

@@ -27,7 +27,7 @@ pub struct ShowSettings {
 
 record! {
     Setting, "no matching settings";
-    /// Only of NameServers.
+    /// The NameServer's address. Absent for a broker's settings.
     #[serde(skip_serializing_if = "Option::is_none")]
     address: Option<String>, "NAMESERVER";
     key: String, "KEY";
@@ -35,16 +35,18 @@ record! {
     /// Only while `value` is saved and waits for a restart: the value that the server uses until then.
     #[serde(skip_serializing_if = "Option::is_none")]
     in_effect: Option<String>, "";
-    /// As in the settings reference. It is null at a server that is not metaq's, and so are the fields below.
+    /// The description from the settings reference. It is null at a server that is not metaq's, and so are the fields
+    /// below.
     meaning: Option<String>, "";
     /// `ms`, `s`, `h`, `bytes` or `%`; null for a count or a text.
     unit: Option<&'static str>, "";
     default: Option<String>, "";
-    /// What a change by request does: `live`, `restart`, or `startup only` if it is refused.
+    /// When a change by request takes effect: `live`, `restart`, or `startup only` if such a change is refused.
     change: Option<&'static str>, "";
 }
 
-/// Every release of metaq lists these keys, and Apache's servers do not. Theirs have other defaults and rules for a change.
+/// These two keys identify metaq: every release lists them, and Apache's servers do not. Apache's settings have other
+/// defaults and other rules for changes.
 const OWN_BROKER_KEY: &str = "halfMessagesMax";
 const OWN_NAME_SERVER_KEY: &str = "maxRouteEntries";
 

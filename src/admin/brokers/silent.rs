@@ -14,7 +14,8 @@ use crate::env::Canary;
 pub(super) struct SilentBrokers(Mutex<BTreeMap<String, Error>>);
 
 impl SilentBrokers {
-    /// The outcome of `request` to `address`. A broker that was silent before is not asked, and its earlier error is returned.
+    /// Runs `request` to `address`. If that broker has timed out before, returns the earlier error without sending the
+    /// request.
     pub async fn unless_silent<T>(
         &self,
         cluster: &Cluster,

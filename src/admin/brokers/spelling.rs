@@ -24,7 +24,7 @@ pub async fn registered_address(cluster: &Cluster, typed: &str) -> Option<String
             return Some(address.clone());
         }
     }
-    // Inside a container the broker is at an address that no route has, and only it can say who it is.
+    // Inside a container the broker has an address that is in no route, so identify it by its own settings.
     let settings = properties::parse(&cluster.admin.broker_settings(typed).await.ok()?);
     let setting = |key: &str| settings.iter().find(|(name, _)| name == key).map(|(_, value)| value);
     let broker =
@@ -35,7 +35,7 @@ pub async fn registered_address(cluster: &Cluster, typed: &str) -> Option<String
     // With failover, the id in the routes is not that of the settings.
     let id = setting("brokerId").filter(|_| setting("enableFailover").is_none_or(|it| it != "true"));
     let registered = own.or_else(|| broker.broker_addrs.get(&id?.parse().ok()?))?;
-    // A balancer may lead the next connection to another member.
+    // Do not keep using a service address: the balancer may send the next connection to another member.
     #[cfg(feature = "tokio")]
     if setting("serviceAddress").is_none_or(|service| super::host(service) != host) {
         connect_as_typed(cluster, registered.clone(), typed).await;
@@ -43,7 +43,8 @@ pub async fn registered_address(cluster: &Cluster, typed: &str) -> Option<String
     Some(registered.clone())
 }
 
-/// Has this process reach the broker where it has responded. Its registered address may work only outside.
+/// Redirects this process's connections for `registered` to `typed`, where the broker has responded. The registered
+/// address may work only outside the container.
 #[cfg(feature = "tokio")]
 async fn connect_as_typed(cluster: &Cluster, registered: String, typed: &str) {
     const CONNECT_LIMIT: std::time::Duration = std::time::Duration::from_secs(3);

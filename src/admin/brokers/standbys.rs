@@ -52,7 +52,7 @@ record! {
     offsets_behind: Option<String>, "OFFSETS BEHIND";
     /// For how long the standby and the controllers have not heard each other.
     silent_millis: u64, "";
-    /// The standby itself has responded, not the cluster.
+    /// Whether this row comes from the standby itself, rather than from the cluster.
     is_local: bool, "";
     trouble: Option<String>, "TROUBLE";
     /// The keys in which the standby's settings promise less than the master's.
@@ -145,7 +145,7 @@ pub async fn wait(cluster: Cluster, WaitArgs { name, timeout }: WaitArgs) -> Res
     }
 }
 
-/// The present time of each replica group's master. A standby's completeness is by those clocks.
+/// The current time at each replica group's master. A standby's progress is measured by those clocks.
 async fn times_of_masters(cluster: &Cluster) -> Result<BTreeMap<String, Millis>> {
     let known = cluster.admin.known_groups().await?;
     let times = known.roster.iter().map(async |(name, listed)| {

@@ -10,23 +10,24 @@ use crate::broker::admin::health::{TIER_BACKUP_AGE, TIER_BYTES};
 use crate::env::Millis;
 
 record! {
-    /// What a broker does not report is null.
+    /// One broker's statistics. A figure that the broker does not report is null.
     BrokerStats, "no broker is registered";
     broker: String, "BROKER";
     id: i64, "ID";
     up_seconds: Option<i64>, "";
-    /// For eyes: how long it has run, or why it does not say.
+    /// Display text: the uptime, or why it is unknown.
     up: String, "UP";
     in_per_second: Option<f64>, "IN/S";
     out_per_second: Option<f64>, "OUT/S";
     in_today: Option<i64>, "IN TODAY";
     out_today: Option<i64>, "OUT TODAY";
-    /// For eyes: of a master `1 of 2`; of a slave `yes`, `no`, `doubted` or `learner`.
+    /// Display text: for a master, its slaves in sync, such as `1 of 2`; for a slave, `yes`, `no`, `doubted` or
+    /// `learner`.
     in_sync: Option<String>, "IN SYNC";
-    /// Of a master.
+    /// For a master: the number of its slaves that are in sync.
     slaves_in_sync: Option<i64>, "";
     slaves: Option<i64>, "";
-    /// Of a slave.
+    /// For a slave: whether it is in sync.
     is_in_sync: Option<bool>, "";
     lag_bytes: Option<i64>, "";
     lag_millis: Option<i64>, "";
@@ -39,7 +40,7 @@ record! {
     index_behind_bytes: Option<i64>, "INDEX BEHIND";
     waiting_pulls: Option<i64>, "LONG POLLS";
     oldest: Option<Millis>, "OLDEST";
-    /// With a bucket: the bytes there.
+    /// With object storage: the bytes in the bucket.
     tier_bytes: Option<i64>, "";
     /// At a master that writes to a bucket: how long ago a backup last held everything.
     backup_age_millis: Option<i64>, "";

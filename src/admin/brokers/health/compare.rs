@@ -12,12 +12,12 @@ use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::key_queues;
 use crate::proto::message::system::is_system_group;
 
-/// Differences that one row names.
+/// The most differences that one row names.
 const NAMED_MAX: usize = 5;
 
-/// A key with one of these in its name says where a broker is, or where its files are.
+/// A setting whose key contains one of these holds an address or a path, which differs between brokers.
 const PLACES: [&str; 8] = ["Addr", "Dir", "Host", "IP", "Path", "Port", "aclFile", ".file"];
-/// The other keys in which members differ on purpose: who each is, the size of its machine, and secrets.
+/// The other keys in which members differ on purpose: identity, machine size, and secrets.
 const OWN_KEYS: [&str; 13] = [
     "asyncLearner",
     "brokerId",
@@ -43,7 +43,8 @@ pub fn is_group_key(key: &str) -> bool {
     key == "serviceAddress" || !is_own && PLACES.iter().all(|place| !key.contains(place))
 }
 
-/// The shared keys that differ, in words. A key that only one side has is one that the other's release lacks.
+/// Lists the shared keys whose values differ. A key that only one side has is skipped, since the other's release lacks
+/// it.
 pub fn settings([one, other]: [&Settings; 2], is_shared: impl Fn(&str) -> bool) -> Option<Value> {
     let differing = one.iter().filter_map(|(key, value)| {
         let theirs = other.get(key).filter(|theirs| *theirs != value && is_shared(key))?;
@@ -52,7 +53,7 @@ pub fn settings([one, other]: [&Settings; 2], is_shared: impl Fn(&str) -> bool) 
     named(differing.map(Value::Phrase).collect())
 }
 
-/// Users, topics or consumer groups, each with a text that is equal where they are.
+/// A broker's users, topics or consumer groups. Each entry is reduced to a string for comparison.
 #[derive(Default)]
 pub struct Table {
     entries: BTreeMap<String, String>,
@@ -60,7 +61,7 @@ pub struct Table {
     automatic: Option<String>,
     /// The names that another broker need not have.
     optional: BTreeSet<String>,
-    /// A second text that another broker may have for a name.
+    /// For some names, a second string that also counts as equal at another broker.
     alternatives: BTreeMap<String, String>,
     /// The write queues of each topic.
     queues: BTreeMap<String, i32>,
@@ -70,7 +71,7 @@ pub struct Table {
 
 impl Table {
     pub fn of_users(users: &[UserInfo], acls: &[AclInfo]) -> Table {
-        // Sorted, because the order of grants means nothing.
+        // Use sorted sets, because the order of grants is irrelevant.
         let mut facts: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
         for UserInfo { username, user_type, user_status, rotating, limits, .. } in users {
             let fact = format!("{user_type:?} {user_status:?} {rotating} {limits:?}");
@@ -87,7 +88,7 @@ impl Table {
         Table { entries: entries.collect_map(), ..Table::default() }
     }
 
-    /// `creates` is the broker's `autoCreateSubscriptionGroup`.
+    /// Builds the table of consumer groups. `creates` is the broker's `autoCreateSubscriptionGroup`.
     pub fn of_groups(
         groups: BTreeMap<String, SubscriptionGroupConfig>,
         read_to: Option<String>,
@@ -140,13 +141,13 @@ impl Table {
 #[derive(Clone, Copy)]
 pub struct Side<'a> {
     pub label: &'a Value,
-    /// Older releases report none.
+    /// The broker's digest of the table. Older releases report none.
     pub digest: Option<&'a str>,
     /// `None` if it could not be read, as without the right to list it.
     pub table: Option<&'a Table>,
 }
 
-/// The names that differ, in words.
+/// Lists the entries that differ between two brokers' tables, for a finding.
 pub fn tables([one, other]: [Side<'_>; 2]) -> Option<Value> {
     let digests_differ = one.digest.zip(other.digest).is_some_and(|(one, other)| one != other);
     let Some((ours, theirs)) = one.table.zip(other.table) else {
@@ -171,8 +172,8 @@ pub fn tables([one, other]: [Side<'_>; 2]) -> Option<Value> {
     })
 }
 
-/// What [`tables`] accepts, but an interrupted command leaves too: other numbers of queues, and a name that only one side
-/// has and a first use would create.
+/// Lists differences that [`tables`] tolerates, but that an interrupted command can also cause: different queue counts,
+/// and an entry that only one side has and that a first use would create.
 pub fn variations([one, other]: [Side<'_>; 2]) -> Option<Value> {
     let (ours, theirs) = one.table.zip(other.table)?;
     let read_to = ours.read_to.iter().chain(&theirs.read_to).min();

@@ -22,10 +22,10 @@ use crate::maps::CollectMap;
 use crate::proto::body::permission::is_writable;
 use crate::proto::body::BrokerData;
 
-/// Of a broker's consumer groups, this much is read: about 1,200 groups.
+/// The most bytes of a broker's consumer group table that are read: about 1,200 groups.
 const GROUPS_BYTES: usize = 512 << 10;
 
-/// A broker that has told its settings.
+/// A broker whose settings have been fetched.
 struct Known<'a> {
     broker: &'a Broker,
     settings: Settings,
@@ -41,16 +41,16 @@ enum Subject {
 
 /// How one broker's table compares with the first broker's.
 struct Compared {
-    /// Its index among the others.
+    /// The broker's index in `others`.
     at: usize,
     differing: Option<Value>,
-    /// See [`compare::variations`].
+    /// The tolerated differences, from [`compare::variations`].
     varying: Option<Value>,
 }
 
 /// One warning for each broker and subject that differs.
 pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
-    // Only metaq's brokers say whether they are fenced. Apache's have other keys and defaults.
+    // Compare only metaq's brokers, which alone report whether they are fenced. Apache's have other keys and defaults.
     let comparable: Vec<&Broker> = all.iter().filter(|broker| broker.text(FENCED).is_some()).collect();
     if comparable.len() < 2 {
         return Vec::new();
@@ -67,14 +67,14 @@ pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
         clusters.entry(&master.broker.cluster).or_default().push(master);
     }
     for masters in clusters.values_mut() {
-        // Two masters can differ although each agrees with a drained one.
+        // Do not use a drained master as the reference: two masters can differ although each agrees with a drained one.
         masters.sort_by_key(|master| master.is_drained());
         rows.extend(of_masters(cluster, masters[0], &masters[1..]).await);
     }
     rows
 }
 
-/// The users that differ between the two brokers at these addresses, in words.
+/// Lists the users that differ between the two brokers at these addresses, for a warning.
 pub async fn differing_users(cluster: &Cluster, [one, other]: [&str; 2]) -> Option<String> {
     let (ours, theirs) = join(users_at(cluster, one), users_at(cluster, other)).await;
     let found = compare::tables([
@@ -203,7 +203,8 @@ impl<'a> Known<'a> {
         permission.is_some_and(|permission| !is_writable(permission))
     }
 
-    /// The digests are keyed with the inner secrets, of which brokers that can reach each other share one.
+    /// Whether the two brokers share no inner secret. Their digests are keyed with these secrets, and brokers need a
+    /// common one to reach each other.
     fn has_other_secrets(&self, other: &Known<'_>) -> bool {
         let of = |it: &Known<'_>| it.broker.text(digests::SECRETS).filter(|text| !text.is_empty()).map(str::to_owned);
         of(self)
@@ -218,7 +219,7 @@ impl<'a> Known<'a> {
 }
 
 impl Subject {
-    /// The index of each of `others` that differs from `first`, and in what.
+    /// The index of each of `others` that differs from `first`, with the differences.
     async fn differences(self, cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>]) -> Vec<(usize, Value)> {
         let compared = self.compare(cluster, first, others).await;
         compared.into_iter().filter_map(|it| Some((it.at, it.differing?))).collect()

@@ -8,13 +8,14 @@ use crate::config::controller::ControllerConfig;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Remedy {
     Request,
-    /// No request may change the key.
+    /// No request may change the key, so the server must be restarted with a new value.
     Restart,
-    /// The store's files have the value.
+    /// The value is fixed by the store's files, so the server needs a new store.
     NewStore,
 }
 
-/// The shared keys that differ, in words, each list with its step. `set` is the command that changes both servers.
+/// Lists the shared keys that differ, grouped by remedy, each list with its advice. `set` is the command that changes
+/// both servers.
 pub fn find(both: [&Settings; 2], is_shared: fn(&str) -> bool, set: &str) -> Vec<(Value, Sentence)> {
     let listed = Vec::from_iter(both.iter().filter_map(|settings| settings.get("configBlackList")).cloned());
     let broker = BrokerConfig { config_black_list: listed.join(";"), ..BrokerConfig::default() };

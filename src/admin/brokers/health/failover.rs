@@ -11,7 +11,8 @@ use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::client::Controllers;
 use crate::proto::controller::{GroupReport, Twin};
 
-/// Each controller's address and finding, then those about all of them; without a majority, only one.
+/// Each controller's address and finding, followed by the findings about all of them. Without a majority, a single
+/// finding.
 pub fn of_controllers<'a>(all: &'a Controllers, reach: &'a Reach) -> Vec<(&'a str, Finding)> {
     if !all.have_majority() {
         return vec![("-", (State::Failed, without_majority(all, reach)))];
@@ -42,14 +43,14 @@ pub fn of_controllers<'a>(all: &'a Controllers, reach: &'a Reach) -> Vec<(&'a st
     findings.chain(warnings.map(|(address, what)| (address, (State::Warning, what)))).collect()
 }
 
-/// The controller that was asked may be the one that is cut off.
+/// Explains a missing majority. The controller that was queried may itself be the one that is cut off.
 fn without_majority(all: &Controllers, reach: &Reach) -> Sentence {
     let runs = |address: &&str| *address != all.asked && reach.responding.contains(*address);
     let running: Vec<&str> = all.voters().map(|voter| voter.address.as_str()).filter(runs).collect();
     let what = no_majority(all);
     let asked = &all.asked;
     let others = all_of(running.iter().copied());
-    // Under another spelling, the one that was asked is among `running`.
+    // If the queried controller is listed under another spelling of its address, `running` already counts it.
     let is_uncounted = all.voters().any(|voter| voter.address == *asked);
     if 2 * (running.len() + usize::from(is_uncounted)) <= all.voters().count()
         || running.is_empty()
@@ -73,7 +74,7 @@ fn without_majority(all: &Controllers, reach: &Reach) -> Sentence {
     )
 }
 
-/// Of a broker that responds, although `controller` does not hear it.
+/// Describes a broker that responds, although its heartbeats do not reach `controller`.
 fn cut_off(controller: Option<&str>) -> Sentence {
     let controller = match controller {
         Some(address) => sentence!("the controller {0}", address),
@@ -82,7 +83,7 @@ fn cut_off(controller: Option<&str>) -> Sentence {
     sentence!("runs, but its heartbeats do not reach {0}: check the network between them", controller)
 }
 
-/// Whether the group of this name has a master; `None` if it is promoted by hand and stays so.
+/// The finding on whether this replica group has a master. `None` for a group that stays with manual promotion.
 pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all: &[Broker]) -> Option<Finding> {
     let routed = all.iter().find(|broker| broker.name == name && broker.id == 0);
     let Some((group, _)) = controllers.managed(name) else {
@@ -126,7 +127,7 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
     }
     let what = match (group.master.filter(|id| report.living.contains_key(id)), &report.awaited) {
         (Some(id), _) => sentence!("member {0} was elected, and is not registered as the master yet", id as i64),
-        // A controller without a majority takes no order, and the others may have elected a master long ago.
+        // A controller without a majority accepts no order, and the others may have elected a master long ago.
         (None, _) if !controllers.have_majority() => {
             sentence!("has no master, as far as {0} knows", &controllers.asked)
         }
@@ -153,7 +154,7 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
     Some((State::Failed, what))
 }
 
-/// A second process that the controllers keep out of a group.
+/// The finding for a second process that claims a member's address, and that the controllers keep out of the group.
 pub fn of_twin(twin: &Twin) -> Finding {
     let what = sentence!(
         "a second process on the machine {0} claims this address, and is kept out: stop it, or give it an address \
@@ -163,7 +164,7 @@ pub fn of_twin(twin: &Twin) -> Finding {
     (State::Warning, what)
 }
 
-/// What is not well about a registered slave's place in its group.
+/// The warning about a registered slave's membership in its group, if there is a problem.
 pub fn of_slave(membership: &Membership, controller: Option<&str>) -> Option<Finding> {
     let what = match membership {
         Membership { is_alive: false, .. } => cut_off(controller),
@@ -181,7 +182,7 @@ pub fn of_slave(membership: &Membership, controller: Option<&str>) -> Option<Fin
     Some((State::Warning, sentence!("member {0} {1}", membership.id as i64, what)))
 }
 
-/// A member that is in no route. Whether its group can do without it shows in other rows.
+/// The finding for a member that is in no route. Other rows say whether its group can do without it.
 pub fn of_unlisted(
     Unlisted { name, membership, is_joining, is_cut_off, .. }: &Unlisted,
     controller: Option<&str>,

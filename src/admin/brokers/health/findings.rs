@@ -14,16 +14,16 @@ use crate::client::Error;
 
 /// Disks fuller than this get a warning: cleaning begins there.
 const DISK_WARNS: f64 = 0.75;
-/// Writes stop at 0.9.
+/// Disks fuller than this fail the check, shortly before writes stop at 0.9.
 const DISK_FAILS: f64 = 0.88;
 /// Forced cleaning holds the free space just above `diskSpaceEnoughBytes`, so the warning begins at this multiple of it.
 const FREE_WARNS: f64 = 1.25;
-/// Writes stop at half of `diskSpaceEnoughBytes`.
+/// The check fails below this multiple of `diskSpaceEnoughBytes` of free space. Writes stop at 0.5.
 const FREE_FAILS: f64 = 0.7;
-/// An index that is so far behind does not catch up.
+/// An index that lags by this many bytes gets a warning, because it is not catching up.
 const BEHIND_WARNS: f64 = 64.0 * 1024.0 * 1024.0;
 
-/// How one thing is, from good to bad.
+/// The severity of a finding, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(rename = "HealthState")]
@@ -43,7 +43,7 @@ impl From<State> for Cell {
 /// A state and its reason.
 pub type Finding = (State, Sentence);
 
-/// The worst state of a registered broker, and all reasons, the worst first. `controller` is the one that was asked.
+/// The worst state of a registered broker, and all reasons, the worst first. `controller` is the one that was queried.
 pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) -> (State, Vec<Sentence>) {
     let table = match &broker.state {
         Ok(table) => table,
@@ -82,7 +82,8 @@ pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) 
     (worst, findings.into_iter().map(|(_, what)| what).collect())
 }
 
-/// Whether it is a slave whose loss the controllers deal with, and whose silence is not a lack of rights.
+/// Whether the broker is a slave with failover, whose loss the controllers handle, and has not merely refused the
+/// request for lack of rights.
 fn is_spare(broker: &Broker) -> bool {
     broker.membership.as_ref().is_some_and(|membership| !membership.is_master)
         && !matches!(broker.state, Err(Error::Refused { .. }))
@@ -124,7 +125,7 @@ pub fn of_unrouted(broker: &Broker, lost: bool, all: &[Broker]) -> Option<Findin
     })
 }
 
-/// What is not well about a master's slaves, or about a slave.
+/// The replication problem of a master or a slave, if any.
 fn replication(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Option<Finding> {
     if broker.id == 0 {
         let needed = broker.number("haNodesNeeded")?;
@@ -142,7 +143,7 @@ fn replication(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Opt
         let promote = words!("`metaq broker promote {}`", broker.name);
         return Some((State::Failed, sentence!("has no master: start it, or run {0}", Value::command(&promote))));
     };
-    // What an Apache master tells of its slaves names none.
+    // Skip the slaves of an Apache master, whose replication report does not identify them.
     master.number("haNodesInSync")?;
     match broker.at_master(all) {
         None => Some((State::Failed, sentence!("is not replicating from its master"))),

@@ -16,7 +16,7 @@ use crate::client::Error;
 use crate::config::values;
 use crate::proto::error_texts::ConnectionFailure;
 
-/// A single server that is down has only one row anyway.
+/// The fewest servers that a host needs to get a row of its own. A single server that is down has only one row anyway.
 const SERVERS_MIN: usize = 2;
 
 /// One spelling for each host. `--peers` often has names where the routes have IP addresses.
@@ -24,7 +24,7 @@ const SERVERS_MIN: usize = 2;
 pub struct HostNames(BTreeMap<String, String>);
 
 impl HostNames {
-    /// Looks up the names in these addresses.
+    /// Resolves the host names in these addresses.
     pub async fn among(cluster: &Cluster, addresses: impl Iterator<Item = &str>) -> HostNames {
         let names = BTreeSet::from_iter(addresses.map(host).filter(|host| values::ip(host).is_none()));
         let look_up = async |name: &str| -> Vec<IpAddr> {
@@ -59,7 +59,7 @@ impl<'a> Servers<'a> {
         let responds = |error: Option<&Error>| error.is_none_or(|error| matches!(error, Error::Refused { .. }));
         let mut servers = BTreeMap::new();
         if let Some(all) = &survey.controllers {
-            // One that only the leader reaches says nothing about this command's way to its host.
+            // A controller that only the leader reaches says nothing about whether this command can reach its host.
             let unreached = all.overview.controllers.iter().filter(|it| all.reaches(it) == Some(false));
             servers.extend(unreached.map(|it| (&*it.address, reach.responding.contains(&it.address))));
         }
@@ -69,7 +69,8 @@ impl<'a> Servers<'a> {
         Servers(servers)
     }
 
-    /// The hosts at which several servers are silent and none responds. If no host responds, this machine is the cause.
+    /// The hosts with several servers, none of which responds. Empty if no server responds at all, because then this
+    /// machine is the cause.
     pub fn lost_hosts(&self, names: &HostNames) -> Vec<String> {
         let mut hosts = BTreeMap::<&str, Vec<bool>>::new();
         for (address, responds) in &self.0 {
@@ -81,7 +82,7 @@ impl<'a> Servers<'a> {
     }
 }
 
-/// What tells which rows a lost host explains.
+/// The data that decides which rows a lost host explains.
 pub struct Findings<'a> {
     pub survey: &'a Survey,
     pub names: &'a HostNames,
@@ -91,7 +92,7 @@ pub struct Findings<'a> {
 }
 
 impl Findings<'_> {
-    /// Returns the rows with one for each `lost` host in front, followed by those that it explains.
+    /// Reorders the rows: first a new row for each `lost` host, each followed by the rows that its loss explains.
     pub fn fold(&self, mut rows: Vec<HealthCheck>, lost: Vec<String>) -> Vec<HealthCheck> {
         let is_all_served = rows.iter().all(|row| row.state != State::Failed);
         let mut folded = Vec::new();

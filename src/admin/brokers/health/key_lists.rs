@@ -16,7 +16,8 @@ const TOPICS_MAX: usize = 100;
 /// One NameServer's entries, by topic.
 type Entries = BTreeMap<String, String>;
 
-/// A NameServer that does not respond has a row of its own, so errors are dropped here.
+/// Warns of topics whose key queues differ. Errors are ignored, since a NameServer that does not respond has its own
+/// row.
 pub async fn find(cluster: &Cluster) -> Vec<HealthCheck> {
     let nameservers = cluster.admin.working_nameservers().await.unwrap_or_default();
     let asked = nameservers.iter().map(|address| cluster.admin.kv_pairs_at(address, ORDER_TOPIC_CONFIG));

@@ -1,4 +1,4 @@
-//! Finds keys of the KV config in which the NameServers differ, as after a `cluster kv put` that passed over one.
+//! Finds keys of the KV config in which the NameServers differ, as after a `cluster kv put` that missed one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,8 @@ pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
     let answers = join_all(responding.iter().map(|address| cluster.admin.kv_digests_at(address))).await;
     let known = responding.iter().zip(answers).filter_map(|(address, digests)| Some((*address, digests.ok()??)));
     let (nameservers, digests): (Vec<&str>, Vec<_>) = known.unzip();
-    // Key queues have their own check. The readers of metaq's namespaces allow for a NameServer that lacks a change.
+    // Key queues have their own check. Code that reads metaq's own namespaces tolerates a NameServer that lacks a
+    // change.
     let is_compared = |namespace: &&String| *namespace != ORDER_TOPIC_CONFIG && !namespace.starts_with(OWN_KV_PREFIX);
 
     let mut rows = Vec::new();

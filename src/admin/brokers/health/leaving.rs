@@ -16,7 +16,8 @@ pub async fn rows(cluster: &Cluster, known: &KnownGroups) -> Vec<HealthCheck> {
     rows
 }
 
-/// Servers that do not respond have rows of their own.
+/// Findings about half-retired replica groups. Errors are ignored, since servers that do not respond have their own
+/// rows.
 async fn of_retired(cluster: &Cluster, retired: &BTreeSet<String>) -> Vec<HealthCheck> {
     if retired.is_empty() {
         return Vec::new();

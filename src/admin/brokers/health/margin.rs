@@ -9,7 +9,7 @@ use crate::client::Controllers;
 use crate::config::values;
 use crate::proto::controller::{Group, GroupReport};
 
-/// Of controllers that have a majority.
+/// Warns if losing one more controller, or one host, would end the controllers' majority.
 pub fn of_voters(all: &Controllers) -> Option<Sentence> {
     let (reached, missed): (Vec<_>, Vec<_>) = all.voters().partition(|voter| all.reaches(voter) == Some(true));
     let [reached, missed] = [reached, missed].map(|voters| Vec::from_iter(voters.iter().map(|it| it.address.as_str())));
@@ -40,7 +40,8 @@ pub fn of_voters(all: &Controllers) -> Option<Sentence> {
     ))
 }
 
-/// The addresses in `--peers` lists that are no controllers. `peers` has each with a NameServer that lists it.
+/// Warns of addresses in `--peers` lists that are not controllers. `peers` maps each address to a NameServer that lists
+/// it.
 pub fn of_peers<'a>(all: &Controllers, peers: &'a BTreeMap<String, String>) -> Vec<(&'a str, Sentence)> {
     let strangers = peers.iter().filter(|(peer, _)| all.overview.controllers.iter().all(|it| it.address != **peer));
     let warnings = strangers.map(|(peer, lister)| {
@@ -55,7 +56,7 @@ pub fn of_peers<'a>(all: &Controllers, peers: &'a BTreeMap<String, String>) -> V
     warnings.collect()
 }
 
-/// Of a group with automatic failover that has a master.
+/// Warns if a replica group with automatic failover and a master cannot afford to lose a member or a host.
 pub fn of_set(group: &Group, report: &GroupReport) -> Option<Sentence> {
     let candidates = group.members.iter().filter(|(_, member)| !member.learner);
     let (ready, others): (Vec<_>, Vec<_>) =
@@ -85,7 +86,7 @@ pub fn of_set(group: &Group, report: &GroupReport) -> Option<Sentence> {
     })
 }
 
-/// Of a master without failover whose sends wait for slaves.
+/// Warns if a master without failover, whose sends wait for slaves, has no slave to spare.
 pub fn of_sync_master(master: &Broker) -> Option<Sentence> {
     let needed = master.number("haNodesNeeded")?;
     let in_sync = master.number("haNodesInSync")?;

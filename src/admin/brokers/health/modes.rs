@@ -1,4 +1,4 @@
-//! Finds consumer groups that one master tells to pull a topic, and another to POP it.
+//! Finds consumer groups whose consume mode for a topic is pull at one master and POP at another.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ use crate::broker::admin::health::FENCED;
 use crate::maps::CollectMap;
 use crate::proto::body::{BrokerData, MessageRequestMode, SetMessageRequestModeRequestBody};
 
-/// Modes whose topic is looked up in the routes.
+/// The most differing modes whose topics are looked up in the routes.
 const SUSPECTS_MAX: usize = 256;
 const ROWS_MAX: usize = 5;
 
@@ -27,7 +27,7 @@ struct Modes<'a> {
 
 /// One warning for each mode that not all masters of its topic have, with the command that sets it everywhere.
 pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
-    // Only metaq's brokers say whether they are fenced. RocketMQ 4 has no modes.
+    // Compare only metaq's brokers, which alone report whether they are fenced. RocketMQ 4 has no modes.
     let masters = Vec::from_iter(all.iter().filter(|broker| broker.id == 0 && broker.text(FENCED).is_some()));
     if masters.len() < 2 {
         return Vec::new();

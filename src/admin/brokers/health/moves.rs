@@ -11,10 +11,10 @@ use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOP
 use crate::client::REPLACEMENTS;
 use crate::env::Canary;
 
-/// So many paused topics get a row each.
+/// The most paused topics that get a row of their own.
 const PAUSES_MAX: usize = 5;
 
-/// `nameservers` are those that respond.
+/// Reports the unfinished moves. `nameservers` are the NameServers that respond.
 pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Vec<HealthCheck> {
     let mut rows = Vec::new();
     for (broker, line) in cluster.admin.unfinished_replacements(nameservers).await {

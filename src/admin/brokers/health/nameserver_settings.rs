@@ -30,14 +30,14 @@ pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
     rows
 }
 
-/// `None` also for Apache's NameServer, which has other keys and defaults.
+/// Fetches a NameServer's settings. `None` on an error, and for Apache's NameServer, which has other keys and defaults.
 async fn settings_at(cluster: &Cluster, address: &str) -> Option<Settings> {
     let text = cluster.admin.nameserver_settings(address).await.ok()?;
     let settings: Settings = properties::parse(&text).collect_map();
     settings.contains_key("maxRouteEntries").then_some(settings)
 }
 
-/// The lists of peers may be spelled differently, and have their own check.
+/// Whether all NameServers should agree on this key. Peer lists may be spelled differently, and have their own check.
 fn is_shared(key: &str) -> bool {
     compare::is_group_key(key) && key != "controllerPeers"
 }

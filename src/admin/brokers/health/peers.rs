@@ -1,5 +1,6 @@
-//! Checks that the servers can still open new connections to each other, and that the balancer reaches all of them. Open
-//! connections hide a wrong certificate or inner secret, and an unused link its cut, until the next election or restart.
+//! Checks that the servers can still open new connections to each other, and that the balancer reaches all of them.
+//! Existing connections hide a wrong certificate or inner secret, and a broken link goes unnoticed while it is unused,
+//! until the next election or restart.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +32,7 @@ pub fn refusals(reports: &Reports<'_>) -> Vec<HealthCheck> {
     reports.0.iter().filter_map(row).collect()
 }
 
-/// One row for each pair of hosts.
+/// One row for each pair of hosts with a broken link between them.
 pub fn links(cuts: &BTreeSet<Cut>, reports: &Reports<'_>, names: &HostNames) -> Vec<HealthCheck> {
     let mut ports = BTreeMap::<(&str, &str), BTreeSet<&str>>::new();
     let mut stalled = BTreeSet::<(&str, &str)>::new();

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use crate::admin::text::{sentence, Sentence, Value};
 
-/// Items that [`named`] shows.
+/// The most items that [`named`] shows.
 const NAMED_MAX: usize = 10;
 
 /// The text of a server or of an error, as a whole finding.
@@ -12,22 +12,22 @@ pub fn reported(text: impl Display) -> Sentence {
     sentence!("{0}", Value::reported(text))
 }
 
-/// `a, b, c`.
+/// Joins the items as `a, b, c`.
 pub fn listed(all: impl IntoIterator<Item = impl Into<Value>>) -> Value {
     joined(all, |left, right| sentence!("{0}, {1}", left, right))
 }
 
-/// `a or b or c`.
+/// Joins the items as `a or b or c`.
 pub fn any_of(all: impl IntoIterator<Item = impl Into<Value>>) -> Value {
     joined(all, |left, right| sentence!("{0} or {1}", left, right))
 }
 
-/// `a and b and c`.
+/// Joins the items as `a and b and c`.
 pub fn all_of(all: impl IntoIterator<Item = impl Into<Value>>) -> Value {
     joined(all, |left, right| sentence!("{0} and {1}", left, right))
 }
 
-/// The first few, and the number of the others. `None` if there are none.
+/// Lists the first few items, and counts the rest. `None` if there are none.
 pub fn named(all: impl IntoIterator<Item = impl Into<Value>>) -> Option<Value> {
     let mut all: Vec<Value> = all.into_iter().map(Into::into).collect();
     let more = all.len().saturating_sub(NAMED_MAX) as i64;

@@ -27,15 +27,15 @@ async fn row(cluster: &Cluster, broker: &str) -> HealthCheck {
     }
 }
 
-/// Every broker has a system topic of its own name, so no other replica group takes this message. The error
-/// has the step that failed.
+/// Sends a message and reads it back. It uses the system topic that has the broker's name, so no other replica group
+/// can take the message. The error names the step that failed.
 async fn round_trip(cluster: &Cluster, topic: &str, address: &str) -> Result<Finding, (Sentence, Error)> {
     let clock = &cluster.env.clock;
     let label = format!("metaq cluster health --probe {:016x}", cluster.env.rng.next_u64());
     let mut body = format!("{label:TEST_BYTES$}");
     let began = clock.monotonic();
     let mut stored = cluster.admin.send_at(address, topic, body.as_bytes()).await;
-    // The broker's `maxMessageSize` may be lower.
+    // Retry with a short body, since the broker's `maxMessageSize` may be below the test size.
     if stored.as_ref().is_err_and(|error| error.code() == Some(response::MESSAGE_ILLEGAL)) {
         body = label;
         stored = cluster.admin.send_at(address, topic, body.as_bytes()).await;

@@ -1,4 +1,5 @@
-//! Asks each controller for what their leader cannot know: whether this command reaches it, and its `--peers` list.
+//! Queries each controller for two facts that the leader cannot know: whether this command reaches it, and its
+//! `--peers` list.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,7 @@ pub struct Reach {
 }
 
 impl Reach {
-    /// `responding` are those of the command's NameServers that are known to respond.
+    /// Probes the controllers. `responding` lists the command's NameServers that are known to respond.
     pub async fn ask(cluster: &Cluster, responding: &[&str], controllers: Option<&Controllers>) -> Reach {
         let Some(all) = controllers else { return Reach::default() };
         let admin = &cluster.admin;

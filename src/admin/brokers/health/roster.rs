@@ -6,7 +6,8 @@ use super::HealthCheck;
 use crate::admin::text::{sentence, words, Value};
 use crate::client::KnownGroups;
 
-/// `reported` are the other rows. A group whose loss one of them tells of gets no second one.
+/// Reports replica groups that are down or have pending changes. A group whose loss is already in the `reported` rows
+/// gets no second row for it.
 pub fn rows(known: &KnownGroups, reported: &[HealthCheck]) -> Vec<HealthCheck> {
     let mut rows = Vec::new();
     for (name, listed) in &known.roster {

@@ -15,7 +15,7 @@ use crate::config::properties;
 use crate::proto::body::permission::{is_readable, is_writable};
 use crate::proto::body::TopicRouteData;
 
-/// `nameservers` are those that respond.
+/// Reports read-only routes. `nameservers` are the NameServers that respond.
 pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Vec<HealthCheck> {
     let masters = all.iter().filter(|broker| broker.id == 0 && broker.state.is_ok());
     let ask = async |master| (master, closed_at(cluster, nameservers, master).await);
@@ -29,8 +29,8 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
     rows
 }
 
-/// The NameServers whose routes to this master are read-only. Goes by the topic that has the replica group's name, whose
-/// permission is the broker's.
+/// The NameServers whose routes to this master are read-only. It checks the topic that has the replica group's name,
+/// because that topic has the broker's permission.
 async fn closed_at<'a>(cluster: &Cluster, nameservers: &[&'a str], master: &Broker) -> Vec<&'a str> {
     let name = &master.name;
     let routes = join_all(nameservers.iter().map(|address| cluster.admin.route_at(address, name))).await;
@@ -39,12 +39,12 @@ async fn closed_at<'a>(cluster: &Cluster, nameservers: &[&'a str], master: &Brok
     closed.map(|(address, _)| *address).collect()
 }
 
-/// One row for each cluster that has no replica group beside the `closed` ones.
+/// One row for each cluster whose replica groups are all in `closed`.
 async fn closed_clusters(cluster: &Cluster, closed: BTreeSet<&str>) -> Vec<HealthCheck> {
     if closed.is_empty() {
         return Vec::new();
     }
-    // `--broker` leaves some out, which may take sends.
+    // List all brokers: `--broker` may exclude some that accept sends.
     let registered = cluster.admin.all_clusters().await.unwrap_or_default().broker_addr_table;
     let mut is_closed = BTreeMap::<&str, bool>::new();
     for group in registered.values() {
@@ -75,7 +75,8 @@ async fn row(cluster: &Cluster, master: &Broker, closed_at: &[&str]) -> Option<H
     is_writable(permission.parse().ok()?).then(|| HealthCheck::new("replicas", Some(name), "-", (State::Warning, what)))
 }
 
-/// Whether the route has a master of this name, and read-only queues there. With `brokerTopicEnable=false` they are neither.
+/// Whether the route has a master of this name, and read-only queues there. With `brokerTopicEnable=false` the queues
+/// are neither readable nor writable.
 fn is_read_only(route: &TopicRouteData, name: &str) -> bool {
     route.broker_datas.iter().any(|it| it.broker_name == name && it.broker_addrs.contains_key(&0))
         && route.queue_datas.iter().any(|it| it.broker_name == name && is_readable(it.perm) && !is_writable(it.perm))

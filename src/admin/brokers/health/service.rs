@@ -1,6 +1,7 @@
 //! Checks the service addresses, at which clients reach the cluster through a load balancer (INV-OP-4).
 //!
-//! A fault is only a warning, since the command's machine may have no way to the balancer, unless the master confirms it.
+//! A fault is only a warning unless the master confirms it, since the command's machine may be unable to reach the
+//! balancer.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -27,11 +28,11 @@ const GRPC_LIMIT: Duration = Duration::from_secs(3);
 struct Service<'a> {
     name: &'a str,
     address: String,
-    /// With failover. A cluster that was recovered from this one has the same names, and other ids.
+    /// The group's id, with failover. A cluster that was recovered from this one has the same names, but other ids.
     group_id: Option<u64>,
 }
 
-/// `nameservers` are those that respond.
+/// Checks each service address. `nameservers` are the NameServers that respond.
 pub async fn find(cluster: &Cluster, nameservers: &[&str], survey: &Survey) -> Vec<HealthCheck> {
     let all = &survey.all;
     if cluster.env.canary(Canary::HealthSkipsServiceAddress) {
@@ -62,8 +63,9 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], survey: &Survey) -> V
     of_groups.into_iter().chain(of_grpc).chain(of_nameservers.into_iter().flatten()).collect()
 }
 
-/// Fails the rows of the replica groups whose master gets no checks from the balancer, if their address is still silent. A
-/// balancer that is looking for a slave can fail the first request.
+/// Turns a warning into a failure if the group's master gets no health checks from the balancer, and its service
+/// address still does not respond. It retries because a balancer that is looking for a slave can fail the first
+/// request.
 pub async fn confirm(
     cluster: &Cluster,
     rows: &mut [HealthCheck],

@@ -12,7 +12,7 @@ use crate::proto::standby::{StandbyLag, StandbyStatus};
 
 pub const KIND: &str = "standby";
 
-/// A cluster serves without its standby, so these are warnings at worst.
+/// Findings about a cluster's standbys. They are warnings at worst, since a cluster serves clients without its standby.
 pub fn of_cluster(known: &KnownGroups) -> Vec<HealthCheck> {
     let Some(all) = known.controllers.as_ref().filter(|all| all.have_majority()) else { return Vec::new() };
     let lags = &all.overview.standbys;
@@ -34,7 +34,7 @@ pub fn of_cluster(known: &KnownGroups) -> Vec<HealthCheck> {
     rows
 }
 
-/// A standby that does not copy has failed at its only job.
+/// Findings at the standby's own site. Here a standby that does not copy is a failure, since copying is its only job.
 pub fn of_own_site(status: &StandbyStatus) -> Vec<HealthCheck> {
     let contact = match &status.trouble {
         Some(trouble) => (State::Failed, sentence!("the standby does not hear its cluster: {0}", reported(trouble))),

@@ -38,7 +38,7 @@ fn group(all: &mut Controllers) -> &mut Group {
     report(all).group.as_mut().unwrap()
 }
 
-/// The controller that was asked hears nothing of this node.
+/// Makes this node unreachable for the controller that was queried.
 fn lose(all: &mut Controllers, id: u64) {
     all.overview.controllers[id as usize - 1].reached = Some(false);
     report(all).living.remove(&id);
@@ -53,7 +53,7 @@ fn broker(id: i64, address: &str, state: &[(&str, &str)]) -> Broker {
     Broker { cluster, name, id, address, state, replication: None, membership: None }
 }
 
-/// The rows that are not `ok`. The members that are heard are registered; the others respond if their controllers do.
+/// The rows that are not `ok`. Members with heartbeats count as registered; the others respond if their controllers do.
 fn complaints(mut controllers: Controllers, reach: &Reach) -> Vec<String> {
     let GroupReport { group, living, .. } = report(&mut controllers).clone();
     let members = group.unwrap().members.into_iter().filter(|(id, _)| living.contains_key(id));

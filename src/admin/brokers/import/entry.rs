@@ -16,7 +16,7 @@ use crate::proto::body::{
 use crate::proto::message::names::{is_dlq_topic, is_retry_topic, validate_group, validate_topic};
 use crate::proto::{key_pause, key_queues};
 
-/// The attributes that name brokers and users of the cluster that a file is from.
+/// Attributes that are dropped on import, because they name brokers and users of the file's source cluster.
 const OF_ONE_CLUSTER: [&str; 3] = [key_queues::ATTRIBUTE, key_pause::ATTRIBUTE, ATTRIBUTE_CREATOR];
 use crate::proto::remoting::request;
 
@@ -33,7 +33,7 @@ pub trait Entry: Clone + Serialize + DeserializeOwned {
 
     async fn all_on(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap<String, Self>>;
 
-    /// Applies the rules of `update` for a broker that has `old`.
+    /// Checks this entry by the rules of the `update` command. `old` is the broker's existing entry.
     async fn check(&mut self, cluster: &Cluster, broker: &str, old: Option<&Self>) -> Result<()>;
 
     fn as_topic(&self) -> Option<&TopicConfig> {

@@ -16,12 +16,13 @@ use crate::proto::body::permission::INHERIT;
 use crate::proto::body::{from_slice, to_vec, SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::system::{is_system_group, is_system_topic};
 
-/// Half a frame, because the request spells out the defaults that a file may omit.
+/// The size limit of an import file. It is half a frame, because the request spells out the defaults that a file may
+/// omit.
 const FILE_BYTES_MAX: usize = 8 << 20;
 /// Getters of Apache's classes that only repeat other fields. Some JSON libraries export them.
 const DERIVED: [&str; 2] = ["topicMessageType", "retryPolicy"];
 
-/// The entries, with a sign before each attribute's key, as brokers want it.
+/// Reads the file's entries, and puts `+` before each attribute key that has no sign, as brokers require.
 pub fn read<T: Entry>(cluster: &Cluster, file: &Path) -> Result<Vec<T>> {
     let bytes = cluster.env.disk.read_to_end(file, FILE_BYTES_MAX + 1);
     let bytes = bytes.with_context(|| format!("cannot read {}", file.display()))?;
@@ -35,7 +36,7 @@ fn parse<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
     let noun = T::NOUN;
     let is_table = bytes.trim_ascii_start().starts_with(b"{");
     let mut entries: Vec<T> = if is_table { of_table(bytes)? } else { from_slice(bytes)? };
-    // Apache's own files have whatever its release knows.
+    // Do not check Apache's own files for unknown fields: they have every field that their release knows.
     let written: Vec<Value> =
         if is_table { entries.iter().map(|entry| json!(entry)).collect() } else { from_slice(bytes)? };
     let mut names = BTreeSet::new();
@@ -60,7 +61,8 @@ fn of_table<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
         subscription_group_table: BTreeMap<String, SubscriptionGroupConfig>,
     }
     let Tables { topic_config_table: mut topics, subscription_group_table: mut groups } = from_slice(bytes)?;
-    // A broker has one topic of its own name and one of its cluster's, which alone are inherited.
+    // Skip system topics. A broker's topics of its own name and of its cluster's name are the only ones with the
+    // inherit bit.
     topics.retain(|name, it| {
         is_applications(name)
             && !is_system_topic(name)
@@ -77,7 +79,7 @@ fn of_table<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
     Ok(from_slice(&entries)?)
 }
 
-/// Refuses what was written under `key` but not understood.
+/// Rejects any field or value under `key` that the file has but that parsing did not keep.
 fn compare(key: &str, written: &Value, understood: &Value) -> Result<()> {
     match (written, understood) {
         (Value::Object(written), Value::Object(known)) => {

@@ -1,5 +1,5 @@
-//! Reaches the servers of `cluster config set`. It follows a master through elections, and passes over a slave or a
-//! NameServer that is down.
+//! Sends the requests of `cluster config set`. It follows a master through elections, and skips a slave or a NameServer
+//! that is down.
 
 use anyhow::{Context, Result};
 
@@ -13,13 +13,13 @@ use crate::admin::{note, Cluster, Failure};
 pub(super) enum Chosen {
     /// The operator has named this process, or it is the only one.
     Itself,
-    /// It stands for its replica group.
+    /// It was chosen as the current master of its replica group.
     AsMaster,
     /// It is one of the slaves, or one of several NameServers.
     AmongOthers,
 }
 
-/// Makes `request` at the target, whose address changes with an election. `None` if it was passed over.
+/// Sends `request` to the target, and updates the target's address after an election. `None` if the target was skipped.
 pub(super) async fn ask<T>(
     cluster: &Cluster,
     target: &mut Target,
@@ -75,7 +75,8 @@ async fn refuse_deposed(cluster: &Cluster, target: &Target) -> Result<(), Failur
     Ok(())
 }
 
-/// Whether the group has failover, and its master has not judged the request.
+/// Whether the error may be transient: the group has failover, and its master has not decided on the request or was
+/// replaced.
 async fn may_pass(cluster: &Cluster, target: &Target, error: &anyhow::Error) -> bool {
     let Ok(known) = cluster.admin.known_groups().await else { return false };
     let Some(listed) = known.roster.get(&target.name).filter(|listed| listed.managed.is_some()) else { return false };

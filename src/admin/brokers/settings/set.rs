@@ -44,13 +44,13 @@ record! {
     address: String, "ADDRESS";
     key: String, "KEY";
     old: Option<String>, "OLD";
-    /// As the server uses it.
+    /// The new value, as the server uses it.
     new: String, "NEW";
     /// `now`, `restart`, `none` for an ignored key, or `unknown` at Apache's servers.
     effect: &'static str, "EFFECT";
 }
 
-/// A server that has told its settings.
+/// A target server, with its settings before the change.
 struct Server {
     target: Target,
     chosen: Chosen,
@@ -60,11 +60,12 @@ struct Server {
 pub async fn set(cluster: Cluster, args: SetArgs) -> Result<Vec<ChangedSetting>> {
     let changes = changes(&args.settings)?;
     let servers = servers(&cluster, &args).await?;
-    // Servers ignore unknown keys, so a slip is caught here, before any server has changed.
+    // Servers ignore unknown keys, so catch a typo here, before any server has changed.
     for server in &servers {
         changes.keys().try_for_each(|key| check_known(&server.target, &server.before, key))?;
     }
-    // Masters first: until the command has finished, health then finds a slave that differs from its master.
+    // Change the masters first. If the command is interrupted, `cluster health` then finds a slave that differs from
+    // its master.
     let (masters, others): (Vec<_>, Vec<_>) = servers.into_iter().partition(|server| server.target.id == Some(0));
     if !args.force {
         try_join_all(masters.iter().map(|master| check_sends_go_on(&cluster, master, &changes))).await?;
@@ -82,7 +83,7 @@ pub async fn set(cluster: Cluster, args: SetArgs) -> Result<Vec<ChangedSetting>>
     Ok(rows)
 }
 
-/// The servers that the arguments mean, without those that are passed over.
+/// The servers that the arguments select, without those that are skipped.
 async fn servers(cluster: &Cluster, args: &SetArgs) -> Result<Vec<Server>> {
     let mut targets = target::nameservers(cluster, &args.broker).await?;
     if targets.is_empty() {
@@ -105,7 +106,7 @@ async fn check_sends_go_on(cluster: &Cluster, master: &Server, changes: &Setting
     if !changes.keys().any(|key| may_stop_sends(key)) {
         return Ok(());
     }
-    // The change itself deals with a master that has gone.
+    // Ignore an error here: the change itself handles a master that is gone.
     let runtime = cluster.admin.broker_state(&master.target.address).await.unwrap_or_default();
     match why_sends_stop(&master.before, changes, &runtime) {
         Some(why) => Err(Failure::refused(format!("sends to {} would stop: {why}", master.target.name))
@@ -114,7 +115,7 @@ async fn check_sends_go_on(cluster: &Cluster, master: &Server, changes: &Setting
     }
 }
 
-/// Changes one server, and says so at once: another may fail.
+/// Changes one server, and reports that at once, because another server may still fail.
 async fn change(cluster: &Cluster, server: Server, changes: &Settings) -> Result<Vec<ChangedSetting>> {
     let Server { mut target, chosen, before } = server;
     let request = async |at: &Target| send(cluster, at, chosen, changes).await;
@@ -160,7 +161,7 @@ async fn change(cluster: &Cluster, server: Server, changes: &Settings) -> Result
     Ok(rows.collect())
 }
 
-/// The last value of each key.
+/// Parses the `KEY=VALUE` arguments. If a key is repeated, its last value wins.
 fn changes(pairs: &[String]) -> Result<Settings, Failure> {
     let change = |pair: &String| match pair.split_once('=') {
         Some((key, value)) if !key.trim().is_empty() => Ok((key.trim().to_owned(), value.trim().to_owned())),
@@ -187,7 +188,7 @@ fn check_known(target: &Target, settings: &Settings, key: &str) -> Result<(), Fa
     }
 }
 
-/// Returns the server's remark.
+/// Sends the changes to one server, and returns the remark of its response.
 async fn send(cluster: &Cluster, target: &Target, chosen: Chosen, changes: &Settings) -> Result<String> {
     let code = if target.is_nameserver() { request::UPDATE_NAMESRV_CONFIG } else { request::UPDATE_BROKER_CONFIG };
     let mut text = String::new();
@@ -209,7 +210,8 @@ async fn send(cluster: &Cluster, target: &Target, chosen: Chosen, changes: &Sett
     }
 }
 
-/// When a saved value counts: `now`, after a `restart`, or `none` for an ignored key. Apache's servers do not say: `unknown`.
+/// When a saved value takes effect: `now`, after a `restart`, or `none` for an ignored key. Apache's servers do not
+/// say: `unknown`.
 fn effect(target: &Target, before: &Settings, key: &str, remark: &str) -> &'static str {
     let key_of_metaq = if target.is_nameserver() { OWN_NAME_SERVER_KEY } else { OWN_BROKER_KEY };
     let needs_restart = if target.is_nameserver() {

@@ -18,7 +18,7 @@ pub fn may_stop_sends(key: &str) -> bool {
     of_replicas.contains(&key) || ["syncFlushTimeout", DISK_LIMIT].contains(&key)
 }
 
-/// The keys whose value 0 lets no send succeed, each with its value and with whether it applies.
+/// The keys whose value 0 makes every send fail, each with its value and whether it applies to this broker.
 fn zeros(config: &BrokerConfig, has_failover: bool) -> [(&'static str, u64, bool); 2] {
     [
         ("syncFlushTimeout", config.sync_flush_timeout, config.flush_disk_type == FlushDiskType::SyncFlush),
@@ -26,12 +26,12 @@ fn zeros(config: &BrokerConfig, has_failover: bool) -> [(&'static str, u64, bool
     ]
 }
 
-/// Why a master with these `settings` and this `runtime` information would stop taking sends after the `changes`. A master that
-/// takes none now is not kept from a repair in several steps.
+/// Why a master with these `settings` and this `runtime` information would stop taking sends after the `changes`.
+/// `None` for a master that already takes none, so that it can be repaired in several steps.
 pub fn why_sends_stop(settings: &Table, changes: &Table, runtime: &Table) -> Option<String> {
     let has_failover = settings.get("enableFailover").is_some_and(|value| value == "true");
     let mut before = BrokerConfig::default();
-    // The server reports a value that does not fit.
+    // Ignore invalid values here; the server reports them.
     settings.iter().for_each(|(key, value)| _ = before.set(key, value));
     let mut after = before.clone();
     changes.iter().for_each(|(key, value)| _ = after.set(key, value));
@@ -59,7 +59,7 @@ pub fn why_sends_stop(settings: &Table, changes: &Table, runtime: &Table) -> Opt
 #[derive(Clone, Copy)]
 struct Facts {
     has_failover: bool,
-    /// The master and its slaves that are in sync.
+    /// The number of replicas in sync, including the master.
     in_sync: Option<f64>,
     /// How full the disk is, if the ratios apply to it.
     disk_percent: Option<f64>,
