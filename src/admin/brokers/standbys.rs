@@ -55,7 +55,7 @@ record! {
     /// Whether this row comes from the standby itself, rather than from the cluster.
     is_local: bool, "";
     trouble: Option<String>, "TROUBLE";
-    /// The keys in which the standby's settings promise less than the master's.
+    /// The keys of the standby's settings that promise less than the master's, such as a shorter retention.
     weaker_settings: Vec<String>, "";
 }
 

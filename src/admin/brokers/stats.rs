@@ -42,7 +42,7 @@ record! {
     oldest: Option<Millis>, "OLDEST";
     /// With object storage: the bytes in the bucket.
     tier_bytes: Option<i64>, "";
-    /// At a master that writes to a bucket: how long ago a backup last held everything.
+    /// For a master that writes to a bucket: how long ago a backup last held everything, in ms.
     backup_age_millis: Option<i64>, "";
 }
 

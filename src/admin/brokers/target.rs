@@ -7,9 +7,9 @@ use super::master;
 use crate::admin::{note, Cluster, Failure, Needs};
 use crate::proto::body::BrokerData;
 
-/// Means every broker, unless one has this name.
+/// The BROKER argument that selects every broker, unless a broker has this name.
 pub const ALL: &str = "all";
-/// Means every NameServer, unless a broker has this name.
+/// The BROKER argument that selects every NameServer, unless a broker has this name.
 pub const NAMESERVERS: &str = "nameserver";
 
 /// A server process.
@@ -26,7 +26,8 @@ impl Target {
         self.id.is_none()
     }
 
-    /// Runs `read` with its address. For a master it follows an election, and takes the new master's address.
+    /// Runs `read` with the target's address. For a master it retries through an election, and stores the new master's
+    /// address.
     pub async fn read<T>(&mut self, cluster: &Cluster, read: impl AsyncFn(&str) -> Result<T>) -> Result<T> {
         if self.id != Some(0) {
             return read(self.address.as_str()).await;
@@ -40,7 +41,7 @@ impl Target {
         Ok(answer)
     }
 
-    /// The properties text of its settings.
+    /// Fetches the server's settings as Java properties text.
     pub async fn settings(&self, cluster: &Cluster) -> Result<String> {
         Ok(match self.id {
             Some(_) => cluster.admin.broker_settings(&self.address).await?,
@@ -49,7 +50,7 @@ impl Target {
     }
 }
 
-/// The NameServers that `word` means; none if it means brokers.
+/// The NameServers that the argument `word` selects; empty if it selects brokers.
 pub(super) async fn nameservers(cluster: &Cluster, word: &str) -> Result<Vec<Target>> {
     let all = word == NAMESERVERS && !cluster.admin.all_clusters().await?.broker_addr_table.contains_key(word);
     let listed = cluster.admin.nameservers();
@@ -67,7 +68,7 @@ pub(super) async fn nameservers(cluster: &Cluster, word: &str) -> Result<Vec<Tar
 pub(super) async fn brokers(cluster: &Cluster, word: &str, with_slaves: bool) -> Result<Vec<Target>> {
     let mut table = cluster.admin.clusters().await?.broker_addr_table;
     if word == ALL && !table.contains_key(ALL) {
-        // It waits for an election.
+        // This call waits for any election to end.
         cluster.every_group(Needs::Master).await?;
         table = cluster.admin.clusters().await?.broker_addr_table;
     } else if !with_slaves && table.get(word).is_some_and(|broker| !broker.broker_addrs.contains_key(&0)) {
@@ -83,7 +84,8 @@ pub(super) async fn brokers(cluster: &Cluster, word: &str, with_slaves: bool) ->
         (None, Some(member)) => return Ok(vec![member]),
         (None, None) if word == ALL => table.values().collect(),
         (None, None) => {
-            // It has the error with the nearest name, and succeeds only if the broker has just registered.
+            // `master` builds the error that suggests a similar name. It succeeds only if the broker has just
+            // registered.
             let (name, address) = master(cluster, word).await?;
             return Ok(vec![Target { name, id: Some(0), address }]);
         }

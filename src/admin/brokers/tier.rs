@@ -17,15 +17,15 @@ use crate::proto::tier::{TierOrder, TierStatus};
 const POLL_EVERY: Duration = Duration::from_millis(100);
 
 record! {
-    /// A master that has a bucket.
+    /// The object storage status of one master.
     BucketStatus, "no broker has a tieredStoreUrl";
     broker: String, "BROKER";
     url: String, "";
-    /// Its objects lie under `CLUSTER/BROKER/ID/`.
+    /// The store's id. Its objects are under `CLUSTER/BROKER/ID/`.
     id: Option<String>, "ID";
     is_read_only: bool, "";
     bytes: u64, "";
-    /// For eyes.
+    /// Display text: the size of the objects in the bucket.
     size: String, "IN BUCKET";
     ranges: u64, "";
     /// Bytes of the commit log that are not packed yet.
@@ -39,7 +39,7 @@ record! {
     /// `ok`, `read-only` or `failing`.
     state: &'static str, "STATE";
     errors: Vec<String>, "";
-    /// Since the broker's start.
+    /// The number of requests to the bucket since the broker started.
     requests: u64, "";
     bytes_read: u64, "";
     bytes_written: u64, "";
@@ -51,7 +51,7 @@ record! {
     objects: u64, "OBJECTS";
     /// Objects that are missing or corrupt.
     damaged: u64, "DAMAGED";
-    /// What is wrong with the first 100 of them.
+    /// The problem with each of the first 100 damaged objects.
     findings: Vec<String>, "";
     /// Objects that were damaged, and have been written again from the local log.
     repaired: u64, "REPAIRED";
@@ -60,7 +60,7 @@ record! {
     orphan_bytes: u64, "";
     orphan_size: String, "THEIR SIZE";
     orphans_deleted: u64, "DELETED";
-    /// The catalog was corrupt, and has been made again from the objects.
+    /// The catalog was corrupt, and has been rebuilt from the objects.
     is_rebuilt: bool, "";
 }
 

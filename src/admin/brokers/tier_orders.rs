@@ -20,18 +20,18 @@ use crate::proto::tier::{TierOrder, TierStatus};
 
 /// How long a master may take to carry an order out.
 const LIMIT: Duration = Duration::from_secs(60);
-/// The configs of some hundred topics.
+/// The most bytes of topic configs that are read to count messages: a few hundred topics.
 const COUNTED_TOPICS_BYTES: usize = 64 << 10;
 
 record! {
-    /// A retention that is longer in the bucket than it is set.
+    /// A pending shortening: the bucket still applies a longer retention than the one that is configured.
     ShortenedRetention, "no retention is about to be shortened";
     broker: String, "BROKER";
     /// Empty for the default retention.
     topic: Option<String>, "TOPIC";
     hours: i64, "HOURS";
     new_hours: i64, "NEW HOURS";
-    /// When it happens by itself.
+    /// When the shorter retention takes effect automatically.
     due: Option<Millis>, "DUE";
     /// The messages that are older than the new retention now.
     messages: Option<i64>, "MESSAGES";
@@ -91,8 +91,8 @@ async fn shorten_now(cluster: &Cluster, masters: &[Target], topic: Option<String
     Ok(())
 }
 
-/// For a command that has set the `reserve.time` of a topic. It says what that takes at the brokers that had a longer one.
-/// `None` hours are the broker's default.
+/// Called after a command has set a topic's `reserve.time`. Reports how many messages that removes at the brokers that
+/// had a longer retention. `None` for hours means the broker's default.
 pub(in crate::admin) async fn on_reserve_time_set(
     cluster: &Cluster,
     topic: &str,
@@ -136,7 +136,8 @@ pub(in crate::admin) async fn on_reserve_time_set(
     Ok(())
 }
 
-/// For a command that has lowered `tieredStoreFileReservedTime` at a master.
+/// Called after a command has lowered `tieredStoreFileReservedTime` at a master. Warns of the messages that will
+/// expire.
 pub(super) async fn on_default_shortened(cluster: &Cluster, master: &Target, hours: i64) {
     if cluster.admin.tier_status(&master.address).await.is_ok_and(|status| !status.url.is_empty()) {
         let delay = SHORTENING_DELAY_MS / HOUR_MS;
@@ -152,7 +153,8 @@ pub(super) async fn on_default_shortened(cluster: &Cluster, master: &Target, hou
     }
 }
 
-/// Of the topics without a retention of their own; `None` if there are too many to search.
+/// Counts the messages older than `hours` in the topics that use the default retention. `None` if there are too many
+/// topics to search.
 async fn older_by_default(cluster: &Cluster, master: &Target, hours: i64) -> Option<i64> {
     let (topics, None) = cluster.admin.first_topics_at(&master.address, COUNTED_TOPICS_BYTES).await.ok()? else {
         return None;

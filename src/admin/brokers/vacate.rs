@@ -69,7 +69,8 @@ pub async fn vacate(cluster: Cluster, VacateArgs { host: typed, undo }: VacateAr
     Ok(())
 }
 
-/// Asks before any master moves, and twice: for a moment after a switch-over, no slave is in sync.
+/// Warns if stopping the host would cause an outage. It runs before any master moves, and checks twice, because no
+/// slave is in sync for a moment after a switch-over.
 async fn warn_of_outage(cluster: &Cluster, host: &str) {
     if objections(cluster, host, &[]).await.unwrap_or_default().is_empty() {
         return;
@@ -93,7 +94,7 @@ async fn as_advertised(cluster: &Cluster, all: &Controllers, name: &str) -> Stri
     found.unwrap_or(name).to_owned()
 }
 
-/// A master has moved once the routes show its successor.
+/// The replica groups whose master is still on the host. A master has moved only once the routes show its successor.
 fn masters_on(roster: &Roster, vacated: &str) -> Vec<String> {
     let is_there = |listed: &Listed| {
         let elected = listed.managed.as_ref().and_then(|group| group.master_member()).map(|member| &member.address);

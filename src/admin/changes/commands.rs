@@ -59,12 +59,12 @@ pub(super) fn rows(requests: Vec<Request>) -> Vec<Change> {
     commands.into_iter().map(merged).collect()
 }
 
-/// What all requests of a command have in common.
+/// The fields that all requests of one command share.
 fn identity(change: &RecordedChange) -> [String; 8] {
-    // Each connection has its own port. A relayed request has the caller's address last.
+    // Ignore the port, which differs for each connection. A relayed request has the caller's address last.
     let caller = change.address.rsplit(' ').next().unwrap_or_default();
     let host = caller.rsplit_once(':').map_or(caller, |(host, _)| host);
-    // Settings are named after their broker.
+    // A change of settings has its broker as its name, which differs between the requests of one command.
     let name = if change.kind == SETTINGS { "" } else { change.name.as_str() };
     [
         change.user.as_deref().unwrap_or_default(),
@@ -79,7 +79,7 @@ fn identity(change: &RecordedChange) -> [String; 8] {
     .map(str::to_owned)
 }
 
-/// Whether two requests with the same [`identity`] can be of one command.
+/// Whether two requests with the same [`identity`] can belong to one command.
 fn go_together((broker, one): &Request, (other_broker, other): &Request) -> bool {
     let is_empty = |change: &RecordedChange| change.old.is_empty() && change.new.is_empty();
     if broker == other_broker {
@@ -117,7 +117,7 @@ fn merged(requests: Vec<Request>) -> Change {
     row(&brokers, whole, what)
 }
 
-/// Sums up what has happened to offsets. `None` if none has moved.
+/// Summarizes the offset changes at all brokers. `None` if no offset has moved.
 fn moves(by_broker: &BTreeMap<String, RecordedChange>) -> Option<String> {
     let offset = |values: &Values, queue: &str| values.get(queue).and_then(|text| text.parse::<i64>().ok());
     let mut reset = 0_i64;
@@ -148,7 +148,7 @@ fn moves(by_broker: &BTreeMap<String, RecordedChange>) -> Option<String> {
     Some(Vec::from_iter(parts.into_iter().flatten()).join(", ")).filter(|text| !text.is_empty())
 }
 
-/// It names the brokers only if they differ. `None` if nothing has changed.
+/// Summarizes the changed fields, naming the brokers only if they differ. `None` if nothing has changed.
 fn effects(by_broker: &BTreeMap<String, RecordedChange>) -> Option<String> {
     let mut brokers_by_effect: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for (broker, change) in by_broker {

@@ -36,7 +36,7 @@ pub struct FilterArgs {
     pub contains: Option<String>,
 }
 
-/// Filters with their times known.
+/// Dead-letter filters whose times are resolved to timestamps.
 pub struct Filter {
     args: FilterArgs,
     from: Millis,
@@ -44,7 +44,8 @@ pub struct Filter {
 }
 
 impl FilterArgs {
-    /// They hide a key and a text, because all users can read the note of an unfinished command.
+    /// The filters as command-line options, without the times. The key and the text are replaced by placeholders,
+    /// because all users can read the note of an unfinished command.
     pub fn options_without_times(&self) -> String {
         let options = [
             option("topic", &self.topic),
@@ -56,7 +57,7 @@ impl FilterArgs {
         options.concat()
     }
 
-    /// With their times known.
+    /// Resolves the times of the filters to timestamps.
     pub fn resolve(&self, cluster: &Cluster) -> Result<Filter> {
         self.key.as_deref().map(refuse_blank_in).transpose()?;
         let from = self.from.map_or(Ok(Millis(i64::MIN)), |when| cluster.start_time(when))?;
@@ -73,12 +74,12 @@ impl Filter {
         option("from", &from) + &option("to", &Some(to)) + &self.args.options_without_times()
     }
 
-    /// The id that is looked for.
+    /// The message id that `--id` selects.
     pub fn id(&self) -> Option<&str> {
         self.args.id.as_deref()
     }
 
-    /// Whether a message fits.
+    /// Whether a message matches all filters.
     pub fn fits(&self, message: &Received) -> bool {
         let args = &self.args;
         (self.from..self.to).contains(&message.stored_at)

@@ -23,7 +23,7 @@ record! {
     DeadLetterQueue, "no dead letters";
     group: String, "GROUP";
     messages: Option<i64>, "MESSAGES";
-    /// Those that were neither redriven nor discarded.
+    /// The number of dead letters that were neither redriven nor discarded.
     new: Option<i64>, "NOT REDRIVEN";
     discarded: Option<i64>, "DISCARDED";
     newest: Option<Millis>, "NEWEST";

@@ -41,12 +41,12 @@ impl State {
     }
 }
 
-/// The body of a message in the marks' topic.
+/// A mark: the body of a message in the marks' topic.
 #[derive(Serialize, Deserialize)]
 struct StateChange {
     queue: i32,
     state: State,
-    /// Each from its first offset to the one behind its last.
+    /// Offset ranges, each with an exclusive end.
     offsets: Vec<(i64, i64)>,
 }
 
@@ -58,7 +58,8 @@ pub struct DeadQueue {
 }
 
 impl DeadQueue {
-    /// `stored` are the offsets that the queue has. `has_marks` is false if the marks' topic is known to be missing.
+    /// Reads the marks of one dead-letter queue. `stored` is the queue's offset range. `has_marks` is false if the
+    /// marks' topic is known to be missing.
     pub async fn read(
         cluster: &Cluster,
         group: &str,
@@ -116,7 +117,7 @@ impl DeadQueue {
     }
 }
 
-/// Letters whose new state is not saved yet.
+/// Collects dead letters whose state has changed, and saves their marks.
 pub struct Marker<'a> {
     cluster: &'a Cluster,
     topic: String,
@@ -133,12 +134,12 @@ impl<'a> Marker<'a> {
         self.unsaved.entry(MessageQueue::clone(&letter.queue)).or_default().insert(letter.offset..letter.offset + 1);
     }
 
-    /// Stores a mark of no letter, which shows that marks can be stored.
+    /// Stores an empty mark, to check that marks can be stored.
     pub async fn probe(&self, queue: &MessageQueue) -> Result<()> {
         self.store(queue, Vec::new()).await
     }
 
-    /// What fails stays for the next call.
+    /// Saves the collected marks. Those that fail to save are kept for the next call.
     pub async fn save(&mut self, progress: &Progress) -> Result<()> {
         while let Some((queue, letters)) = self.unsaved.first_key_value() {
             let offsets: Vec<_> = letters.iter().map(|offsets| (offsets.start, offsets.end)).collect();

@@ -24,7 +24,7 @@ use crate::admin::{Cluster, Failure};
 use crate::client::Error;
 use crate::proto::message::names::dlq_topic;
 
-/// What is listed unless a state is named.
+/// The states that are listed unless `--state` is given.
 const KEPT: [State; 2] = [State::Open, State::Redriven];
 
 /// Which dead letters.
@@ -65,12 +65,14 @@ impl Selection {
         format!("{verb}:{}{}", self.group, self.filter.options_without_times())
     }
 
-    /// As [`Selection::open`], but fails if some may be at a replica group that is down.
+    /// Like [`Selection::open`], but fails if some dead letters may be at a replica group that is down.
     async fn open_all(&self, cluster: &Cluster) -> Result<Letters> {
         require_all_queues(cluster, &dlq_topic(&self.group)).await?;
         self.open(cluster).await
     }
 
+    /// Opens the group's dead-letter queues, and reads their marks.
+    ///
     /// # Errors
     /// If the group has no dead letters, or they cannot be read.
     async fn open(&self, cluster: &Cluster) -> Result<Letters> {
@@ -104,7 +106,7 @@ impl ListedLetters {
     }
 }
 
-/// One state after the other, each oldest first.
+/// Lists dead letters, grouped by state, and oldest first within each state.
 pub async fn show(cluster: Cluster, args: ShowDeadLetters) -> Result<Vec<Message>> {
     let letters = args.listed.of.open(&cluster).await?;
     let names = letters.names();
@@ -125,7 +127,7 @@ pub async fn show(cluster: Cluster, args: ShowDeadLetters) -> Result<Vec<Message
     Ok(found.into_messages())
 }
 
-/// Gives each letter to `take`, whole and oldest first, until that wants no more.
+/// Passes each dead letter with its whole body to `take`, oldest first, until `take` returns `false`.
 pub async fn export(cluster: &Cluster, args: &ListedLetters, mut take: impl FnMut(Message) -> bool) -> Result<()> {
     let give = async |letter, state: State| {
         let message = unpacked(cluster, letter)?;
@@ -135,7 +137,8 @@ pub async fn export(cluster: &Cluster, args: &ListedLetters, mut take: impl FnMu
     args.of.open_all(cluster).await?.scan(cluster, (args.states(), None), give).await.map(drop)
 }
 
-/// The letters that a change takes, up to `max`: how many they are, and the first of them for its plan.
+/// Finds up to `max` dead letters for a redrive or discard. Returns their number, and the first of them to show in the
+/// plan.
 async fn choose(
     cluster: &Cluster,
     letters: &Letters,

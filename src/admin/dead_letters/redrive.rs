@@ -52,7 +52,7 @@ record! {
     to: String, "";
 }
 
-/// Its result is `None` if there was nothing to redrive.
+/// Plans a redrive. Applying the plan returns `None` if there was nothing to redrive.
 pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<Plan<Vec<Message>, Option<Partial<Redriven>>>> {
     let letters = args.of.open_all(&cluster).await?;
     if let Some(topic) = &args.to_topic {
@@ -84,7 +84,8 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<Plan<Vec<Mes
     Ok(Plan::new(what, listed, Redrive { cluster, args, letters, found, to, origins }.apply()))
 }
 
-/// A broker takes all that is sent to the retry topic of a group with queue locks for a dead letter.
+/// Refuses a redrive to orderly consumers. While a group holds queue locks, a broker dead-letters everything that is
+/// sent to its retry topic.
 async fn refuse_orderly(cluster: &Cluster, group: &str) -> Result<()> {
     let brokers = cluster.admin.brokers().await?;
     let reports = cluster.ask(&brokers, |broker| cluster.admin.group_report(broker, group, None)).await;
@@ -100,7 +101,7 @@ async fn refuse_orderly(cluster: &Cluster, group: &str) -> Result<()> {
     Err(failure.hint("a member that has ended without a shutdown keeps its queue locks for up to a minute").into())
 }
 
-/// The topics in which the letters failed, up to the second.
+/// The topics in which the letters failed. Two are enough for the warning, so no more are kept.
 #[derive(Default)]
 struct Origins(BTreeSet<String>);
 
@@ -144,7 +145,7 @@ impl RedriveArgs {
     }
 }
 
-/// What a plan has found.
+/// A planned redrive, ready to be applied.
 struct Redrive {
     cluster: Cluster,
     args: RedriveArgs,
@@ -185,7 +186,7 @@ impl Redrive {
                     marker.add(&message);
                 }
                 if cluster.env.clock.monotonic() >= marked + MARK_EVERY {
-                    // It may meet an election. The last save reports a failure that lasts.
+                    // A save can fail during an election. The final save reports a failure that persists.
                     let _ = marker.save(progress).await;
                     marked = cluster.env.clock.monotonic();
                 }

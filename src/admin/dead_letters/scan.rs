@@ -12,7 +12,7 @@ use crate::client::{MessageQueue, Received, Scanner};
 
 /// Some of a group's dead letters.
 pub struct Letters {
-    /// Sorted.
+    /// The dead-letter queues, sorted.
     pub queues: Vec<DeadQueue>,
     pub filter: Filter,
 }
@@ -22,7 +22,8 @@ impl Letters {
         self.queues.iter().map(|dead| dead.queue.clone()).collect()
     }
 
-    /// Gives each letter that fits, is in one of `states` and lies behind `after` to `take`. `false` once that wants no more.
+    /// Passes to `take` each dead letter that matches the filter, is in one of `states` and comes after `after`.
+    /// Returns `false` if `take` stopped the scan.
     pub async fn scan(
         &self,
         cluster: &Cluster,
@@ -58,14 +59,14 @@ impl Letters {
         Ok(true)
     }
 
-    /// Where the letter is whose offset id the filter names. A unique id has to be searched for.
+    /// The position of the dead letter, if the filter's id is an offset message id. A unique message id needs a scan.
     async fn place_of_id(&self, cluster: &Cluster) -> Option<Range> {
         let place = Range::of(&cluster.admin.packed_message_by_id(self.filter.id()?).await.ok()?);
         self.queues.iter().any(|dead| dead.queue == place.queue).then_some(place)
     }
 }
 
-/// A gap that one pull covers is read rather than skipped.
+/// The offset ranges to read for these states. Ranges are merged across a gap that is smaller than one pull.
 fn ranges_of(dead: &DeadQueue, states: &[State]) -> Vec<Range> {
     let mut ranges: Vec<Range> = Vec::new();
     for offsets in dead.offsets(states) {

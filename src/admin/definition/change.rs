@@ -51,7 +51,7 @@ impl Difference {
 #[derive(Clone, Default)]
 pub struct Change {
     pub rows: Vec<Difference>,
-    /// With a sign before each attribute's key, here and in `groups`.
+    /// The topics to write. Here and in `groups`, each attribute key has a `+` or `-` sign.
     pub topics: Vec<TopicConfig>,
     pub(super) groups: Vec<SubscriptionGroupConfig>,
     /// Group, topic, and whether the group may read it.
@@ -86,7 +86,7 @@ impl Change {
         change
     }
 
-    /// The same if the broker will accept it.
+    /// Returns the change, or fails if the broker would refuse it.
     pub fn checked(self) -> Result<Change, Failure> {
         match self.refusals.first() {
             Some(refusal) => Err(Failure::usage(refusal)),
@@ -94,7 +94,8 @@ impl Change {
         }
     }
 
-    /// The same for a master that may have part of it. A broker refuses to remove an attribute twice.
+    /// This change, adjusted for a retry at a master that may have applied part of it. A broker refuses to remove an
+    /// attribute twice.
     pub(super) fn repeated_at(&self, has: &Inventory) -> Change {
         let drop_removed = |signed: &mut Attributes, present: Option<&Attributes>| {
             signed.retain(|key, _| {
@@ -111,7 +112,7 @@ impl Change {
         change
     }
 
-    /// Adds the rows of the entries that differ, and returns those.
+    /// Adds plan rows for the entries that differ, and returns those entries.
     fn compare<'a, E: Entry>(
         &mut self,
         broker: &str,
@@ -162,7 +163,8 @@ impl Change {
         signed
     }
 
-    /// They come before the topics, whose routes would bring consumers that create their groups with the defaults.
+    /// Writes the consumer groups. They must precede the topics: once a topic has a route, consumers arrive and create
+    /// their groups with the defaults.
     pub async fn put_groups(&self, cluster: &Cluster, master: &str) -> Result<()> {
         cluster.admin.put_groups_on(master, &self.groups).await?;
         for (group, topic, readable) in &self.readable {
@@ -173,5 +175,5 @@ impl Change {
 }
 
 type Table<E> = BTreeMap<String, <E as Entry>::Stored>;
-/// A name, what the broker has, and what it is to have.
+/// An entry's name, its current value at the broker, and its desired value.
 type Differing<'a, Stored> = (&'a str, Option<&'a Stored>, &'a Stored);

@@ -47,7 +47,7 @@ pub(crate) fn stored_value(key: &str, value: &str) -> String {
     }
 }
 
-/// Why a broker would refuse to give an attribute this value, and what it would take. `old` is `None` for a new entry.
+/// Why a broker would refuse this attribute value, and which values it accepts. `old` is `None` for a new entry.
 pub fn refusal(known: &[Attribute], old: Option<&Attributes>, key: &str, value: &str) -> Option<String> {
     let change = Attributes::from([(format!("+{key}"), value.to_owned())]);
     let present = old.map(|old| old.get_key_value(key).map(|(key, value)| (key.clone(), value.clone())));

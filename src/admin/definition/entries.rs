@@ -30,7 +30,7 @@ use crate::proto::message::names::{validate_group, validate_topic};
 pub type Attributes = BTreeMap<String, String>;
 
 pub trait Entry: Clone + Default + PartialEq + Serialize {
-    /// What a broker has of it.
+    /// The form in which a broker stores this kind of entry.
     type Stored: Clone;
     const NOUN: &str;
 
@@ -38,18 +38,19 @@ pub trait Entry: Clone + Default + PartialEq + Serialize {
 
     fn name(&self) -> &str;
 
-    /// The brokers that it is for; without any, all.
+    /// The brokers to which the entry applies; empty means all.
     fn brokers(&self) -> &[String];
 
-    /// Whether it says which rights there are to be.
+    /// Whether the entry has a list of rights.
     fn lists_rights(&self) -> bool {
         false
     }
 
-    /// What a broker that has `old` is to have. Attributes and rights that the entry does not name stay unless it `prunes`.
+    /// The desired state at a broker that currently has `old`. Attributes and rights that the entry does not name stay,
+    /// unless `prunes` is set.
     fn applied_to(&self, old: Option<&Self::Stored>, prunes: bool) -> Result<Self::Stored>;
 
-    /// Its keys whose values are not the defaults.
+    /// The keys to write in an export: those whose values are not the defaults.
     fn written(&self) -> Map<String, Value> {
         let (Value::Object(mut own), defaults) = (json!(self), json!(Self::default())) else {
             unreachable!("it is a struct")
@@ -85,7 +86,7 @@ pub(super) fn flattened(entry: &impl Serialize) -> BTreeMap<String, String> {
     fields
 }
 
-/// A null is no name, where YAML would read the text `null`.
+/// Deserializes a name. A null becomes an empty name, which YAML would otherwise read as the text `null`.
 pub(super) fn name<'de, D: serde::Deserializer<'de>>(input: D) -> Result<String, D::Error> {
     Option::deserialize(input).map(Option::unwrap_or_default)
 }
@@ -104,7 +105,7 @@ pub struct TopicEntry {
     perm: Permission,
     ordered: bool,
     r#type: Option<String>,
-    /// It is the same at all brokers, so no [`TopicConfig`] of an inventory has it.
+    /// The topic's key queues. They are the same at all brokers, so no [`TopicConfig`] of an inventory has them.
     pub key_queues: Option<String>,
     attributes: Attributes,
     brokers: Vec<String>,
@@ -240,7 +241,7 @@ impl Entry for GroupEntry {
             _ => stored,
         });
         attributes.remove(RATE);
-        // A pause is the state of an incident. A file neither begins nor ends one.
+        // A pause is temporary operational state, so a definition file neither begins nor ends one.
         attributes.remove(PAUSED);
         GroupEntry {
             name: name.to_owned(),
@@ -316,7 +317,8 @@ impl Entry for GroupEntry {
 }
 
 impl GroupEntry {
-    /// A time has to mean the same at every run, and on every machine.
+    /// Parses `start`. A time must be absolute and have a zone, so that it means the same at every run and on every
+    /// machine.
     fn start_policy(&self) -> Result<Option<StartPolicy>> {
         Ok(match self.start.as_deref().map(str::parse) {
             None => None,

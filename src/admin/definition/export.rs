@@ -25,7 +25,7 @@ pub struct ExportArgs {
     json: bool,
 }
 
-/// The file's text.
+/// Returns the text of the definition file.
 pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
     let mut all = Vec::new();
     let mut has_users = args.kind.is_none();
@@ -58,12 +58,12 @@ pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
     text.map(|text| with_escapes(&text))
 }
 
-/// Escapes the characters that would reorder or hide text for somebody who reviews the file.
+/// Escapes the characters that would reorder or hide text when the file is reviewed.
 pub(super) fn with_escapes(text: &str) -> String {
     text.lines().map(|line| data_line(line) + "\n").collect()
 }
 
-/// An array has no place for brokers that differ.
+/// Writes the entries as a JSON array. Fails if brokers differ in an entry, which an array cannot express.
 fn agreed<'a, T: PartialEq + Serialize + 'a>(
     noun: &str,
     all: impl Iterator<Item = (&'a String, &'a T)>,

@@ -23,10 +23,10 @@ use crate::proto::key_queues::{self, KeyQueues};
 use crate::proto::message::system::is_system_topic;
 
 pub const FILE_BYTES_MAX: usize = 16 << 20;
-/// Keys, values and lists in it. An export of that size has fewer.
+/// The most keys, values and lists in a file. An export of the maximum file size has fewer.
 const VALUES_MAX: usize = 4_000_000;
 
-/// One or more files that were read. A list that is absent says nothing, so `--prune` leaves its kind alone.
+/// The content of one or more definition files. If a list is absent, `--prune` leaves that kind of entry alone.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Definition {
@@ -38,16 +38,16 @@ pub struct Definition {
     pub(super) users: List<UserEntry>,
 }
 
-/// One of the files.
+/// One definition file.
 #[derive(Debug, Default)]
 struct Source {
-    /// What errors call it.
+    /// The file's name in error messages.
     name: String,
-    /// Errors look up their lines in it.
+    /// The file's text, kept to find the line numbers of errors.
     text: String,
 }
 
-/// What an apply removes of all that the files do not name.
+/// Which entries `cluster apply` removes if the files do not name them.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Pruning<'a> {
     /// Names with one of these prefixes.
@@ -75,7 +75,8 @@ pub(super) struct Listed<E> {
 impl<'de, E: Entry + Deserialize<'de>> Deserialize<'de> for Listed<E> {
     fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Listed<E>, D::Error> {
         let Spanned { value: entry, defined, .. } = Spanned::<E>::deserialize(input)?;
-        // At once, since three bytes can make an entry that takes hundreds.
+        // Check this while parsing, since three bytes of input can make an entry that takes hundreds of bytes of
+        // memory.
         if entry.name().is_empty() {
             return Err(serde::de::Error::custom(format!("a {} needs a `name`", E::NOUN)));
         }
@@ -90,7 +91,7 @@ impl Definition {
         Definition::parse(&file.display().to_string(), &bytes)
     }
 
-    /// Checks all that needs no broker. Errors begin with `source`.
+    /// Parses a file, and runs all checks that need no broker. Error messages begin with `source`.
     pub fn parse(source: &str, bytes: &[u8]) -> Result<Definition> {
         let wrong = |reason: String| Failure::usage(format!("{source}: {reason}"));
         if bytes.len() > FILE_BYTES_MAX {
@@ -116,7 +117,7 @@ impl Definition {
         Definition::join([lists])
     }
 
-    /// Several files as one. It refuses an entry that two of them have.
+    /// Merges several files. Refuses an entry that two of them have.
     pub fn join(files: impl IntoIterator<Item = Definition>) -> Result<Definition> {
         let all = files.into_iter().fold(Definition::default(), Definition::with);
         check(&all.topics)?;
@@ -141,7 +142,7 @@ impl Definition {
         }
     }
 
-    /// Fails at the first topic that brokers make themselves.
+    /// Fails at the first listed topic that brokers create themselves.
     pub(super) fn refuse_topics(&self, is_brokers_own: impl Fn(&str) -> bool) -> Result<(), Failure> {
         match self.topics.iter().flatten().find(|topic| is_brokers_own(topic.entry.name())) {
             Some(own) => Err(own.mistake(&anyhow!("brokers make it themselves; leave it out"))),
@@ -149,7 +150,7 @@ impl Definition {
         }
     }
 
-    /// The names in any `brokers`.
+    /// The broker names in the `brokers` keys of all entries.
     pub(super) fn brokers(&self) -> BTreeSet<&String> {
         fn of<E: Entry>(list: &List<E>) -> impl Iterator<Item = &String> {
             list.iter().flatten().flat_map(|listed| listed.entry.brokers())
@@ -157,7 +158,7 @@ impl Definition {
         of(&self.topics).chain(of(&self.groups)).chain(of(&self.users)).collect()
     }
 
-    /// The entries for a broker, as it is to have them.
+    /// The desired topics, consumer groups and users of one broker.
     pub(super) fn wanted_at(&self, broker: &str, has: &Inventory, prunes: Pruning<'_>) -> Result<Inventory> {
         let mut wants = Inventory {
             topics: wanted(&self.topics, broker, &has.topics, prunes)?,
@@ -171,7 +172,7 @@ impl Definition {
         Ok(wants)
     }
 
-    /// The list of each topic that names one.
+    /// The key queues of each topic whose entry has `keyQueues`.
     pub(super) fn key_queues(&self) -> BTreeMap<&str, KeyQueues> {
         let entries = self.topics.iter().flatten().map(|listed| &listed.entry);
         entries.filter_map(|entry| Some((entry.name(), key_queues::parse(entry.key_queues.as_ref()?)))).collect_map()
@@ -232,7 +233,7 @@ fn check<E: Entry>(list: &List<E>) -> Result<(), Failure> {
 }
 
 impl<E: Entry> Listed<E> {
-    /// Names the file, the entry, and the line of the error's [`Key`], or else of the entry.
+    /// Builds an error that names the file, the entry, and the line of the error's [`Key`], or else of the entry.
     fn mistake(&self, error: &anyhow::Error) -> Failure {
         let line_of = |key: &Key| yaml::line_of_key(&self.source.text, self.place, &key.name, key.item);
         let line = error.downcast_ref::<Key>().and_then(line_of).unwrap_or(self.place.line);
@@ -240,7 +241,7 @@ impl<E: Entry> Listed<E> {
     }
 }
 
-/// The file that describes these brokers. A name has one entry for each way in which they have it.
+/// Builds the definition that describes these brokers. A name on which they differ gets one entry for each variant.
 pub fn written(all: &[(&str, &Inventory)]) -> Value {
     let mut topics = section::<TopicEntry>(all, |has| &has.topics, is_applications);
     for entry in &mut topics {
@@ -255,7 +256,7 @@ pub fn written(all: &[(&str, &Inventory)]) -> Value {
     file
 }
 
-/// A topic's list, unless it is the write queues of these brokers, or names others.
+/// A topic's key queues, for export. `None` if they equal the write queues of these brokers, or name other brokers.
 fn unusual_list(all: &[(&str, &Inventory)], topic: &str) -> Option<String> {
     let list = all.iter().find_map(|(_, has)| has.key_queues.get(topic))?;
     let queues =

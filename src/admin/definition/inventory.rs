@@ -27,13 +27,13 @@ pub struct Inventory {
     pub groups: BTreeMap<String, Group>,
     /// Empty until [`users_of`] has filled it.
     pub users: BTreeMap<String, User>,
-    /// The lists of ordered topics. Their attributes above lack them.
+    /// The key queues of ordered topics. That attribute is removed from `topics`.
     pub key_queues: BTreeMap<String, KeyQueues>,
-    /// The records of paused topics. Their attributes lack these too.
+    /// The pause records of paused topics. That attribute is removed from `topics` too.
     pub pauses: BTreeMap<String, Pause>,
     /// The topics that the broker keeps for itself.
     pub system_topics: BTreeSet<String>,
-    /// The number of topics, those included.
+    /// The number of topics, including system topics.
     pub all_topics: usize,
 }
 
@@ -44,14 +44,14 @@ pub struct Group {
     pub forbidden: BTreeSet<String>,
 }
 
-/// It has no `Debug`, which would show the secret.
+/// A user with its rights. It does not implement `Debug`, which would show the secret.
 #[derive(Clone, Default)]
 pub struct User {
     pub is_super: bool,
     pub enabled: bool,
     pub policy: Policy,
     pub limits: UserLimits,
-    /// Only Apache's brokers tell it.
+    /// The user's secret. Only Apache's brokers return it.
     pub secret: Option<String>,
 }
 
@@ -60,7 +60,8 @@ pub fn is_applications(topic: &str) -> bool {
     !is_retry_topic(topic) && !is_dlq_topic(topic)
 }
 
-/// Whether it is the topic over which Apache's proxies tell each other of their clients, or the group that reads it.
+/// Whether this is the topic through which Apache's proxies share their clients' heartbeats, or the group that reads
+/// it.
 pub fn is_proxys(name: &str) -> bool {
     name.strip_prefix("CID_").unwrap_or(name) == "DefaultHeartBeatSyncerTopic"
 }
@@ -105,7 +106,7 @@ impl Inventory {
         })
     }
 
-    /// The same with each paused topic as it was before its pause.
+    /// Returns the inventory with each paused topic as it was before its pause.
     pub fn before_pauses(mut self) -> Inventory {
         for (name, pause) in std::mem::take(&mut self.pauses) {
             self.topics.entry(name.clone()).and_modify(|topic| pause.restore(topic));
@@ -119,7 +120,8 @@ impl Inventory {
     }
 }
 
-/// An Apache broker without ACL 2.0 refuses the request, and has none.
+/// Fetches a broker's users with their rights. An Apache broker without ACL 2.0 refuses the request, and counts as
+/// having none.
 pub async fn users_of(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap<String, User>> {
     let name = &broker.broker_name;
     let infos = match cluster.admin.users(broker).await {
@@ -134,7 +136,7 @@ pub async fn users_of(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap
         infos => of_broker(name, infos)?,
     };
     let mut acls = if infos.is_empty() { Vec::new() } else { of_broker(name, cluster.admin.acls(broker).await)? };
-    // Apache stores entries for namespaces, and no request needs one.
+    // Drop namespace entries: Apache stores them, but no request needs one.
     for policy in acls.iter_mut().flat_map(|acl| &mut acl.policies) {
         policy.entries.retain(|entry| !entry.resource.starts_with("Namespace:"));
     }

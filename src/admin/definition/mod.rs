@@ -43,7 +43,7 @@ use crate::admin::{note, Cluster, Failure, Plan};
 use crate::proto::body::permission::WRITE;
 use crate::proto::body::{BrokerData, TopicConfig};
 
-/// How long NameServers may take to hear of a change.
+/// How long to wait for the NameServers' routes to show a change.
 const ROUTE_LIMIT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default, Args)]
@@ -77,7 +77,8 @@ impl Master {
         format!("{} was changed in part or not at all; repeat the command", self.broker.broker_name)
     }
 
-    /// Runs `step` at the group's master until it is confirmed. It gets what is left of the change.
+    /// Runs `step` at the group's master until it is confirmed. On a retry, `step` gets the part of the change that
+    /// remains.
     async fn confirm(
         &self,
         cluster: &Cluster,
@@ -104,7 +105,7 @@ struct Surveyed {
 }
 
 pub struct Planned {
-    /// Its result is the plan that was carried out.
+    /// Applying it returns the differences that were applied.
     pub plan: Plan<Vec<Difference>, Vec<Difference>>,
     /// The plan changes something, or users have rights beyond their lists.
     pub has_drifted: bool,
@@ -115,7 +116,8 @@ pub async fn apply(cluster: Cluster, definition: Definition, args: ApplyArgs, se
     plan(cluster, surveyed, definition, args, secrets).await
 }
 
-/// The same for a server, which parses the text only once the brokers have let its caller list their topics and groups.
+/// Plans `cluster apply` for the HTTP API. It parses the text only after the brokers have let the caller list their
+/// topics and groups.
 pub async fn apply_text(
     cluster: Cluster,
     source: &str,
@@ -127,7 +129,7 @@ pub async fn apply_text(
     plan(cluster, surveyed, definition, args, Secrets::default()).await.map(|planned| planned.plan)
 }
 
-/// It fails if there is no master.
+/// Fetches the topics and groups of every master. Fails if there is no master.
 async fn survey(cluster: &Cluster) -> Result<Vec<Surveyed>> {
     let read = async |broker: &BrokerData, address: &str| {
         let has = Inventory::of(cluster, broker).await?;
@@ -236,7 +238,7 @@ async fn plan(
     Ok(Planned { plan, has_drifted: true })
 }
 
-/// As in `create 2 topics, update 1 group`.
+/// Summarizes a plan, as in `create 2 topics, update 1 group`.
 pub(super) fn summary(rows: &[Difference]) -> String {
     let mut names = BTreeMap::<_, BTreeSet<_>>::new();
     rows.iter().for_each(|row| _ = names.entry((row.action, row.kind)).or_default().insert(&row.name));
@@ -254,7 +256,7 @@ async fn check_names(cluster: &Cluster, definition: &Definition) -> Result<()> {
     Ok(definition.refuse_topics(|topic| kinds.kind(topic) != "normal")?)
 }
 
-/// The rule of `topic update`: queues with unread messages stay readable.
+/// Keeps removed queues readable while they have unread messages, as `topic update` does.
 pub(super) async fn keep_backlogs(
     cluster: &Cluster,
     broker: &str,
@@ -292,7 +294,7 @@ async fn warn_of_shorter_retentions(cluster: &Cluster, masters: &[Master]) -> Re
     Ok(())
 }
 
-/// The command would fail halfway.
+/// Refuses to disable or demote the user who runs the command, which would make it fail halfway.
 fn refuse_lockout(cluster: &Cluster, masters: &[Master]) -> Result<(), Failure> {
     let Some(own) = cluster.user() else { return Ok(()) };
     let changes = masters.iter().filter_map(|master| master.has.users.get(own).zip(master.change.users.get(own)));
@@ -303,7 +305,7 @@ fn refuse_lockout(cluster: &Cluster, masters: &[Master]) -> Result<(), Failure> 
     }
 }
 
-/// Adds what one broker is to have of ordered topics.
+/// Adds one broker's desired topics to `all`, from which the key queues are planned.
 pub(super) fn note_keys(all: &mut BTreeMap<String, Wanted>, broker: &str, has: &Inventory, wants: &Inventory) {
     for (name, topic) in &wants.topics {
         let old = has.topics.get(name);
@@ -313,7 +315,7 @@ pub(super) fn note_keys(all: &mut BTreeMap<String, Wanted>, broker: &str, has: &
     }
 }
 
-/// Only the topics that change are looked at, unless the file or a flag is about keys.
+/// Plans the changes of key queues. Only topics that change are considered, unless the file or a flag concerns keys.
 async fn plan_keys(
     cluster: &Cluster,
     definition: &Definition,
@@ -348,7 +350,8 @@ async fn plan_keys(
     KeyPlan::of(cluster, wanted, args).await
 }
 
-/// It comes first, because brokers mark a topic as ordered if the NameServers have key queues for it.
+/// Drops the key queues of topics that cease to be ordered. This must precede the topic updates, because brokers mark a
+/// topic as ordered if the NameServers have key queues for it.
 async fn free_key_queues(cluster: &Cluster, masters: &[Master]) -> Result<()> {
     let changed = || masters.iter().flat_map(|master| master.change.topics.iter().map(move |topic| (master, topic)));
     let was_ordered =
@@ -362,7 +365,8 @@ async fn free_key_queues(cluster: &Cluster, masters: &[Master]) -> Result<()> {
     Ok(())
 }
 
-/// Users, groups, and without the right to send, the new topics that are about to be paused.
+/// Writes the users, the groups, and the new topics that are about to be paused. Those topics are created without write
+/// permission.
 async fn prepare(cluster: &Cluster, master: &Master, keys: &KeyPlan, secrets: &mut Secrets) -> Result<()> {
     let Master { has, change, .. } = master;
     let paused: BTreeSet<&String> = keys.paused().into_iter().map(|it| &it.topic).collect();
@@ -383,7 +387,7 @@ async fn put_topics(cluster: &Cluster, master: &Master) -> Result<()> {
     };
     master.confirm(cluster, put).await?;
     let Master { broker, change, .. } = master;
-    // A broker registers its topics in the order in which it got them.
+    // Check only the last topic, since a broker registers its topics in the order in which it got them.
     let last = &change.topics[change.topics.len().saturating_sub(1)..];
     let is_routed =
         async || unrouted(cluster, &broker.broker_name, last, |_| true).await.is_ok_and(|missing| missing.is_none());

@@ -23,7 +23,7 @@ use crate::proto::marks::{Edit, Row, PENDING_CHANGES_MAX};
 use crate::proto::message::names::validate_group;
 use crate::proto::remoting::request;
 
-/// Rights are written as `Topic:Ord*`. As a prefix, that would match nothing.
+/// Rejects a prefix in the syntax of rights, such as `Topic:Ord*`, which would match no name.
 pub(super) fn plain_prefix(text: String) -> Result<String, &'static str> {
     let is_kind = |word: &str| ["Topic", "Group", "User", "Cluster"].iter().any(|kind| kind.eq_ignore_ascii_case(word));
     if text.split_once(':').is_some_and(|(word, _)| is_kind(word)) {
@@ -76,7 +76,7 @@ pub(super) fn unnamed(definition: &Definition, master: &Master) -> Vec<Differenc
         .concat()
 }
 
-/// Each user with each right that it keeps in `kept`, and loses in `pruned`.
+/// The rights that pruning would remove, as pairs of user and right: those in `kept` but not in `pruned`.
 pub(super) fn surplus_rights(kept: &Inventory, pruned: &Inventory) -> Vec<(String, String)> {
     let pairs = kept.users.iter().filter_map(|(name, user)| Some((name, user, pruned.users.get(name)?)));
     let surplus = pairs.flat_map(|(name, kept, pruned)| {
@@ -133,7 +133,7 @@ async fn add_affected(cluster: &Cluster, master: &Master, row: &mut Difference) 
         let queues = cluster.admin.topic_stats_on(&master.broker, &row.name).await?.offset_table;
         row.old = Some(count(queues.values().map(|queue| queue.max_offset - queue.min_offset).sum(), "message"));
     } else if row.kind == "group" {
-        // The right to delete a group is none to watch it.
+        // Ignore a refusal: the right to delete a group does not include the right to watch it.
         let report = cluster.admin.group_report(&master.broker, &row.name, None).await.unwrap_or_default();
         let retries = Retries::in_reports([&report]).delayed;
         let members = report.members.map_or(0, |members| members.connection_set.len());
@@ -153,7 +153,8 @@ pub(super) async fn delete(cluster: &Cluster, rows: &[Difference]) -> Result<()>
     let mut progress = cluster.progress("deleting", total);
     let mut done = 0;
     for (kind, names) in doomed {
-        // A replica group that fails meanwhile can catch up on one part.
+        // Delete in parts that fit the limit of pending changes, so that a replica group that fails meanwhile can catch
+        // up.
         for part in Vec::from_iter(names).chunks(PENDING_CHANGES_MAX) {
             let outcome = match kind {
                 "topic" => topics::change::delete_everywhere(cluster, part, false).await,

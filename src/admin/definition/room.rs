@@ -7,7 +7,7 @@ use crate::access::USERS_MAX;
 use crate::admin::{Cluster, Failure};
 use crate::config::properties;
 
-/// What `--prune` deletes makes no room: it goes last.
+/// Checks one master's limits. Entries that `--prune` deletes still count, because they are deleted last.
 pub(super) async fn check(cluster: &Cluster, Master { broker, address, has, change }: &Master) -> Result<()> {
     let refuse_above = |what: &str, count: usize, (limit, max): (&str, usize)| match count > max {
         true => Err(Failure::usage(format!("{} would have {count} {what}, and {limit} is {max}", broker.broker_name))),

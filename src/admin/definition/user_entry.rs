@@ -45,13 +45,14 @@ struct Right {
     policy: Option<String>,
 }
 
-/// Reads `10MB` and a number of bytes alike.
+/// Deserializes a size, given as `10MB` or as a number of bytes.
 fn size<'de, D: serde::Deserializer<'de>>(input: D) -> Result<Option<String>, D::Error> {
     let text = |value: serde_json::Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     Option::deserialize(input).map(|value| value.map(text))
 }
 
-/// A key without a value, as a template leaves it, must not mean every address.
+/// Deserializes `from`. A key without a value, as a template may leave it, becomes an empty list: it must not mean
+/// every address.
 fn addresses<'de, D: serde::Deserializer<'de>>(input: D) -> Result<Option<String>, D::Error> {
     joined(input).map(|list| Some(list.unwrap_or_default()))
 }
@@ -175,7 +176,7 @@ impl Entry for UserEntry {
             }
             entries.push(entry);
         }
-        // `put` replaces all entries of a resource, and must not take a Deny along.
+        // `put` replaces all entries of a resource, so carry over the Deny entries that the file does not name.
         let is_named = |old: &access::Entry| {
             entries.iter().any(|new| (new.policy, &new.resource, &new.from) == (old.policy, &old.resource, &old.from))
         };
@@ -190,7 +191,7 @@ impl Entry for UserEntry {
         Ok(User { is_super: self.is_super, enabled: !self.disabled, policy, limits: self.limits()?, secret: None })
     }
 
-    /// With one field for each resource.
+    /// The user's values as a plan shows them, with one field for the rights on each resource.
     fn fields(&self) -> BTreeMap<String, String> {
         let mut rights = BTreeMap::<String, BTreeSet<String>>::new();
         for Right { resource, allow, deny, from, policy } in self.rights.iter().flatten() {

@@ -47,7 +47,8 @@ fn info(name: &str, user: &User, password: Option<String>) -> UserInfo {
     }
 }
 
-/// The request needs a valid signature but no right, and changes nothing.
+/// Whether the master accepts these credentials. The test request needs a valid signature but no right, and changes
+/// nothing.
 async fn accepts(cluster: &Cluster, master: &str, credentials: Credentials) -> Result<bool> {
     let as_user = cluster.with_credentials(credentials)?;
     let outcome = as_user.admin.change_with(master, request::UNREGISTER_CLIENT, Vec::new()).await;
@@ -65,7 +66,8 @@ impl Secrets {
         Secrets { folder, generated: BTreeMap::new() }
     }
 
-    /// Fails if a master refuses the secret in the file of one of its users. Takes each master's address and users.
+    /// Fails if a master refuses the secret in the file of one of its users. `masters` has each master's address and
+    /// users.
     pub async fn verify(&self, cluster: &Cluster, masters: &[(&str, &BTreeMap<String, User>)]) -> Result<()> {
         let mut refused = BTreeSet::new();
         for (master, users) in masters {
@@ -87,7 +89,7 @@ impl Secrets {
             .into())
     }
 
-    /// Makes the master's users of these names as `wanted`.
+    /// Creates or updates the `wanted` users at one master.
     pub async fn put_users(
         &mut self,
         cluster: &Cluster,
@@ -110,7 +112,8 @@ impl Secrets {
             if old.policy != new.policy {
                 save(cluster, at, name, &old.policy, &new.policy).await?;
             }
-            // An earlier attempt may have made the whole change. Only a write gets it confirmed.
+            // An earlier attempt may have made the whole change. Write it anyway, because only a write is confirmed by
+            // the in-sync set.
             let is_unwritten = at_first.contains_key(name) && old.policy == new.policy;
             if is_unwritten || (old.is_super, old.enabled, old.limits) != (new.is_super, new.enabled, new.limits) {
                 let info = UserInfo { limits: new.limits.replacing(), ..info(name, new, None) };

@@ -54,7 +54,7 @@ pub struct UpdateGroup {
     pub settings: GroupSettings,
 }
 
-/// What can be said of a group.
+/// A consumer group's settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub struct GroupSettings {
     /// Redeliveries of a failed message before it goes to the dead-letter queue (retryMaxTimes)
@@ -116,7 +116,7 @@ impl GroupSettings {
         Ok(())
     }
 
-    /// Changes what is named.
+    /// Applies the settings that were given, and leaves the others unchanged.
     fn apply(&self, config: &mut SubscriptionGroupConfig) {
         fn set<T: Copy>(field: &mut T, named: Option<T>) {
             *field = named.unwrap_or(*field);
@@ -170,7 +170,8 @@ fn start_place(text: &str) -> Result<From, String> {
     text.parse().map_err(|error: String| error.replace("`end`, an offset", "`end`"))
 }
 
-/// A group gets all that is sent after it has subscribed, so a later time would be ignored.
+/// The start policy for a time. A future time is refused: a group gets everything sent after it subscribes, so that
+/// time would be ignored.
 fn start_at(time: Millis, now: Millis) -> Result<StartPolicy, String> {
     match time {
         _ if time > now => Err(format!("the start {} is in the future", zoned_text(time, Zone::LOCAL))),
@@ -192,7 +193,7 @@ pub async fn create(cluster: Cluster, mut args: CreateGroup) -> Result<()> {
         };
         let old = old.unwrap_or_default().attributes;
         let mut config = args.config(&old);
-        // A request's attributes are changes.
+        // A request carries attributes as additions and removals.
         config.attributes = attributes::changes(Some(&old), &config.attributes);
         Ok(cluster.admin.put_group_on(master, &config).await.map(|()| true)?)
     };
@@ -205,8 +206,8 @@ pub async fn create(cluster: Cluster, mut args: CreateGroup) -> Result<()> {
     Ok(())
 }
 
-/// Fails if the group exists, unless an interrupted run has made it at some brokers. The others then lack it, or have the
-/// defaults that a consumer's first request gives it.
+/// Fails if the group exists, unless an interrupted run has created it at only some brokers. The others then lack it,
+/// or have the defaults that a consumer's first request gives it.
 async fn refuse_existing(cluster: &Cluster, args: &CreateGroup) -> Result<()> {
     let present = configs(cluster, &args.group).await?;
     let wanted = args.config(&BTreeMap::new());
@@ -225,7 +226,7 @@ async fn refuse_existing(cluster: &Cluster, args: &CreateGroup) -> Result<()> {
     Err(failure.hint(hint).into())
 }
 
-/// The parent may be created later.
+/// Warns if `topic` is not a lite parent. This is no error, because the parent may be created later.
 async fn warn_unless_parent(cluster: &Cluster, topic: &str) {
     if is_parent(cluster, topic).await == Some(false) {
         note!(cluster, "warning: there is no topic {topic} of the type lite, so the group gets no messages");
@@ -269,7 +270,7 @@ pub(super) async fn change_settings(
         if Limit::of(&config).is_set() {
             limited.get_or_init(|| config.clone());
         }
-        // A request's attributes are changes.
+        // A request carries attributes as additions and removals.
         config.attributes = attributes::changes(Some(&old), &config.attributes);
         cluster.admin.put_group_on(master, &config).await?;
         Ok(true)
@@ -284,7 +285,7 @@ pub(super) async fn change_settings(
     }
 }
 
-/// Returns the number of brokers that have the group afterwards.
+/// Creates the group at the brokers that lack it. Returns the number of brokers that have it afterwards.
 async fn add_where_missing(cluster: &Cluster, mut config: SubscriptionGroupConfig) -> Result<i64> {
     config.attributes = attributes::changes(None, &config.attributes);
     let group = &config.group_name;
@@ -310,7 +311,7 @@ async fn configs(cluster: &Cluster, group: &str) -> Result<BTreeMap<String, Subs
     Ok(reports.into_iter().filter_map(|(broker, report)| Some((broker, report.config?))).collect_map())
 }
 
-/// Refuses what the options of `group create` cannot say.
+/// Refuses values outside the ranges that the options of `group create` allow.
 pub fn check_ranges(config: &SubscriptionGroupConfig) -> Result<()> {
     for (key, value, max) in [
         ("retryMaxTimes", config.retry_max_times.into(), i64::MAX),
@@ -326,7 +327,7 @@ pub fn check_ranges(config: &SubscriptionGroupConfig) -> Result<()> {
     Ok(())
 }
 
-/// Refuses to touch groups of RocketMQ itself.
+/// Refuses to change one of RocketMQ's system groups.
 pub fn refuse_system_group(group: &str) -> Result<()> {
     if is_system_group(group) {
         return Err(Failure::refused(format!("`{group}` is a system group")).into());

@@ -17,7 +17,7 @@ use crate::proto::body::reports::GroupSummary;
 use crate::proto::message::system::is_system_group;
 use crate::proto::remoting::requests::NameRange;
 
-/// Groups that are deleted after one more look at their idle times.
+/// The number of groups deleted in one batch. Their idle times are checked again before each batch.
 const BATCH: usize = 200;
 const ROUTES_IN_FLIGHT: usize = 16;
 
@@ -36,13 +36,14 @@ record! {
     lag: i64, "LAG";
 }
 
-/// A bare number is refused, since 30 could mean seconds or days.
+/// Parses an idle time into ms. A bare number is refused, since 30 could mean seconds or days.
 pub fn idle_time(text: &str) -> Result<i64, String> {
     let ms = duration_of(text).filter(|ms| *ms > 0 && text.trim().parse::<f64>().is_err() && !text.contains('-'));
     ms.ok_or_else(|| format!("`{text}` is not a duration with a unit; write `12h` or `30d`"))
 }
 
-/// It fails unless every replica group has a master that tells its idle times.
+/// Lists the groups that have been idle for `for_ms`. Fails unless every replica group has a master that reports idle
+/// times.
 async fn idle_groups(cluster: &Cluster, for_ms: i64, names: &NameRange<'_>) -> Result<Vec<IdleGroup>> {
     let brokers = cluster.every_group_despite_partial().await?;
     let answers =
@@ -89,7 +90,8 @@ async fn routed_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
     Ok(routed)
 }
 
-/// `groups` are sorted. Returns how many were still idle. The groups go last, so that a repeat of an interrupted command still finds them.
+/// Deletes those of the sorted `groups` that are still idle, and returns their number. The groups are deleted after
+/// their topics, so that a repeat of an interrupted command still finds them.
 async fn delete_batch(cluster: &Cluster, groups: &[String], args: &DeleteIdle) -> Result<usize> {
     let routed = async |group: &String| anyhow::Ok((group.clone(), routed_topics(cluster, group).await?));
     let routed = Vec::from_iter(groups.iter().filter(|_| args.scope.with_topics).map(routed));

@@ -80,7 +80,7 @@ pub struct Lag {
     pub retries_waiting: i64,
     /// The waiting retries that no queue's lag includes.
     pub retries_delayed: i64,
-    /// Its members keep their own offsets, so it has no queues here.
+    /// Whether the group broadcasts. Its members then keep their own offsets, so no queues are listed.
     pub is_broadcasting: bool,
 }
 
@@ -88,7 +88,7 @@ pub async fn lag(cluster: Cluster, args: LagArgs) -> Result<Lag> {
     lag_of(&cluster, &args.group, args.topic.as_deref()).await
 }
 
-/// Refuses a group or a topic that is not there.
+/// Fetches a group's lag. Fails if the group or the topic does not exist.
 pub async fn lag_of(cluster: &Cluster, group: &str, topic: Option<&str>) -> Result<Lag> {
     let reports = reports(cluster, group, topic).await?;
     if let Some(topic) = topic {

@@ -58,8 +58,8 @@ pub(super) fn described(limit: Limit) -> Option<String> {
     limit.rate.map(|rate| format!("{rate}/s"))
 }
 
-/// Says how fast a group will get `backlog` messages, if they are many. Call it before the question, when a limit can
-/// still be set in time.
+/// Tells the user how fast a group will receive a large `backlog`. Call it before the confirmation prompt, while a rate
+/// limit can still be set in time.
 pub(in crate::admin) async fn mention_rate(cluster: &Cluster, group: &str, backlog: i64) {
     if backlog < LARGE_BACKLOG {
         return;

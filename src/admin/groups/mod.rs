@@ -52,10 +52,10 @@ pub struct ProducersArgs {
     pub topic: String,
 }
 
-/// A group's settings; none if it has offsets only, which outlive settings.
+/// Fetches a group's settings. `None` if it has only offsets, which outlive settings.
 ///
 /// # Errors
-/// If there is no such group, with the name that was probably meant.
+/// If there is no such group. The error suggests a similar name.
 pub async fn settings(cluster: &Cluster, group: &str) -> Result<Option<SubscriptionGroupConfig>> {
     let brokers = cluster.admin.brokers().await?;
     let reports = cluster.ask_all(&brokers, |broker| cluster.admin.group_settings(broker, group)).await?;
@@ -63,7 +63,7 @@ pub async fn settings(cluster: &Cluster, group: &str) -> Result<Option<Subscript
     Ok(reports.into_iter().filter_map(|(_, report)| report.config).next_back())
 }
 
-/// Whether the first broker that responds has it as a lite group.
+/// Whether the group is a lite group, according to the first broker that responds.
 pub async fn is_lite(cluster: &Cluster, group: &str) -> bool {
     for broker in cluster.admin.brokers().await.unwrap_or_default() {
         if let Ok(report) = cluster.admin.group_settings(&broker, group).await {
@@ -84,7 +84,7 @@ async fn require_known(cluster: &Cluster, group: &str, reports: &[(String, Group
     }
 }
 
-/// Each broker's report on a group that has to be there.
+/// Fetches each broker's report on a group. Fails if the group does not exist.
 async fn reports(cluster: &Cluster, group: &str, topic: Option<&str>) -> Result<Vec<(String, GroupReport)>> {
     let brokers = cluster.admin.brokers().await?;
     let mut reports = cluster.ask_all(&brokers, |broker| cluster.admin.group_report(broker, group, topic)).await?;
@@ -93,7 +93,7 @@ async fn reports(cluster: &Cluster, group: &str, topic: Option<&str>) -> Result<
     Ok(reports)
 }
 
-/// A count over the brokers that have it.
+/// Sums a count over the brokers that report it.
 fn total(reports: &[(String, GroupReport)], count: fn(&GroupReport) -> Option<i64>) -> Option<i64> {
     reports.iter().filter_map(|(_, report)| count(report)).reduce(|sum, count| sum + count)
 }
@@ -106,19 +106,19 @@ record! {
     /// `clustering` or `broadcasting`, while members are connected.
     model: Option<&'static str>, "MODEL";
     topics: Vec<String>, "TOPICS";
-    /// Messages that members fetch in a second.
+    /// Messages that the members fetch per second.
     per_second: f64, "";
-    /// Messages that they finish in a second.
+    /// Messages that the members finish per second.
     consumed_per_second: f64, "CONSUMED/S";
     lag: i64, "LAG";
     /// Since any master last saw a consumer of it. Null while members are connected, or if a broker does not say.
     idle_ms: Option<i64>, "";
     idle: Option<String>, "IDLE";
-    /// Whether any broker holds its pulls and receives.
+    /// Whether the group is paused at any broker, which then holds its pulls and receives.
     paused: bool, "";
-    /// Its limit, in messages a second.
+    /// The group's rate limit, in messages per second.
     rate: Option<i64>, "";
-    /// `paused`, or the rate as in `100/s`.
+    /// Display text: `paused`, or the rate limit as in `100/s`.
     limit: Option<String>, "LIMIT";
 }
 
@@ -165,7 +165,7 @@ fn model(is_broadcasting: bool) -> &'static str {
     }
 }
 
-/// Each once, without the retry topic.
+/// The distinct topics, without the group's retry topic.
 fn own_topics<'a>(group: &str, topics: impl Iterator<Item = &'a String>) -> Vec<String> {
     let retry = retry_topic(group);
     topics.filter(|topic| **topic != retry).cloned().collect::<BTreeSet<_>>().into_iter().collect()
@@ -191,7 +191,7 @@ fn members_of<'a>(connections: impl IntoIterator<Item = &'a Connection>) -> Vec<
 }
 
 record! {
-    /// The settings are null for a group that has only offsets.
+    /// A consumer group's progress, settings and members. The settings are null for a group that has only offsets.
     GroupDetails, "";
     group: String, "group";
     lag: i64, "lag";
@@ -204,9 +204,9 @@ record! {
     failures: Option<i64>, "failures";
     topics: Vec<String>, "topics";
     model: Option<&'static str>, "model";
-    /// Whether any broker holds its pulls and receives.
+    /// Whether the group is paused at any broker, which then holds its pulls and receives.
     paused: bool, "paused";
-    /// Its limit, in messages a second.
+    /// The group's rate limit, in messages per second.
     rate: Option<i64>, "rate limit per second";
     consume_enabled: Option<bool>, "consume enabled";
     broadcast_enabled: Option<bool>, "broadcast enabled";
@@ -219,7 +219,7 @@ record! {
     retry_queues: Option<i32>, "retry queues";
     /// The parent topic, if it is a lite group.
     lite_parent: Option<String>, "lite group of";
-    /// Each as `KEY=VALUE`.
+    /// The group's attributes, each as `KEY=VALUE`.
     attributes: Vec<String>, "attributes";
     members: Vec<GroupMember>, "members";
     subscriptions: Vec<Subscription>, "subscriptions";

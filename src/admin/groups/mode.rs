@@ -41,7 +41,7 @@ record! {
     share: Option<i32>, "SHARE";
 }
 
-/// `None` after a change.
+/// Sets the consume mode and returns `None`, or lists the modes if no mode is given.
 pub async fn mode(cluster: Cluster, args: ModeArgs) -> Result<Option<Vec<ConsumeMode>>> {
     if let Some(topic) = &args.topic {
         cluster.route(topic).await?;
@@ -64,7 +64,7 @@ pub async fn mode(cluster: Cluster, args: ModeArgs) -> Result<Option<Vec<Consume
     let change = async |broker: &BrokerData, master: &str| {
         let name = &broker.broker_name;
         let listed = cluster.admin.known_groups().await?.roster.remove(name).unwrap_or_default();
-        // Its pending change may create the topic, or delete it with its modes.
+        // The replica group's pending change may create the topic, or delete it with its modes.
         if listed.lacks(&Row::Topic(topic.clone())) {
             return Err(Failure::unreachable(format!("{name} has not caught up on topic {topic}")).into());
         }

@@ -15,7 +15,7 @@ pub struct AttributeChange {
     pub value: Option<String>,
 }
 
-/// `KEY=VALUE`, `+KEY=VALUE` or `-KEY`.
+/// Parses `KEY=VALUE`, `+KEY=VALUE` or `-KEY`.
 pub(super) fn attribute_change(text: &str) -> Result<AttributeChange, String> {
     let text = text.trim();
     if let Some(key) = text.strip_prefix('-').filter(|key| !key.contains('=')) {

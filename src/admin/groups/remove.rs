@@ -46,7 +46,7 @@ pub(super) fn own_topics(group: &str) -> [String; 3] {
     [retry_topic(group), dlq_topic(group), marks_topic(group)]
 }
 
-/// Those that have a route, or that a replica group that is down may have.
+/// The group's own topics that have a route, or that may exist at a replica group that is down.
 async fn known_own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
     let down = cluster.admin.lost_brokers().await;
     let mut topics = Vec::new();
@@ -60,7 +60,8 @@ async fn known_own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>>
     Ok(topics)
 }
 
-/// Also deletes those that are not `known`, if the user may: a route can lag, and an earlier deletion can be unconfirmed.
+/// Deletes the group's own topics. If the user may, that includes those that are not `known`: a route can lag, and an
+/// earlier deletion can be unconfirmed.
 async fn delete_own_topics(cluster: &Cluster, group: &str, known: &[String]) -> Result<()> {
     let is_denied =
         |error: &anyhow::Error| error.downcast_ref::<Error>().and_then(Error::code) == Some(response::NO_PERMISSION);
@@ -71,7 +72,8 @@ async fn delete_own_topics(cluster: &Cluster, group: &str, known: &[String]) -> 
     }
 }
 
-/// The group goes last, so that a repeat of an interrupted command still finds it. Until then a note tells `cluster health`.
+/// Deletes the group's own topics, then the group, so that a repeat of an interrupted command still finds it. Meanwhile
+/// a note lets `cluster health` report the unfinished command.
 async fn delete_with_topics(cluster: &Cluster, args: &DeleteGroup, known: &[String]) -> Result<()> {
     let group = &args.group;
     cluster.check_change(own_topics(group).map(|topic| (Row::Topic(topic), Edit::Delete)).into()).await?;
@@ -93,7 +95,7 @@ fn deletion_subject(group: &str) -> String {
     format!("group:{group}")
 }
 
-/// Each with its address, for the plan of a deletion.
+/// The group's connected members with their addresses, for the plan of a deletion.
 pub(in crate::admin) async fn members_of(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
     let members = cluster.admin.consumers(group).await?.into_iter().flat_map(|members| members.connection_set);
     Ok(members.map(|member| format!("{} at {}", member.client_id, member.client_addr)).collect())
@@ -201,8 +203,9 @@ pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<
             of_broker(&broker.broker_name, cluster.admin.forget_offsets_on(master, &group, &topic).await)
         };
         let forget_everywhere = async |progress: &Progress| {
-            // A master that is elected meanwhile may give the group first offsets again, because the brokers after it
-            // still have some (INV-CL-4). On the way back they have none.
+            // Visit the brokers forwards, then backwards. A master that is elected meanwhile may give the group initial
+            // offsets again, because the brokers after it still have offsets (INV-CL-4). On the way back they have
+            // none.
             for broker in brokers.iter().chain(brokers.iter().rev().skip(1)) {
                 cluster.at_master(broker, || false, &forget).await?;
                 progress.step_done();

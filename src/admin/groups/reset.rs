@@ -136,7 +136,8 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         return Ok(cluster.nothing_to_do(args.subject(), changes).await);
     }
     let note = args.note(place, cluster.now(), if of_topic.is_some() { brokers.len() } else { targets.len() });
-    // The line that health shows continues the interrupted command, so that an undo goes back to before both.
+    // If this is the command line that `cluster health` showed, continue the interrupted command, so that an undo
+    // restores the offsets from before both runs.
     let continued = cluster.stored_note(&note.subject).await.filter(|it| it.line == cluster.note_line(&note));
     if let Some(name) = continued.and_then(|it| it.recorded_as) {
         cluster.admin = cluster.admin.for_line(name);
@@ -181,7 +182,7 @@ pub(super) fn unknown_positions(group: &str) -> String {
     format!("group {group} broadcasts, so no broker knows where its members are or were")
 }
 
-/// Who resets a group that is not there may want to place it before its first start.
+/// Adds a hint to the error for a missing group: the user may want to position the group before its first start.
 fn hint_at_creation(cluster: &Cluster, group: &str, error: anyhow::Error) -> anyhow::Error {
     let is_missing = failure::kind(&error) == Kind::NotFound;
     match error.downcast::<Failure>() {
@@ -193,7 +194,7 @@ fn hint_at_creation(cluster: &Cluster, group: &str, error: anyhow::Error) -> any
     }
 }
 
-/// The replica groups of these names. It fails if one has no master, so that no offset is moved then.
+/// Looks up these replica groups. Fails if one has no master, before any offset is moved.
 pub(super) async fn with_masters(cluster: &Cluster, names: BTreeSet<&String>) -> Result<BTreeMap<String, BrokerData>> {
     let mut brokers = cluster.admin.clusters().await?.broker_addr_table;
     brokers.retain(|name, _| names.contains(name));

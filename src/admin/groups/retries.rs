@@ -8,7 +8,7 @@ use crate::proto::body::reports::GroupReport;
 use crate::proto::body::BrokerData;
 use crate::proto::message::names::is_retry_topic;
 
-/// The retries of a group, of all its topics.
+/// A group's pending retries, over all its topics.
 #[derive(Clone, Copy, Default)]
 pub(in crate::admin) struct Retries {
     /// The retries that wait in a delay level.
@@ -31,7 +31,8 @@ impl Retries {
         retries
     }
 
-    /// Asks the brokers. One that does not tell, perhaps to a user who may not watch the group, stops no command.
+    /// Fetches the counts from the brokers. A broker that fails, perhaps because the user may not watch the group,
+    /// causes only a note.
     pub(in crate::admin) async fn at(cluster: &Cluster, brokers: &[BrokerData], group: &str) -> Retries {
         let answers = join_all(brokers.iter().map(|broker| cluster.admin.group_report(broker, group, None))).await;
         for (broker, _) in brokers.iter().zip(&answers).filter(|(_, answer)| answer.is_err()) {
@@ -49,7 +50,7 @@ impl Retries {
     }
 }
 
-/// A number of retries, in the words of a plan.
+/// Formats a number of waiting retries for a plan.
 pub(in crate::admin) fn waiting(retries: i64) -> String {
     format!("{} waiting for a retry", count(retries, "failed message"))
 }

@@ -48,7 +48,8 @@ pub(super) fn skip_line(group: &str, topic: &str, place: &str, offset: i64) -> S
     words!("group skip {} --topic {} --queue {} --offset {}", group, topic, place, offset)
 }
 
-/// The plan has the one message. So has the result, unless the group is not stuck or has got past the message.
+/// Plans the skip. The plan lists the one message. So does the result, unless the group is not stuck or has got past
+/// the message.
 pub(crate) async fn skip(cluster: Cluster, args: SkipArgs) -> Result<Plan<Vec<Message>, Vec<Message>>> {
     let group = args.group.clone();
     let Some(Head { queue, progress, .. }) = args.choose(&cluster).await? else {
@@ -96,7 +97,8 @@ pub(crate) async fn skip(cluster: Cluster, args: SkipArgs) -> Result<Plan<Vec<Me
 }
 
 impl SkipArgs {
-    /// The one queue whose oldest message is to be skipped. With `None`, the caller has been told why there is none.
+    /// Picks the queue whose oldest message is to be skipped. With `None`, the user has already been told why there is
+    /// none.
     async fn choose(&self, cluster: &Cluster) -> Result<Option<Head>> {
         let group = &self.group;
         let Heads { mut queues, mut silent, is_lite, is_broadcasting } =
@@ -134,7 +136,8 @@ impl SkipArgs {
             && self.queue.as_ref().is_none_or(|name| is_queue(queue, name))
     }
 
-    /// Says that nothing is to be skipped in the `selected` queues, or fails if that is not certain or not what was asked.
+    /// Reports that nothing needs skipping in the `selected` queues. Fails if that is uncertain, or if the arguments
+    /// name a queue or offset that does not fit.
     fn explain_none(&self, cluster: &Cluster, selected: &[Head], silent: &[String]) -> Result<(), Failure> {
         let group = &self.group;
         if let Some(broker) = silent.first() {
@@ -172,7 +175,8 @@ impl SkipArgs {
         Ok(())
     }
 
-    /// A refusal with the line that skips the message at each of `heads`. Those that a member has in hand come first.
+    /// A refusal that suggests the command to skip the message at each of `heads`. Messages that are in flight come
+    /// first.
     fn refuse_with_choices(&self, cluster: &Cluster, what: String, mut heads: Vec<&Head>) -> Failure {
         let group = &self.group;
         heads.sort_by_key(|head| head.progress.in_flight() == 0);
@@ -191,7 +195,7 @@ async fn read(cluster: &Cluster, queue: &MessageQueue, offset: i64) -> Result<Re
     Ok(message.ok_or_else(|| Failure::not_found(missing()))?)
 }
 
-/// Returns `false` if the group is already past the message.
+/// Has the master skip the message. Returns `false` if the group is already past it.
 async fn ask_master(cluster: &Cluster, broker: &BrokerData, request: &SkipMessage<'_>) -> Result<bool> {
     let name = &broker.broker_name;
     let ask = async |_: &BrokerData, master: &str| match cluster.admin.skip_on(master, request).await {

@@ -14,40 +14,41 @@ use crate::proto::body::changes::{ChangeQuery, RecordedChange, OFFSETS, TOPIC};
 use crate::proto::body::BrokerData;
 use crate::proto::message::hash::java_hash;
 
-/// The requests of one command lie so close together.
+/// The longest gap between two requests of one command.
 const GAP_MS_MAX: u64 = 10_000;
 /// A command line that is repeated within this time counts as one command: its first run may have been interrupted.
 const REPEAT_MS_MAX: u64 = 600_000;
-/// Begins the name of an undo's line.
+/// The prefix of the name under which an undo is recorded.
 const UNDO: &str = "undo-";
 
-/// Has the brokers record which command line moves the offsets.
+/// Labels this operation's requests with a hash of its command line, so that the brokers record which command moved the
+/// offsets.
 pub(super) fn name_line(cluster: &mut Cluster, args: &impl Debug) {
     let line = format!("{args:?}{}", cluster.place());
     cluster.admin = cluster.admin.for_line(format!("{:x}", java_hash(&line)));
 }
 
-/// The last command that has moved a group in a topic.
+/// The last command that moved a group's offsets in a topic.
 pub(super) struct LastMove {
-    /// Of its first request.
+    /// The time of the command's first request.
     pub time: Millis,
-    /// Its user, or else its address.
+    /// The user who ran the command, or else the client's address.
     pub by: String,
-    /// The name of its line, if it was an undo that has ended.
+    /// The name under which the command was recorded, if it was a completed undo.
     pub undo_name: Option<String>,
-    /// By broker name and queue id. `None` where the group had no offset.
+    /// The offsets before the command, by broker name and queue id. `None` where the group had no offset.
     pub before: BTreeMap<(String, i32), Option<i64>>,
     /// The queues of `before` that were not at their target already.
     moved: BTreeSet<(String, i32)>,
 }
 
 impl LastMove {
-    /// The name of the line that undoes it.
+    /// The name under which an undo of this move is recorded.
     pub(super) fn undo_line(&self) -> String {
         format!("{UNDO}{}", self.time.0)
     }
 
-    /// Whether one of the queues that it has moved is not back yet.
+    /// Whether any queue that the command moved is not yet back at its earlier offset.
     async fn is_in_force(&self, cluster: &Cluster, group: &str, wholes: &[Range]) -> Result<bool> {
         for Range { queue, from, to } in wholes {
             let key = (queue.broker_name.clone(), queue.queue_id);
@@ -60,7 +61,7 @@ impl LastMove {
     }
 }
 
-/// The last move, or what an interrupted undo has left of the one before it.
+/// Finds the last move. After an interrupted undo, it is the part of the earlier move that is not undone yet.
 pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str, wholes: &[Range]) -> Result<LastMove> {
     let query = ChangeQuery {
         kind: Some(OFFSETS.to_owned()),
@@ -98,7 +99,7 @@ pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str, whole
     }
 }
 
-/// As far as the caller may see the topic's changes.
+/// Whether the topic was deleted at or after `time`, as far as the caller may see its changes.
 async fn was_deleted_since(cluster: &Cluster, brokers: &[BrokerData], topic: &str, time: Millis) -> Result<bool> {
     let query = ChangeQuery {
         kind: Some(TOPIC.to_owned()),
@@ -144,7 +145,8 @@ fn last_of(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
     Some(found)
 }
 
-/// Newest first, at each broker back to the request of another command. Repeats may have moved a queue several times.
+/// The requests recorded under the name `line`, newest first, at each broker back to a request of another command.
+/// Repeated runs may have moved a queue several times.
 fn requests_of_line<'a>(
     moves: &'a [(String, RecordedChange)],
     last: &RecordedChange,
@@ -165,7 +167,8 @@ fn requests_of_line<'a>(
     requests
 }
 
-/// Newest first. Such a command makes one request for each broker, or for each queue. It moves no queue twice.
+/// The requests of the last command of another tool, newest first. Such a command makes one request for each broker, or
+/// for each queue, and moves no queue twice.
 fn requests_of_other_tool<'a>(
     moves: &'a [(String, RecordedChange)],
     last: &RecordedChange,
@@ -177,7 +180,8 @@ fn requests_of_other_tool<'a>(
     for request in moves.iter().rev().filter(|(_, it)| (&it.command, &it.user) == (&last.command, &last.user)) {
         let (broker, change) = request;
         let queues = queues_of(request);
-        // The clocks of two brokers may differ, so a named command has a gap only within one.
+        // The clocks of two brokers may differ, so for a named command, measure gaps only between requests at the same
+        // broker.
         let next = later.insert(last.command.as_ref().map(|_| broker), change.time).unwrap_or(change.time);
         if next.since(change.time) > GAP_MS_MAX || !queues.is_disjoint(&seen) {
             break;

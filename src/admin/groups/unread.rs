@@ -12,7 +12,7 @@ use crate::proto::body::BrokerData;
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::remoting::response;
 
-/// Adds such queues to the reports on one group.
+/// Adds to a group's `reports` its topics' queues at brokers where it has no offset yet.
 pub(super) async fn add_parts(
     cluster: &Cluster,
     brokers: &[BrokerData],
@@ -39,7 +39,8 @@ pub(super) async fn add_parts(
     Ok(())
 }
 
-/// The messages in such queues, by group. A broker that fails gets a warning, and no further request.
+/// The messages in queues where a group has no offset yet, by group. A broker that fails causes a warning, and gets no
+/// further request.
 pub(super) async fn lags(
     cluster: &Cluster,
     brokers: &[BrokerData],
@@ -61,7 +62,7 @@ pub(super) async fn lags(
     lags
 }
 
-/// The lag at one broker for each pair of a group and a topic. Pairs that it lacks are left out.
+/// The lag at one broker for each pair of a group and a topic. Pairs that the broker does not have are left out.
 async fn lags_at(
     cluster: &Cluster,
     broker: &BrokerData,

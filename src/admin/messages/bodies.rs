@@ -26,7 +26,7 @@ pub struct Excerpt {
 }
 
 impl BodyArg {
-    /// Frees the part of the body that is not shown, without decompressing it.
+    /// Cuts a message's body to `--body-max`, without decompressing the rest.
     pub fn excerpt(self, cluster: &Cluster, mut message: Received) -> Excerpt {
         let Some(max) = self.body_max else { return Excerpt { message, is_truncated: None } };
         let max = cluster.limits.result_bytes.min(UNPACKED_MAX.min(max.into()) as usize);
@@ -39,7 +39,7 @@ impl BodyArg {
         }
         let is_truncated = message.body.len() > max;
         if is_truncated {
-            // Half a character would make a text look binary.
+            // Cut at a character boundary, because a partial UTF-8 character would make a text look binary.
             let split = std::str::from_utf8(&message.body[..max]).err().filter(|error| error.error_len().is_none());
             message.body = message.body[..split.map_or(max, |error| error.valid_up_to())].to_vec();
         }
@@ -47,13 +47,14 @@ impl BodyArg {
     }
 }
 
-/// The message with its whole body, unless that exceeds the operation's limit.
+/// Decompresses a message's whole body. Fails if that exceeds the operation's limit.
 pub fn unpacked(cluster: &Cluster, mut message: Received) -> Result<Received> {
     unpack(cluster, &mut message, &mut Allowance::of_list(cluster.limits.result_bytes))?;
     Ok(message)
 }
 
-/// A body beyond the allowance stays compressed, which fails an operation that has a limit.
+/// Decompresses a body within `allowance`. A larger body stays compressed, which is an error if the operation has a
+/// limit.
 pub(super) fn unpack(cluster: &Cluster, message: &mut Received, allowance: &mut Allowance) -> Result<()> {
     if !message.is_deferred() {
         return Ok(());
@@ -73,14 +74,15 @@ pub fn contains(message: &Received, text: &str) -> bool {
     }
 }
 
-/// Has operations take turns at work that briefly needs more than their limit: a decoder can hold 64 MiB.
+/// Runs `work` under a process-wide lock, because it briefly needs more memory than an operation's limit: a decoder can
+/// hold 64 MiB.
 fn in_turn<T>(work: impl FnOnce() -> T) -> T {
     static TURN: Mutex<()> = Mutex::new(());
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     work()
 }
 
-/// If the body could not be decompressed.
+/// The warning to show if the body could not be decompressed.
 pub fn packed_warning(message: &Received) -> Option<String> {
     let error = message.body_error.as_ref()?;
     Some(format!("warning: the body of {} is shown compressed: {error}", message.offset_message_id()))

@@ -11,20 +11,20 @@ use crate::client::{MessageQueue, Received};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cursor {
     pub pass: usize,
-    /// Tells the list of queues from any other.
+    /// A checksum of the queue list, to reject a cursor that was made for other queues.
     checksum: u32,
     offsets: Vec<i64>,
 }
 
 impl Cursor {
-    /// Before all messages of `queues`, which are sorted.
+    /// A cursor before all messages of `queues`, which must be sorted.
     pub fn start(queues: &[MessageQueue], pass: usize) -> Cursor {
         let names: String =
             queues.iter().map(|it| format!("{}/{}/{} ", it.topic, it.broker_name, it.queue_id)).collect();
         Cursor { pass, checksum: crc32fast::hash(names.as_bytes()), offsets: vec![0; queues.len()] }
     }
 
-    /// `given`, if it was made for these queues; without one, their start.
+    /// Checks that the `given` cursor was made for these queues. Without one, starts at their beginning.
     pub fn resume(queues: &[MessageQueue], given: Option<Cursor>) -> Result<Cursor, Failure> {
         let start = Cursor::start(queues, 0);
         match given {
@@ -35,7 +35,7 @@ impl Cursor {
         }
     }
 
-    /// Leaves out of a range what lies before the cursor.
+    /// Removes from `range` the offsets before the cursor.
     pub fn narrow(&self, queues: &[MessageQueue], range: &mut Range) {
         if let Ok(at) = queues.binary_search(&range.queue) {
             range.from = range.from.max(self.offsets[at]);

@@ -13,7 +13,8 @@ use crate::config::properties;
 use crate::proto::message::DelayLevels;
 use crate::proto::remoting::request;
 
-/// Delayed by a level if all brokers have the same for it, since RocketMQ 4 knows only levels; else by a time of its own.
+/// Applies `--delay` to a message. It uses a delay level if all brokers have the same level for that delay, since
+/// RocketMQ 4 knows only levels. Otherwise it sets a delivery time.
 pub async fn delayed(cluster: &Cluster, message: Message, text: &str) -> Result<Message> {
     if let Ok(level @ 1..) = text.parse::<u8>() {
         explain(cluster, level, &tables(cluster, message.topic()).await?.pop().unwrap_or_default());
@@ -50,8 +51,8 @@ fn explain(cluster: &Cluster, level: u8, table: &DelayLevels) {
     }
 }
 
-/// The levels of the brokers that may get the message, as far as they tell this user. A broker whose new levels
-/// wait for its restart has two tables, and the one in effect comes last.
+/// The delay levels of the brokers that may get the message, as far as this user may read them. A broker whose new
+/// levels wait for its restart has two tables, and the one in effect comes last.
 async fn tables(cluster: &Cluster, topic: &str) -> Result<Vec<DelayLevels>> {
     let admin = &cluster.admin;
     let brokers = match admin.brokers_of(topic).await {

@@ -31,7 +31,7 @@ pub struct ExplainMessage {
 }
 
 record! {
-    /// Where a message is.
+    /// Where a message is stored, and its state in each consumer group.
     MessageExplanation, "";
     id: String, "";
     offset_id: String, "";
@@ -42,30 +42,30 @@ record! {
     /// `waiting`, `due`, `recalled`, `openTransaction`, `rolledBack`, `givenUp`, `stored`, `inBucket`, `expired` or `unknown`.
     state: &'static str, "";
     what: String, "";
-    /// Of a message that has a delivery time, until it is in its topic.
+    /// The delivery time of a scheduled message, until it is in its topic.
     due: Option<Millis>, "";
     queue: Option<i32>, "";
     offset: Option<i64>, "";
     groups: Vec<GroupProgress>, "";
-    /// What `what` is written from.
+    /// The structured form of `what`, for translation.
     sentence: Sentence, "";
 }
 
 record! {
-    /// How far one group is with a message.
+    /// One consumer group's state for a message.
     GroupProgress, "";
     group: String, "";
     /// `notReached`, `inFlight`, `filteredOut`, `waitsForRetry`, `deadLetter`, `passed`, `expired` or `unknown`.
     state: &'static str, "";
     what: String, "";
-    /// The retry that is awaited, in flight or passed.
+    /// The number of the retry that is awaited, in flight or passed.
     retry: Option<i32>, "";
     due: Option<Millis>, "";
     client: Option<String>, "";
     sentence: Sentence, "";
 }
 
-/// Oldest first. To find none is a failure.
+/// Explains each matching message, oldest first. Fails if there is none.
 pub async fn explain(cluster: Cluster, args: ExplainMessage) -> Result<Vec<MessageExplanation>> {
     let topic = &args.topic;
     cluster.route(topic).await?;
@@ -105,10 +105,10 @@ pub(super) fn is_unknown<T>(answer: &Result<T, Error>) -> bool {
     answer.as_ref().is_err_and(|error| error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED))
 }
 
-/// What the brokers are asked for.
+/// The key or log position to look up at the brokers.
 struct Wanted {
     key: String,
-    /// Of an offset id: its place in the log, and the broker whose log that is, if that is known.
+    /// For an offset message id: the commit log position, and the name of its broker if that is known.
     position: Option<(i64, Option<String>)>,
 }
 
@@ -119,7 +119,7 @@ impl Wanted {
             refuse_blank_in(&key)?;
             return Ok(Wanted { key, position: None });
         };
-        // A producer's id can look like an offset id.
+        // A unique message id can look like an offset message id.
         let Ok((host, at)) = parse_offset_message_id(id) else { return Ok(Wanted { key: id.clone(), position: None }) };
         let of_record = |it: Received| Wanted {
             key: it.keys().next().filter(|_| it.message_id() == *id).map_or_else(|| it.message_id(), str::to_owned),
@@ -138,7 +138,7 @@ impl Wanted {
     }
 }
 
-/// What can be said of a message that no broker has found.
+/// Explains a message that no broker has found, or fails.
 fn absent(
     cluster: &Cluster,
     args: &ExplainMessage,
@@ -217,10 +217,11 @@ pub(super) fn whereabouts(broker: &str, message: &FoundMessage, now: Millis) -> 
     }
 }
 
-/// Once a group's offset has passed a message, its newest retry or dead letter tells the rest.
+/// The message's state in one group. Once the group's offset has passed the message, its newest retry or dead letter
+/// gives the state.
 fn reader(group: &str, message: &FoundMessage, all: &[(String, MessageStates)]) -> Reader {
     let own = message.readers.iter().find(|reader| reader.group == group).cloned();
-    // It reads the topic only at other brokers.
+    // A group that is not listed reads the topic only at other brokers.
     let own =
         own.unwrap_or_else(|| Reader { group: group.to_owned(), state: ReaderState::NotReached, ..Reader::default() });
     let failures = all.iter().flat_map(|(_, states)| &states.failures);

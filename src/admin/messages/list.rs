@@ -8,7 +8,7 @@ use crate::admin::Cluster;
 use crate::client::{Allowance, Received};
 use crate::env::Millis;
 
-/// What even the shortest text takes on the heap.
+/// The least heap memory that a string is assumed to take.
 const TEXT_BYTES_MIN: usize = 32;
 
 pub struct MessageList {
@@ -26,7 +26,7 @@ impl MessageList {
         MessageList { cluster: cluster.clone(), body, allowance, messages: Vec::new(), texts: 0, bytes: 0 }
     }
 
-    /// Fails as soon as the list is too large.
+    /// Adds a message. Fails as soon as the list exceeds the operation's limit.
     pub fn push(&mut self, message: Received) -> Result<()> {
         let mut excerpt = self.body.excerpt(&self.cluster, message);
         let cluster = &self.cluster;
@@ -41,7 +41,7 @@ impl MessageList {
         cluster.limits.check(self.bytes.max(self.texts * TEXT_BYTES_MIN))
     }
 
-    /// With a dead letter's state, and its place in a paged list.
+    /// Adds a dead letter, with its state and its pagination cursor.
     pub fn push_dead(&mut self, letter: Received, state: &'static str, cursor: Option<String>) -> Result<()> {
         self.push(letter)?;
         if let Some((_, last)) = self.messages.last_mut() {
@@ -51,7 +51,7 @@ impl MessageList {
         Ok(())
     }
 
-    /// With the topic that it waits for, in place of the system's topic that has it.
+    /// Adds a waiting message, shown under its destination topic instead of the system topic that stores it.
     pub fn push_waiting(
         &mut self,
         message: Received,

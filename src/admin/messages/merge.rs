@@ -13,24 +13,26 @@ use crate::client::{Received, Scanner};
 use crate::env::Millis;
 use crate::proto::filter::ExpressionType;
 
-/// While more is held, a queue keeps only its equal share of this. All together then hold at most twice as much.
+/// The buffer budget. Above it, each queue keeps only its equal share, so all queues together hold at most twice this
+/// much.
 const HELD_BYTES: usize = 8 << 20;
-/// Pulls that are sent together while a queue's messages are small. Each may still bring one large message.
+/// The most concurrent pulls for a queue whose messages are small. Each may still return one large message.
 const PULLS_MAX: usize = 8;
 
 /// Parts of a topic's queues, merged by the time their messages were stored. Compressed bodies stay packed.
 pub struct Merge {
     scanner: Scanner,
     parts: Vec<Part>,
-    /// Indexes of parts, by the order of their next message. One for which there was no room is pulled again in its turn.
+    /// A heap of part indexes, ordered by each part's next message. A message that was dropped for lack of room is
+    /// pulled again when its turn comes.
     heads: BinaryHeap<Reverse<((Millis, i64), usize)>>,
-    /// Indexes of the parts whose next message has yet to be looked at.
+    /// Indexes of the parts that are not yet in `heads`.
     unsorted: Vec<usize>,
     bytes: usize,
 }
 
 struct Part {
-    /// What comes after `messages`.
+    /// The rest of the current range, after `messages`.
     rest: Range,
     /// Further ranges of the same queue.
     later: VecDeque<Range>,
@@ -40,7 +42,8 @@ struct Part {
 }
 
 impl Merge {
-    /// The messages of these ranges that the scanner matches. Those of one queue follow each other, in order.
+    /// Merges the messages of these ranges that the scanner matches. The ranges of one queue must be adjacent and in
+    /// order.
     pub fn new(scanner: Scanner, ranges: impl IntoIterator<Item = Range>) -> Merge {
         let mut parts: Vec<Part> = Vec::new();
         for rest in ranges.into_iter().filter(|range| range.len() > 0) {
@@ -138,7 +141,7 @@ impl Merge {
     }
 }
 
-/// About the memory that a message takes.
+/// The approximate memory that a message takes.
 pub fn weight(message: &Received) -> usize {
     size_of::<Received>() + message.body.len() + message.properties.len()
 }

@@ -30,7 +30,7 @@ use crate::client::{Error, Received, Search};
 use crate::env::Millis;
 use crate::proto::message::ids::parse_offset_message_id;
 
-/// Messages with one key that a broker returns.
+/// The most messages with one key that a broker returns.
 const FOUND_MAX: usize = 64;
 
 #[derive(Debug, Args)]
@@ -62,9 +62,9 @@ pub struct FindMessages {
     pub body: BodyArg,
 }
 
-/// A message by either id; the newest if it was sent repeatedly.
+/// Looks up a message by offset message id or unique message id. Returns the newest if it was sent repeatedly.
 async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Received> {
-    // An offset message id needs no topic, whichever is named.
+    // An offset message id needs no topic, so ignore `--topic` for one.
     let topic = if topic.is_some() && names_a_broker(cluster, id).await { None } else { topic };
     let mut reach = None;
     if let Some(topic) = topic {
@@ -100,7 +100,7 @@ async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Rec
         Err(Error::Unreachable { .. } | Error::TimedOut { .. }) if topic.is_none() => {
             Err(not_found(cluster, id).hint("the broker at the address in this id does not respond").into())
         }
-        // A producer's id looks like a place, too.
+        // A unique message id also parses as an offset message id, of an unknown broker.
         Err(Error::NoBroker { .. }) => {
             let failure = not_found(cluster, id).hint("none of the selected brokers has it; it may have expired");
             let unique = topic.is_none().then_some("if it is a unique message id (msgId), add `--topic TOPIC`");
@@ -121,7 +121,7 @@ fn not_found(cluster: &Cluster, id: &str) -> Failure {
     Failure::not_found(format!("message `{id}` not found{}", cluster.place()))
 }
 
-/// A message by either id, also if it still waits for its time or its transaction.
+/// Looks up a message by either kind of id, including scheduled messages and half messages.
 pub(crate) async fn by_id(cluster: &Cluster, args: &ShowMessage) -> Result<Received> {
     match (look_up(cluster, &args.id, args.topic.as_deref()).await, &args.topic) {
         (Err(error), Some(topic)) => waiting::by_id(cluster, topic, &args.id).await.ok_or(error),
@@ -133,7 +133,7 @@ pub async fn show(cluster: Cluster, args: ShowMessage) -> Result<MessageDetails>
     MessageDetails::of(&cluster, by_id(&cluster, &args).await?)
 }
 
-/// To find none is a failure.
+/// Finds messages by key. It is a failure if there are none.
 pub async fn find(cluster: Cluster, args: FindMessages) -> Result<Partial<Vec<Message>>> {
     cluster.route(&args.topic).await?;
     refuse_blank_in(&args.key)?;
@@ -157,7 +157,7 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<Partial<Vec<Me
     Ok(Partial { outcome: if found.len() > 0 { Ok(()) } else { Err(failure.into()) }, data: found.into_messages() })
 }
 
-/// No message has a key with a space in it.
+/// Refuses a key with a space. Spaces separate keys, so no message can have such a key.
 pub fn refuse_blank_in(key: &str) -> Result<(), Failure> {
     if !key.contains(' ') {
         return Ok(());

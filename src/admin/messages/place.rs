@@ -12,20 +12,20 @@ use crate::env::{Millis, Retry};
 use crate::proto::body::MessageQueue;
 use crate::proto::remoting::response;
 
-/// A place in every queue of a topic, as it was typed.
+/// A position in every queue of a topic, as given on the command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum From {
     /// The first message.
     Begin,
-    /// Behind the last message.
+    /// After the last message.
     End,
-    /// This number.
+    /// This queue offset.
     Offset(i64),
-    /// The first message stored then or later.
+    /// The first message stored at or after this time.
     Time(When),
 }
 
-/// A [`From`] that was checked, and whose time is an instant.
+/// A validated [`From`], with its time resolved to a timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
     Begin,
@@ -57,10 +57,10 @@ impl FromStr for From {
 }
 
 impl From {
-    /// The place at which reading or consuming starts in these whole queues.
+    /// Resolves the position at which reading or consuming starts. `queues` are the queues' full ranges.
     ///
     /// # Errors
-    /// For an offset beyond the end of all of them, and a time far in the future.
+    /// For an offset beyond the end of all queues, and for a time far in the future.
     pub fn start(self, cluster: &Cluster, queues: &[Range]) -> Result<Place, Failure> {
         match self {
             From::Begin => Ok(Place::Begin),
@@ -70,10 +70,10 @@ impl From {
         }
     }
 
-    /// Refuses a date or time of day that is ahead, as the target of a reset. It would skip all messages, and most likely
-    /// belongs to another time zone.
+    /// Refuses a future date or time of day as the target of a reset. It would skip all messages, and was most likely
+    /// meant in another time zone.
     pub(in crate::admin) fn refuse_future(self, cluster: &Cluster) -> Result<(), Failure> {
-        /// Clocks may differ by so much.
+        /// The tolerance for clock skew.
         const AHEAD_MS_MAX: i64 = 10 * 60_000;
         let From::Time(when @ (When::At(_) | When::Local(_) | When::Today { .. })) = self else { return Ok(()) };
         let time = cluster.time(when)?;
@@ -105,7 +105,7 @@ fn within(offset: i64, queues: &[Range]) -> Result<Place, Failure> {
 }
 
 impl Place {
-    /// Its offset in a whole queue, within the queue's ends.
+    /// The offset of this position in a queue, clamped to the queue's full range `whole`.
     pub async fn offset_in(self, cluster: &Cluster, whole: &Range) -> Result<i64> {
         let offset = match self {
             Place::Begin => whole.from,
@@ -116,7 +116,7 @@ impl Place {
         Ok(offset.clamp(whole.from, whole.to))
     }
 
-    /// [`Place::offset_in`] each of them.
+    /// Runs [`Place::offset_in`] for each queue.
     pub async fn offsets_in(self, cluster: &Cluster, wholes: &[Range]) -> Result<Vec<i64>> {
         let searches = Vec::from_iter(wholes.iter().map(|whole| self.offset_in(cluster, whole)));
         stream::iter(searches).buffered(SEARCHES_MAX).try_collect().await
@@ -132,7 +132,7 @@ impl Place {
         }
     }
 
-    /// How it was understood, for a question.
+    /// Describes the position for a confirmation prompt.
     pub fn described(self, cluster: &Cluster) -> String {
         match self {
             Place::Begin => "the first message".to_owned(),
@@ -146,11 +146,12 @@ impl Place {
     }
 }
 
-/// A broker runs so many reads from its bucket for one connection.
+/// The most concurrent searches by time: a broker runs this many bucket reads for one connection.
 const SEARCHES_MAX: usize = 4;
 const SEARCH_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 
-/// A broker whose bucket is slow says that it is busy, and goes on loading.
+/// Finds the offset for a time. It retries on SYSTEM_BUSY, which a broker returns while it is still loading from a slow
+/// bucket.
 pub(in crate::admin) async fn search(cluster: &Cluster, queue: &MessageQueue, time: Millis) -> Result<i64> {
     let mut retry = Retry::every(&cluster.env.clock, SEARCH_TIMEOUT / 100).within(SEARCH_TIMEOUT);
     loop {

@@ -10,24 +10,24 @@ use crate::admin::text::words;
 use crate::admin::{Cluster, Failure, Needs};
 use crate::client::{MessageQueue, Received};
 
-/// A part of one queue.
+/// A range of offsets in one queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Range {
     /// The queue.
     pub queue: MessageQueue,
     /// The first offset to read.
     pub from: i64,
-    /// The first one that is not read any more.
+    /// The end offset, exclusive.
     pub to: i64,
 }
 
 impl Range {
-    /// Only this message.
+    /// The range that holds only this message.
     pub fn of(message: &Received) -> Range {
         Range { queue: MessageQueue::clone(&message.queue), from: message.offset, to: message.offset + 1 }
     }
 
-    /// Messages in it, whatever their tags.
+    /// The number of messages in the range, before any filter.
     pub fn len(&self) -> i64 {
         (self.to - self.from).max(0)
     }
@@ -65,7 +65,7 @@ pub async fn ends(cluster: &Cluster, queues: Vec<MessageQueue>) -> Result<Vec<Ra
     Ok(wholes)
 }
 
-/// Those of a topic's queues that are called so; at least one.
+/// The topic's queues that `name` selects. Fails if there are none.
 pub fn named(cluster: &Cluster, topic: &str, mut queues: Vec<MessageQueue>, name: &str) -> Result<Vec<MessageQueue>> {
     queues.retain(|queue| is_queue(queue, name));
     if queues.is_empty() {
@@ -75,7 +75,7 @@ pub fn named(cluster: &Cluster, topic: &str, mut queues: Vec<MessageQueue>, name
     Ok(queues)
 }
 
-/// Whether a queue is called so: `BROKER/NUMBER` or `NUMBER`.
+/// Whether `name`, which is `BROKER/NUMBER` or `NUMBER`, selects this queue.
 pub(crate) fn is_queue(queue: &MessageQueue, name: &str) -> bool {
     let number = queue.queue_id.to_string();
     match name.rsplit_once('/') {

@@ -9,11 +9,11 @@ use crate::admin::text::{sentence, with_flags, words};
 use crate::maps::CollectMap;
 use crate::proto::body::reports::{Barrier, GroupReport, QueueProgress, TopicProgress, Unmatched};
 
-/// A filter that may only be selective is reported once it has left out so many messages.
+/// A filter that may just be selective is reported only after it has rejected this many messages.
 const UNMATCHED_MIN: i64 = 100;
 
 impl Case<'_> {
-    /// Of masters and slaves.
+    /// The reports of both masters and slaves.
     fn all_reports(&self) -> impl Iterator<Item = &(String, GroupReport)> {
         self.reports.iter().chain(&self.of_slaves)
     }
@@ -22,7 +22,7 @@ impl Case<'_> {
         let refusals = self.all_reports().filter_map(|(broker, report)| Some((broker, report.refusal.as_ref()?)));
         let (broker, refusal) = refusals.min_by_key(|(_, refusal)| refusal.age_ms)?;
         let user = &refusal.user;
-        // Without the reader's own flags: it is for somebody else.
+        // Omit the caller's own connection flags, because these commands are for an administrator.
         let command = |words: String| Command(format!("metaq {}", with_flags(&words, "")));
         let host = refusal
             .address
@@ -137,7 +137,7 @@ impl Case<'_> {
         Finding::new(UNKNOWN, what, [], next)
     }
 
-    /// The queues wait at brokers to which none of the group's members is connected.
+    /// One finding for each broker that has waiting queues, but to which no member of the group is connected.
     pub(super) fn unreached_brokers(&self, queues: &[Queue<'_>]) -> Vec<Finding> {
         let brokers: BTreeSet<&str> = queues.iter().map(|queue| queue.broker).collect();
         let finding = |broker: &str| {
@@ -167,7 +167,7 @@ impl Case<'_> {
 
     pub(super) fn subscriptions(&self) -> Option<Finding> {
         let all = self.reports.iter().flat_map(|(_, report)| &report.differing).collect_map();
-        // One member for each way to subscribe.
+        // Show one member for each distinct subscription.
         let kinds = all.into_iter().rev().map(|(member, topics)| (topics.join(", "), member)).collect_map();
         let evidence = kinds
             .iter()
@@ -194,7 +194,7 @@ impl Case<'_> {
         topics.into_iter().filter_map(|topic| self.unmatched_filter(topic)).take(NAMED_MAX).collect()
     }
 
-    /// A filter that has ever matched may only be selective.
+    /// Reports a filter that has matched no message. A filter that has ever matched may just be selective.
     fn unmatched_filter(&self, topic: &str) -> Option<Finding> {
         let parts = Vec::from_iter(self.topics().map(|(_, it)| it).filter(|it| it.topic == topic));
         let unmatched: Vec<&Unmatched> = parts.iter().map(|it| it.unmatched.as_ref()).collect::<Option<_>>()?;
@@ -263,7 +263,8 @@ impl Case<'_> {
         Some(Finding::new("neverRead", what, evidence, next).in_topic(&topic.topic))
     }
 
-    /// In a chat service some user is always offline, so this is no trouble.
+    /// Reports lite topics that have messages but no subscriber. This does not count as trouble: in a chat service some
+    /// user is always offline.
     pub(super) fn names_without_subscriber(&self) -> Option<Finding> {
         let (_, TopicProgress { topic, .. }) = self.topics().find(|(_, it)| it.without_subscriber > 0)?;
         let messages = Messages(self.topics().map(|(_, it)| it.without_subscriber).sum());

@@ -11,14 +11,14 @@ use crate::proto::body::reports::{GroupReport, QueueProgress, TopicProgress};
 use crate::proto::body::{ConsumerConnection, MessageModel};
 use crate::proto::message::names::is_retry_topic;
 
-/// Of members, queues or topics, one cause names so many.
+/// The most members, queues or topics that one finding names.
 pub(super) const NAMED_MAX: usize = 5;
 pub(super) const UNKNOWN: &str = "unknown";
 pub(super) const TROUBLE: &str = "trouble";
 
 pub(super) struct Case<'a> {
     pub group: &'a str,
-    /// By broker name.
+    /// Each master's report, with its broker name.
     pub reports: &'a [(String, GroupReport)],
     /// The brokers whose master gave no report.
     pub silent: &'a [String],
@@ -26,9 +26,9 @@ pub(super) struct Case<'a> {
     command: &'a dyn Fn(&str) -> String,
     /// Whether `command` adds a `--broker`.
     pub is_of_one_broker: bool,
-    /// They have only the refusals.
+    /// The slaves' reports, which contain only the requests that they refused.
     pub of_slaves: Vec<(String, GroupReport)>,
-    /// What members say of themselves, by client id.
+    /// The running info that members report, by client id.
     pub answers: BTreeMap<String, RunningInfo>,
     /// Subscribed topics without a route.
     pub missing_topics: Vec<&'a str>,
@@ -55,12 +55,12 @@ impl Queue<'_> {
         sentence!("{0}: a lag of {1}; the oldest is {2} old.", self.name(), Messages(self.at.lag()), age)
     }
 
-    /// How long its oldest message has been the next to finish.
+    /// How long the group has been stalled at this queue's oldest unfinished message.
     pub(super) fn stalled_ms(&self) -> i64 {
         self.at.oldest_ms.unwrap_or(0).min(self.at.still_ms.unwrap_or(i64::MAX))
     }
 
-    /// The finding, with this queue's oldest message and its owner.
+    /// Adds this queue, its oldest message and its owner to a finding.
     pub(super) fn blamed_in(&self, finding: Finding) -> Finding {
         let finding = finding.in_topic(&self.topic.topic);
         Finding { client: self.at.owner.clone(), queue: Some(self.place()), offset: Some(self.at.oldest), ..finding }
@@ -82,7 +82,8 @@ pub(super) fn waiting_in(queues: &[Queue<'_>]) -> Vec<Sentence> {
     worst.iter().take(NAMED_MAX).map(|queue| queue.waiting()).collect()
 }
 
-/// When retention takes the first unread message, if its age grows by `ageing` seconds a second.
+/// Estimates when retention deletes the first unread message, if that message's age grows by `ageing` seconds per
+/// second.
 pub(super) fn expiry(queues: &[Queue<'_>], ageing: f64) -> Option<Sentence> {
     let left_ms = queues.iter().filter_map(|queue| Some(queue.topic.retention_ms? - queue.at.oldest_ms?)).min()?;
     let time = Millis((left_ms.max(0) as f64 / ageing) as i64);
@@ -91,7 +92,7 @@ pub(super) fn expiry(queues: &[Queue<'_>], ageing: f64) -> Option<Sentence> {
 }
 
 impl<'a> Case<'a> {
-    /// `command` completes a command for the reader.
+    /// Creates the case. `command` turns a subcommand into a full command line for a hint.
     pub(super) fn new(
         group: &'a str,
         reports: &'a [(String, GroupReport)],
@@ -135,7 +136,7 @@ impl<'a> Case<'a> {
         Value::command(&(self.command)(words))
     }
 
-    /// Each with its broker's name.
+    /// The group's progress in each topic, with the broker's name.
     pub(super) fn topics(&self) -> impl Iterator<Item = (&'a str, &'a TopicProgress)> {
         self.reports.iter().flat_map(|(broker, report)| report.topics.iter().map(move |topic| (&**broker, topic)))
     }
@@ -144,7 +145,7 @@ impl<'a> Case<'a> {
         queues_in(self.topics().filter(|(_, topic)| !topic.is_new))
     }
 
-    /// Those that nothing keeps from the members.
+    /// The queues that members can consume: no barrier, bucket failure or pause blocks them, and they are not stranded.
     pub(super) fn open_queues(&self) -> Vec<Queue<'a>> {
         let is_open =
             |it: &Queue<'_>| it.topic.barrier.is_none() && it.topic.bucket_failure.is_none() && !it.at.is_stranded;
@@ -174,19 +175,20 @@ impl<'a> Case<'a> {
         subscribed.into_iter().map(String::as_str).filter(is_unreported).take(4 * NAMED_MAX).collect()
     }
 
-    /// A POP message that waits for its retry holds nothing else up, unless its queue is ordered.
+    /// Whether a message has waited longer than the patience. A POP message that waits for its retry counts only in an
+    /// ordered queue, since it blocks nothing otherwise.
     pub(super) fn is_behind(&self, queue: &Queue<'_>) -> bool {
         let age =
             if queue.at.is_oldest_retried && !queue.at.is_ordered { queue.at.unread_ms } else { queue.at.oldest_ms };
         queue.at.lag() > 0 && age.is_some_and(|age| age >= self.patience_ms)
     }
 
-    /// Whether no member has asked any broker for a topic's messages since the group began.
+    /// Whether no member has requested the topic's messages from any broker since the group began.
     pub(super) fn is_unread(&self, topic: &str) -> bool {
         self.topics().all(|(_, it)| it.topic != topic || (it.is_new || it.is_untouched) && !it.is_asked_for)
     }
 
-    /// Whether a refused consumer would explain something.
+    /// Whether the group shows a symptom that a refused consumer would explain.
     pub(super) fn waits(&self) -> bool {
         match self.members().is_empty() {
             true => self.queues().is_empty() || lag_of(&self.queues()) > 0,

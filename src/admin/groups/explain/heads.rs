@@ -1,4 +1,4 @@
-//! Tells `metaq group skip` where a consumer group stands in each queue, and whether it is stuck there.
+//! Finds a consumer group's position in each queue, and whether it is stuck there, for `metaq group skip`.
 
 use anyhow::Result;
 
@@ -8,7 +8,7 @@ use crate::admin::Cluster;
 use crate::client::MessageQueue;
 use crate::proto::body::reports::QueueProgress;
 
-/// A group's place in one queue.
+/// A consumer group's position in one queue.
 pub(in crate::admin::groups) struct Head {
     pub queue: MessageQueue,
     pub progress: QueueProgress,
@@ -77,8 +77,9 @@ impl Case<'_> {
         None
     }
 
-    /// Whether the oldest message of a stuck queue is to blame: a member has got it, and the broker has seen the group
-    /// stand there. Right after a skip, the next message is as old as the skipped one, but nobody has tried it yet.
+    /// Whether the oldest message of a stuck queue is the cause: a member has received it, and the broker has seen the
+    /// group stall there. Right after a skip, the next message is as old as the skipped one, but no member has tried it
+    /// yet.
     pub(super) fn can_skip(&self, queue: &Queue<'_>) -> bool {
         let at = queue.at;
         let is_handed_out = if at.is_shared { at.pulled > at.oldest } else { at.owner.is_some() };

@@ -35,8 +35,8 @@ impl Case<'_> {
         Some(Finding::new("paused", sentence!("The group is paused."), evidence, next))
     }
 
-    /// Whether a queue that is behind only waits for its turn. It does not if no member reads it, or its member has
-    /// messages of it and does not finish them.
+    /// Whether a lagging queue is held back only by the rate limit. It is not if no member reads it, or if its member
+    /// has messages from it and does not finish them.
     pub(super) fn waits_for_rate(&self, queue: &Queue<'_>) -> bool {
         let is_held = |report: &GroupReport| {
             limit_in(report).rate.is_some() && report.held_by_rate_ms.is_some_and(|ms| ms < HELD_LATELY_MS)
@@ -48,7 +48,7 @@ impl Case<'_> {
         is_read && !is_stuck && self.report_of(queue.broker).is_some_and(is_held)
     }
 
-    /// `held` are those of the group's `queues` that wait for the rate.
+    /// The finding for a rate limit. `held` are those of the group's `queues` that the limit holds back.
     pub(super) fn rate_limit(&self, held: &[Queue<'_>], queues: &[Queue<'_>]) -> Option<Finding> {
         let rate = limit_in(self.report_of(held.first()?.broker)?).rate?;
         let lag = lag_of(queues);

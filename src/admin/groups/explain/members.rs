@@ -12,19 +12,20 @@ use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::client::RunningInfo;
 use crate::proto::body::ConsumeType;
 
-/// A member has gone on without a message once it has finished so many later ones of its queue.
+/// A message counts as overtaken once its member has finished this many later messages of the same queue.
 const OVERTAKEN_MIN: i64 = 64;
-/// A client's rates cover about this time.
+/// The approximate window of the rates that a client reports.
 const CLIENT_RATE_MS: i64 = 75_000;
 
 impl<'a> Case<'a> {
-    /// The pulling members that have a stalled queue. Of a POP member the broker knows more than its client tells.
+    /// The members to query for their running info: pull consumers with a stalled queue. For a POP member, the broker
+    /// knows more than the client reports.
     pub(super) fn members_to_ask(&self) -> BTreeSet<&'a str> {
         let stalled = self.open_queues().into_iter().filter(|it| self.is_behind(it) && self.is_stalled(it));
         stalled.filter(|it| !it.at.is_shared).filter_map(|it| it.at.owner.as_deref()).collect()
     }
 
-    /// Only metaq's brokers report rates and movement.
+    /// Whether the queue has not advanced within the patience. Only metaq's brokers report rates and movement.
     pub(super) fn is_stalled(&self, queue: &Queue<'_>) -> bool {
         queue.at.in_per_second.is_some() && queue.stalled_ms() >= self.patience_ms
     }
@@ -33,7 +34,7 @@ impl<'a> Case<'a> {
         queue.at.idle_ms.is_some_and(|ms| ms < self.patience_ms)
     }
 
-    /// Sorts the queues that are `behind` by what their members do.
+    /// Classifies the lagging queues in `behind` by what their members are doing, and returns the findings.
     pub(super) fn of_members(&self, all: &[Queue<'a>], behind: Vec<Queue<'a>>) -> Vec<Finding> {
         let pops = self.connections().any(|members| members.consume_type == ConsumeType::ConsumePop);
         let (watched, unwatched): (Vec<_>, Vec<_>) = behind.into_iter().partition(|it| it.at.in_per_second.is_some());
@@ -92,11 +93,12 @@ impl<'a> Case<'a> {
         })
     }
 
-    /// By what a pulling member says of itself.
+    /// Whether the queue's oldest message merely waits in the cache of a busy pulling member, judged by that member's
+    /// running info.
     fn waits_in_the_cache(&self, queue: &Queue<'_>, answer: &RunningInfo, has_moved: bool) -> bool {
         let Some(cache) = answer.of(queue.broker, &queue.topic.topic, queue.at.queue) else { return false };
         if cache.first().is_some_and(|first| first > queue.at.oldest) {
-            // It has not committed that yet.
+            // The member has finished the oldest message, but has not committed it yet.
             return has_moved || queue.stalled_ms() < 2 * self.patience_ms;
         }
         let rates = answer.status_table.get(&queue.topic.topic).cloned().unwrap_or_default();
@@ -111,7 +113,7 @@ impl<'a> Case<'a> {
         finishes && !is_overtaken && answer.cached() > answer.threads()
     }
 
-    /// `queues` have one owner, and the first has stood still longest.
+    /// The finding for a stuck member. All `queues` have the same owner, and the first has been stalled longest.
     fn stuck(&self, queues: &[Queue<'_>]) -> Finding {
         let first = &queues[0];
         let queue = first.name();
@@ -150,7 +152,7 @@ impl<'a> Case<'a> {
         first.blamed_in(Finding { can_skip, ..Finding::new(cause, what, evidence, next) })
     }
 
-    /// The next step at a message that can be skipped. `show` is the command that prints it.
+    /// The advice for a message that can be skipped. `show` is the command that prints it.
     fn skip_offer(&self, queue: &Queue<'_>, show: Value) -> Sentence {
         let skip = self.command(&skip_line(self.group, &queue.topic.topic, &queue.place(), queue.at.oldest));
         match (queue.at.is_ordered, &queue.at.owner) {
@@ -170,7 +172,7 @@ impl<'a> Case<'a> {
         Finding::new("unownedQueues", what, waiting_in(unowned).into_iter().chain(expiry(unowned, 1.0)), next)
     }
 
-    /// `all` are the queues of one topic.
+    /// Reports members that have no queue because the topic has too few. `all` are the queues of one topic.
     fn idle_members(&self, all: &[Queue<'_>]) -> Option<Finding> {
         let members = self.members();
         let topic = &all[0].topic.topic;

@@ -29,7 +29,7 @@ impl<'a> Case<'a> {
         self.removed_queues().into_iter().chain(others.into_iter().flatten())
     }
 
-    /// Each broker gets a finding of its own, because each needs its own command.
+    /// The findings about messages in removed queues: one for each broker, because each needs its own command.
     fn removed_queues(&self) -> Vec<Finding> {
         let mut recorded = self.recorded(|cause| cause == MissCause::RemovedQueue);
         let mut found = Vec::new();
@@ -98,7 +98,7 @@ impl<'a> Case<'a> {
         let causes = passing_causes();
         let mut passed = self.recorded(|cause| causes.iter().any(|(passing, _)| *passing == cause));
         let is_recorded = !passed.is_empty();
-        // A master without a record only counts such messages.
+        // A master that keeps no record of misses reports only their count.
         for (broker, report) in self.reports.iter().filter(|(_, report)| report.missed.is_none()) {
             passed.extend(report.passed_over.iter().map(|(topic, messages)| ((&**topic, &**broker), *messages)));
         }
@@ -129,7 +129,7 @@ impl<'a> Case<'a> {
         self.missed(&refused, what)
     }
 
-    /// `None` if `counts` is empty.
+    /// The finding `missed` for these counts; `None` if `counts` is empty.
     fn missed(&self, counts: &Counts<'_>, what: Sentence) -> Option<Finding> {
         let (topic, _) = counts.keys().next()?;
         Some(Finding::new("missed", what, places(counts), self.redeliver_or_dismiss()).in_topic(topic))

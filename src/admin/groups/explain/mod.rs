@@ -1,6 +1,6 @@
 //! `metaq group explain`: diagnoses why a consumer group lags or receives nothing, with evidence and a remedy.
 //!
-//! This file asks brokers and members. The others judge a [`Case`], and do no I/O.
+//! This file queries brokers and members. The submodules evaluate a [`Case`], and do no I/O.
 
 mod barriers;
 mod case;
@@ -50,7 +50,8 @@ pub struct ExplainArgs {
 
 #[derive(Clone, Copy, Debug, Args)]
 pub struct Patience {
-    /// A queue is behind once a message has waited so long, and a member is stuck once it has not got past one for so long
+    /// Time for which a message must wait before its queue counts as behind, or block a member before that counts as
+    /// stuck
     #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = seconds)]
     patience: Duration,
 }
@@ -58,13 +59,13 @@ pub struct Patience {
 record! {
     Explanation, "";
     group: String, "group";
-    /// `ok` without findings, `unknown` if all of them are; otherwise `trouble`.
+    /// `ok` if there are no findings, `unknown` if all findings have the cause `unknown`, otherwise `trouble`.
     state: &'static str, "state";
     summary: String, "summary";
     lag: i64, "lag";
     /// The age of the oldest waiting message.
     behind_ms: Option<i64>, "";
-    /// The most important first.
+    /// The findings, the most important first.
     findings: Vec<Finding>, "findings";
     /// The brokers whose master gave no report.
     silent: Vec<String>, "";
@@ -84,7 +85,7 @@ record! {
     next: String, "NEXT";
     client: Option<String>, "";
     topic: Option<String>, "";
-    /// `BROKER/NUMBER`.
+    /// The queue, as `BROKER/NUMBER`.
     queue: Option<String>, "";
     offset: Option<i64>, "";
     /// Whether the message at `offset` is to blame, so that `group skip` helps.
@@ -92,7 +93,7 @@ record! {
     sentences: Sentences, "";
 }
 
-/// What a finding's texts are written from.
+/// The structured form of a finding's texts, for translation.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct Sentences {
     what: Sentence,
@@ -129,16 +130,17 @@ impl Finding {
     }
 }
 
-/// The brokers whose masters can be asked, and the names of the others.
+/// The brokers whose masters can be queried, and the names of the others.
 struct Masters {
     brokers: Vec<BrokerData>,
     missing: Vec<String>,
-    /// Others are missing, which the caller reports once for all groups.
+    /// Whether further masters are missing, which the caller reports once for all groups.
     lacks_some: bool,
 }
 
 impl Masters {
-    /// A slave knows the offsets, but neither members nor owners.
+    /// Lists the brokers that have a master. A slave is no substitute: it knows the offsets, but neither members nor
+    /// queue owners.
     async fn of(cluster: &Cluster) -> Result<Masters> {
         let (brokers, without): (Vec<_>, Vec<_>) =
             cluster.admin.brokers().await?.into_iter().partition(|broker| broker.broker_addrs.contains_key(&0));
@@ -146,7 +148,7 @@ impl Masters {
         Ok(Masters { brokers, missing: missing.collect(), lacks_some: false })
     }
 
-    /// Each master's response. One that gives none counts as missing from then on.
+    /// Queries each master. One that does not respond counts as missing from then on.
     async fn ask<T>(&mut self, ask: impl AsyncFn(&BrokerData) -> Result<T, Error>) -> Result<Vec<(String, T)>> {
         let answers = join_all(
             self.brokers.iter().map(async |broker| (broker.broker_name.clone(), ask(&member(broker, 0)).await)),
@@ -164,7 +166,7 @@ impl Masters {
     }
 }
 
-/// A broker of which only this member is asked.
+/// A copy of `broker` with only this member's address, so that requests go to that member.
 fn member(broker: &BrokerData, id: i64) -> BrokerData {
     BrokerData {
         broker_addrs: broker.broker_addrs.get(&id).map(|address| (0, address.clone())).collect_map(),
@@ -207,7 +209,7 @@ pub async fn explain_all(cluster: &Cluster, patience: Patience) -> Result<(Vec<E
     Ok((found, masters.missing))
 }
 
-/// Gathers the facts about a group, and returns what `judge` makes of them. `None` if there is no such group.
+/// Gathers the facts about a group, and returns the result of `judge` on them. `None` if there is no such group.
 async fn examine<T>(
     cluster: &Cluster,
     mut masters: Masters,
@@ -239,7 +241,8 @@ async fn examine<T>(
     Ok(Some(judge(&case)))
 }
 
-/// A gRPC client is refused by the member whose port it uses.
+/// Fetches the slaves' reports. They matter because a gRPC client is refused by the member that it connects to, which
+/// may be a slave.
 async fn ask_slaves(cluster: &Cluster, brokers: &[BrokerData], group: &str) -> Vec<(String, GroupReport)> {
     let slaves = brokers.iter().flat_map(|broker| broker.broker_addrs.range(1..).map(|(id, _)| member(broker, *id)));
     let ask = async |slave: BrokerData| {

@@ -10,7 +10,8 @@ use crate::proto::body::{ConsumeType, ConsumerConnection, MessageModel};
 use crate::proto::remoting::version::V4_1_0_SNAPSHOT;
 
 impl Case<'_> {
-    /// Brokers know only what they refuse to such a group.
+    /// The findings for a broadcasting group. Its members keep their own offsets, so brokers know little more than the
+    /// requests that they refused.
     pub(super) fn of_broadcasting(&self) -> Vec<Finding> {
         let refusals = [self.missing_right(&[]), self.login_refused(&[]), self.broadcast_refused()];
         let mut found = Vec::from_iter(refusals.into_iter().flatten().chain(self.paused(&[])));
@@ -68,7 +69,8 @@ impl Case<'_> {
         clients.into_iter().take(NAMED_MAX).collect()
     }
 
-    /// The broker keeps the count that it shows below such a member's own limit, which it cannot do for a limit of 0.
+    /// Reports a Java POP member that allows no retries. The broker keeps the retry count that it shows such a member
+    /// below the member's own limit, which is impossible for a limit of 0.
     pub(super) fn no_retries(&self) -> Option<Finding> {
         let has_none = |client: &&str| {
             let limit = self.answers.get(*client).and_then(|answer| answer.properties.retries_max());
@@ -84,7 +86,8 @@ impl Case<'_> {
         Some(Finding { client: Some(client.to_owned()), ..Finding::new("noRetries", what, [], next) })
     }
 
-    /// A warning of a client's defect, of which no broker sees an occurrence.
+    /// Warns of a defect of the C++ client 1.x. Brokers cannot see when it occurs, so this goes by the client's
+    /// version.
     pub(super) fn drops_failures(&self) -> Option<Finding> {
         let is_pushed = |members: &&ConsumerConnection| {
             members.consume_type == ConsumeType::ConsumePassively && members.message_model != MessageModel::Broadcasting
@@ -99,7 +102,8 @@ impl Case<'_> {
         Some(Finding { client: Some(client.clone()), ..Finding::new("dropsFailures", what, [], next) })
     }
 
-    /// A remoting POP consumer asks for order itself, so the group's setting alone does not tell.
+    /// Reports a FIFO topic that is consumed out of order. A remoting POP consumer requests ordering itself, so the
+    /// group's setting alone does not decide this.
     pub(super) fn unordered_fifo(&self) -> Option<Finding> {
         let is_unordered = |topic: &&TopicProgress| {
             let has_received = topic.delivered > 0 && topic.queues.iter().any(|queue| queue.is_shared);

@@ -5,12 +5,12 @@ use super::Finding;
 use crate::admin::text::Value::{Messages, Millis, Rate};
 use crate::admin::text::{sentence, Sentence};
 
-/// A hot queue has this share of its topic's lag, and gets so many times the messages of the others.
+/// A hot queue has at least this share of its topic's lag, and `HOT_FACTOR` times the average load of the other queues.
 const HOT_SHARE: f64 = 0.8;
 const HOT_FACTOR: f64 = 3.0;
 
 impl Case<'_> {
-    /// `queues` are all of the group's.
+    /// The finding for consumers that progress but lag. `queues` are all of the group's queues.
     pub(super) fn slow(&self, queues: &[Queue<'_>]) -> Finding {
         let Some(trend) = Trend::of(queues) else {
             let what = sentence!("Cannot tell yet: the group is behind, and its members have only just begun.");
@@ -34,7 +34,7 @@ impl Case<'_> {
     }
 }
 
-/// `all` are the queues of its topic.
+/// Reports `hot` if it is a hot queue. `all` are the queues of its topic.
 pub(super) fn hot_queue(hot: &Queue<'_>, all: &[Queue<'_>]) -> Option<Finding> {
     let has_arrivals = all.iter().any(|queue| queue.at.in_per_second > Some(0.0));
     let load = |queue: &Queue<'_>| match has_arrivals {
@@ -60,7 +60,7 @@ pub(super) fn hot_queue(hot: &Queue<'_>, all: &[Queue<'_>]) -> Option<Finding> {
     Some(hot.blamed_in(Finding::new("hotQueue", what, evidence, next)))
 }
 
-/// Messages a second in some queues. All three figures include those that a filter leaves out.
+/// The arrival rate, consumption rate and lag of some queues. All three include messages that a filter leaves out.
 struct Trend {
     arriving: f64,
     consumed: f64,

@@ -58,7 +58,7 @@ record! {
     from: i64, "FROM";
     /// The offset after the last missed message.
     to: i64, "TO";
-    /// It differs from `to - from` if the broker has merged ranges.
+    /// The number of missed messages. It differs from `to - from` if the broker has merged ranges.
     count: i64, "COUNT";
     /// `retention`, `removedQueue`, `refusedSendBack`, `notFollowed`, `lateStart` or `seek`.
     cause: &'static str, "CAUSE";
@@ -104,7 +104,7 @@ fn messages_in(ranges: &[Missed]) -> i64 {
     ranges.iter().map(|it| it.miss.count).sum()
 }
 
-/// Ending a miss in a removed queue moves the group's position past it.
+/// Warns that taking a miss in a removed queue off the record moves the group's position past it.
 fn warn_of_removed_queues(cluster: &Cluster, ranges: &[Missed]) {
     if ranges.iter().any(|range| range.miss.cause == MissCause::RemovedQueue) {
         note!(cluster, "warning: the group moves past the messages in removed queues, and does not get them from there if the queues return");
@@ -114,9 +114,9 @@ fn warn_of_removed_queues(cluster: &Cluster, ranges: &[Missed]) {
 /// What the masters have recorded for one group.
 struct Recorded {
     masters: Vec<BrokerData>,
-    /// By broker name.
+    /// Each master's report, with its broker name.
     reports: Vec<(String, GroupReport)>,
-    /// The selected ones, by queue and offset.
+    /// The selected misses, sorted by queue and offset.
     ranges: Vec<Missed>,
     /// The missed messages of the selected topics, of any cause, whose ranges did not fit the reports.
     unlisted: i64,
@@ -133,7 +133,8 @@ impl Selection {
         format!("{}{} {action}", words!("group missed {}", self.group), self.options())
     }
 
-    /// Both actions have one subject, so that a dismissal also finishes an interrupted redelivery.
+    /// The subject of the note of an unfinished command. Both actions share it, so that a dismissal also finishes an
+    /// interrupted redelivery.
     fn subject(&self) -> String {
         format!("missed:{}{}", self.group, self.options())
     }
@@ -147,6 +148,8 @@ impl Selection {
             && (self.cause.is_empty() || self.cause.iter().any(|name| name == cause.name()))
     }
 
+    /// Fetches the group's recorded misses from all masters.
+    ///
     /// # Errors
     /// If a master is down or keeps no record, unless `--partial` was given and another one has a record.
     async fn read(&self, cluster: &Cluster) -> Result<Recorded> {
@@ -208,7 +211,8 @@ fn require_records(cluster: &Cluster, reports: &[(String, GroupReport)]) -> Resu
 }
 
 impl Recorded {
-    /// Fails if misses exist that a change could not see.
+    /// Fails if there are misses that did not fit into the reports, so that a redelivery or dismissal cannot cover
+    /// them.
     fn require_all_listed(&self) -> Result<()> {
         if self.unlisted == 0 {
             return Ok(());
@@ -234,7 +238,8 @@ impl Recorded {
         Ok(())
     }
 
-    /// Sends each master a request that ends nothing, and that needs the same rights as ending these ranges.
+    /// Checks the caller's rights: sends each master a request that removes nothing, but needs the same rights as
+    /// removing these ranges.
     async fn probe(&self, cluster: &Cluster, group: &str, ranges: &[Missed]) -> Result<()> {
         for broker in &self.masters {
             let here = ranges.iter().filter(|range| range.queue.broker_name == broker.broker_name);

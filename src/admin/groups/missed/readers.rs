@@ -54,7 +54,7 @@ impl Obstacle {
 /// One consumer group, as its masters see it.
 pub(super) struct Readers<'a> {
     pub group: &'a str,
-    /// By broker name.
+    /// Each master's report, with its broker name.
     pub reports: &'a [(String, GroupReport)],
 }
 
@@ -116,7 +116,8 @@ impl Readers<'_> {
         updates.chain(resets).collect()
     }
 
-    /// A reset to a later offset would skip messages that are not committed yet.
+    /// The offset at which the group would resume in this queue. A reset to a later offset would skip uncommitted
+    /// messages.
     fn resumes_at(&self, queue: &MessageQueue) -> Option<i64> {
         self.queues_of(queue).find(|it| it.queue == queue.queue_id).map(QueueProgress::resumes_at)
     }

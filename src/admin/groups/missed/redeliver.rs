@@ -19,8 +19,8 @@ use crate::admin::{note, record, Cluster, Failure, Partial, Plan};
 use crate::client::{MessageQueue, Scanner};
 use crate::proto::body::misses::{Miss, MissCause, LITE_QUEUE};
 
-/// How often finished offsets are taken off the record. An interrupted redelivery repeats what it has sent since then.
-/// Each time adds an entry to the record of changes.
+/// How often finished offsets are taken off the record of misses. An interrupted redelivery repeats what it has sent
+/// since then. Each such update adds an entry to the record of changes.
 const END_EVERY: Duration = Duration::from_secs(2);
 /// The most commands that a refusal suggests.
 const REPLAYS_SHOWN_MAX: usize = 16;
@@ -64,7 +64,7 @@ pub(crate) async fn redeliver(
 }
 
 async fn apply(cluster: Cluster, args: Selection, planned: Vec<Missed>) -> Result<Partial<Redelivered>> {
-    // The members and the record may have changed while the question was open.
+    // The members and the record may have changed during the confirmation prompt.
     let recorded = args.read(&cluster).await?;
     let (stored, deleted) = still_stored(&cluster, &recorded.ranges).await?;
     let ranges = intersection(&stored, &planned);
@@ -86,7 +86,7 @@ async fn apply(cluster: Cluster, args: Selection, planned: Vec<Missed>) -> Resul
         undecodable: 0,
         stopped: Vec::new(),
     };
-    // A single message takes two requests.
+    // Even a single message takes two requests: one to send it, and one to take it off the record.
     let note = args.note("--redeliver", ranges.len() + 1);
     let sent = cluster.with_note(note, async |progress| run.send_all(&ranges, &readings, progress).await).await;
     let outcome = sent.and_then(|()| run.conclude(&args));
@@ -268,7 +268,7 @@ impl Run<'_> {
     }
 
     async fn end_finished(&mut self, progress: &Progress) -> Result<()> {
-        // A scan passes over offsets that retention deletes meanwhile as it passes over filtered ones.
+        // A scan cannot tell offsets that retention has just deleted from filtered ones, so correct the counts here.
         for range in &mut self.finished {
             let first = of_broker(&range.queue.broker_name, self.cluster.admin.min_offset(&range.queue).await)?;
             let stored = range.within(first..i64::MAX);
