@@ -82,7 +82,7 @@ record! {
     name: Option<String>, "NAME";
     address: String, "ADDRESS";
     what: String, "DETAILS";
-    /// The check failed only because the user may not ask this broker.
+    /// The check failed only because the user may not ask this broker, for lack of a right.
     denied: bool, "";
     /// The parts of `what`, for translation.
     sentences: Vec<Sentence>, "";

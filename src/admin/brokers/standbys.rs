@@ -42,15 +42,17 @@ record! {
     broker: String, "BROKER";
     /// `copying`, `behind`, `failing` or `silent`.
     state: &'static str, "STATE";
-    /// What was sent within this time may be missing; null if the copy has never caught up, or that is not known.
+    /// How far the copy is behind, in ms. What was sent within this time may be missing; null if the copy has never
+    /// caught up, or that is not known.
     behind_millis: Option<u64>, "";
     behind: Option<String>, "BEHIND";
     behind_bytes: Option<u64>, "";
     bytes: Option<String>, "BYTES";
-    /// What was consumed within this time may be delivered again.
+    /// How far the copy's consumer offsets are behind, in ms. What was consumed within this time may be delivered
+    /// again.
     offsets_behind_millis: Option<u64>, "";
     offsets_behind: Option<String>, "OFFSETS BEHIND";
-    /// For how long the standby and the controllers have not heard each other.
+    /// For how long the standby and the controllers have not heard each other, in ms.
     silent_millis: u64, "";
     /// Whether this row comes from the standby itself, rather than from the cluster.
     is_local: bool, "";

@@ -52,7 +52,7 @@ pub struct ShowDeadLetters {
     /// Maximum number of messages
     #[arg(long, value_name = "N", default_value_t = 100)]
     pub max: usize,
-    /// Go on behind the letter with this `cursor`
+    /// Resume after the letter with this `cursor`
     #[arg(long, value_name = "CURSOR")]
     after: Option<Cursor>,
     #[command(flatten)]

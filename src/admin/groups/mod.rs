@@ -111,7 +111,8 @@ record! {
     /// Messages that the members finish per second.
     consumed_per_second: f64, "CONSUMED/S";
     lag: i64, "LAG";
-    /// Since any master last saw a consumer of it. Null while members are connected, or if a broker does not say.
+    /// The ms since any master last saw a consumer of the group. Null while members are connected, or if a broker does
+    /// not say.
     idle_ms: Option<i64>, "";
     idle: Option<String>, "IDLE";
     /// Whether the group is paused at any broker, which then holds its pulls and receives.

@@ -19,7 +19,7 @@ use crate::proto::filter::{ExpressionType, Filter, FilterError};
 use crate::proto::message::lite;
 use crate::proto::message::properties::LITE_TOPIC;
 
-/// Messages of a topic that are read if it is not said where to begin.
+/// The number of newest messages that are read if no start position is given.
 const LAST: u64 = 10;
 
 #[derive(Debug, Args)]
@@ -45,7 +45,7 @@ pub struct ReadMessages {
     /// module: `wasm:NAME ARGUMENT`
     #[arg(long, value_name = "EXPRESSION", conflicts_with = "tag", value_parser = expression)]
     pub sql: Option<String>,
-    /// Only messages whose body contains this text, in UTF-8 and in this case
+    /// Only messages whose body contains this text (UTF-8, case-sensitive)
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub contains: Option<String>,
     /// Only messages of this lite topic
@@ -59,7 +59,7 @@ pub struct ReadMessages {
 }
 
 impl ReadMessages {
-    /// Whether a message that the brokers have chosen is wanted.
+    /// Whether a message passes the filters that brokers do not apply: `--lite` and `--contains`.
     pub fn wants(&self, message: &Received) -> bool {
         self.lite.as_deref().is_none_or(|name| message.property(LITE_TOPIC) == Some(name))
             && self.contains.as_ref().is_none_or(|text| contains(message, text))
@@ -75,12 +75,12 @@ fn lite_name(text: &str) -> Result<String, &'static str> {
     lite::is_name(text).then(|| text.to_owned()).ok_or(lite::NAME_RULE)
 }
 
-/// Checks an expression before a broker has to; what brokers are told is its text.
+/// Validates an SQL92 expression locally. Brokers receive its text.
 fn expression(text: &str) -> Result<String, FilterError> {
     Filter::compile(&ExpressionType::Sql92, text).map(|_| text.to_owned())
 }
 
-/// Gives each message to `take`, up to `max`.
+/// Passes each selected message to `take`, up to `--max` of them.
 pub async fn each(cluster: &Cluster, args: &ReadMessages, mut take: impl FnMut(Message) -> Result<()>) -> Result<()> {
     cluster.route(&args.topic).await?;
     let mut taken = 0;
@@ -93,15 +93,16 @@ pub async fn each(cluster: &Cluster, args: &ReadMessages, mut take: impl FnMut(M
     read(cluster, args, false, take).await.map(drop)
 }
 
-/// Gives each message to `take`, with whether another follows at once, until that wants no more. `max` is the caller's to
-/// count. `waits`: the caller goes on to wait for new messages, after the ranges that this returns unless it was stopped.
+/// Passes each selected message to `take`, with whether another follows immediately, until `take` returns `false`. The
+/// caller enforces `max`. Returns the ranges that were read, or `None` if `take` stopped the read. `waits` says that
+/// the caller will then wait for new messages after those ranges.
 pub async fn read(
     cluster: &Cluster,
     args: &ReadMessages,
     waits: bool,
     mut take: impl FnMut(Excerpt, bool) -> Result<bool>,
 ) -> Result<Option<Vec<Range>>> {
-    // With a filter the last ones that fit may be anywhere.
+    // With a filter, the last matching messages may be anywhere, so the queues are read in full.
     let is_filtered = args.sql.is_some() || args.tag != "*" || args.is_filtered_here();
     let tail = (!is_filtered).then_some(args.last.unwrap_or(LAST));
     let ranges = ranges(cluster, &args.topic, args.queue.as_deref(), (args.from, args.to), tail).await?;
@@ -121,7 +122,7 @@ pub async fn read(
     let mut newest = VecDeque::new();
     let mut bytes = 0;
     let mut has_match = false;
-    // Only while nothing is printed, which would run into its line.
+    // Show progress only until the first message is printed, which would otherwise share its line.
     let mut progress = args.is_filtered_here().then(|| (0, cluster.progress("searching", stored as u64)));
     while let Some(message) = merge.next().await? {
         if let Some((read, show)) = &mut progress {
@@ -166,7 +167,7 @@ pub async fn read(
     Ok(Some(ranges))
 }
 
-/// What to read of each queue. Without a start, that is its last `tail` messages, or else all.
+/// The range to read in each queue. Without a start position, that is its last `tail` messages, or else all.
 pub(super) async fn ranges(
     cluster: &Cluster,
     topic: &str,

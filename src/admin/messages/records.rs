@@ -21,7 +21,7 @@ record! {
     /// The unique id (msgId).
     id: String, "ID";
     tag: Option<String>, "TAG";
-    /// The first of its keys.
+    /// The message's first key.
     key: Option<String>, "KEY";
     keys: Vec<String>, "";
     body: Body, "BODY";
@@ -30,21 +30,21 @@ record! {
     producer: String, "";
     offset_id: String, "";
     retries: i32, "";
-    /// Of its record, in bytes.
+    /// The size of the stored record, in bytes.
     size: i64, "";
     flag: i32, "";
     properties: Pairs, "";
-    /// Only with `bodyMax`.
+    /// Whether the body was cut. Present only with `bodyMax`.
     #[serde(skip_serializing_if = "Option::is_none")]
     body_truncated: Option<bool>, "";
-    /// Of a dead letter: `open`, `redriven` or `discarded`. Of a message that is not in its topic yet: `waiting`, `due` or
-    /// `openTransaction`; its queue and offset then are those in a topic of the system.
+    /// For a dead letter: `open`, `redriven` or `discarded`. For a message that is not in its topic yet: `waiting`,
+    /// `due` or `openTransaction`; its queue and offset are then those in a system topic.
     #[serde(skip_serializing_if = "Option::is_none")]
     state: Option<&'static str>, "";
     /// Only in a list of dead letters: the value of `after` for the next page.
     #[serde(skip_serializing_if = "Option::is_none")]
     cursor: Option<String>, "";
-    /// Only of a waiting message.
+    /// The delivery time. Present only for a waiting message.
     #[serde(skip_serializing_if = "Option::is_none")]
     due: Option<Millis>, "DUE";
 }
@@ -81,12 +81,12 @@ impl Message {
 }
 
 record! {
-    /// One message, complete.
+    /// One message with all its fields.
     MessageDetails, "";
     topic: String, "topic";
     /// The topic whose queue holds it, such as a retry topic.
     stored_in: String, "stored in";
-    /// `BROKER/NUMBER`.
+    /// The queue, as `BROKER/NUMBER`.
     queue: String, "queue";
     offset: i64, "offset";
     id: String, "id";

@@ -15,17 +15,19 @@ use crate::proto::remoting::frame::MAX_FRAME_LEN;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::admin) enum StoredAt {
     AnyBroker,
-    /// Only a broker at which a group receives the message's topic gives the copy to POP and gRPC members.
+    /// The broker of the original message. POP and gRPC members get the copy only from a broker at which the group
+    /// receives the message's topic.
     OriginalBroker,
 }
 
-/// When one of its methods returns `Ok`, the broker has confirmed the copy as its settings promise.
+/// Sends copies of messages. When a send returns `Ok`, the broker has confirmed the copy with its configured
+/// durability.
 pub(in crate::admin) struct Redelivery<'a> {
     cluster: &'a Cluster,
     group: &'a str,
     producer: Producer,
     copies: CopySender,
-    /// Looked up before the first copy for the group.
+    /// Whether the group's retry topic has no route yet. It is looked up before the first copy for the group.
     lacks_retry_topic: Option<bool>,
 }
 
@@ -46,12 +48,13 @@ impl<'a> Redelivery<'a> {
         self.send_to_retry_topic(self.copy_for_group(message), message, at).await
     }
 
-    /// Sends the group a copy that keeps the message's id, as a retry does. Brokers de-duplicate no sends to a retry topic.
+    /// Sends the group a copy that keeps the message's id, as a retry does. Brokers do not de-duplicate sends to a
+    /// retry topic.
     pub(in crate::admin) async fn send_as_retry(&mut self, message: &Received, at: StoredAt) -> Result<()> {
         self.send_to_retry_topic(self.copy_for_group(message).keep_id(message.message_id()), message, at).await
     }
 
-    /// The copy is for the group's retry topic, so that no other group gets it. Consumers see the original's topic.
+    /// Builds a copy for the group's retry topic, so that no other group gets it. Consumers see the original's topic.
     fn copy_for_group(&self, message: &Received) -> Message {
         copy_of(message, &retry_topic(self.group))
             .property(properties::RETRY_TOPIC, message.topic_for(self.group))

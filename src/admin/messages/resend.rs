@@ -59,14 +59,14 @@ pub async fn recall(cluster: Cluster, args: RecallMessage) -> Result<Recalled> {
     Ok(Recalled { topic, id })
 }
 
-/// A message with what its sender gave another, and nothing of what brokers wrote into it.
+/// Copies a message for `topic`, with what its producer set, and without the properties that brokers added.
 pub fn copy_of(message: &Received, topic: &str) -> Message {
     let own = message.all_properties().filter(|(name, _)| !is_brokers(name));
     let copy = Message::new(topic, message.body.clone()).flag(message.flag);
     own.fold(copy, |copy, (name, value)| copy.property(name, value))
 }
 
-/// Properties that say what happened to one message, so that no other has them.
+/// Whether a property describes the history of one stored message, and so must not be copied.
 pub(super) fn is_brokers(name: &str) -> bool {
     use crate::proto::message::properties as p;
     const OF_ONE_MESSAGE: [&str; 23] = [
@@ -94,7 +94,7 @@ pub(super) fn is_brokers(name: &str) -> bool {
         p::INNER_MULTI_QUEUE_OFFSET,
         lite::INCARNATION,
     ];
-    // A copy is not delayed or checked again, and recalls nothing.
+    // Timer and transaction properties: a copy is not delayed or back-checked again, and recalls nothing.
     const OF_ITS_WAY: [&str; 13] = [
         p::TIMER_DELAY_SEC,
         p::TIMER_DELAY_MS,
@@ -123,7 +123,7 @@ record! {
     id: String, "";
 }
 
-/// Its result is `None` if a consumer got the message directly.
+/// Plans a resend. Applying the plan returns `None` if the message was delivered directly to a consumer.
 pub async fn resend(cluster: Cluster, args: ResendMessage) -> Result<Plan<Vec<records::Message>, Option<Resent>>> {
     let message = look_up(&cluster, &args.id, args.topic.as_deref()).await?;
     let mut changes = MessageList::new(&cluster, BodyArg::default());
@@ -152,7 +152,7 @@ pub async fn resend(cluster: Cluster, args: ResendMessage) -> Result<Plan<Vec<re
 /// Chooses the queues of copies as `metaq send` does: by lite topic, by message group, or in an ordered topic by the first key.
 #[derive(Default)]
 pub(in crate::admin) struct CopySender {
-    /// By topic.
+    /// Caches whether each topic is ordered.
     is_ordered: BTreeMap<String, bool>,
 }
 
@@ -176,7 +176,7 @@ impl CopySender {
 
     async fn is_ordered(&mut self, cluster: &Cluster, topic: &str) -> bool {
         if !self.is_ordered.contains_key(topic) {
-            // Sending by key does an unordered topic no harm.
+            // If in doubt, assume that the topic is ordered: sending by key does an unordered topic no harm.
             let is_ordered =
                 !names::is_retry_topic(topic) && order::is_ordered_anywhere(cluster, topic).await.unwrap_or(true);
             self.is_ordered.insert(topic.to_owned(), is_ordered);
@@ -185,7 +185,7 @@ impl CopySender {
     }
 }
 
-/// The member meant, or the only one.
+/// The group member that `--client` names, or else the group's only member.
 async fn member(cluster: &Cluster, group: &str, named: Option<&str>) -> Result<String> {
     groups::settings(cluster, group).await?;
     let members = cluster.admin.consumers(group).await?;

@@ -11,13 +11,13 @@ use super::resend::is_brokers;
 use crate::client::Message;
 use crate::proto::message::properties;
 
-/// Keys that say where and when a message was stored. A copy gets its own.
+/// JSON keys that say where and when the original was stored. They are ignored, since a copy gets its own values.
 const OF_THE_ORIGINAL: [&str; 15] = [
     "topic", "storedIn", "broker", "queue", "offset", "stored", "id", "offsetId", "born", "producer", "retries",
     "size", "state", "cursor", "due",
 ];
 
-/// What a message has of its own. The rest comes from the sender's options.
+/// The per-message part of a send. The rest comes from the sender's options.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Content {
     pub body: Vec<u8>,
@@ -25,7 +25,7 @@ pub struct Content {
     pub keys: Vec<String>,
     pub properties: Vec<(String, String)>,
     pub flag: i32,
-    /// The line asks for a delay, which a copy does not get.
+    /// Whether the input line specified a delay. The copy is sent without it.
     pub had_delay: bool,
 }
 
@@ -72,7 +72,7 @@ impl SavedProperties {
         }
     }
 
-    /// Without those that clients and brokers wrote about the original.
+    /// The user properties, without those that clients and brokers added to the original.
     fn users(self) -> Vec<(String, String)> {
         let all: Vec<_> = match self {
             SavedProperties::Object(all) => all.into_iter().collect(),
@@ -82,12 +82,12 @@ impl SavedProperties {
     }
 }
 
-/// The error is the reason, here and below.
+/// Parses user properties from JSON. Here and below, an error is the reason as text.
 pub fn properties_of(json: &str) -> Result<Vec<(String, String)>, String> {
     serde_json::from_str(json).map(SavedProperties::users).map_err(|error| error.to_string())
 }
 
-/// `form` is the error for a value of another type.
+/// Deserializes an optional value. `form` is the error message for a value of another type.
 fn typed<T: DeserializeOwned>(value: Option<Value>, form: &str) -> Result<Option<T>, String> {
     value.map(|value| serde_json::from_value(value).map_err(|_| form.to_owned())).transpose()
 }
@@ -102,7 +102,7 @@ impl Content {
     }
 
     pub fn parse(json: &[u8]) -> Result<Content, String> {
-        // The line is the caller's to name.
+        // Drop serde's line number: the caller knows the real line of the input.
         let reason = |error: serde_json::Error| match error.is_eof() {
             true => "it ends inside the object; each object needs one line, as `jq -c` writes it".to_owned(),
             false => error.to_string().replace(" at line 1 column ", " at column "),

@@ -24,7 +24,7 @@ const PAGE_TIME: Duration = Duration::from_secs(1);
 pub struct SearchMessages {
     /// Topic name
     pub topic: String,
-    /// Text that the body contains, in UTF-8 and in this case
+    /// Text that the body contains (UTF-8, case-sensitive)
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     contains: String,
     /// Start position: `begin`, an offset, or a time: `5m` (ago), `12:30`, `2026-11-30 12:30`
@@ -36,13 +36,13 @@ pub struct SearchMessages {
     /// Only this queue: `BROKER/NUMBER`, or `NUMBER` for that queue on every broker
     #[arg(long, value_name = "QUEUE")]
     queue: Option<String>,
-    /// End the page after so many matches
+    /// End the page after N matches
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..))]
     max: u64,
-    /// End the page after reading so many messages
+    /// End the page after reading N messages
     #[arg(long, value_name = "N", default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..))]
     read_max: u64,
-    /// Go on behind an earlier page, with its `next`
+    /// Resume after an earlier page, with its `next`
     #[arg(long, value_name = "CURSOR")]
     after: Option<Cursor>,
     #[command(flatten)]
@@ -53,10 +53,10 @@ record! {
     SearchPage, "";
     /// The matches, oldest first.
     messages: Vec<Message>, "";
-    /// Messages that this page has read, and those that are still to read.
+    /// The number of messages that this page has read. `left` is the number that remain to be read.
     read: u64, "";
     left: i64, "";
-    /// For `after`; null at the end.
+    /// The value of `after` for the next page; null at the end.
     next: Option<String>, "";
 }
 

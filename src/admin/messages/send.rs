@@ -21,9 +21,9 @@ use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
 /// The longest body that is sent. A broker applies its own `maxMessageSize`, which cannot be larger.
 pub const BODY_MAX: usize = MAX_FRAME_LEN;
-/// For a caller that does not choose its [`SendOptions`].
+/// The send time-out for a caller that does not choose its [`SendOptions`].
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// The `durability` of a send that has all that was asked for.
+/// The `durability` of a send that was flushed and replicated as the broker's settings require.
 pub const STORED: &str = "stored";
 pub(crate) const NOT_FLUSHED: &str = "stored, not flushed in time";
 pub(crate) const NOT_REPLICATED: &str = "stored, not replicated in time";
@@ -68,11 +68,12 @@ pub struct SendMessages {
     pub trace: bool,
 }
 
-/// Elsewhere `5m` means 5 minutes ago, which nobody means here.
+/// Parses `--at`. A bare duration is refused: elsewhere `5m` means 5 minutes ago, which makes no sense for a delivery
+/// time.
 fn delivery_time(text: &str) -> Result<When, String> {
     match duration_of(text) {
         Some(1..) => Err(format!("`{text}` is ambiguous; write `--delay {text}` to deliver after that long")),
-        // The error for a long number has no advice about the past.
+        // Keep the parser's own error for a long number, since that one suggests no time in the past.
         _ if text.len() >= TIME_DIGITS_MIN && text.parse::<i64>().is_ok() => text.parse(),
         _ => text.parse().map_err(|_| {
             let forms = "write `+10m`, `18:30`, `tomorrow 09:00`, `2026-12-24 18:00` (the year first) or milliseconds";
@@ -91,13 +92,13 @@ record! {
     offset: i64, "";
     id: String, "";
     offset_id: String, "";
-    /// Of a scheduled message, if the broker allows recalls.
+    /// The handle with which a scheduled message can be recalled, if the broker allows recalls.
     recall_handle: Option<String>, "";
     /// `stored`, perhaps followed by what was not confirmed in time.
     durability: &'static str, "";
 }
 
-/// Sends these in place of the bodies of `args`, one after the other.
+/// Sends the messages in `all` one after the other, with the options of `args`. The bodies in `args` are ignored.
 pub async fn send(
     cluster: &Cluster,
     args: &SendMessages,
@@ -116,7 +117,7 @@ pub async fn send(
 }
 
 pub struct SendOptions {
-    /// Of one send, including retries.
+    /// The time-out of one send, including retries.
     pub timeout: Duration,
     pub compression: Option<CompressionType>,
     /// The caller gives each body a key of its own.
@@ -125,9 +126,9 @@ pub struct SendOptions {
 
 /// What chooses the queue of an ordered message.
 enum Order {
-    /// The hash of its message group, which goes where a gRPC send would.
+    /// The hash of the message group. It selects the same queue as a gRPC send would.
     Group(i32),
-    /// The hash of its lite topic, which goes where such a message group would.
+    /// The hash of the lite topic's name. It selects the same queue as a message group of that name would.
     Lite(i32),
     Key(String),
 }
@@ -139,23 +140,23 @@ pub struct Prepared {
 }
 
 impl Prepared {
-    /// The error says why no broker would be asked to take it.
+    /// Validates the message locally. The error says why it cannot be sent.
     pub fn checked(self) -> Result<Prepared, String> {
         self.message.check(BODY_MAX).map(|()| self).map_err(|error| error.to_string())
     }
 }
 
-/// For bodies that come one by one.
+/// Sends messages whose bodies arrive one by one, all with the same options.
 pub struct Sender<'a> {
     cluster: &'a Cluster,
     args: &'a SendMessages,
     producer: Producer,
     template: Message,
-    /// Where all go, if that was said.
+    /// The queue for all messages, if `--queue` was given.
     queue: Option<MessageQueue>,
-    /// Bodies with keys of their own are then sent by key.
+    /// Whether the topic is ordered. Bodies with keys of their own are then sent by key.
     is_topic_ordered: bool,
-    /// Whether the last ordered send has failed. Its lock is held during one.
+    /// Whether the last ordered send has failed. The lock is held during each ordered send.
     has_failed: Mutex<bool>,
     has_warned_of_spaces: Cell<bool>,
 }
@@ -164,7 +165,7 @@ impl<'a> Sender<'a> {
     pub async fn start(cluster: &'a Cluster, args: &'a SendMessages, options: SendOptions) -> Result<Sender<'a>> {
         let mut template = template(args, options.bodies_have_keys)?;
         if args.lite.is_some() {
-            // The send would create a topic that takes no names.
+            // Require that the topic exists: the send would auto-create one that is not a lite parent.
             cluster.route(&args.topic).await?;
         }
         if let Some(delay) = &args.delay {
@@ -197,7 +198,7 @@ impl<'a> Sender<'a> {
             }
             None => None,
         };
-        // Sending by key does an unordered topic no harm.
+        // If in doubt, assume that the topic is ordered: sending by key does an unordered topic no harm.
         let is_topic_ordered =
             options.bodies_have_keys && order::is_ordered_anywhere(cluster, &args.topic).await.unwrap_or(true);
         let has_failed = Mutex::new(false);
@@ -226,7 +227,8 @@ impl<'a> Sender<'a> {
         self.send_prepared(self.prepare(content)).await
     }
 
-    /// A lite topic or a message group orders the content, and otherwise its first key does if keys are to.
+    /// Builds the message, and decides what selects its queue: its lite topic, else its message group, else its first
+    /// key if the topic is ordered. With `--ordered`, the key takes precedence over the message group.
     pub fn prepare(&self, content: Content) -> Prepared {
         content.keys.iter().for_each(|key| self.warn_of_spaces(key));
         let as_property = || self.args.properties.iter().find_map(|it| it.strip_prefix(LITE_TOPIC)?.strip_prefix('='));
@@ -245,7 +247,8 @@ impl<'a> Sender<'a> {
         Prepared { message: content.fill(&self.template), order }
     }
 
-    /// Ordered messages wait for each other, in the order of the calls. None overtakes one that has failed.
+    /// Sends a prepared message. Ordered messages are sent one at a time, in the order of the calls, and none is sent
+    /// after one has failed.
     pub async fn send_prepared(&self, Prepared { message, order }: Prepared) -> Result<SentMessage> {
         if matches!(order, Some(Order::Lite(_))) && (self.queue.is_some() || self.cluster.is_one_broker()) {
             let failure = Failure::usage("a lite topic keeps its order in one queue, which its name chooses");
@@ -284,7 +287,7 @@ impl<'a> Sender<'a> {
         }
     }
 
-    /// With the name of the topic that was probably meant.
+    /// Adds an explanation and hints to a send error, such as the name of a similar topic.
     pub async fn explained(&self, error: anyhow::Error) -> anyhow::Error {
         let cluster = self.cluster;
         let topic = &self.args.topic;
@@ -313,7 +316,7 @@ impl<'a> Sender<'a> {
     }
 }
 
-/// The message that all have in common.
+/// Builds the template with the parts that all messages share.
 fn template(args: &SendMessages, bodies_have_keys: bool) -> Result<Message> {
     let mut message = Message::new(&args.topic, "");
     if let Some(tag) = &args.tag {

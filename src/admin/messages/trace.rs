@@ -19,7 +19,7 @@ record! {
     at: Option<Millis>, "TIME";
     what: &'static str, "EVENT";
     group: Option<String>, "GROUP";
-    /// As the trace names it, or else the address from which the trace came.
+    /// The client that the trace names, or else the address from which the trace came.
     client: Option<String>, "CLIENT";
     took_ms: Option<i64>, "MS";
     result: String, "RESULT";
@@ -30,7 +30,7 @@ record! {
     keys: Option<String>, "";
 }
 
-/// About what a trace and its row take besides their texts.
+/// The approximate memory of a trace and its row, excluding their strings.
 const ROW_BYTES: usize = 512;
 
 #[derive(Debug, Args)]
@@ -62,7 +62,7 @@ pub async fn trace(cluster: Cluster, args: TraceMessage) -> Result<Vec<TraceEven
     Ok(events(&traces))
 }
 
-/// Oldest first, each with the address from which it came.
+/// Reads the message's traces, oldest first, each with the address from which it came.
 async fn read(cluster: &Cluster, args: &TraceMessage) -> Result<Vec<(Trace, SocketAddr)>> {
     let mut traces = Vec::new();
     let mut bytes = 0;
@@ -83,7 +83,8 @@ async fn read(cluster: &Cluster, args: &TraceMessage) -> Result<Vec<(Trace, Sock
     Ok(traces)
 }
 
-/// One row a send, and one a consumption, whose beginning and end come apart.
+/// Builds one row for each send and each consumption. The start and end of a consumption are separate traces, and are
+/// joined here.
 fn events(traces: &[(Trace, SocketAddr)]) -> Vec<TraceEvent> {
     let all = || traces.iter().map(|(trace, _)| trace);
     let mut events = Vec::new();
@@ -120,7 +121,7 @@ fn events(traces: &[(Trace, SocketAddr)]) -> Vec<TraceEvent> {
                 let retries = Some(i64::from(*retry_times));
                 Row { what: "consumed", client: client_host, took_ms, result, retries, ..Row::default() }
             }
-            // Its beginning may be lost.
+            // The end of a consumption gets its own row only if the trace of its start is missing.
             TraceKind::Consumed { request_id, took_ms, success, code } => {
                 let begins = |other: &Trace| {
                     matches!(&other.kind, TraceKind::Consuming { request_id: begun, .. } if begun == request_id)

@@ -12,7 +12,7 @@ use crate::env::Millis;
 use crate::proto::body::whereabouts::{FoundMessage, MessageState};
 use crate::proto::body::BrokerData;
 
-/// Pages that are read of one broker. Each covers up to 20,000 delayed messages of all topics.
+/// The most pages that are read from one broker. Each covers up to 20,000 delayed messages of all topics.
 const PAGES_MAX: usize = 50;
 const COUNTED_PAGES_MAX: usize = 3;
 
@@ -20,7 +20,7 @@ const COUNTED_PAGES_MAX: usize = 3;
 pub struct ListWaiting {
     /// Topic name
     pub topic: String,
-    /// Maximum number of messages per broker; of more, those that were sent last
+    /// Maximum number of messages per broker; the last sent are shown
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub max: u32,
 }
@@ -35,7 +35,7 @@ record! {
     keys: Vec<String>, "KEYS";
 }
 
-/// The first to be due comes first.
+/// Lists the waiting messages, the earliest due first.
 pub async fn list(cluster: Cluster, args: ListWaiting) -> Result<Vec<WaitingMessage>> {
     cluster.route(&args.topic).await?;
     let mut rows = Vec::new();
@@ -66,7 +66,8 @@ pub async fn list(cluster: Cluster, args: ListWaiting) -> Result<Vec<WaitingMess
     Ok(rows)
 }
 
-/// How many wait among one broker's newest delayed messages, and whether those are all.
+/// Counts the topic's waiting messages among one broker's newest delayed messages. Also returns whether the count is
+/// complete.
 pub(in crate::admin) async fn count(cluster: &Cluster, broker: &BrokerData, topic: &str) -> (i64, bool) {
     let mut count = 0;
     let mut pages = 0;
@@ -75,12 +76,12 @@ pub(in crate::admin) async fn count(cluster: &Cluster, broker: &BrokerData, topi
         pages += 1;
         pages < COUNTED_PAGES_MAX
     };
-    // The right to delete a topic is none to read it.
+    // Ignore a refusal: the right to delete a topic does not include the right to read it.
     let is_whole = each_page(cluster, broker, topic, add).await.unwrap_or(true);
     (count, is_whole)
 }
 
-/// Goes on while `take` returns `true`. The result says whether it has taken all.
+/// Passes pages of waiting messages to `take` while it returns `true`. Returns whether all pages were read.
 async fn each_page(
     cluster: &Cluster,
     broker: &BrokerData,
@@ -117,7 +118,7 @@ pub(super) async fn add_found(
     let brokers = cluster.admin.brokers_of(topic).await?;
     let max = max_per_broker.saturating_mul(brokers.len());
     for broker in brokers {
-        // Other kinds of broker refuse it.
+        // Brokers other than metaq's refuse this request.
         let Ok(states) = cluster.admin.message_states(&broker, topic, key, None).await else { continue };
         for message in states
             .messages
@@ -136,7 +137,7 @@ pub(super) async fn add_found(
     Ok(())
 }
 
-/// The newest record of a message that is not in its topic.
+/// Looks up the newest record of a message that has not entered its topic yet.
 pub(super) async fn by_id(cluster: &Cluster, topic: &str, id: &str) -> Option<Received> {
     for broker in cluster.admin.brokers_of(topic).await.ok()? {
         let states = cluster.admin.message_states(&broker, topic, id, None).await.unwrap_or_default();

@@ -17,10 +17,10 @@ use crate::proto::body::permission::{READ, WRITE};
 use crate::proto::body::{SetMessageRequestModeRequestBody, TopicConfig};
 use crate::proto::message::names::validate_topic;
 
-/// What `new` lacks of `old`, with the topics of applications read-only. The others are writable: a consumer whose
-/// send-back is refused sends its failed messages to any broker of its retry topic.
+/// The topics and groups of `old` that `new` lacks. Application topics are made read-only. The others are writable,
+/// because a consumer whose send-back is refused sends its failed messages to any broker of its retry topic.
 pub fn missing(old: &Inventory, new: &Inventory) -> Inventory {
-    // Brokers make a retry topic with a longer name, or with a `+`, when they need it.
+    // Skip retry topics whose names are too long or contain `+`: brokers create those when they need them.
     let topics = old
         .topics
         .iter()
@@ -29,7 +29,7 @@ pub fn missing(old: &Inventory, new: &Inventory) -> Inventory {
         let perm = if is_applications(name) { topic.perm & !WRITE } else { READ | WRITE };
         (name.clone(), TopicConfig { perm, ..topic.clone() })
     });
-    // The bits that forbid topics are written after their group, so an interrupted copy can lack them.
+    // A group's forbidden topics are written after the group itself, so an interrupted copy can lack them.
     let groups = old.groups.iter().filter_map(|(name, group)| {
         let mut wanted = new.groups.get(name).unwrap_or(group).clone();
         wanted.forbidden.extend(group.forbidden.iter().cloned());
@@ -50,7 +50,8 @@ pub fn unseeded<'a>(at_old: &'a Offsets, at_new: &Offsets, new: &Inventory) -> B
     lacking
 }
 
-/// Copies `wanted`, and adds it to what `new` has. Then each group gets the first offset of the queues in which it has none.
+/// Writes `wanted` to `new`, and adds it to that side's inventory. Then sets each group to the first offset of the
+/// queues in which it has no offset.
 pub async fn copy(cluster: &Cluster, old: &Side, new: &mut Side, wanted: Inventory) -> Result<()> {
     let change = Change::of(new.name(), &new.has, &wanted).checked()?;
     change.put_groups(cluster, &new.master).await?;
@@ -100,7 +101,7 @@ pub async fn missing_modes(
     Ok(modes)
 }
 
-/// The same topic for a request that leaves its attributes alone.
+/// A copy of `topic` with this permission, for a request that leaves its attributes unchanged.
 pub fn with_perm(topic: &TopicConfig, perm: i32) -> TopicConfig {
     TopicConfig { perm, attributes: BTreeMap::new(), ..topic.clone() }
 }

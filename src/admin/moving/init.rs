@@ -32,7 +32,7 @@ pub struct InitArgs {
     keys: OrderedArgs,
 }
 
-/// Its result is the plan that was carried out.
+/// Plans the copy. Applying the plan returns the differences that were applied.
 pub async fn init(
     cluster: Cluster,
     args: InitArgs,
@@ -41,7 +41,8 @@ pub async fn init(
     if args.broker == args.from {
         return Err(Failure::usage("`--from` has to name another broker").into());
     }
-    // What the source has missed would be copied, and the new broker's own pending changes would overwrite the copy.
+    // Both must have caught up: the source's outdated rows would be copied, and the new broker's own pending changes
+    // would overwrite the copy.
     cluster.caught_up(&[&args.from, &args.broker]).await?;
     let old = Side::of(&cluster, &args.from).await?;
     let mut new = Side::of(&cluster, &args.broker).await?;
@@ -57,7 +58,8 @@ pub async fn init(
     }
     let mut wants = if args.only_users { Inventory::default() } else { old.has.clone().before_pauses() };
     wants.topics.retain(|topic, _| is_applications(topic));
-    // A source that cannot record a pause only shows that the topic is closed.
+    // A source that cannot record a pause shows the topic only as closed, so take the permission from the new broker's
+    // record of the pause.
     for (name, pause) in &new.has.pauses {
         wants.topics.entry(name.clone()).and_modify(|topic| topic.perm = pause.perm_after);
     }

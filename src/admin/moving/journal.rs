@@ -13,7 +13,7 @@ use crate::proto::body::config_files::from_file;
 const VERSION: u64 = 1;
 pub const FILE_BYTES_MAX: usize = 64 << 20;
 
-/// By topic, then by broker.
+/// One number for each topic and broker, keyed by topic, then by broker name.
 pub type PerBroker = BTreeMap<String, BTreeMap<String, i32>>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
@@ -21,13 +21,13 @@ pub type PerBroker = BTreeMap<String, BTreeMap<String, i32>>;
 pub enum Ordered {
     /// Refuse their sends until they are consumed, so that each key keeps its order
     Pause,
-    /// Let a key's messages overtake once
+    /// Accept one reordering per key
     Ignore,
     /// End an unfinished pause, and leave the keys in their old queues
     Cancel,
 }
 
-/// In the order in which they follow each other.
+/// The stages of a replacement, in the order in which they run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Stage {
@@ -53,16 +53,16 @@ pub struct Journal {
     /// Since when the stage's condition has held.
     pub since: Option<Since>,
     pub ordered: Option<Ordered>,
-    /// The topics that the new broker took sends for before. An undo leaves them open.
+    /// The topics that were already writable at the new broker. An undo leaves them writable.
     pub open_before: BTreeSet<String>,
     /// The permissions that the paused topics had.
     pub paused: PerBroker,
     /// The key queues that the NameServers had.
     pub pins: PerBroker,
-    /// The lists that ordered topics had, if their keys move.
+    /// The original key queues of the ordered topics whose keys move.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lists: PerBroker,
-    /// For the record: each broker as `cluster export` wrote it.
+    /// For reference only: each broker's original definition, as `cluster export` writes it.
     pub before: BTreeMap<String, Value>,
 }
 
@@ -83,7 +83,7 @@ impl Journal {
         }
     }
 
-    /// Errors begin with `source`.
+    /// Parses a saved plan. Error messages begin with `source`.
     pub fn parse(source: &str, bytes: &[u8]) -> Result<Journal, Failure> {
         let wrong =
             |reason: String| Failure::usage(format!("{source} is not a plan of `metaq broker replace`: {reason}"));

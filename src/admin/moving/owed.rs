@@ -29,7 +29,7 @@ pub type State = BTreeMap<String, String>;
 /// A number of messages, and when the last of them is due.
 pub type Scheduled = (i64, Option<Millis>);
 
-/// By topic and queue, the offsets that are stored.
+/// The stored offset range of each queue, by topic and queue id.
 #[derive(Default)]
 pub struct Queues(pub BTreeMap<String, BTreeMap<i32, std::ops::Range<i64>>>);
 
@@ -55,7 +55,7 @@ impl Queues {
         stream::iter(topics).map(ask).buffered(IN_FLIGHT).try_collect().await.map(Queues)
     }
 
-    /// The topics that hold messages and have no group, with their number.
+    /// The topics that hold messages but have no consumer group, each with its number of messages.
     pub fn unread<'a>(&'a self, offsets: &Offsets) -> Vec<(&'a str, i64)> {
         let read: BTreeSet<_> =
             offsets.keys().filter(|(_, group)| !is_system_group(group)).map(|(topic, _)| topic).collect();
@@ -66,7 +66,7 @@ impl Queues {
     }
 }
 
-/// Each lag by group and topic. A queue without an offset counts whole, and so does a retry topic that nobody has read.
+/// The lag by group and topic. A queue without an offset counts in full, and so does a retry topic that was never read.
 pub fn lags(queues: &Queues, offsets: &Offsets) -> BTreeMap<(String, String), i64> {
     let read = offsets.iter().filter(|((_, group), _)| !is_system_group(group)).map(|((topic, group), committed)| {
         let lag = |(queue, stored): (&i32, &std::ops::Range<i64>)| {
@@ -84,7 +84,7 @@ pub fn lags(queues: &Queues, offsets: &Offsets) -> BTreeMap<(String, String), i6
         .collect_map()
 }
 
-/// Messages with a delay level, among which are the retries of consumers that pull.
+/// Counts the messages that wait in delay levels, including the retries of consumers that pull.
 pub async fn delayed(cluster: &Cluster, side: &Side, state: &State) -> Scheduled {
     // Only a super user may ask about this topic.
     let queues = cluster.admin.topic_stats_on(&side.broker, SCHEDULE_TOPIC).await.unwrap_or_default().offset_table;
@@ -105,7 +105,7 @@ pub async fn delayed(cluster: &Cluster, side: &Side, state: &State) -> Scheduled
     (messages, until)
 }
 
-/// At Apache's broker these include the check points of POP.
+/// Counts the messages in the timer. At Apache's broker these include the check points of POP.
 pub async fn timed(cluster: &Cluster, side: &Side, state: &State) -> Result<Scheduled> {
     if !side.is_on("timerWheelEnable") {
         return Ok((0, None));
@@ -115,8 +115,8 @@ pub async fn timed(cluster: &Cluster, side: &Side, state: &State) -> Result<Sche
     Ok((taken_in + number("timerOffsetBehind").max(0), known_time(number(TIMER_LAST_DUE))))
 }
 
-/// The check points of POP that Apache's broker has not looked at yet. Its offset rests before trailing acks, so those do not count.
-/// `cluster` is narrowed to that broker.
+/// Counts the POP check points that Apache's broker has not processed yet. Its revive offset stops before trailing
+/// acks, so those are not counted. `cluster` is narrowed to that broker.
 pub async fn check_points(cluster: &Cluster, side: &Side, offsets: &Offsets) -> Result<i64> {
     if !side.settings.contains_key("reviveQueueNum") {
         return Ok(0);

@@ -33,7 +33,7 @@ pub struct Patience {
     /// Do not wait for this group; repeatable
     #[arg(long, value_name = "GROUP")]
     pub ignore_group: Vec<String>,
-    /// Give up dead letters, given-up transactions, topics that no group reads, and what cannot be asked
+    /// Give up dead letters, given-up transactions, topics that no group reads, and unknown counts
     #[arg(long)]
     pub abandon: bool,
 }
@@ -49,7 +49,7 @@ pub struct RemainingArgs {
     pub since: Option<Since>,
 }
 
-/// Queue ends, and when they were first seen.
+/// A digest of a broker's queue ends, and the time at which it was first seen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Since {
     at: i64,
@@ -57,7 +57,7 @@ pub struct Since {
 }
 
 impl Since {
-    /// `earlier`, if the ends are still the same.
+    /// Returns `earlier` if the queue ends are unchanged, and otherwise starts anew at `now`.
     pub(super) fn after(earlier: Option<Since>, digest: u32, now: Millis) -> Since {
         earlier.filter(|earlier| earlier.digest == digest && earlier.at <= now.0).unwrap_or(Since { at: now.0, digest })
     }
@@ -99,7 +99,7 @@ record! {
     messages: Option<i64>, "MESSAGES";
     /// When the last one is due.
     until: Option<Millis>, "UNTIL";
-    /// False if `ignoreGroup` or `abandon` has passed it.
+    /// Whether this keeps the broker from being switched off. False if `ignoreGroup` or `abandon` waives it.
     blocks: bool, "BLOCKS";
     detail: String, "DETAIL";
 }
@@ -108,7 +108,7 @@ record! {
     Remaining, "";
     /// The broker can be switched off.
     is_done: bool, "";
-    /// Of an empty round: for a second one, at least `settle` later.
+    /// After a round that found nothing: the token to pass to a second round, at least `settle` later.
     since: Option<String>, "";
     left: Vec<Left>, "";
 }
@@ -128,12 +128,13 @@ impl Remaining {
     }
 }
 
-/// How long to rest after a round that took `time`. Waiting can last days, and a round asks about every topic.
+/// The pause after a round that took `time`. It limits the load: waiting can last days, and each round queries every
+/// topic.
 pub fn rest_after(time: Duration) -> Duration {
     (time * 10).min(Duration::from_secs(30))
 }
 
-/// One round.
+/// Runs one round of the check.
 pub async fn remaining(cluster: &Cluster, args: &RemainingArgs) -> Result<Remaining> {
     scan(cluster, &Side::of(cluster, &args.broker).await?, &args.patience, args.since).await
 }
@@ -164,7 +165,7 @@ pub(super) async fn scan(
 }
 
 struct Round<'a> {
-    /// Narrowed to the broker.
+    /// A context that is narrowed to this broker.
     cluster: Cluster,
     side: &'a Side,
     patience: &'a Patience,
@@ -172,7 +173,8 @@ struct Round<'a> {
 }
 
 impl Round<'_> {
-    /// Returns the digest of the queue ends. They are read last, so they show whatever has moved into a queue during the round.
+    /// Collects what is left, and returns the digest of the queue ends. They are read last, so they show any message
+    /// that moved into a queue during the round.
     async fn count(&mut self) -> Result<u32> {
         let cluster = &self.cluster.clone();
         let side = self.side;
@@ -236,7 +238,7 @@ impl Round<'_> {
         let queues = Queues::of(cluster, side, side.has.topics.keys()).await?;
         let mut behind = lags(&queues, &offsets);
         if is_metaq {
-            // The table of offsets follows the ledgers of POP with a delay, and lacks removed queues.
+            // Also use the consume stats: the offset table lags behind the POP ledgers, and lacks removed queues.
             for (group, topics) in
                 cluster.admin.broker_progress(&side.master, false).await?.consume_stats_list.into_iter().flatten()
             {
@@ -341,7 +343,8 @@ impl Round<'_> {
     }
 }
 
-/// Adds to a list of lags the messages that are in no queue yet, as far as the caller may know.
+/// Adds a note on the broker's delayed and timed messages, which a list of lags does not show. It omits what the caller
+/// may not query.
 pub async fn note_scheduled(cluster: &Cluster, broker: &str) {
     let Ok(side) = Side::without_tables(cluster, broker).await else { return };
     let Ok(state) = cluster.admin.broker_state(&side.master).await else { return };

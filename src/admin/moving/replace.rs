@@ -28,12 +28,12 @@ use crate::proto::body::BrokerData;
 use crate::proto::key_queues;
 use crate::store::private_file;
 
-/// How often what is awaited is printed, unless it is another stage's.
+/// How often the command prints what it is waiting for. A new stage prints it at once.
 const TELL_EVERY: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
 pub struct ReplaceArgs {
-    /// Name of the broker that is to go
+    /// Name of the broker to replace
     broker: String,
     /// Name of the broker that takes its traffic
     #[arg(long, value_name = "BROKER")]
@@ -70,7 +70,7 @@ impl ReplaceArgs {
 pub struct ReplaceWithFile {
     #[command(flatten)]
     args: ReplaceArgs,
-    /// File in which the command saves what was there before, and how far it is. If it exists, the command resumes
+    /// File in which the command saves the original state and its progress. If it exists, the command resumes
     #[arg(long, value_name = "FILE")]
     plan: PathBuf,
 }
@@ -81,19 +81,20 @@ record! {
     what: String, "WHAT";
 }
 
-/// Where a replacement stands.
+/// The progress of a replacement.
 #[derive(serde::Serialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MoveState {
     /// `copying`, `settling`, `opening`, `pausing`, `draining`, `reopening`, `watching` or `undoing`; at the end `done` or `undone`.
     stage: String,
-    /// What the stage waits for. Make the next call in a few seconds then, and otherwise at once.
+    /// What the stage is waiting for. If set, make the next call in a few seconds; otherwise make it at once.
     awaited: Option<String>,
-    /// To be saved, and passed to the next call.
+    /// The plan, which the caller must save and pass to the next call.
     plan: Value,
 }
 
-/// For a caller that keeps the plan itself. Without one it only makes the plan; with one it takes one step.
+/// Runs a replacement step by step, for a caller that stores the plan itself. Without a `saved` plan it only creates
+/// one; with one it takes one step.
 pub async fn step(
     cluster: Cluster,
     args: ReplaceArgs,
@@ -129,7 +130,7 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
     let mut saved = None;
     let mut retry = Retry::every(clock, pause).within(FAILING_LIMIT);
     let mut told = None::<(String, Duration)>;
-    // Health shows it, and may be read in another folder.
+    // Use an absolute path: `cluster health` shows this line, and may be run in another folder.
     let finishing_line = args.line(&std::path::absolute(file)?);
     loop {
         let stage = journal.stage;
@@ -187,7 +188,7 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
     Ok(())
 }
 
-/// The plan to go on with. It changes nothing.
+/// Creates a new plan, or checks the `saved` one. It changes nothing in the cluster.
 async fn prepare(cluster: &Cluster, args: &ReplaceArgs, saved: Option<Journal>) -> Result<Journal> {
     if cluster.is_narrowed() {
         return Err(Failure::usage("a replacement concerns all brokers of its topics")
@@ -219,7 +220,7 @@ async fn prepare(cluster: &Cluster, args: &ReplaceArgs, saved: Option<Journal>) 
         }
         Some(mut journal) => {
             crate::sometimes!(journal.stage != Stage::Done, "a replacement found its unfinished plan");
-            // Sends may have reached the old broker since.
+            // Check a finished replacement again, because sends may have reached the old broker since.
             if journal.stage == Stage::Done
                 && cluster.admin.clusters().await?.broker_addr_table.contains_key(&journal.old)
             {

@@ -14,7 +14,7 @@ use crate::proto::body::TopicConfig;
 
 const NAMED_MAX: usize = 10;
 
-/// The first of them, and how many more there are.
+/// Lists the first few names, and counts the rest.
 pub fn named<T: AsRef<str>>(all: impl IntoIterator<Item = T>) -> String {
     let all: Vec<T> = all.into_iter().collect();
     let first = Vec::from_iter(all.iter().take(NAMED_MAX).map(T::as_ref)).join(", ");
@@ -24,7 +24,7 @@ pub fn named<T: AsRef<str>>(all: impl IntoIterator<Item = T>) -> String {
     }
 }
 
-/// Why the clients of `old` would fare worse at `new`, apart from the `accepted` settings.
+/// The reasons why the clients of `old` would be worse off at `new`, ignoring the `accepted` settings.
 pub fn objections(old: &Side, new: &Side, accepted: &[String]) -> Vec<String> {
     let from = old.name();
     let to = new.name();
@@ -65,7 +65,7 @@ pub fn objections(old: &Side, new: &Side, accepted: &[String]) -> Vec<String> {
     let mut common = Inventory { users: BTreeMap::new(), ..old.has.clone() };
     common.topics.retain(|name, _| is_applications(name) && new.has.topics.contains_key(name));
     common.groups.retain(|name, _| new.has.groups.contains_key(name));
-    // An undone replacement leaves read-only topics.
+    // Ignore a missing write permission at `new`: an undone replacement leaves read-only topics.
     common.topics.iter_mut().for_each(|(name, topic)| topic.perm &= new.has.topics[name].perm | !WRITE);
     let shown = |value: Option<String>| value.unwrap_or_else(|| "none".to_owned());
     let fields = Change::of(to, &new.has, &common).rows.into_iter();
@@ -88,7 +88,7 @@ pub fn to_open(journal: &Journal, old: &Side, new: &Side) -> Vec<TopicConfig> {
     closed.map(|topic| with_perm(topic, topic.perm | WRITE)).collect()
 }
 
-/// The topics at `new` whose sends come from `old`, as `new` has them.
+/// The configs at `new` of the topics whose sends move there from `old`.
 pub fn moved(journal: &Journal, old: &Side, new: &Side) -> Vec<TopicConfig> {
     let wanted = old
         .has

@@ -18,12 +18,12 @@ use crate::proto::remoting::requests::GetLiteTopics;
 
 const BUCKET: &str = "tieredStoreUrl";
 
-/// By topic and group, then by queue.
+/// Consumer offsets, by topic and group, then by queue id.
 pub type Offsets = BTreeMap<(String, String), BTreeMap<i32, i64>>;
 
 #[derive(Clone, Default)]
 pub struct Side {
-    /// With only its master, so that no slave answers in its place.
+    /// The broker with only its master's address, so that no request falls back to a slave.
     pub broker: BrokerData,
     pub master: String,
     pub settings: BTreeMap<String, String>,
@@ -74,7 +74,7 @@ impl Side {
         self.setting("messageDelayLevel").split_whitespace().filter_map(duration_of).collect()
     }
 
-    /// The reports on those of these topics that have lite topics. Their groups have no offsets in the table.
+    /// Fetches the lite report of each lite parent among `topics`. Lite groups have no offsets in the offset table.
     pub(super) async fn lite_reports<'a>(
         &self,
         cluster: &Cluster,

@@ -23,8 +23,8 @@ use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::TopicConfig;
 use crate::proto::key_pause::Pause;
 
-/// Returns what the stage waits for; `None` if the next stage has begun. Until the last one has ended, `cluster health`
-/// shows `line` as the way to finish.
+/// Takes one step. Returns what the stage is waiting for, or `None` if the next stage has begun. Until the last stage
+/// has ended, `cluster health` shows `line` as the way to finish.
 pub async fn advance(
     cluster: &Cluster,
     journal: &mut Journal,
@@ -94,7 +94,8 @@ impl Step<'_> {
         }))
     }
 
-    /// What is awaited until `digest` has been the same for the time to settle.
+    /// Returns a description of the wait until `digest` has been unchanged for the `--settle` time, and `None` after
+    /// that.
     fn await_calm(&mut self, digest: u32, what: &str) -> Option<String> {
         let now = self.cluster.now();
         let settle = self.patience.settle;
@@ -176,13 +177,13 @@ impl Step<'_> {
         for side in &sides {
             self.close_paused(side).await?;
         }
-        // Producers use key queues whatever their permission.
+        // Delete the NameServers' entries, because producers use key queues regardless of their permission.
         for topic in
             cluster.admin.key_queues_by_topic().await?.keys().filter(|topic| self.journal.paused.contains_key(*topic))
         {
             cluster.admin.delete_order_entry(topic).await?;
         }
-        // From now on routes have the new lists, so no client keeps an old one beyond the pause.
+        // From now on routes have the new key queues, so no client keeps the old ones beyond the pause.
         self.store_lists(|topic| self.journal.paused.contains_key(topic)).await?;
         let paused: Vec<&String> = self.journal.paused.keys().collect();
         Ok(match progress(cluster, &sides, &paused, &self.patience.ignore_group).await? {
@@ -196,7 +197,7 @@ impl Step<'_> {
         })
     }
 
-    /// Gives these topics their lists with the new broker in place of the old one.
+    /// Stores the key queues of the topics that `is_due` selects, with the new broker in place of the old one.
     async fn store_lists(&self, is_due: impl Fn(&String) -> bool) -> Result<()> {
         let lists = self.journal.lists.iter().filter(|(topic, _)| is_due(topic));
         store_lists(
@@ -212,7 +213,7 @@ impl Step<'_> {
         }
         self.store_lists(|topic| !self.journal.paused.contains_key(topic)).await?;
         set_broker_writable(self.cluster, self.old.name(), false).await?;
-        // A broker's permission reaches all its routes at once.
+        // Checking one topic is enough, since a broker's permission changes all its routes at once.
         let any: Vec<_> =
             self.old.has.application_topics().filter(|topic| is_writable(topic.perm)).take(1).cloned().collect();
         self.await_routes(&self.old, &any, |perm| !is_writable(perm)).await
@@ -225,7 +226,8 @@ impl Step<'_> {
                 self.journal.pins.insert(topic, list);
             }
         }
-        // The NameServers' key queues come first: with them a producer sees all queues at once, however the brokers open them.
+        // Store the NameServers' key queues first, so that a producer sees all queues at once, in whatever order the
+        // brokers open them.
         for (topic, before) in &self.journal.pins {
             self.cluster.admin.put_order_entry(topic, &moved_key_queues(self.journal, before)).await?;
         }
@@ -233,7 +235,7 @@ impl Step<'_> {
     }
 
     async fn watch(&mut self) -> Result<Option<String>> {
-        // A member that was down at the drain can be elected later.
+        // Drain again, because a member that was down during the drain can be elected later.
         set_broker_writable(self.cluster, self.old.name(), false).await?;
         let found = remaining::scan(self.cluster, &self.old, self.patience, self.journal.since).await?;
         self.journal.since = found.since.as_deref().and_then(|since| since.parse().ok());

@@ -23,7 +23,7 @@ pub(super) enum Edit {
         actions: Actions,
         allows: bool,
     },
-    /// Of these resources; of all if there is none.
+    /// Deletes the entries of these resources, or all entries if the list is empty.
     Delete(Vec<Resource>),
 }
 
@@ -52,7 +52,7 @@ impl Edit {
         }
     }
 
-    /// What the user may not expect of the `policy` that it has led to.
+    /// Warnings about effects that the user may not expect in `policy`, the result of this edit.
     fn surprises(&self, policy: &Policy) -> Vec<String> {
         let (resource, actions, wanted) = match self {
             Edit::Add(new) | Edit::Replace(new) if new.from.is_empty() => (&new.resource, new.actions, new.allows),
@@ -70,7 +70,8 @@ impl Edit {
 
 /// Makes the edits at every master.
 pub(super) async fn apply(cluster: &Cluster, user: &str, edits: &[Edit]) -> Result<()> {
-    // The policy that each changed broker had. A repeated attempt writes again what is in force, but not confirmed.
+    // The original policy of each changed broker. A retry needs it to write again a change that is in force but not
+    // confirmed.
     let originals = RefCell::new(BTreeMap::<String, Policy>::new());
     let surprises = RefCell::new(BTreeSet::new());
     let change = async |broker: &BrokerData, master: &str| {

@@ -23,7 +23,7 @@ pub struct CheckArgs {
     /// Actions, separated by `,`
     #[arg(value_parser = actions)]
     actions: Actions,
-    /// Topic:NAME, Group:NAME or Cluster:NAME; `Topic:*` asks about all topics, as listing them does
+    /// Topic:NAME, Group:NAME or Cluster:NAME; `Topic:*` checks all topics, as listing them does
     resource: Resource,
     /// The client's address (default: leave out the entries that name addresses)
     #[arg(long, value_name = "IP")]
@@ -70,7 +70,8 @@ pub async fn check(cluster: Cluster, args: CheckArgs) -> Result<Vec<Decision>> {
     Ok(merge_brokers(rows, |row| &mut row.brokers))
 }
 
-/// Each member has its own settings. One that does not respond is left to `cluster health`.
+/// Warns of each member whose own settings do not enforce rights. A member that does not respond is left to
+/// `cluster health`.
 async fn warn_if_not_enforced(cluster: &Cluster, broker: &BrokerData) {
     for address in broker.broker_addrs.values() {
         let Ok(text) = cluster.admin.broker_settings(address).await else { continue };

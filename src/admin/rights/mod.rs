@@ -19,7 +19,7 @@ use crate::proto::body::BrokerData;
 pub struct RevokeArgs {
     #[command(flatten)]
     rights: Rights,
-    /// Take them out of Deny entries instead of Allow entries
+    /// Revoke from Deny entries instead of Allow entries
     #[arg(long)]
     deny: bool,
 }
@@ -88,7 +88,7 @@ record! {
     /// `Allow` or `Deny`.
     decision: String, "DECISION";
     actions: Vec<String>, "ACTIONS";
-    /// The addresses that it is limited to.
+    /// The client addresses to which the entry is limited.
     from: Vec<String>, "FROM";
     policy: String, "POLICY";
     brokers: Vec<String>, "BROKERS";
@@ -114,7 +114,7 @@ pub async fn revoke(cluster: Cluster, RevokeArgs { rights, deny }: RevokeArgs) -
 pub async fn delete(cluster: Cluster, DeleteEntries { name, resources }: DeleteEntries) -> Result<Plan<Vec<AclEntry>>> {
     let changes = merged_entries(&cluster, Some(&name), &resources).await?;
     if changes.is_empty() {
-        // It says whether the user or the entry is missing.
+        // With no edits, `apply` reports whether the user or the entry is missing.
         return Ok(Plan::without_change(async move { change::apply(&cluster, &name, &[]).await }));
     }
     Ok(Plan::new(format!("delete these entries of user `{name}`"), changes, async move {
@@ -122,7 +122,7 @@ pub async fn delete(cluster: Cluster, DeleteEntries { name, resources }: DeleteE
     }))
 }
 
-/// A broker's entries with their users; with `only`, that user's.
+/// Fetches a broker's ACL entries, each with its user. `only` limits them to one user.
 async fn entries(cluster: &Cluster, broker: &BrokerData, only: Option<&str>) -> Result<Vec<(String, Entry)>> {
     entries_in(&broker.broker_name, cluster.admin.acls(broker).await?, only)
 }
@@ -141,7 +141,8 @@ pub(super) fn entries_in(broker: &str, acls: Vec<AclInfo>, only: Option<&str>) -
     Ok(all)
 }
 
-/// With `resources`, only their entries.
+/// Fetches the ACL entries of all brokers, and merges equal ones. If `resources` is not empty, returns only their
+/// entries.
 async fn merged_entries(cluster: &Cluster, only: Option<&str>, resources: &[Resource]) -> Result<Vec<AclEntry>> {
     let mut rows = Vec::new();
     let brokers = cluster.admin.brokers().await?;

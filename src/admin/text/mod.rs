@@ -23,7 +23,8 @@ macro_rules! words {
 
 pub(crate) use words;
 
-/// [`quoted`], and in quotes also if it looks like an option, by which [`with_flags`] knows it.
+/// Like [`quoted`], but also quotes a word that looks like an option, so that [`with_flags`] can recognize it as a
+/// value.
 pub fn argument(word: &str) -> String {
     match quoted(word) {
         plain if plain.starts_with('-') => format!("'{plain}'"),
@@ -45,7 +46,8 @@ pub fn flag(name: &str, is_set: bool) -> String {
     }
 }
 
-/// A command of [`words!`] with `flags` added, in which no name is read as an option. Its names come before its options.
+/// Adds `flags` to a command of [`words!`], and rewrites it so that no name that starts with `-` is parsed as an
+/// option. In `command`, the names must come before the options.
 pub fn with_flags(command: &str, flags: &str) -> String {
     let mut words = Vec::<String>::new();
     let mut names = String::new();
@@ -63,12 +65,12 @@ pub fn with_flags(command: &str, flags: &str) -> String {
     format!("{}{flags}{}{names}", words.join(" "), if names.is_empty() { "" } else { " --" })
 }
 
-/// `1 message`, `2 messages`.
+/// Formats a count with its noun: `1 message`, `2 messages`.
 pub fn count(number: i64, what: &str) -> String {
     format!("{number} {what}{}", if number == 1 { "" } else { "s" })
 }
 
-/// Bytes for eyes.
+/// Formats a number of bytes for display, such as `1.5 KiB`.
 pub fn size(bytes: i64) -> String {
     let units = ["B", "KiB", "MiB", "GiB", "TiB"];
     let mut size = bytes as f64;

@@ -9,7 +9,8 @@ use serde::Serialize;
 use super::{count, span};
 use crate::admin::record::Cell;
 
-/// Each pattern needs its translation in `src/http/assets/zh-findings.js`.
+/// Builds a sentence from a pattern and its values. Each pattern needs its translation in
+/// `src/http/assets/zh-findings.js`.
 macro_rules! sentence {
     ($pattern:literal $(, $value:expr)* $(,)?) => {
         $crate::admin::text::Sentence { pattern: $pattern, values: vec![$($value.into()),*] }
@@ -20,12 +21,12 @@ pub(crate) use sentence;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct Sentence {
-    /// `{0}` stands for the first value. The wording may change.
+    /// The English pattern, in which `{0}` stands for the first value. The wording may change.
     pub pattern: &'static str,
     pub values: Vec<Value>,
 }
 
-/// Several sentences on one line.
+/// Joins sentences into one line of English.
 pub fn english(sentences: &[Sentence]) -> String {
     sentences.iter().map(Sentence::to_string).collect::<Vec<String>>().join("; ")
 }
@@ -38,7 +39,7 @@ pub enum Value {
     Name(String),
     Command(String),
     Number(i64),
-    /// Something a second.
+    /// A rate per second.
     Rate(f64),
     Millis(i64),
     Messages(i64),
@@ -51,7 +52,7 @@ pub enum Value {
 }
 
 impl Value {
-    /// Of a command in backticks, as hints have it.
+    /// Converts a command in backticks, as hints format it.
     pub fn command(quoted: &str) -> Value {
         Value::Command(quoted.strip_prefix('`').and_then(|rest| rest.strip_suffix('`')).unwrap_or(quoted).to_owned())
     }

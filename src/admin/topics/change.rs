@@ -37,7 +37,7 @@ use crate::proto::message::system::is_system_topic;
 use crate::proto::remoting::response;
 use crate::proto::{key_pause, key_queues};
 
-/// How long NameServers may take to hear of a change.
+/// How long to wait for the NameServers' routes to show a change.
 const ROUTE_LIMIT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
@@ -98,7 +98,8 @@ pub struct UpdateTopic {
 }
 
 impl UpdateTopic {
-    /// Health accepts other numbers of queues at other brokers, so it needs a note of such a change. It sees the rest.
+    /// The note for an interrupted change of queue counts. `cluster health` needs it because it tolerates different
+    /// counts at different brokers; it detects other half-made changes by itself.
     fn note(&self, keys: &KeyPlan, brokers: usize) -> Option<Note> {
         self.queues.or(self.read_queues)?;
         let pauses = !keys.paused().is_empty();
@@ -176,7 +177,7 @@ impl MessageType {
     }
 }
 
-/// As many queues as a broker takes.
+/// Parses a number of queues, within the range that a broker accepts.
 fn queue_count() -> clap::builder::RangedI64ValueParser<i32> {
     clap::value_parser!(i32).range(1..=i64::from(QUEUES_MAX))
 }
@@ -192,7 +193,7 @@ impl Permission {
         all.into_iter().find(|it| bits & it.bits() == it.bits()).unwrap_or(Permission::None)
     }
 
-    /// `bits` with these in place of its own for reads and writes.
+    /// Returns `bits` with its read and write bits replaced by this permission.
     pub fn applied_to(self, bits: i32) -> i32 {
         bits & !Permission::Rw.bits() | self.bits()
     }
@@ -245,7 +246,8 @@ fn check_expiration(config: &TopicConfig) -> Result<(), Failure> {
     why.map_or(Ok(()), |why| Err(Failure::usage(format!("{EXPIRATION}: {why}"))))
 }
 
-/// An existing topic keeps the attributes that the command does not name, and so its type.
+/// The desired key queues for `topic create`. An existing topic keeps the attributes that the command does not name,
+/// including its type.
 async fn wanted_by_create(cluster: &Cluster, config: &TopicConfig) -> Result<Wanted> {
     let was_ordered = at_all_brokers(cluster, async |all| is_ordered_anywhere(all, &config.topic_name).await).await?;
     let names_type = config.attributes.contains_key(ATTRIBUTE_MESSAGE_TYPE);
@@ -256,7 +258,7 @@ async fn wanted_by_create(cluster: &Cluster, config: &TopicConfig) -> Result<Wan
         ..Wanted::default()
     };
     for (name, listed) in &cluster.admin.known_groups().await?.roster {
-        // The plan of an ordered topic waits for an election.
+        // Include a group that is electing its master, since the plan of an ordered topic waits for the election.
         if listed.routed_master().is_some() || listed.managed.is_some() && listed.routed.is_some() {
             wanted.add(name, None, config);
         }
@@ -264,7 +266,7 @@ async fn wanted_by_create(cluster: &Cluster, config: &TopicConfig) -> Result<Wan
     Ok(wanted)
 }
 
-/// Warns of the messages in the queues that `--replace` removes, as far as this user may know them.
+/// Warns of unconsumed messages in the queues that `--replace` removes, as far as this user may see them.
 async fn warn_of_removed_queues(cluster: &Cluster, config: &TopicConfig) {
     let topic = &config.topic_name;
     let mut abandoned = Backlog::default();
@@ -324,7 +326,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
     }
     let put = async |broker: &BrokerData, master: &str| {
         let Some((name, config)) = configs.iter().find(|(name, _)| *name == broker.broker_name) else {
-            // It has returned since, or has just caught up.
+            // This broker was not read for the plan: it has returned since, or has just caught up.
             let has_topic = !configs_at(&cluster, broker, &[&args.topic]).await?.is_empty();
             anyhow::ensure!(
                 !has_topic,
@@ -376,7 +378,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
     Ok(())
 }
 
-/// Sets the numbers of queues. What waits in queues that would go keeps them readable, and is returned.
+/// Sets the queue counts in `configs`. Removed queues that have a backlog stay readable, and that backlog is returned.
 async fn set_queues(cluster: &Cluster, args: &UpdateTopic, configs: &mut [(String, TopicConfig)]) -> Result<Backlog> {
     let mut kept = Backlog::default();
     for (broker, config) in configs {
@@ -397,7 +399,7 @@ async fn set_queues(cluster: &Cluster, args: &UpdateTopic, configs: &mut [(Strin
     Ok(kept)
 }
 
-/// Waits until NameServers tell clients of a topic that was made or changed on these brokers.
+/// Waits until the routes show the created or changed topic at these brokers.
 async fn wait_for_routes(cluster: &Cluster, config: &TopicConfig, brokers: &[String]) {
     let seen = cluster.until(ROUTE_LIMIT, async || {
         let Ok(route) = cluster.admin.route(&config.topic_name).await else { return false };
@@ -414,7 +416,7 @@ async fn wait_for_routes(cluster: &Cluster, config: &TopicConfig, brokers: &[Str
 }
 
 record! {
-    /// What a deletion takes from one broker.
+    /// The queues and messages that a deletion removes at one broker.
     DeletedQueues, "nothing";
     topic: String, "TOPIC";
     broker: String, "BROKER";
@@ -424,7 +426,8 @@ record! {
     waiting: i64, "WAITING";
 }
 
-/// With `keeps_key_queues`, as RocketMQ's `deleteTopic`.
+/// Deletes topics at all masters and NameServers. With `keeps_key_queues`, their key queues stay, as with RocketMQ's
+/// `deleteTopic`.
 pub(in crate::admin) async fn delete_everywhere(
     cluster: &Cluster,
     topics: &[String],
@@ -490,7 +493,7 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<Plan<Vec<Dele
     let consumed = if groups.is_empty() { String::new() } else { format!(", consumed by {}", groups.join(", ")) };
     let mut clients = Vec::new();
     for group in groups.iter().take(GROUPS_ASKED_MAX) {
-        // The right to delete a topic is none on its groups.
+        // Ignore a refusal: the right to delete a topic gives no right to its groups.
         clients.extend(members_of(&cluster, group).await.unwrap_or_default());
     }
     let connected =

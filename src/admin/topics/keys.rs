@@ -43,34 +43,34 @@ impl OrderedArgs {
         self.ordered == Some(Ordered::Pause)
     }
 
-    /// The command then only cancels the pauses of its topics.
+    /// Whether `--ordered cancel` was given. The command then only cancels the pauses of its topics.
     pub fn cancels(&self) -> bool {
         self.ordered == Some(Ordered::Cancel)
     }
 }
 
-/// What a command makes of one topic.
+/// The state that a command wants for one topic, as far as it affects the key queues.
 #[derive(Clone, Debug, Default)]
 pub struct Wanted {
     pub was_ordered: bool,
     pub is_ordered: bool,
-    /// The NameServers are to store its key queues too, as `--order` asks.
+    /// Whether the NameServers must store the key queues too, as `--order` requests.
     pub stores_at_nameservers: bool,
-    /// The write queues at the brokers that the command is about.
+    /// The write queues at each broker that the command changes.
     pub queues: KeyQueues,
-    /// Those of them that are to take no sends.
+    /// The brokers in `queues` at which the topic will not be writable.
     pub closed: BTreeSet<String>,
-    /// The list itself, if the command names it.
+    /// The key queues, if the command states them explicitly.
     pub list: Option<KeyQueues>,
-    /// The command is about the queues of this one topic. Its keys then use all of them, and `--ordered pause` pauses it
-    /// whatever its type.
+    /// Whether the command changes the queues of just this topic. Its keys then use all of them, and `--ordered pause`
+    /// pauses it whatever its type.
     pub is_named: bool,
-    /// A broker gets the topic, another number of write queues or another permission.
+    /// Whether any broker gets the topic, another number of write queues or another permission.
     pub changes_queues: bool,
 }
 
 impl Wanted {
-    /// Adds a broker that has `old`, and is to have `new`. Their attributes have no signs.
+    /// Adds a broker at which the topic changes from `old` to `new`. Their attribute keys have no `+` or `-` sign.
     pub fn add(&mut self, broker: &str, old: Option<&TopicConfig>, new: &TopicConfig) {
         self.was_ordered |= old.is_some_and(is_ordered);
         self.is_ordered |= is_ordered(new);
@@ -80,12 +80,12 @@ impl Wanted {
         self.closed.extend((!is_writable(new.perm)).then(|| broker.to_owned()));
     }
 
-    /// Neither the topic's flags nor the command say that it has keys.
+    /// Whether the topic is unordered before and after, and the command states no key queues.
     fn is_plain(&self) -> bool {
         !self.is_ordered && !self.was_ordered && self.list.is_none()
     }
 
-    /// Whether the command asks for nothing that contradicts this list.
+    /// Whether the command is consistent with these key queues.
     fn agrees_with(&self, list: &KeyQueues) -> bool {
         match &self.list {
             Some(named) => named == list,
@@ -93,7 +93,8 @@ impl Wanted {
         }
     }
 
-    /// The list before and after. Keys come to a further broker only if the topic is new or `spreads`, and never to a drained one.
+    /// The key queues before and after. Keys spread to another broker only if the topic is new or `spreads` is set, and
+    /// never to a drained one.
     fn lists(&self, route: &TopicRouteData, spreads: bool, drained: &BTreeSet<String>) -> (KeyQueues, KeyQueues) {
         let is_listed = self.was_ordered || route.order_topic_conf.is_some();
         let from = if is_listed { key_queues::in_route(route) } else { KeyQueues::new() };
@@ -123,7 +124,7 @@ impl Wanted {
     }
 }
 
-/// One topic's list before and after.
+/// The change of one topic's key queues.
 #[derive(Clone, Debug)]
 pub struct Move {
     pub topic: String,
@@ -131,15 +132,15 @@ pub struct Move {
     pub from: KeyQueues,
     pub to: KeyQueues,
     pub wanted: Wanted,
-    /// The list that the NameServers store.
+    /// The key queues that the NameServers currently store.
     pub at_nameservers: Option<KeyQueues>,
-    /// No broker takes its sends, as after a pause that its brokers could not record.
+    /// No broker takes sends for the topic, as after a pause that its brokers could not record.
     is_closed: bool,
-    /// Its brokers are to store the list.
+    /// Whether the topic's brokers must store the key queues.
     pub is_stored: bool,
-    /// A broker has another list than `to`. If no key moves, an interrupted command has left that.
+    /// A broker has other key queues than `to`. If no key moves, they were left by an interrupted command.
     has_other_list: bool,
-    /// The lists are those of an unfinished pause.
+    /// Whether `from` and `to` come from an unfinished pause.
     pub is_resumed: bool,
     /// A broker has ended that pause, so the keys have moved.
     pub has_reopened: bool,
@@ -160,7 +161,7 @@ pub struct KeyPlan {
 }
 
 impl KeyPlan {
-    /// Changes nothing, and warns of keys that move without a pause.
+    /// Plans the changes of key queues, and warns of keys that would move without a pause. It changes nothing.
     pub async fn of(cluster: &Cluster, mut wanted: BTreeMap<String, Wanted>, args: &OrderedArgs) -> Result<KeyPlan> {
         if args.pauses() {
             pause::refuse_over_http(cluster)?;
@@ -184,7 +185,7 @@ impl KeyPlan {
         let topics = Vec::from_iter(wanted.keys());
         let brokers = brokers_of(cluster, &topics).await?;
         let stored = match args.ordered {
-            // A change that asks for no move also works while a master is lost.
+            // Without `--ordered`, the change also works while a master is lost.
             None => StoredTopic::read_available(cluster, &brokers, &topics).await,
             Some(_) => StoredTopic::read(cluster, &brokers, &topics).await?,
         };
@@ -234,14 +235,15 @@ impl KeyPlan {
         self.moves.iter().filter(|it| it.moves_keys() || it.is_resumed || it.has_other_list)
     }
 
-    /// The topics that take no sends for a while. Each broker of their new lists must have them before [`KeyPlan::carry_out`].
+    /// The topics that the plan pauses. Each broker in their new key queues must have the topic before
+    /// [`KeyPlan::carry_out`].
     pub fn paused(&self) -> Vec<&Move> {
         let reopens = |it: &Move| it.is_closed && it.wanted.closed.len() < it.wanted.queues.len();
         let is_paused = |it: &&Move| it.is_resumed || self.args.pauses() && (it.moves_keys() || reopens(it));
         self.moves.iter().filter(is_paused).collect()
     }
 
-    /// Takes the write permission from the paused topics in a command's own change. The end of the pause opens them.
+    /// Clears the write permission of the paused topics in a command's own change. The end of the pause restores it.
     pub fn keep_closed<'a>(&self, topics: impl IntoIterator<Item = &'a mut TopicConfig>) {
         let closed = BTreeSet::from_iter(self.paused().into_iter().filter(|it| !it.has_reopened).map(|it| &it.topic));
         for topic in topics.into_iter().filter(|topic| closed.contains(&topic.topic_name)) {
@@ -249,8 +251,8 @@ impl KeyPlan {
         }
     }
 
-    /// `change` gives the topics their queues. It must not name the list among their attributes, and must
-    /// [keep them closed](KeyPlan::keep_closed).
+    /// Runs `change` with the planned pauses and key queue updates around it. `change` gives the topics their queues.
+    /// It must not set the key queues among their attributes, and must [keep them closed](KeyPlan::keep_closed).
     pub async fn carry_out<T>(&self, cluster: &Cluster, change: impl AsyncFnOnce() -> Result<T>) -> Result<T> {
         if self.moves.is_empty() && self.freed.is_empty() {
             return change().await;
@@ -259,7 +261,7 @@ impl KeyPlan {
             let paused = self.paused();
             let reopened = Box::pin(pause::begin(all, &paused, &self.args)).await?;
             let outcome = self.with_lists(all, change).await;
-            // The lists are final and the old queues are empty, whatever has become of the change.
+            // End the pause even if the change has failed: the key queues are final, and the old queues are consumed.
             let opened = pause::end(all, &reopened).await;
             outcome.and_then(|done| opened.map(|()| done))
         })
@@ -269,7 +271,8 @@ impl KeyPlan {
     async fn with_lists<T>(&self, cluster: &Cluster, change: impl AsyncFnOnce() -> Result<T>) -> Result<T> {
         let stored = || self.moves.iter().filter(|it| it.is_stored && !it.to.is_empty());
         let list = |it: &Move| (it.topic.clone(), Some(it.to.clone()));
-        // A list comes before a queue goes, or a broker comes that gets no keys. It comes after the queues that it adds.
+        // Store key queues before a queue is removed, or a broker is added that gets no keys. Store them after the
+        // change if they use queues that it adds.
         let adds_nothing = |it: &Move| it.to.iter().all(|(broker, queues)| it.from.get(broker) >= Some(queues));
         let removes = |it: &Move| it.from.iter().any(|(broker, queues)| it.to.get(broker) < Some(queues));
         let early = stored().filter(|it| adds_nothing(it) || removes(it)).map(list);
@@ -305,7 +308,7 @@ fn refuse_moves(topics: &str) -> Result<(), Failure> {
     ))
 }
 
-/// A list concerns all brokers of its topic, also under `--broker`.
+/// Runs `work` without the `--broker` restriction, because key queues concern all brokers of their topic.
 pub async fn at_all_brokers<T>(cluster: &Cluster, work: impl AsyncFnOnce(&Cluster) -> Result<T>) -> Result<T> {
     if !cluster.is_one_broker() {
         return work(cluster).await;
@@ -327,7 +330,8 @@ async fn brokers_of(cluster: &Cluster, topics: &[&String]) -> Result<Vec<BrokerD
     Ok(roster.into_values().filter(|it| it.routed_master().is_some()).filter_map(|it| it.routed).collect())
 }
 
-/// Marks the plain topics that count as ordered all the same, and names those whose keys may move without a pause.
+/// Marks the plain topics that must be treated as ordered anyway, and reports those whose keys may move without a
+/// pause.
 async fn mark_keyed(
     cluster: &Cluster,
     brokers: &[BrokerData],
@@ -405,7 +409,8 @@ async fn moves_of(
             wanted,
         });
     }
-    // A group that is down would return with the old list. It may have a topic that seems new, and a narrowed route lacks its keys.
+    // Require every master: a group that is down would return with the old key queues. It may also have a topic that
+    // seems new, and a narrowed route lacks its keys.
     if cluster.is_narrowed() || moves.iter().any(|it| it.moves_keys() || it.from.is_empty()) {
         let brokers = cluster.every_group(Needs::Master).await?;
         if let Some(elected) = brokers.iter().find(|it| masterless.contains(&it.broker_name)) {
@@ -416,13 +421,14 @@ async fn moves_of(
     Ok(moves)
 }
 
-/// The replica groups whose queues the route shows as read-only, whatever their permission is.
+/// The replica groups without a master. The route shows their queues as read-only, whatever their permission is.
 fn without_master(route: &TopicRouteData) -> Vec<String> {
     let brokers = route.broker_datas.iter().filter(|it| !it.broker_addrs.contains_key(&0));
     brokers.map(|it| it.broker_name.clone()).collect()
 }
 
-/// Every broker has a topic of its own name, whose route shows that. `masterless` gets those that may only seem drained.
+/// The drained ones among `brokers`, judged by the route of the topic that has each broker's name. Brokers without a
+/// master may only seem drained, and are added to `masterless`.
 async fn drained(
     cluster: &Cluster,
     brokers: impl Iterator<Item = &String>,
@@ -439,7 +445,8 @@ async fn drained(
     drained
 }
 
-/// A list of one cluster's brokers would keep all keys away from the other's.
+/// Whether the topic also exists outside the selected cluster. Key queues with only this cluster's brokers would then
+/// keep all keys away from the other's.
 async fn is_in_other_clusters(cluster: &Cluster, topic: &str, own: &TopicRouteData) -> bool {
     for nameserver in cluster.admin.awaited_nameservers().iter().filter(|_| cluster.is_narrowed()) {
         if let Ok(whole) = cluster.admin.route_at(nameserver, topic).await {

@@ -27,17 +27,17 @@ pub struct ShowLite {
 record! {
     LiteTopics, "";
     topic: String, "topic";
-    /// A name that exists at two brokers counts twice.
+    /// The number of lite topics. One that exists at two brokers counts twice.
     names: u64, "lite topics";
-    /// Messages that no group has finished, in names that none consumes now.
+    /// Messages that no group has finished, in lite topics that no group consumes now.
     unsubscribed: u64, "messages without a subscriber";
     groups: Vec<LiteGroup>, "lite groups";
-    /// Up to 50. Among equal lags, the newest.
+    /// The 50 largest lags at most. Among equal lags, the newest are listed.
     lags: Vec<LiteLag>, "largest lags";
 }
 
 record! {
-    /// Sums over the names that it consumes.
+    /// One lite group's totals over the lite topics that it consumes.
     LiteGroup, "none";
     group: String, "GROUP";
     names: u64, "NAMES";
@@ -46,18 +46,18 @@ record! {
 }
 
 record! {
-    /// One name in one group, or a name that no group consumes.
+    /// One group's progress in one lite topic, or a lite topic that no group consumes.
     LiteLag, "none";
     name: String, "NAME";
     broker: String, "BROKER";
-    /// The offset of its next message.
+    /// The offset of the lite topic's next message.
     end: u64, "END";
     last_message: Millis, "LAST MESSAGE";
     group: Option<String>, "GROUP";
     offset: Option<u64>, "OFFSET";
     lag: Option<u64>, "LAG";
     in_flight: Option<u64>, "IN FLIGHT";
-    /// Up to 20 client ids.
+    /// The client ids of up to 20 subscribers.
     subscribers: Vec<String>, "SUBSCRIBERS";
 }
 
@@ -103,7 +103,7 @@ pub async fn show(cluster: Cluster, args: ShowLite) -> Result<LiteTopics> {
     Ok(LiteTopics { topic: args.topic, names, unsubscribed, groups: groups.into_values().collect(), lags })
 }
 
-/// Whether a topic exists and has the type LITE; `None` if the cluster does not tell this user.
+/// Whether a topic exists and has the type LITE; `None` if that cannot be determined, as for lack of a right.
 pub(in crate::admin) async fn is_parent(cluster: &Cluster, topic: &str) -> Option<bool> {
     let route = match cluster.admin.route(topic).await {
         Err(Error::NoRoute { .. }) => return Some(false),

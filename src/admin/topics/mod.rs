@@ -62,7 +62,7 @@ pub async fn brokers(cluster: Cluster, args: OneTopic) -> Result<Vec<TopicBroker
 }
 
 record! {
-    /// A topic over all its brokers.
+    /// A topic, summed over all its brokers.
     Topic, "no topics";
     topic: String, "TOPIC";
     /// `normal`, `retry`, `dlq` or `system`.
@@ -75,7 +75,7 @@ record! {
     perm: String, "PERM";
     /// Delayed and timed messages that are not due yet. Null if a broker does not say.
     waiting: Option<i64>, "WAITING";
-    /// When the first of them is due.
+    /// When the first waiting message is due.
     next_due: Option<Millis>, "NEXT DUE";
     /// Messages of open transactions. Null if a broker does not say.
     half_messages: Option<i64>, "";
@@ -114,7 +114,7 @@ pub(super) fn message_type(config: &TopicConfig) -> Option<String> {
     config.attributes.get(ATTRIBUTE_MESSAGE_TYPE).map(|kind| kind.to_lowercase())
 }
 
-/// Each broker's report on a topic that has to be there.
+/// Fetches each broker's report on a topic. Fails if the topic does not exist.
 async fn reports(cluster: &Cluster, topic: &str) -> Result<Vec<(String, TopicReport)>> {
     let brokers = cluster.route(topic).await?.broker_datas;
     let wanted = Wanted { figures: Some(&|_| true), waiting: true };
@@ -125,9 +125,9 @@ async fn reports(cluster: &Cluster, topic: &str) -> Result<Vec<(String, TopicRep
     Ok(reports)
 }
 
-/// Tells topics of applications from others.
+/// Classifies topics as application, retry, dead-letter or system topics.
 pub(super) struct Kinds {
-    /// Topics that brokers make for themselves have their names and those of their clusters.
+    /// The names of all brokers and clusters. Brokers create system topics with these names.
     own: BTreeSet<String>,
 }
 
@@ -169,12 +169,12 @@ record! {
     /// The kind of its messages, such as `fifo`, if one is set.
     r#type: Option<String>, "type";
     ordered: bool, "ordered";
-    /// Those of its first broker. `brokers` has each one's.
+    /// The topic's attributes at its first broker. `brokers` has those of each broker.
     attributes: Pairs, "attributes";
     messages: i64, "messages";
     /// Delayed and timed messages that are not due yet. `messages` does not count those. Null if a broker does not say.
     waiting: Option<i64>, "waiting";
-    /// When the first of them is due.
+    /// When the first waiting message is due.
     next_due: Option<Millis>, "next due";
     /// Messages of open transactions. `messages` does not count those. Null if a broker does not say.
     half_messages: Option<i64>, "half messages";
@@ -186,7 +186,7 @@ record! {
 }
 
 record! {
-    /// The numbers of read and write queues.
+    /// A topic's queue counts and settings at one broker.
     TopicOnBroker, "none";
     broker: String, "BROKER";
     read: i32, "READ";
@@ -282,7 +282,7 @@ fn name_removed_queues(cluster: &Cluster, topic: &str, reports: &[(String, Topic
     cluster.closing_hint("make them readable with", &words!("topic update {} --read-queues {}", topic, read_queues));
 }
 
-/// The groups of applications that consume a topic.
+/// The consumer groups of a topic, without system groups.
 async fn groups_of(cluster: &Cluster, topic: &str) -> Result<Vec<String>> {
     let groups = cluster.admin.groups_of_topic(topic).await?;
     Ok(groups.into_iter().filter(|group| !is_system_group(group)).collect())
@@ -293,11 +293,11 @@ record! {
     TopicStats, "no topics";
     topic: String, "TOPIC";
     messages: i64, "MESSAGES";
-    /// Of one replica, estimated from the newest messages of each queue. Null if a broker cannot tell.
+    /// The topic's size in one replica, estimated from the newest messages of each queue. Null if a broker cannot tell.
     estimated_bytes: Option<i64>, "";
     in_per_second: f64, "IN/S";
     out_per_second: f64, "OUT/S";
-    /// In the last 24 hours, as far as the present masters have run.
+    /// Messages received in the last 24 hours, or since the current masters started if that is later.
     in_today: i64, "IN 24H";
     out_today: i64, "OUT 24H";
     newest: Option<Millis>, "NEWEST";

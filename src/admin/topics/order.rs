@@ -48,7 +48,7 @@ record! {
     queues: i32, "QUEUES";
 }
 
-/// `None` after a change.
+/// Changes a topic's key queues and returns `None`, or lists them if no change is requested.
 pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<PinnedQueues>>> {
     let route = cluster.admin.route(&args.topic).await.unwrap_or_default();
     if args.free || !args.fix.is_empty() {
@@ -90,7 +90,8 @@ fn warn_if_keys_move(cluster: &Cluster, topic: &str, route: &TopicRouteData, to:
     }
 }
 
-/// Not a refusal: a list may name a broker that is down, or come before its topic.
+/// Warns of key queues that do not exist. This is no error: the list may name a broker that is down, or be set before
+/// its topic is created.
 fn warn_of_missing_queues(cluster: &Cluster, topic: &str, route: &TopicRouteData, listed: &KeyQueues) {
     for (broker, wanted) in listed {
         let routed = route.queue_datas.iter().find(|queues| queues.broker_name == *broker);
@@ -107,7 +108,8 @@ pub fn is_ordered(topic: &TopicConfig) -> bool {
     topic.order || key_queues::has_ordered_type(topic)
 }
 
-/// `false` if the topic does not exist yet. For a user who may not look at it, its route decides.
+/// Whether the topic is ordered; `false` if it does not exist yet. If the user may not read its config, the route
+/// decides.
 pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> Result<bool> {
     let route = match cluster.admin.route(topic).await {
         Err(Error::NoRoute { .. }) => return Ok(false),
@@ -124,7 +126,7 @@ pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> Result<bool>
     outcome
 }
 
-/// Stores the key queues at the NameServers and in the topic, and says if clients see neither.
+/// Stores the key queues at the NameServers and in the topic, and warns if the route does not show them.
 async fn fix(cluster: &Cluster, topic: &str, queues: KeyQueues) -> Result<()> {
     cluster.admin.put_order_entry(topic, &queues).await?;
     let mut all = cluster.admin.key_queues_elsewhere(topic).await?;
@@ -141,8 +143,8 @@ async fn fix(cluster: &Cluster, topic: &str, queues: KeyQueues) -> Result<()> {
     Ok(())
 }
 
-/// Gives each topic its list, or takes it away, at all brokers that have the topic. Apache's brokers and older releases refuse
-/// lists, and are passed over.
+/// Sets or removes each topic's key queues at all brokers that have the topic. Apache's brokers and older releases
+/// refuse key queues, and are skipped.
 pub async fn store_lists(cluster: &Cluster, lists: BTreeMap<String, Option<KeyQueues>>) -> Result<()> {
     let edit = |topic: &TopicConfig| {
         let list = lists[&topic.topic_name].as_ref();
@@ -155,7 +157,7 @@ pub async fn store_lists(cluster: &Cluster, lists: BTreeMap<String, Option<KeyQu
     edit_topics(cluster, &Vec::from_iter(lists.keys()), |_, topic| edit(topic)).await
 }
 
-/// At each master, replaces those of the topics for which `edit` returns something. Its attributes have signs.
+/// At each master, replaces the topics for which `edit` returns a config. Its attribute keys need a `+` or `-` sign.
 async fn edit_topics(
     cluster: &Cluster,
     topics: &[&String],
@@ -169,7 +171,8 @@ async fn edit_topics(
         let present = configs_at(cluster, &only_master(broker), topics).await?;
         let mut edited: Vec<_> = present.iter().filter_map(|topic| edit(&broker.broker_name, topic)).collect();
         if !written.borrow_mut().insert(broker.broker_name.clone()) && edited.is_empty() {
-            // The master shows an earlier attempt. Only a write gets that confirmed.
+            // An earlier attempt has already changed the master. Write again, because only a write is confirmed by the
+            // in-sync set.
             edited.extend(present.first().map(|topic| TopicConfig { attributes: BTreeMap::new(), ..topic.clone() }));
         }
         match cluster.admin.put_topics_on(master, &edited).await {
@@ -187,7 +190,7 @@ fn refuses_lists(code: i32, remark: &str) -> bool {
     code == response::REQUEST_CODE_NOT_SUPPORTED || error_texts::refuses_key_queues(remark)
 }
 
-/// Those of the topics that a broker has. For one, the right to that topic is enough.
+/// Fetches the configs of those of the topics that a broker has. For a single topic, the right to that topic is enough.
 pub async fn configs_at(cluster: &Cluster, broker: &BrokerData, topics: &[&String]) -> Result<Vec<TopicConfig>> {
     if let [topic] = topics {
         return Ok(match cluster.admin.topic_reports(broker, Some(topic), Default::default()).await {

@@ -14,7 +14,7 @@ use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData};
 use crate::proto::key_queues;
 use crate::proto::marks::Row;
 
-/// The topic by broker name.
+/// The topic's config at each broker, with the broker's name.
 type Configs = Vec<(String, TopicConfig)>;
 
 /// The topic at each master that is to get the update; at least one.
@@ -32,7 +32,7 @@ pub(super) async fn configs(cluster: &Cluster, args: &UpdateTopic) -> Result<Con
     Ok(configs)
 }
 
-/// Leaves out the masters that do not respond, or have missed a change of the topic.
+/// Reads the topic from the masters, skipping those that do not respond or have missed a change of it.
 async fn at_available_masters(cluster: &Cluster, topic: &String, route: &TopicRouteData) -> Result<Configs> {
     let mut configs = Configs::new();
     let mut last_error = None;
@@ -50,7 +50,7 @@ async fn at_available_masters(cluster: &Cluster, topic: &String, route: &TopicRo
     }
 }
 
-/// Waits for an election, and fails if a master is missing after that.
+/// Reads the topic from every master. Waits for an election, and fails if a master is missing after that.
 async fn at_every_master(cluster: &Cluster, topic: &String) -> Result<Configs> {
     let read = async |master: &BrokerData, _: &str| at_master(cluster, master, topic).await;
     let mut configs = Configs::new();
@@ -78,7 +78,7 @@ fn keys_depend_on_others(args: &UpdateTopic, route: &TopicRouteData, read: &[(St
         || matches!(args.message_type, Some(MessageType::Fifo | MessageType::Lite))
         || has_keys && args.queues.is_some();
     let lacks_routed = route.broker_datas.iter().any(|it| is_unread(&it.broker_name));
-    // A replica group that is down is in the list, but not in the route.
+    // A replica group that is down is in the key queues, but not in the route.
     let resizes_unread =
         listed.iter().any(|(name, now)| is_unread(name) && args.queues.is_some_and(|queues| queues != *now));
     sets_keys && lacks_routed || resizes_unread

@@ -1,7 +1,7 @@
 //! Removes read queues without stranding a message that arrives during the command (INV-OP-3).
 //!
-//! Like RocketMQ's, a broker takes sends to a queue for as long as that is readable. So only the removal closes a queue, and the
-//! last check follows it.
+//! As in RocketMQ, a broker accepts sends to a queue for as long as the queue is readable. So only the removal closes a
+//! queue, and the final check must come after it.
 
 use std::collections::BTreeMap;
 
@@ -22,12 +22,13 @@ pub struct Removal {
 struct Shrunk {
     /// The changed topic with its former read queues.
     reopened: TopicConfig,
-    /// The end of each queue that goes, read before its lag.
+    /// The end offset of each removed queue, read before its lag.
     ends: BTreeMap<MessageQueue, i64>,
 }
 
 impl Removal {
-    /// Call it just before the broker gets `topics`. Those that have a backlog by now keep their `readable` queues.
+    /// Records the ends of the queues to be removed. Call it just before the broker gets `topics`. Topics that have a
+    /// backlog by now keep their `readable` queues.
     pub async fn check<'a>(
         cluster: &Cluster,
         broker: &str,
@@ -54,7 +55,7 @@ impl Removal {
         Ok(removal)
     }
 
-    /// Call it after the change. It makes the queues of a topic readable again if one of them has grown.
+    /// Makes a topic's removed queues readable again if one of them has grown. Call it after the change.
     pub async fn confirm(&self, cluster: &Cluster) -> Result<()> {
         for shrunk in &self.topics {
             ask_again(cluster, async || self.reopen_if_grown(cluster, shrunk).await).await?;
@@ -81,7 +82,7 @@ impl Removal {
     }
 }
 
-/// Gives `topics` to the master of a broker that has `present`, with the checks of a [`Removal`].
+/// Writes `topics` to the master of a broker that currently has `present`, with the checks of a [`Removal`].
 pub async fn put_checked(
     cluster: &Cluster,
     (broker, master): (&str, &str),

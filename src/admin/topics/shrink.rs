@@ -1,4 +1,5 @@
-//! Finds the unread messages that lowering a topic's number of read queues would strand (REB-8).
+//! Finds the unread messages that lowering a topic's number of read queues would strand, since consumers read only the
+//! queues in the route.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -60,7 +61,7 @@ async fn stored_offsets(
     Ok(stored.filter(|(id, offsets)| queues.contains(id) && !offsets.is_empty()).collect_map())
 }
 
-/// The unconsumed messages in queues that would go.
+/// The unconsumed messages in the queues that a change would remove.
 #[derive(Debug, Default)]
 pub struct Backlog {
     /// The lag of each consumer group that has one.
@@ -105,18 +106,18 @@ impl Backlog {
         Ok(backlog)
     }
 
-    /// Adds what waits on another broker.
+    /// Adds the backlog of another broker.
     pub fn extend(&mut self, other: Backlog) {
         other.lags.into_iter().for_each(|(group, waits)| *self.lags.entry(group).or_default() += waits);
         self.unread += other.unread;
     }
 
-    /// Whether nothing waits.
+    /// Whether there are no unconsumed messages.
     pub fn is_empty(&self) -> bool {
         self.lags.is_empty() && self.unread == 0
     }
 
-    /// Why the queues cannot go.
+    /// The error that refuses to remove the queues.
     pub fn refusal(&self) -> Failure {
         let failure = Failure::refused(format!("the queues to be removed are not drained: {self}"));
         failure.hint(

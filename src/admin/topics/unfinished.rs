@@ -12,8 +12,8 @@ use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{BrokerData, TopicConfig};
 use crate::proto::key_queues;
 
-/// Fails if the topic exists, unless some brokers lack it or its key queues, and the others have it as `wanted`. Returns what
-/// to do with its keys.
+/// Fails if the topic exists, unless it is half created: some brokers lack it or its key queues, and the others have it
+/// as `wanted`. Returns the options for planning its key queues.
 pub(super) async fn refuse_existing(cluster: &Cluster, wanted: &TopicConfig) -> Result<OrderedArgs> {
     let topic = &wanted.topic_name;
     let Ok(route) = cluster.admin.route(topic).await else { return Ok(OrderedArgs::default()) };
@@ -59,8 +59,8 @@ async fn all_have(cluster: &Cluster, brokers: &[BrokerData], wanted: &TopicConfi
     true
 }
 
-/// Whether the keys of a half-made topic are to use all its brokers. They do while it has no message. The caller is warned,
-/// because the first may be on its way.
+/// Whether the keys of a half-created topic should spread over all its brokers. They do while it has no message. The
+/// user is warned, because the first message may already be in flight.
 pub async fn spreads_keys(cluster: &Cluster, topic: &str) -> bool {
     let stats = cluster.admin.topic_stats(topic).await;
     let is_unused = stats.is_ok_and(|stats| stats.offset_table.values().all(|queue| queue.max_offset == 0));

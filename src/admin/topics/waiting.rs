@@ -1,4 +1,4 @@
-//! Says where a topic's messages are that its queues do not show: delayed, in open transactions, or in removed queues.
+//! Reports a topic's messages that its queues do not show: delayed, in open transactions, or in removed queues.
 
 use super::{name_removed_queues, reports, Queue};
 use crate::admin::text::{count, span, words};
@@ -6,7 +6,8 @@ use crate::admin::Cluster;
 use crate::env::Millis;
 use crate::proto::body::reports::{TopicReport, Waiting};
 
-/// The sum over a topic's brokers. `None` if one of them does not say, for lack of a right or because it is too old.
+/// Sums the waiting messages over a topic's brokers. `None` if one does not report them, for lack of a right or because
+/// its release is too old.
 pub(super) fn total<'a>(cluster: &Cluster, reports: impl IntoIterator<Item = &'a TopicReport>) -> Option<Waiting> {
     let mut total = Waiting::default();
     for report in reports {
@@ -35,7 +36,7 @@ pub(super) fn hint_lists(cluster: &Cluster, topic: &str, waiting: Waiting) {
 /// For a read that has found nothing: notes where else the topic has messages. Returns whether it has any.
 pub(in crate::admin) async fn note_elsewhere(cluster: &Cluster, topic: &str) -> bool {
     let Ok(reports) = reports(cluster, topic).await else { return false };
-    // What one broker knows is worth saying, also if another cannot count.
+    // Report the counts of the brokers that have them, even if another broker cannot count.
     let known = reports.iter().map(|(_, report)| report).filter(|report| report.waiting.is_some());
     let waiting = total(cluster, known).unwrap_or_default();
     if let Some(due) = waiting.next_due {

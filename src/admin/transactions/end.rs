@@ -9,7 +9,7 @@ use super::{find, OneTransaction, Transaction};
 use crate::admin::{note, Cluster, Failure, Plan};
 use crate::client::LocalTransaction;
 
-/// How long a transaction that was given up may take to be open again.
+/// How long to wait for a given-up transaction to be reopened.
 const RESUME_LIMIT: Duration = Duration::from_secs(5);
 
 pub async fn commit(cluster: Cluster, args: OneTransaction) -> Result<Plan<Vec<Transaction>>> {
@@ -41,7 +41,7 @@ async fn end(cluster: Cluster, args: OneTransaction, state: LocalTransaction) ->
     }))
 }
 
-/// Only an open transaction can be decided.
+/// Reopens a given-up transaction, because only an open one can be committed or rolled back.
 async fn resume(cluster: &Cluster, given_up: &Open, id: &str) -> Result<Open> {
     cluster.admin.resume_transaction(&given_up.message).await?;
     let mut open = None;

@@ -68,7 +68,7 @@ pub async fn list(cluster: Cluster, args: ListTransactions) -> Result<Vec<Transa
     Ok(found.iter().map(Transaction::of).collect())
 }
 
-/// The transaction of an id; open ones come first.
+/// Finds a transaction by its id, preferring an open one to a given-up one.
 async fn find(cluster: &Cluster, id: &str) -> Result<Open> {
     let found = scan(cluster, |half| half.message_id() == id).await?.into_iter().next();
     found.ok_or_else(|| {
@@ -80,7 +80,7 @@ async fn find(cluster: &Cluster, id: &str) -> Result<Open> {
     })
 }
 
-/// Its half message.
+/// Returns a transaction's half message and its state.
 pub async fn show(cluster: Cluster, args: OneTransaction) -> Result<(MessageDetails, State)> {
     let Open { message, state } = find(&cluster, &args.id).await?;
     let whole = Merge::all(&cluster, &message.queue.topic, vec![Range::of(&message)]).await?.next().await?;

@@ -15,23 +15,23 @@ use crate::client::{Error, MessageQueue, Received};
 use crate::proto::message::record::body_crc;
 use crate::proto::message::system;
 
-/// About what is kept of each transaction that is looked at, and of each decision.
+/// The approximate memory kept for each scanned transaction and each decision.
 const ENTRY_BYTES: usize = 64;
 
-/// A transaction that is not decided.
+/// A transaction that is neither committed nor rolled back.
 pub struct Open {
-    /// Its message without the body, in the half topic or in the one for those that were given up.
+    /// The half message without its body, from the half topic or from the topic of given-up transactions.
     pub message: Received,
-    /// Whether it is still asked about.
+    /// Whether the broker still sends back-checks for it.
     pub state: State,
 }
 
-/// Whether a transaction is still asked about.
+/// Whether the broker still sends back-checks for a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
-    /// Its producer is asked.
+    /// The broker still sends back-checks to the producer.
     Open,
-    /// It was asked too often.
+    /// The transaction has used up its back-checks.
     GivenUp,
 }
 
@@ -44,9 +44,10 @@ impl fmt::Display for State {
     }
 }
 
-/// Those that are `wanted`, open ones first, each kind in the order of brokers and logs.
+/// Lists the unresolved transactions that are `wanted`: open ones first, then given-up ones, each by broker and log
+/// position.
 pub async fn scan(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Result<Vec<Open>> {
-    // Without a broker nobody can say that all are decided.
+    // Fail if no broker is registered, since an empty result would suggest that all transactions are decided.
     cluster.admin.brokers().await?;
     cluster.name_lost_brokers().await;
     let (ids, open): (BTreeSet<_>, Vec<_>) = undecided(cluster, &wanted).await?.into_iter().unzip();
@@ -54,7 +55,7 @@ pub async fn scan(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Resu
     let mut bytes = 0;
     let mut merge = read(cluster, system::TRANS_CHECK_MAX_TIME_TOPIC, false).await?;
     while let Some(mut message) = merge.next().await? {
-        // One that was put into work again is open.
+        // Skip a given-up transaction that was resumed: it is listed as open.
         if wanted(&message) && id_of(&message).is_some_and(|id| !ids.contains(&id)) {
             message.body = Vec::new();
             bytes += weight(&message);
@@ -74,15 +75,16 @@ fn id_of(message: &Received) -> Option<TransactionId> {
     Some(transaction_of(&message.properties)?.with_body(body_crc(&message.body)))
 }
 
-/// What the halves of one transaction say so far.
+/// The state of one transaction, according to the half messages scanned so far.
 enum Fate {
-    /// The newest half.
+    /// Still open, with its newest half message.
     Open(Box<Received>),
-    /// By the op at this position in the log. A half behind it uses the id again, and begins anew.
+    /// Decided by the op record at this log position. A later half message with the same id begins a new transaction.
     Decided(i64),
 }
 
-/// The halves that stand for open transactions: of those of one transaction the newest, unless an op names one of them.
+/// The newest half message of each open transaction. A transaction is decided if an op record names any of its half
+/// messages.
 async fn undecided(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Result<Vec<(TransactionId, Received)>> {
     let mut halves = read(cluster, system::TRANS_HALF_TOPIC, true).await?;
     let decisions = decisions(cluster).await?;
@@ -114,7 +116,7 @@ async fn undecided(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Res
     Ok(newest)
 }
 
-/// By broker and offset of a half, the position in the log of the first op that names it.
+/// The log position of the first op record that names each half message, by broker and the half message's offset.
 async fn decisions(cluster: &Cluster) -> Result<BTreeMap<String, BTreeMap<i64, i64>>> {
     let mut decisions: BTreeMap<String, BTreeMap<i64, i64>> = BTreeMap::new();
     let mut ops = read(cluster, system::TRANS_OP_HALF_TOPIC, true).await?;
@@ -128,7 +130,7 @@ async fn decisions(cluster: &Cluster) -> Result<BTreeMap<String, BTreeMap<i64, i
     Ok(decisions)
 }
 
-/// The messages of a topic of the system; with `undone`, from the brokers' progress on.
+/// Reads a system topic. With `undone`, starts at the brokers' saved progress instead of the first message.
 async fn read(cluster: &Cluster, topic: &str, undone: bool) -> Result<Merge> {
     let queues = match cluster.admin.queues(topic).await {
         Err(Error::NoRoute { .. }) => Vec::new(),

@@ -1,7 +1,7 @@
-//! Sends a change of a user to every master, so that an interruption locks nobody out.
+//! Sends a change of a user to every master, in such a way that an interruption locks no user out.
 //!
-//! A generated secret is handed out before a master can have it. A caller that changes its own secret signs with the new
-//! one where the old one is refused.
+//! A generated secret is given to the caller before any master can have it. A caller that changes its own secret signs
+//! with the new one where the old one is refused.
 
 use std::cell::Cell;
 
@@ -84,7 +84,8 @@ pub(super) async fn change(
     Ok(())
 }
 
-/// `renewed` signs with the caller's new secret, which an earlier attempt may have put in force at this master.
+/// Sends the change to one master. If the old secret is refused, retries with `renewed`, which signs with the caller's
+/// new secret: an earlier attempt may have put that in force.
 async fn send(
     cluster: &Cluster,
     renewed: Option<&Cluster>,

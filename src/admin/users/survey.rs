@@ -21,11 +21,11 @@ use crate::proto::roster::Listed;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
     Send,
-    /// It gets the request only to say why it refuses.
+    /// The master will refuse. It gets the request only so that its reason can be shown.
     ExpectRefusal,
-    /// It has created the user with an earlier secret, so the user is updated.
+    /// The master has created the user with an earlier secret, so the user is updated instead.
     Overwrite,
-    /// It gets a pending change, and copies the user from another replica group.
+    /// The master's group gets a pending change, and copies the user from another replica group.
     Copy,
 }
 
@@ -34,7 +34,7 @@ pub(super) enum Step {
 pub(super) struct Survey(BTreeMap<String, Step>);
 
 impl Survey {
-    /// Fails if a request with this `code` would leave masters with different secrets.
+    /// Determines each master's step. Fails if a request with this `code` would leave masters with different secrets.
     pub async fn of(cluster: &Cluster, code: i32, info: &UserInfo) -> Result<Survey> {
         let name = info.username.as_deref().unwrap_or_default();
         let roster = cluster.admin.known_groups().await?.roster;
@@ -93,7 +93,7 @@ impl Survey {
     }
 }
 
-/// Whether the group's master shows that nobody has used this user since it started.
+/// Whether the group's master reports no use of this user since the master started.
 async fn is_unused_at(cluster: &Cluster, listed: &Listed, name: &str) -> bool {
     let Some(broker) = listed.routed.as_ref().filter(|_| listed.routed_master().is_some()) else { return false };
     let Ok(usage) = cluster.admin.usage(&only_master(broker)).await else { return false };
@@ -101,7 +101,7 @@ async fn is_unused_at(cluster: &Cluster, listed: &Listed, name: &str) -> bool {
     is_whole && usage.rows.iter().all(|row| row.is_address || row.name != name)
 }
 
-/// `None` if the master does not show its users.
+/// Determines one master's step. `None` if its users cannot be read.
 async fn step_for(cluster: &Cluster, master: &str, code: i32, info: &UserInfo) -> Option<Step> {
     let is_own = cluster.user() == info.username.as_deref();
     let creates = code == request::AUTH_CREATE_USER;

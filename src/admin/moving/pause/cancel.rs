@@ -43,7 +43,7 @@ pub async fn plan(
     }))
 }
 
-/// Fails at once unless every replica group has a master.
+/// Cancels the pauses of these topics. Fails at once unless every replica group has a master.
 pub(super) async fn cancel(cluster: &Cluster, topics: &[&String], settle: Duration) -> Result<()> {
     let pauses = cancellable(cluster, topics).await?;
     if pauses.is_empty() {
@@ -62,7 +62,8 @@ pub(super) async fn cancel(cluster: &Cluster, topics: &[&String], settle: Durati
     Ok(())
 }
 
-/// A replica group that is left out may have reopened with the new list.
+/// Reads the topics from every master, even with `--partial`: a replica group that is left out may have reopened with
+/// the new key queues.
 async fn read(cluster: &Cluster, topics: &[&String]) -> Result<BTreeMap<String, StoredTopic>> {
     StoredTopic::read(cluster, &cluster.every_group_despite_partial().await?, topics).await
 }
@@ -84,7 +85,7 @@ async fn cancellable(cluster: &Cluster, topics: &[&String]) -> Result<Pauses> {
 async fn restore_lists(cluster: &Cluster, pauses: &Pauses) -> Result<()> {
     let listed = || pauses.iter().filter(|(_, pause)| !pause.from.is_empty());
     let stored = read(cluster, &Vec::from_iter(pauses.keys())).await?;
-    // A topic that other clusters have too gets no list at its brokers.
+    // A topic that also exists in other clusters gets no key queues at its brokers.
     let at_brokers = listed().filter(|(topic, _)| stored.get(*topic).is_some_and(|it| it.lists().next().is_some()));
     store_lists(cluster, at_brokers.map(|(topic, pause)| (topic.clone(), Some(pause.from.clone()))).collect_map())
         .await?;
@@ -92,7 +93,7 @@ async fn restore_lists(cluster: &Cluster, pauses: &Pauses) -> Result<()> {
     for (topic, pause) in listed().filter(|(topic, _)| at_nameservers.contains_key(*topic)) {
         cluster.admin.put_order_entry(topic, &pause.from).await?;
     }
-    // A group whose change is only pending still registers the new list.
+    // Require that all groups have caught up: one whose change is only pending still registers the new key queues.
     cluster.every_group_despite_partial().await.map(drop)
 }
 
@@ -110,7 +111,8 @@ async fn reopen(cluster: &Cluster, pauses: &Pauses) -> Result<()> {
 /// The request that undoes `pause` at one broker. The queues that the pause has added are still empty.
 fn as_before(pause: &Pause, broker: &str, topic: &TopicConfig) -> TopicConfig {
     let mut request = unpaused(topic, topic.perm);
-    // No other list is left to go back to: the topic was closed before this pause, or a group was retired during it.
+    // There are no earlier key queues to restore: the topic was closed before this pause, or a group was retired during
+    // it.
     if pause.from.is_empty() || pause.from == pause.to {
         request.perm |= Pause::of(topic).map_or(0, |own| own.perm_before & WRITE);
         return request;

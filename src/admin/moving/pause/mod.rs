@@ -76,7 +76,8 @@ pub async fn begin(cluster: &Cluster, moves: &[&Move], args: &OrderedArgs) -> Re
     Ok(reopened)
 }
 
-/// Apache's brokers and release 0.4.0 record no pause, so the same line would leave their topics closed.
+/// Tells the operator how to finish after an interruption. Apache's brokers and release 0.4.0 record no pause, so
+/// repeating the command would leave their topics closed.
 async fn tell_how_to_finish(cluster: &Cluster, moves: &[&Move]) {
     let sides = sides(cluster).await.unwrap_or_default();
     let is_recorded = moves.iter().all(|it| sides.iter().any(|side| side.has.pauses.contains_key(&it.topic)));
@@ -87,7 +88,7 @@ async fn tell_how_to_finish(cluster: &Cluster, moves: &[&Move]) {
     note!(cluster, "note: after an interruption they stay closed; {way}");
 }
 
-/// Opens the topics, and removes their records.
+/// Reopens the topics for sends, and removes their pause records.
 pub async fn end(cluster: &Cluster, reopened: &Reopened) -> Result<()> {
     let Some((last, brokers)) = reopened.last_key_value() else { return Ok(()) };
     let topics = Vec::from_iter(reopened.keys());
@@ -98,7 +99,8 @@ pub async fn end(cluster: &Cluster, reopened: &Reopened) -> Result<()> {
     Ok(())
 }
 
-/// If the topic is paused, gives it at each broker the write queues and the permission with which that pause is to end.
+/// If the topic is paused, edits `configs` to have the write queues and the permission that each broker will have after
+/// the pause.
 pub fn assume_finished(cluster: &Cluster, configs: &mut [(String, TopicConfig)]) {
     let recorded = configs.iter().filter_map(|(broker, topic)| Some((broker.clone(), Pause::of(topic)?)));
     let recorded: BTreeMap<String, Pause> =
@@ -161,7 +163,8 @@ fn perm_after(reopened: &Reopened, broker: &str, topic: &TopicConfig) -> i32 {
     }
 }
 
-/// All brokers refuse sends before any route has a new list. The queues that it adds exist by then.
+/// Closes the topics, then stores their new key queues. So all brokers refuse sends, and any added queues exist, before
+/// a route shows the new key queues.
 async fn close(cluster: &Cluster, moves: &[&Move], reopened: &Reopened) -> Result<()> {
     let by_topic = moves.iter().map(|it| (it.topic.as_str(), *it)).collect_map();
     let close = |broker: &str, topic: &TopicConfig| {
@@ -205,7 +208,7 @@ async fn await_consumed(cluster: &Cluster, moves: &[&Move], settle: Duration, ig
     .await
 }
 
-/// Fails if a broker takes sends again, or has another list, as after `--ordered cancel` in another terminal.
+/// Fails if a broker takes sends again, or has other key queues, as after `--ordered cancel` in another terminal.
 fn refuse_disturbed(moves: &[&Move], sides: &[Side]) -> Result<(), Failure> {
     for Move { topic, to, is_stored, .. } in moves {
         for side in sides {
@@ -218,7 +221,7 @@ fn refuse_disturbed(moves: &[&Move], sides: &[Side]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Gives the routes a moment to show the topic as open at these brokers.
+/// Waits briefly for the routes to show the topic as writable at the brokers that `is_due` selects.
 async fn await_open_routes(cluster: &Cluster, topic: &str, is_due: impl Fn(&str) -> bool) {
     let is_shown = async || {
         let queues = cluster.admin.route(topic).await.unwrap_or_default().queue_datas;

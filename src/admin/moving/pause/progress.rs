@@ -12,19 +12,19 @@ use crate::env::Canary;
 use crate::proto::body::lite::LiteReport;
 use crate::proto::body::permission::is_writable;
 
-/// How far the paused topics are.
+/// The progress of the paused topics.
 pub enum Progress {
     /// A NameServer does not show them as closed yet.
     Unrouted(String),
     Closed {
-        /// Of their queue ends.
+        /// A digest of the topics' queue ends.
         digest: u32,
-        /// What is awaited, if groups have not finished them.
+        /// The consumer groups to wait for, as text, if any have unconsumed messages.
         behind: Option<String>,
     },
 }
 
-/// A pause does not wait for them, so the operator has to know.
+/// Warns of NameServers that are down or cut off, because a pause does not wait for them.
 async fn warn_of_missing_nameservers(cluster: &Cluster, paused: &[&String]) -> Result<()> {
     let working = cluster.admin.working_nameservers().await?;
     for address in cluster.admin.nameservers().into_iter().filter(|it| !paused.is_empty() && !working.contains(it)) {
@@ -67,7 +67,7 @@ pub async fn progress(
     Ok(Progress::Closed { digest: digest(&all), behind })
 }
 
-/// The lite groups that have unread messages, also in the names of users who are offline.
+/// The lite groups that have unread messages, including those in lite topics whose subscribers are offline.
 async fn lite_groups_behind(
     cluster: &Cluster,
     side: &Side,

@@ -21,7 +21,7 @@ pub struct Readers {
 }
 
 impl Readers {
-    /// It leaves out the groups that the caller may not see.
+    /// Queries the brokers for the consumers of these topics. Groups that the caller may not see are left out.
     pub async fn of(cluster: &Cluster, brokers: &[BrokerData], topics: &[&String]) -> Result<Readers> {
         let topics = BTreeSet::from_iter(topics.iter().copied());
         let may_read = |it: &&GroupSummary| {
@@ -67,7 +67,8 @@ impl Readers {
     }
 }
 
-/// For a command without `--ordered` that changes the queues of plain topics with orderly consumers.
+/// Warns that messages may be reordered. For a command without `--ordered` that changes the queues of plain topics with
+/// orderly consumers.
 pub fn warn_of_locked_topics(cluster: &Cluster, topics: &str) {
     if !topics.is_empty() {
         note!(cluster, "warning: groups consume {topics} in order; if their keys move, messages can overtake once; `--ordered pause` prevents that");

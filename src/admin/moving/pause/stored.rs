@@ -23,7 +23,7 @@ use crate::proto::remoting::response;
 pub struct StoredTopic(Vec<TopicConfig>);
 
 impl StoredTopic {
-    /// Those of the topics that any of these brokers has.
+    /// Reads these topics from the masters of `brokers`. Topics that none of them has are left out.
     pub async fn read(
         cluster: &Cluster,
         brokers: &[BrokerData],
@@ -37,7 +37,7 @@ impl StoredTopic {
         Ok(StoredTopic::by_name(configs))
     }
 
-    /// As [`StoredTopic::read`], but passes over the brokers that fail. The others show a pause or a list too.
+    /// Like [`StoredTopic::read`], but skips brokers that fail, since the others also show a pause or key queues.
     pub async fn read_available(
         cluster: &Cluster,
         brokers: &[BrokerData],
@@ -56,24 +56,26 @@ impl StoredTopic {
         all
     }
 
-    /// The record of any master. A pause begins and ends at one master after the other.
+    /// The pause that any master has recorded. Masters can differ, because a pause begins and ends at one after the
+    /// other.
     pub fn pause(&self) -> Option<Pause> {
         self.0.iter().find_map(Pause::of)
     }
 
-    /// Whether a master takes sends under this list. If it is a pause's new list, the pause can only be finished.
+    /// Whether any master takes sends with these key queues. If they are a pause's new ones, the pause can no longer be
+    /// cancelled.
     pub fn is_open_with(&self, list: &KeyQueues) -> bool {
         self.0.iter().any(|topic| is_writable(topic.perm) && key_queues::of(topic).as_ref() == Some(list))
     }
 
-    /// The lists of the masters that have one.
+    /// The key queues of each master that stores them.
     pub fn lists(&self) -> impl Iterator<Item = KeyQueues> + '_ {
         self.0.iter().filter_map(key_queues::of)
     }
 }
 
-/// Replaces the topics at every master by what `edit` makes of them, whose attributes have signs. It leaves no pending
-/// change, because a replica group that missed a step of a pause could take sends.
+/// Replaces the topics at every master with the result of `edit`, whose attribute keys need a `+` or `-` sign. It never
+/// leaves a pending change, because a replica group that missed a step of a pause could take sends.
 pub async fn edit_at_masters(
     cluster: &Cluster,
     topics: &[&String],
@@ -87,7 +89,8 @@ pub async fn edit_at_masters(
     Ok(())
 }
 
-/// Apache's brokers and older releases refuse the record of a pause, and get the topics without attributes.
+/// Writes topics to a master. Apache's brokers and older releases refuse a pause record, and get the topics without
+/// attributes.
 pub async fn put_topics(cluster: &Cluster, master: &str, topics: &[TopicConfig]) -> Result<()> {
     match cluster.admin.put_topics_on(master, topics).await {
         Err(Error::Refused { code, remark, .. })

@@ -5,7 +5,8 @@ use std::time::Duration;
 /// The longest timeout, a century. Longer ones are cut to it, so that adding one to a clock cannot overflow.
 const TIMEOUT_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
 
-/// The milliseconds of one or more numbers with units. Months and years have no fixed length and are no units.
+/// Parses one or more numbers with units into milliseconds. Months and years are not accepted, since they have no fixed
+/// length.
 pub fn duration_of(text: &str) -> Option<i64> {
     let mut rest = text.trim();
     let mut total = None;
@@ -29,7 +30,7 @@ pub fn seconds(text: &str) -> Result<Duration, String> {
     duration.map(|duration| duration.min(TIMEOUT_MAX)).ok_or_else(wrong)
 }
 
-/// [`seconds`] as a number.
+/// Like [`seconds`], but returns a number of seconds.
 pub fn seconds_f64(text: &str) -> Result<f64, String> {
     seconds(text).map(|duration| duration.as_secs_f64())
 }

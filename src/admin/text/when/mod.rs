@@ -22,9 +22,9 @@ const SHOWN: &[BorrowedFormatItem<'_>] =
 /// A time of the command line, which may be relative to now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum When {
-    /// So many milliseconds ago; ahead if negative.
+    /// This many milliseconds ago; in the future if negative.
     Ago(i64),
-    /// This time.
+    /// An absolute time.
     At(Millis),
     /// A time of the user's time zone, in milliseconds as if it were UTC.
     Local(i64),
@@ -33,7 +33,7 @@ pub enum When {
 }
 
 impl When {
-    /// The zone in which to resolve it. It fails if the time depends on a `TZ` that may be misread.
+    /// The zone in which to resolve this time. Fails if the time depends on a `TZ` that may be misread.
     pub(crate) fn local_zone(self) -> Result<Zone, Failure> {
         let needs_zone = matches!(self, When::Local(_) | When::Today { offset: None, .. });
         match needs_zone.then(Zone::local_problem).flatten() {
@@ -45,7 +45,7 @@ impl When {
         }
     }
 
-    /// The instant meant.
+    /// Resolves this time to a timestamp.
     ///
     /// # Errors
     /// For a local time that a change of daylight saving time skips or repeats.
@@ -94,21 +94,21 @@ fn instant_of(local: i64, zone: Zone) -> Result<Millis, Failure> {
     }
 }
 
-/// A time as it is shown.
+/// Formats a time in `zone` for display.
 pub fn text(time: Millis, zone: Zone) -> String {
     let local = time.plus(zone.offset_ms(time));
     let moment = OffsetDateTime::from_unix_timestamp_nanos(i128::from(local.0) * 1_000_000).ok();
     moment.and_then(|moment| moment.format(SHOWN).ok()).unwrap_or_else(|| time.0.to_string())
 }
 
-/// A time with its offset from UTC, in a form that is read back.
+/// Formats a time with its offset from UTC, in a form that commands accept as input.
 pub fn zoned_text(time: Millis, zone: Zone) -> String {
     let minutes = zone.offset_ms(time) / 60_000;
     let sign = if minutes < 0 { '-' } else { '+' };
     format!("{} {sign}{:02}:{:02}", text(time, zone), minutes.abs() / 60, minutes.abs() % 60)
 }
 
-/// A span of time for eyes, such as `3m 20s`.
+/// Formats a duration for display, such as `3m 20s`.
 pub fn span(millis: i64) -> String {
     let seconds = millis.max(0) / 1000;
     match seconds {

@@ -8,7 +8,7 @@ use time::{Date, Month};
 use super::{duration_of, When};
 use crate::env::Millis;
 
-/// A number of at least so many digits is a time; a shorter one is an offset.
+/// A number with at least this many digits is a time; a shorter one is an offset.
 pub const TIME_DIGITS_MIN: usize = 11;
 
 impl FromStr for When {
@@ -57,7 +57,7 @@ fn of_number(text: &str, number: i64) -> Result<When, String> {
     }
 }
 
-/// `yyyyMMdd`, `yyyyMMddHHmm` or `yyyyMMddHHmmss`, in milliseconds as if it were UTC.
+/// Parses `yyyyMMdd`, `yyyyMMddHHmm` or `yyyyMMddHHmmss` into milliseconds, as if it were UTC.
 fn compact(digits: &str) -> Option<i64> {
     let two = |at: usize| digits.get(at..at + 2).unwrap_or("00");
     field(digits.get(..4)?, 4..=4, 1970..=2199)?;
@@ -69,7 +69,7 @@ fn dashed(digits: &str) -> String {
     format!("{}-{}-{}", &digits[..4], &digits[4..6], &digits[6..8])
 }
 
-/// `now`; `5m`, `-5m`, `5m ago`; `+5m`, `in 5m`.
+/// Parses a relative time: `now`; `5m`, `-5m` or `5m ago`; `+5m` or `in 5m`.
 fn relative(text: &str) -> Option<When> {
     if text == "now" {
         return Some(When::Ago(0));
@@ -82,7 +82,7 @@ fn relative(text: &str) -> Option<When> {
     }
 }
 
-/// `@SECONDS`, or with a unit: `@1577836800000ms`.
+/// Parses a Unix time: `@SECONDS`, or with a unit, `@1577836800000ms`.
 fn since_1970(text: &str) -> Option<When> {
     let number = text.strip_prefix('@')?;
     duration_of(number).or_else(|| duration_of(&format!("{number}s"))).map(|millis| When::At(Millis(millis)))
@@ -114,7 +114,7 @@ fn days_from_today(word: &str) -> Option<i64> {
     }
 }
 
-/// Takes off `Z`, `UTC`, `+08:00`, `+0800` or `+08`, and gives it in milliseconds.
+/// Splits off a trailing `Z`, `UTC`, `+08:00`, `+0800` or `+08`, and returns that offset in milliseconds.
 fn without_offset(text: &str) -> Option<(&str, Option<i64>)> {
     if let Some(front) = text.strip_suffix('Z').or_else(|| text.strip_suffix("UTC")) {
         return Some((front.trim_end(), Some(0)));
@@ -159,7 +159,7 @@ fn fraction_ms(digits: &str) -> Option<i64> {
     is_number.then(|| format!("{digits}00")[..3].parse().ok())?
 }
 
-/// A number of so many digits, and in this range.
+/// Parses a number whose length is within `digits` and whose value is within `range`.
 fn field(text: &str, digits: RangeInclusive<usize>, range: RangeInclusive<i64>) -> Option<i64> {
     let is_number = digits.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
     text.parse().ok().filter(|number| is_number && range.contains(number))
