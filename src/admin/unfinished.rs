@@ -15,7 +15,7 @@ const MAY_NOT_REMOVE: &str =
     "an interrupted run has left a note, which only a user with the right Update on the cluster can \
                               remove; `metaq cluster health` shows how";
 
-/// What the NameServers store while a command is unfinished.
+/// The record that the NameServers store while a command is unfinished.
 pub struct Note {
     /// Names what the command changes. A later command with this subject replaces the note, and removes it at its end.
     pub subject: String,

@@ -20,7 +20,7 @@ pub(super) struct Membership {
     pub is_learner: bool,
     /// Whether the controllers receive its heartbeats.
     pub is_alive: bool,
-    /// Its heartbeats say that it does not hear from the master.
+    /// Whether the member's heartbeats report that it has lost contact with the master.
     pub misses_master: bool,
     /// Two counts of the master's slaves: those that could take over, and all except learners.
     pub slaves: [i64; 2],
@@ -65,9 +65,9 @@ pub(super) struct Unlisted {
     pub address: String,
     /// `None` until its first start is committed.
     pub membership: Option<Membership>,
-    /// It is running, and not yet in the routes.
+    /// The broker is running, but is not in the routes yet.
     pub is_joining: bool,
-    /// It responds, but its heartbeats do not arrive.
+    /// The broker responds, but its heartbeats do not reach the controllers.
     pub is_cut_off: bool,
 }
 

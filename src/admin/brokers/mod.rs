@@ -111,14 +111,14 @@ impl Broker {
         same.or_else(|| slaves.iter().filter(|slave| slave.broker_id.is_none()).find(same_host))
     }
 
-    /// Of a master: the ids of the slaves that are registered or that it remembers.
+    /// For a master: the ids of the slaves that are registered or that it remembers.
     fn slave_ids(&self, all: &[Broker]) -> BTreeSet<i64> {
         let known = self.text(KNOWN_SLAVES).unwrap_or_default().split(',').filter_map(|id| id.parse().ok());
         let registered = all.iter().filter(|other| self.id == 0 && other.name == self.name).map(|other| other.id);
         known.chain(registered).filter(|id| *id != 0).collect()
     }
 
-    /// Of a master: how many slaves are in sync, and how many there should be.
+    /// For a master: how many slaves are in sync, and how many there should be.
     fn slave_counts(&self, all: &[Broker]) -> Option<[i64; 2]> {
         if let Some(membership) = &self.membership {
             return (self.id == 0).then_some(membership.slaves);

@@ -92,7 +92,8 @@ async fn shorten_now(cluster: &Cluster, masters: &[Target], topic: Option<String
 }
 
 /// Called after a command has set a topic's `reserve.time`. Reports how many messages that removes at the brokers that
-/// had a longer retention. `None` for hours means the broker's default.
+/// had a longer retention. With `at_once`, it also applies the new retention to their buckets now. `None` for hours
+/// means the broker's default.
 pub(in crate::admin) async fn on_reserve_time_set(
     cluster: &Cluster,
     topic: &str,

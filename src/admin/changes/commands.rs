@@ -165,7 +165,7 @@ fn effects(by_broker: &BTreeMap<String, RecordedChange>) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 
-/// Each field that differs, with the name and the values that a command takes for it.
+/// Describes each changed field, using the command line's names and values.
 fn fields_in_words(change: &RecordedChange) -> Vec<String> {
     let RecordedChange { kind, old, new, .. } = change;
     let mut keys = BTreeSet::from_iter(old.keys().chain(new.keys()).map(String::as_str));

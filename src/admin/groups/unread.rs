@@ -96,7 +96,7 @@ fn warn_of_hidden(cluster: &Cluster, broker: &str, group: &str, topic: &str) {
     cluster.closing_note(format!("warning: the lag of group `{group}` lacks its part at {broker}: {lack}"));
 }
 
-/// Each group with each topic in which it has an offset.
+/// The pairs of a consumer group and a topic in which it has an offset.
 fn begun(rows: &[GroupSummary]) -> impl Iterator<Item = (&String, &String)> {
     let pairs = rows.iter().flat_map(|row| row.topics.iter().map(move |topic| (&row.group, topic)));
     pairs.filter(|(_, topic)| !is_retry_topic(topic))

@@ -54,7 +54,7 @@ pub async fn readable(cluster: &Cluster, topic: &str) -> Result<Vec<MessageQueue
     Ok(queues)
 }
 
-/// Each queue from its first message to its end.
+/// Fetches each queue's full offset range, from its first message to its end.
 pub async fn ends(cluster: &Cluster, queues: Vec<MessageQueue>) -> Result<Vec<Range>> {
     let mut wholes = Vec::with_capacity(queues.len());
     for queue in queues {

@@ -33,7 +33,7 @@ pub struct Patience {
     /// Do not wait for this group; repeatable
     #[arg(long, value_name = "GROUP")]
     pub ignore_group: Vec<String>,
-    /// Give up dead letters, given-up transactions, topics that no group reads, and unknown counts
+    /// Give up dead letters, given-up transactions, topics that no group reads, and anything uncountable
     #[arg(long)]
     pub abandon: bool,
 }

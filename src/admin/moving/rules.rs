@@ -102,7 +102,7 @@ pub fn perms_after_pause(journal: &Journal, before: &BTreeMap<String, i32>) -> B
     let mut perms = before.clone();
     let at_old = before.get(&journal.old).copied().unwrap_or(0);
     if journal.stage != Stage::Undoing {
-        // It stays closed at the old broker, for a producer whose route is stale.
+        // The topic stays closed at the old broker, in case a producer's route is stale.
         perms.extend([(journal.old.clone(), at_old & !WRITE), (journal.new.clone(), at_old)]);
     }
     perms

@@ -21,7 +21,7 @@ const ROWS_MAX: usize = 5;
 /// The modes that are set at one master.
 struct Modes<'a> {
     broker: &'a Broker,
-    /// By topic and consumer group.
+    /// The modes, by topic and consumer group.
     set: BTreeMap<(String, String), SetMessageRequestModeRequestBody>,
 }
 

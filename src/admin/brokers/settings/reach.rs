@@ -15,7 +15,7 @@ pub(super) enum Chosen {
     Itself,
     /// It was chosen as the current master of its replica group.
     AsMaster,
-    /// It is one of the slaves, or one of several NameServers.
+    /// The server is one of the slaves, or one of several NameServers.
     AmongOthers,
 }
 

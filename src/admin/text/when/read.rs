@@ -29,7 +29,7 @@ impl FromStr for When {
     }
 }
 
-/// What to write instead of a short number that looks like a date or like seconds since 1970.
+/// Suggests a valid spelling for a short number that looks like a date or like seconds since 1970.
 pub fn time_meant_by(number: i64) -> Option<String> {
     let digits = number.to_string();
     match digits.len() {
