@@ -22,7 +22,7 @@ pub(crate) use usage::{Meter, Presence, Usage};
 pub(crate) use users::USERS_MAX;
 pub(crate) use users::{subject_user, ChangeError, Table, User, TABLE_BYTES_MAX};
 
-/// The beginning of a name that a peer chose, for an error or the log.
+/// Truncates a name from a peer to 300 characters and escapes it, for use in an error or the log.
 pub(crate) fn shown(name: &str) -> String {
     name.chars().take(300).flat_map(char::escape_debug).collect()
 }

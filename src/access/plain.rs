@@ -9,14 +9,14 @@ use crate::config::yaml::{self, YamlError};
 use crate::proto::addresses::Addresses;
 use crate::proto::message::{names, system};
 
-/// Keys, values and lists in one file: a hundred for each user that a broker can have.
+/// The most keys, values and lists in one file: 100 for each user that a broker can have.
 const VALUES_MAX: usize = 1_000_000;
 
-/// The content of all files.
+/// The accounts and trusted addresses of all `plain_acl.yml` files together.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PlainAcl {
     pub accounts: Arc<Table>,
-    /// Clients at these addresses may do everything, unsigned.
+    /// Clients at these addresses have all rights, without a signature.
     pub trusted: Addresses,
 }
 
@@ -25,12 +25,12 @@ pub(crate) struct PlainAcl {
 struct File {
     global_white_remote_addresses: Option<Vec<Option<String>>>,
     accounts: Option<Vec<Account>>,
-    /// Apache writes it when `mqadmin` changes the file.
+    /// Ignored. Apache's broker writes this key when `mqadmin` changes the file.
     #[serde(rename = "dataVersion")]
     _data_version: serde::de::IgnoredAny,
 }
 
-/// A misspelt key must not drop a restriction, so unknown ones are errors.
+/// One account of the file. Unknown keys are errors, so that a misspelt key cannot drop a restriction.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct Account {
@@ -45,7 +45,8 @@ struct Account {
 }
 
 impl PlainAcl {
-    /// Adds a file, and returns warnings of what has no effect. The error is the reason. Neither holds a secret.
+    /// Parses one file and adds its content. Returns warnings about lines that have no effect, or why the file is
+    /// invalid. Neither contains a secret.
     pub(crate) fn add(&mut self, yaml: &[u8]) -> Result<Vec<String>, String> {
         let Some(text) = std::str::from_utf8(yaml).ok().filter(|text| !text.contains('\0')) else {
             return Err("it is in another encoding, such as UTF-16 or GBK; save it as UTF-8".to_owned());
@@ -103,7 +104,7 @@ impl Account {
                 entries.push(Entry { policy, resource, actions, from: Addresses::default(), allows });
             }
         };
-        // Every account of RocketMQ 4 may look at the cluster and send traces.
+        // In RocketMQ 4, every account may read cluster information and send traces.
         add(PolicyType::Default, Resource::Prefix(Kind::Cluster, String::new()), Actions::GET | Actions::LIST, true);
         add(PolicyType::Default, Resource::Exact(Kind::Topic, system::TRACE_TOPIC.to_owned()), Actions::PUB, true);
         for (kind, default, listed) in [
@@ -117,10 +118,10 @@ impl Account {
                     line.split_once('=').ok_or_else(|| format!("`{}` is not NAME=PERMISSION", shown(line)))?;
                 let name = name.trim();
                 let allowed = permission(text)?;
-                // Other entries than the default can allow these.
+                // These topics can be allowed by entries other than the default one, so they need an explicit Deny.
                 let is_special = names::is_dlq_topic(name) || name == system::TRACE_TOPIC;
                 let is_all_denied = allowed == Actions::NONE;
-                // A `*` is no wildcard there.
+                // Use an exact name: `*` is not a wildcard in `plain_acl.yml`.
                 if let Some(why) = Resource::Exact(kind, name.to_owned()).idle_reason() {
                     let restricts = match names::is_retry_topic(name) {
                         true => is_all_denied,
@@ -143,7 +144,7 @@ impl Account {
     }
 }
 
-/// `Get` lets a user query messages, so it comes with `SUB` alone.
+/// Maps an ACL 1.0 permission to actions. Only `SUB` includes `Get`, because `Get` lets a user query messages.
 fn permission(text: &str) -> Result<Actions, String> {
     match text.replace(' ', "").as_str() {
         "" | "DENY" => Ok(Actions::NONE),

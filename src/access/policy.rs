@@ -9,10 +9,10 @@ use crate::proto::addresses::Addresses;
 use crate::proto::body::access::{EntryInfo, PolicyInfo};
 use crate::proto::message::names;
 
-/// Entries of one user, at most.
+/// The most entries in one user's policy.
 pub(crate) const ENTRIES_MAX: usize = 4096;
 
-/// Entries of the default policy count only where no custom entry matches.
+/// The policy that an entry belongs to. Entries of the default policy apply only where no custom entry matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum PolicyType {
     Default,
@@ -29,7 +29,7 @@ impl PolicyType {
     }
 }
 
-/// `*`, `Topic:*`, `Topic:prefix*` or `Topic:name`. Exact names sort last.
+/// The resources that an entry covers: `*`, `Topic:*`, `Topic:prefix*` or `Topic:name`. Exact names sort last.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Resource {
     All,
@@ -38,7 +38,8 @@ pub(crate) enum Resource {
 }
 
 impl Resource {
-    /// The right to `actions` on it; `None` for a pattern other than all of one kind.
+    /// The right to `actions` on this resource. `None` for any pattern but all resources of one kind, such as
+    /// `Topic:*`.
     pub(crate) fn right(&self, actions: Actions) -> Option<Right<'_>> {
         match self {
             Resource::Exact(kind, name) => Some(Right { kind: *kind, name: Some(name.into()), actions }),
@@ -47,12 +48,12 @@ impl Resource {
         }
     }
 
-    /// Why no request is ever judged by it.
+    /// Why an entry for this resource can never match a request. `None` if it can.
     pub(crate) fn idle_reason(&self) -> Option<&'static str> {
         let (Resource::Exact(kind, name) | Resource::Prefix(kind, name)) = self else { return None };
         match kind {
             Kind::Cluster => None,
-            // Folders of old releases can have names that are refused today.
+            // Be lenient: data folders of old releases can have names that are refused today.
             _ if name.contains(|c: char| !c.is_alphanumeric() && !"%|_-.@#".contains(c)) => {
                 Some("no topic or group has such a name; give each name an entry of its own")
             }
@@ -66,7 +67,7 @@ impl Resource {
         self.specificity() <= 1
     }
 
-    /// Higher is more specific.
+    /// The precedence of this resource among matching entries. Higher is more specific.
     fn specificity(&self) -> usize {
         match self {
             Resource::All => 0,
@@ -135,7 +136,7 @@ impl Entry {
         Ok(Entry { policy, resource: info.resource.parse()?, actions: Actions::parse(&info.actions)?, from, allows })
     }
 
-    /// All entries of a request.
+    /// Parses the entries of all `policies` into one list.
     pub(crate) fn parse_all(policies: &[PolicyInfo]) -> Result<Vec<Entry>, String> {
         let mut entries = Vec::new();
         for policy in policies {
@@ -161,7 +162,7 @@ impl Entry {
     }
 }
 
-/// As in `Allow Pub,Sub on Topic:Orders from 10.0.0.0/8`.
+/// Formats an entry like `Allow Pub,Sub on Topic:Orders from 10.0.0.0/8`.
 impl fmt::Display for Entry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let EntryInfo { actions, decision, resource, source_ips } = self.info();
@@ -212,11 +213,11 @@ impl Policy {
         self.entries.retain(|entry| (entry.policy, &entry.resource) != (policy, resource));
     }
 
-    /// The entry that decides for a client at `ip`; without one, the right is denied.
+    /// Returns the entry that allows or denies `right` to a client at `ip`. `None` means that the right is denied.
     ///
-    /// For each action the most specific entry decides, and Deny wins a tie. Where one of several actions is enough, the most
-    /// specific of those decisions counts, and of equals one that allows. But who may publish or consume gets the
-    /// route and the configuration of that topic or group, whatever else is denied.
+    /// For each action the most specific entry decides, and Deny wins a tie. If any one of several actions is enough,
+    /// the most specific of those decisions applies, and Allow wins a tie. As an exception, a user who may publish or
+    /// consume always gets the route and the configuration of that topic or group.
     pub(crate) fn decide(&self, right: &Right<'_>, ip: Option<IpAddr>) -> Option<&Entry> {
         let name = right.name.as_deref();
         let group = name.filter(|_| right.kind == Kind::Topic).and_then(names::group_of_dlq_topic);
@@ -225,12 +226,12 @@ impl Policy {
             if group.is_none() {
                 return own;
             }
-            // A group's consumers also write its dead letters.
+            // A group's consumers also write its dead letters, so `Sub` on the group stands for `Pub` on that topic.
             let action = if action == Actions::PUB { Actions::SUB } else { action };
             for_dead_letters(own, self.most_specific(Kind::Group, group, action, ip))
         };
         let decisions = right.actions.each().filter_map(|action| Some((action, decision(action)?)));
-        // Only those rights join Sub with Pub or Create.
+        // Only the rights to look up a route or a configuration combine `Sub` with `Pub` or `Create`.
         let is_look_up = right.actions.overlaps(Actions::PUB | Actions::CREATE);
         let weight = |(action, entry): &(Actions, &Entry)| {
             (is_look_up && entry.allows && action.overlaps(Actions::PUB | Actions::SUB), entry.rank(), entry.allows)
@@ -238,7 +239,7 @@ impl Policy {
         decisions.max_by_key(weight).map(|(_, entry)| entry)
     }
 
-    /// An entry that allows the right, but only from some addresses.
+    /// Finds an entry that allows `right`, but only from certain addresses.
     pub(crate) fn allowing_elsewhere(&self, right: &Right<'_>) -> Option<&Entry> {
         let anywhere = |entry: &Entry| Policy { entries: vec![Entry { from: Addresses::default(), ..entry.clone() }] };
         let mut limited = self.entries.iter().filter(|entry| entry.allows && !entry.from.is_empty());
@@ -261,7 +262,7 @@ impl Policy {
             .max_by_key(|entry| (entry.rank(), !entry.allows))
     }
 
-    /// The entries that `wanted` picks, as requests and the file have them.
+    /// The entries for which `wanted` is true, in the format of requests and of `access.json`.
     pub(crate) fn infos(&self, wanted: impl Fn(&Entry) -> bool) -> Vec<PolicyInfo> {
         let info = |policy: PolicyType| {
             let entries = self.entries.iter().filter(|entry| entry.policy == policy && wanted(entry));
@@ -275,9 +276,10 @@ impl Policy {
     }
 }
 
-/// Which entry decides about a dead-letter topic: the one for that topic, or the one for its group.
+/// Chooses the entry that decides access to a dead-letter topic: the one for that topic, or the one for its group.
 ///
-/// Dead letters are copies from any topic, so neither a wildcard for groups nor one for all topics opens them alone.
+/// Dead letters are copies of messages from any topic. So neither a wildcard for groups nor one for all topics is
+/// enough by itself to grant access.
 fn for_dead_letters<'a>(topic: Option<&'a Entry>, group: Option<&'a Entry>) -> Option<&'a Entry> {
     let Some(topic) = topic else { return group.filter(|group| !group.allows || exact_name(group).is_some()) };
     if !topic.allows {
@@ -305,7 +307,7 @@ mod tests {
 
     use super::*;
 
-    /// From `[default] Allow|Deny ACTIONS RESOURCE [ADDRESSES]`.
+    /// Parses an entry from `[default] Allow|Deny ACTIONS RESOURCE [ADDRESSES]`.
     fn entry(line: &str) -> Entry {
         let policy = if line.starts_with("default") { PolicyType::Default } else { PolicyType::Custom };
         let words: Vec<String> = line.trim_start_matches("default ").split(' ').map(str::to_owned).collect();

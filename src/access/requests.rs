@@ -1,6 +1,6 @@
 //! The rights that each request code requires, at a broker and at a NameServer.
 //!
-//! It decodes a request with the types that its handler uses, so both see the same names.
+//! Requests are decoded here with the same types as in their handlers, so that both see the same resource names.
 
 use std::collections::BTreeSet;
 
@@ -22,19 +22,21 @@ use crate::proto::remoting::{
     own_request::*, request::*, requests as header, response, ExtFields, FieldError, Head, Response,
 };
 
-/// All of them must hold. With none, a broker serves every user and a NameServer serves everybody.
+/// The conditions of one request, all of which must hold. If there are none, a broker serves any authenticated user,
+/// and a NameServer serves any client.
 pub(crate) type Needs<'a> = SmallVec<[Need<'a>; 2]>;
 
-/// A field of CHECK_ACCESS: no broker that has heard its group could be asked.
+/// A field of CHECK_ACCESS, set when no master could check the request. A broker then checks it even if it has not yet
+/// heard from its replica group.
 pub(crate) const LAST_RESORT: &str = "lastResort";
 const AS_SERVER: &str = "act as a server of the cluster";
 
-/// Why a request has no needs. It is not served then.
+/// Why the required rights of a request cannot be determined. Such a request is not served.
 #[derive(Debug)]
 pub(crate) enum Unfit {
-    /// The table lacks the code.
+    /// The request code is not listed in `needs`.
     Unlisted,
-    /// Only clients handle the code, or nobody in metaq.
+    /// Only clients handle this request code, or metaq does not implement it.
     NotServed,
     Malformed(String),
 }
@@ -60,7 +62,7 @@ impl From<JsonError> for Unfit {
     }
 }
 
-/// What a request needs.
+/// Returns the rights that a request requires, from its code, header fields and body.
 pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<Needs<'a>, Unfit> {
     let publish = Actions::PUB;
     let subscribe = Actions::SUB;
@@ -69,7 +71,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
     let read = subscribe | Actions::GET;
     let write = Actions::CREATE | update;
     let one = |need| smallvec![need];
-    // The needs of a request that names a topic, a group or both in these fields of its header.
+    // Decodes a header, and requires `$actions` on the topic or group that each `$field` names.
     macro_rules! named {
         ($header:ident: $($kind:ident($field:ident, $actions:expr)),+) => {{
             let header = header::$header::decode(ext)?;
@@ -92,7 +94,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             pull => smallvec![Need::topic(pull.topic, subscribe), Need::group(pull.consumer_group, subscribe)],
         },
         HEART_BEAT => heartbeat(from_slice(body)?),
-        // It affects only its own connection.
+        // This request affects only the caller's own connection.
         UNREGISTER_CLIENT => Needs::new(),
         CHECK_CLIENT_CONFIG => {
             let CheckClientRequestBody { group, subscription_data, .. } = from_slice(body)?;
@@ -136,7 +138,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             named!(QueryConsumerOffset: topic(topic, subscribe), group(consumer_group, subscribe))
         }
         QUERY_CONSUMER_OFFSET => match header::QueryConsumerOffset::decode(ext)? {
-            // Up to 0.2.0, this offset said which dead letters were redriven.
+            // Up to release 0.2.0, this offset recorded which dead letters were redriven.
             query if query.consumer_group == system::TOOLS_GROUP && names::is_dlq_topic(&query.topic) => {
                 one(Need::topic(query.topic, Actions::WATCH))
             }
@@ -210,7 +212,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             let topics = topics.into_iter().map(|topic| Need::topic(topic, read | update));
             [Need::group(group, update)].into_iter().chain(topics).collect()
         }
-        // A consumer can do the same, by a send-back and a commit.
+        // `Sub` is enough, because a consumer can do the same with a send-back and a commit.
         SKIP_MESSAGE => {
             let header::SkipMessage { group, topic, .. } = header::SkipMessage::decode(ext)?;
             let topic = Need::topic(Origin::consumed(&group, &topic).to_owned(), subscribe);
@@ -249,7 +251,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             }
             report => one(Need::group(report.group, Actions::WATCH)),
         },
-        // Their handlers leave out what the caller may not see.
+        // The handlers of these requests omit what the caller may not see.
         GET_GROUP_SUMMARIES | GET_CHANGES | GET_USAGE => Needs::new(),
         GET_TOPIC_REPORTS => {
             let topic = header::GetTopicReports::decode(ext)?.topic;
@@ -345,7 +347,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             }
             _ => one(Need::cluster(update)),
         },
-        // With the controller's parser, so that both see the same rows.
+        // Use the controller's JSON parser, so that both see the same rows.
         MARK_CHANGE => {
             missed_change(serde_json::from_slice(body).map_err(|error| Unfit::Malformed(error.to_string()))?)
         }
@@ -369,17 +371,18 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
     })
 }
 
-/// Adds the needs for the topics in optional fields. A blank name is none, as for the handlers.
+/// Adds a need for each topic in a request's optional fields. Blank names are ignored, as in the handlers.
 fn with_topics<'a, 't>(mut needs: Needs<'a>, topics: impl IntoIterator<Item = &'t str>, actions: Actions) -> Needs<'a> {
     let named: BTreeSet<&str> = topics.into_iter().filter(|topic| !topic.trim().is_empty()).collect();
     needs.extend(named.into_iter().map(|topic| Need::topic(topic.to_owned(), actions)));
     needs
 }
 
-/// What a request changes, for the audit log. `None` if it is no administrative change, or if its handler logs the details.
+/// Describes the resources that a request changes, for the audit log. `None` if the request is not an administrative
+/// change, or if its handler logs the details.
 #[inline]
 pub(crate) fn describe_change(code: i32, needs: &[Need<'_>]) -> Option<String> {
-    /// Resources of one request that are named.
+    /// The most resources that one description lists.
     const NAMED_MAX: usize = 10;
     if !needs.first()?.is_change() || is_recorded(code) {
         return None;
@@ -398,7 +401,8 @@ pub(crate) fn is_between_servers(head: &Head<'_>) -> bool {
     matches!(needs(head.code, &ExtFields::default(), b"{}").as_deref(), Ok([Need::Super(AS_SERVER)]))
 }
 
-/// Whether a broker stores what these requests change. Their lines in the audit log come from there, with the outcome.
+/// Whether a broker stores the change that this request makes. If so, the audit log's line is written there, with the
+/// outcome.
 pub(crate) fn is_recorded(code: i32) -> bool {
     changes_users(code)
         || matches!(
@@ -429,7 +433,8 @@ pub(crate) fn changes_users(code: i32) -> bool {
     matches!(code, AUTH_CREATE_USER..=AUTH_DELETE_USER | AUTH_CREATE_ACL..=AUTH_DELETE_ACL | ROTATE_SECRET)
 }
 
-/// A timed message can recall one of any topic, by the property `TIMER_DEL_UNIQKEY=topic+key`.
+/// The needs of a send: `Pub` on its topic, and on each topic in a property `TIMER_DEL_UNIQKEY=topic+key`. With that
+/// property, a timed message can recall a message of any topic.
 fn send(header: header::SendHeader<'_>) -> Needs<'_> {
     let mut needs: Needs = smallvec![Need::topic(header.topic, Actions::PUB)];
     if header.properties.may_contain(properties::TIMER_DEL_UNIQKEY) {
@@ -441,7 +446,7 @@ fn send(header: header::SendHeader<'_>) -> Needs<'_> {
     needs
 }
 
-/// The right to store a pending change is the right to make it.
+/// The needs of MARK_CHANGE. Storing a pending change requires the same rights as making it.
 fn missed_change<'a>(change: MissedChange) -> Needs<'a> {
     let need = |(row, edit): (Row, Edit)| {
         let actions = if edit.deletes() { Actions::DELETE } else { Actions::CREATE | Actions::UPDATE };
@@ -451,14 +456,15 @@ fn missed_change<'a>(change: MissedChange) -> Needs<'a> {
             Row::User(_) | Row::AllUsers => Need::cluster(Actions::UPDATE),
         }
     };
-    // A NameServer asks without the body, and serves everybody where there is no need.
+    // Never return an empty list: a NameServer also calls this without the body, and would then serve any client.
     match change.edits.is_empty() {
         true => smallvec![Need::cluster(Actions::UPDATE)],
         false => change.edits.into_iter().map(need).collect(),
     }
 }
 
-/// A producer group is no resource: a back-check needs `Pub` on its message's topic instead.
+/// The needs of a heartbeat: `Sub` on each consumer group and subscribed topic. Producer groups are not ACL resources;
+/// a back-check requires `Pub` on its message's topic instead.
 fn heartbeat<'a>(data: HeartbeatData) -> Needs<'a> {
     let mut needs = Needs::new();
     for consumer in data.consumer_data_set {

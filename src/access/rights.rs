@@ -20,14 +20,14 @@ impl Actions {
     pub(crate) const DELETE: Actions = Actions(1 << 4);
     pub(crate) const GET: Actions = Actions(1 << 5);
     pub(crate) const LIST: Actions = Actions(1 << 6);
-    /// Any of these shows figures and settings. `List` is the one that opens no message.
+    /// Any of these actions allows reading statistics and settings. Only `List` gives no access to messages.
     pub(crate) const WATCH: Actions = Actions(Actions::SUB.0 | Actions::GET.0 | Actions::LIST.0);
     pub(crate) const ALL: Actions = Actions(0x7F);
 
-    /// In the order of the bits.
+    /// The names of the actions, in the order of their bits.
     const NAMES: [&str; 7] = ["Pub", "Sub", "Create", "Update", "Delete", "Get", "List"];
 
-    /// Reads names in any case. The error is the reason.
+    /// Parses action names, ignoring case. The error is a message for the user.
     pub(crate) fn parse<T: AsRef<str>>(names: &[T]) -> Result<Actions, String> {
         let expected = || format!("the actions are All, {}", Actions::NAMES.join(", "));
         let one = |name: &str| match Actions::NAMES.iter().position(|known| known.eq_ignore_ascii_case(name)) {
@@ -79,30 +79,30 @@ pub(crate) enum Kind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Right<'a> {
     pub kind: Kind,
-    /// `None`: all resources of the kind. For [`Kind::Cluster`]: the broker's own cluster.
+    /// The resource's name. `None` means all resources of the kind or, for [`Kind::Cluster`], the broker's own cluster.
     pub name: Option<Cow<'a, str>>,
     pub actions: Actions,
 }
 
 impl Right<'_> {
-    /// As in `Topic:Orders`.
+    /// The resource as text, such as `Topic:Orders`.
     pub(crate) fn resource(&self) -> String {
         format!("{:?}:{}", self.kind, shown(self.name.as_deref().unwrap_or("*")))
     }
 }
 
-/// As in `Sub or Get on Topic:Orders`.
+/// Formats a right like `Sub or Get on Topic:Orders`.
 impl fmt::Display for Right<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} on {}", self.actions.names().join(" or "), self.resource())
     }
 }
 
-/// One condition of a request.
+/// One condition that a caller must meet for a request to be served.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Need<'a> {
     Right(Right<'a>),
-    /// Only super users and the cluster's servers may do this. It completes "only a super user may".
+    /// Only super users and the cluster's servers may do this. The text completes the error "only a super user may".
     Super(&'static str),
     /// One of these actions on the topic of the message at this commit log offset. [`Need::of_record`] resolves it.
     Message {
@@ -112,14 +112,16 @@ pub(crate) enum Need<'a> {
 }
 
 impl<'a> Need<'a> {
-    /// A retry topic belongs to its group, whose consumers also write it.
+    /// The need for `actions` on a topic. Internal topics require a super user. A retry topic is covered by the rights
+    /// on its group, with `Sub` in place of `Pub` because the group's consumers write to it.
     pub(crate) fn topic(name: impl Into<Cow<'a, str>>, actions: Actions) -> Need<'a> {
         let name = name.into();
         if system::is_internal_topic(&name) {
             return Need::Super("use a topic that holds messages of other topics");
         }
         if let Some(group) = names::group_of_marks_topic(&name) {
-            // Marks follow the dead letters, and hold nothing of their content.
+            // A marks topic has the rights of its dead-letter topic. It holds no message content, so `List` can read it
+            // too.
             let actions = if actions.overlaps(Actions::SUB) { actions | Actions::WATCH } else { actions };
             return Need::topic(names::dlq_topic(group), actions);
         }
@@ -143,7 +145,8 @@ impl<'a> Need<'a> {
         Need::Right(Right { kind, name: None, actions })
     }
 
-    /// A stored message belongs to the topic that its producer chose, also while it waits in an internal one.
+    /// The need for `actions` on a stored message. The message belongs to the topic that its producer chose, even while
+    /// it waits in an internal topic.
     pub(crate) fn of_record(record: &[u8], actions: Actions) -> Need<'static> {
         let Ok(Parsed::Record(record)) = parse(record, BodyCrc::Trust) else {
             return Need::Super("use a record that cannot be read");
@@ -154,7 +157,7 @@ impl<'a> Need<'a> {
         Need::topic(real.unwrap_or(&topic).to_owned(), actions)
     }
 
-    /// Whether it is the right to an administrative change.
+    /// Whether only `Create`, `Update` or `Delete` meets this need, which makes the request an administrative change.
     pub(crate) fn is_change(&self) -> bool {
         let changes = Actions::CREATE | Actions::UPDATE | Actions::DELETE;
         match self {

@@ -11,18 +11,18 @@ use crate::proto::addresses::Addresses;
 use crate::proto::body::access::UserLimits;
 use crate::proto::remoting::{response, Reason, Response};
 
-/// The body that is decoded for every user.
+/// The largest request body that is decoded even for a user without any right.
 pub(crate) const SMALL_BODY_BYTES: usize = 64 << 10;
 
-/// What a broker's settings say about access.
+/// A broker's access control settings.
 #[derive(Debug, Default)]
 pub(crate) struct Mode {
     pub authenticates: bool,
     authorizes: bool,
-    /// `secretsForInnerClients`
+    /// The setting `secretsForInnerClients`.
     pub tells_secrets: bool,
     cluster: String,
-    /// Request codes that need no signature, and those that need no right.
+    /// The request codes that need no signature. Those in `free_codes` need no right.
     unsigned_codes: Vec<i32>,
     free_codes: Vec<i32>,
 }
@@ -40,30 +40,32 @@ impl Mode {
     }
 }
 
-/// All that decides about access at one moment.
+/// A snapshot of everything that access decisions depend on.
 #[derive(Debug, Default)]
 pub(crate) struct Rules {
     pub mode: Arc<Mode>,
     /// The inner credentials, which the cluster's servers sign with.
     pub members: Arc<Vec<Arc<Credentials>>>,
     pub table: Arc<Table>,
-    /// Clients at these addresses may do everything, unsigned.
+    /// Clients at these addresses have all rights, without a signature.
     pub trusted: Addresses,
     pub withheld: Arc<Withheld>,
 }
 
-/// The users whose rows may be out of date here (INV-CL-2). They are told to try again.
+/// The users whose records on this broker may be out of date (INV-CL-2). Their requests get an error that says to
+/// retry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Withheld {
     pub all: bool,
-    /// All, because this member has not heard its group yet. It may be all that is left of the cluster.
+    /// Withholds all users, because this member has not yet heard from its replica group. A last-resort check ignores
+    /// this, since the member may be all that is left of the cluster.
     pub until_heard: bool,
-    /// All but the super users, because this member is cut off and would not learn of a revocation.
+    /// Withholds all but the super users, because this member is partitioned and would not learn of a revocation.
     pub ordinary: bool,
     pub names: BTreeSet<String>,
 }
 
-/// Who sent a request.
+/// The sender of a request: its address, and the identity that it has proved.
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
     pub peer: SocketAddr,
@@ -89,19 +91,19 @@ enum Proof {
     Address,
 }
 
-/// Why a request is refused. The text is the remark of code 16.
+/// Why a request is denied. The text becomes the response's remark, usually with `NO_PERMISSION` (16).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Denied {
     #[error("authentication required: the request is not signed")]
     Unsigned,
-    /// One text for both, so that it does not reveal which users exist.
+    /// The user is unknown, or the secret is wrong. Both have one text, so that it does not reveal which users exist.
     #[error("authentication failed: user `{}` does not exist, or the secret is wrong", shown(.0))]
     Signature(String),
     #[error("authentication failed: user `{0}` is disabled")]
     Disabled(String),
     #[error("authentication failed: the credentials of `{}` were revoked", shown(.0))]
     Revoked(String),
-    /// It passes by itself, so its code is not 16.
+    /// The user's record may be out of date. This is temporary, so the response code is `SERVICE_NOT_AVAILABLE`.
     #[error("this broker has yet to learn whether user `{}` was changed; try again", shown(.0))]
     Withheld(String),
     #[error("access denied: user `{user}` lacks the right {right}")]
@@ -114,7 +116,7 @@ pub(crate) enum Denied {
     ClientId(String),
     #[error("access denied: these are not the NameServer's inner credentials, and no broker confirmed the user")]
     Unconfirmed,
-    /// The broker that a NameServer asks has not checked who signed the request.
+    /// A NameServer had a broker check the request, but that broker did not verify its signature.
     #[error("access denied: only the inner credentials may change this NameServer")]
     NeedsInnerCredentials,
     /// A broker's refusal, which a NameServer passes on.
@@ -147,7 +149,7 @@ impl Denied {
 }
 
 impl Caller {
-    /// Any caller of a server without access control.
+    /// A caller with all rights, as on a server without access control.
     pub(crate) fn trusted(peer: SocketAddr) -> Caller {
         Caller::trusted_at(peer.into())
     }
@@ -160,7 +162,7 @@ impl Caller {
         Source { peer: self.peer, claimed: self.claimed }
     }
 
-    /// The name that it has proved.
+    /// The authenticated user name. `None` for a trusted or anonymous caller.
     pub(crate) fn name(&self) -> Option<&str> {
         match &self.who {
             Who::Trusted | Who::Anonymous => None,
@@ -169,7 +171,8 @@ impl Caller {
         }
     }
 
-    /// What signs a request that is passed on for it, so that another broker grants it no more than its own rights.
+    /// The credentials that sign a request forwarded for this caller, so that another broker grants only the caller's
+    /// rights.
     pub(crate) fn credentials(&self) -> Option<Credentials> {
         let (user, secret) = match &self.who {
             Who::Trusted | Who::Anonymous | Who::User(_, Proof::Address) => return None,
@@ -184,7 +187,7 @@ impl Caller {
         matches!(self.who, Who::Member(_))
     }
 
-    /// The user, unless it is a super user.
+    /// The calling user. `None` for a super user, and for a caller that is not a user.
     #[inline]
     pub(crate) fn ordinary_user(&self) -> Option<&User> {
         match &self.who {
@@ -208,12 +211,13 @@ impl Caller {
 }
 
 impl Rules {
-    /// The inner credentials of this name that signed a request.
+    /// Finds the inner credentials with the user name `name` whose secret `signed` accepts.
     pub(crate) fn member(&self, name: &str, signed: impl Fn(&Secret) -> bool) -> Option<&Arc<Credentials>> {
         self.members.iter().find(|member| member.user == name && signed(&member.secret))
     }
 
-    /// Finds out who sent a request with this `code`. It claims to be `name`, and `signed` tells whether a secret signed it.
+    /// Authenticates the sender of a request with this `code`. `name` is the user that it claims to be, and `signed`
+    /// tests whether a given secret produced the request's signature.
     pub(crate) fn authenticate(
         &self,
         source: impl Into<Source>,
@@ -237,7 +241,7 @@ impl Rules {
     }
 
     fn identify(&self, source: Source, name: &str, signed: impl Fn(&Secret) -> bool) -> Result<Who, Denied> {
-        /// Checked for an unknown user, so that the refusal takes as long as for a known one.
+        /// A dummy secret that is checked for an unknown user, so that the refusal takes as long as for a known one.
         static NOBODYS: LazyLock<Secret> = LazyLock::new(|| Secret::new(""));
         if let Some(member) = self.member(name, &signed) {
             return Ok(Who::Member(Arc::clone(member)));
@@ -267,7 +271,8 @@ impl Rules {
         user.enabled.then(|| Who::User(Arc::clone(user), proof)).ok_or_else(|| Denied::Disabled(name.to_owned()))
     }
 
-    /// A caller that earlier rules authenticated, as these rules see it.
+    /// Authenticates again, under these rules, a caller that earlier rules accepted. Fails if its credentials were
+    /// revoked.
     pub(crate) fn renew(&self, caller: &Caller) -> Result<Caller, Denied> {
         let source = caller.source();
         let again = |name: &str, used: Option<&Secret>| {
@@ -293,8 +298,8 @@ impl Rules {
         self.mode.authorizes && !self.mode.free_codes.contains(&code)
     }
 
-    /// Whether a request with this `code` may have a body above [`SMALL_BODY_BYTES`]. Its needs are known only once the body
-    /// is decoded, and a user who can meet none does not get that work done.
+    /// Checks that the caller may send a body above [`SMALL_BODY_BYTES`]. A request's needs are known only after its
+    /// body is decoded, and a user without any right must not be able to cause that work.
     pub(crate) fn permit_large_body(&self, caller: &Caller, code: i32) -> Result<(), Denied> {
         match &caller.who {
             Who::User(user, _) if !user.is_super && self.authorizes(code) && !user.policy.allows_anything() => {

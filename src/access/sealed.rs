@@ -7,7 +7,7 @@ use ring::hmac;
 use crate::env::Secret;
 
 pub(crate) fn seal(secret: &Secret, mut content: Vec<u8>) -> Vec<u8> {
-    // The content decides the nonce, so two different tables never share one.
+    // The nonce is derived from the content, so two different tables never share one.
     let digest = hmac::sign(&secret.derive("metaq user table nonce"), &content);
     let nonce: [u8; NONCE_LEN] = *digest.as_ref().first_chunk().expect("a digest is longer than a nonce");
     key(secret)
@@ -16,7 +16,7 @@ pub(crate) fn seal(secret: &Secret, mut content: Vec<u8>) -> Vec<u8> {
     [&nonce[..], &content].concat()
 }
 
-/// `None` unless this secret sealed exactly these bytes.
+/// Decrypts the output of `seal`. Returns `None` if the secret is wrong or the bytes were changed.
 pub(crate) fn open(secret: &Secret, sealed: &[u8]) -> Option<Vec<u8>> {
     let (nonce, encrypted) = sealed.split_first_chunk()?;
     let mut bytes = encrypted.to_vec();

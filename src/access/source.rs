@@ -8,12 +8,13 @@ use crate::env::Credentials;
 use crate::proto::remoting::on_behalf::{is_vouched, CALLER_ADDRESS};
 use crate::proto::remoting::Head;
 
-/// The addresses that a request is judged by.
+/// The client addresses that a request's rights are checked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Source {
-    /// That of its connection, or the one that a server of the cluster vouches for.
+    /// The connection's peer address, or the original caller's address if a server of the cluster vouches for it.
     pub peer: SocketAddr,
-    /// A caller that nobody vouches for. The request must be allowed from there too, so a false claim gains nothing.
+    /// A caller address that the request claims, but no server vouches for. The request must be allowed from this
+    /// address too, so a false claim gains nothing.
     pub claimed: Option<SocketAddr>,
 }
 
@@ -24,7 +25,8 @@ impl From<SocketAddr> for Source {
 }
 
 impl Source {
-    /// Of a request on a connection from `peer`, at a server with these inner credentials.
+    /// Determines the source of a request on a connection from `peer`. The inner credentials in `members` verify a
+    /// caller address in its header.
     pub(crate) fn of(peer: SocketAddr, head: &Head<'_>, members: &[Arc<Credentials>]) -> Result<Source, Unfit> {
         let Some(named) = head.ext.str(CALLER_ADDRESS) else { return Ok(peer.into()) };
         let named: SocketAddr =
@@ -35,7 +37,7 @@ impl Source {
         })
     }
 
-    /// Whether something holds for each of its addresses.
+    /// Whether `holds` is true for the peer address and for any claimed address.
     pub(super) fn all(&self, holds: impl Fn(IpAddr) -> bool) -> bool {
         holds(self.peer.ip()) && self.claimed.is_none_or(|claimed| holds(claimed.ip()))
     }

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use crate::env::{ConnectionId, Party};
 
-/// A sender may be ahead of its rate by so much.
+/// The burst allowance: a sender may be this far ahead of its rate limit before its sends wait.
 const BURST: Duration = Duration::from_secs(1);
-/// Meters that are kept although they have no connection.
+/// The most meters without a connection that are kept.
 const IDLE_MAX: usize = 16_384;
 
 #[derive(Default)]
@@ -19,11 +19,11 @@ pub(crate) struct Usage(Mutex<Meters>);
 #[derive(Default)]
 struct Meters {
     by_party: BTreeMap<Party, Arc<Meter>>,
-    /// How many had connections when the others were last dropped.
+    /// The number of meters that were in use when the idle ones were last evicted.
     busy: usize,
 }
 
-/// The counters are totals since the start.
+/// The usage of one user or address. The counters are totals since the meter was created.
 #[derive(Debug, Default)]
 pub(crate) struct Meter {
     pub requests: AtomicU64,
@@ -31,30 +31,30 @@ pub(crate) struct Meter {
     pub sent_bytes: AtomicU64,
     pub waited_us: AtomicU64,
     pub refusals: AtomicU64,
-    /// When its rate will have made up for all that it has sent, in monotonic ns.
+    /// The time by which the rate limit will have covered all bytes sent so far, in monotonic ns.
     paid_at: AtomicU64,
-    /// The rate by which that was computed. A debt ends with it.
+    /// The rate that `paid_at` was computed with. A change of the rate resets `paid_at`.
     rate: AtomicU64,
-    /// Each with the number of its [`Presence`]s.
+    /// The open connections, each with the number of its [`Presence`] guards.
     connections: Mutex<BTreeMap<ConnectionId, usize>>,
-    /// How many of them have a [`Silence`].
+    /// The number of connections that a [`Silence`] guard excludes from the count.
     silent: AtomicUsize,
-    /// The limit when the last connection came; 0 without one.
+    /// The connection limit at the time of the last connection; 0 if there was none.
     connections_max: AtomicUsize,
 }
 
-/// Counts a connection for as long as it lives.
+/// A guard that counts a connection for its user until it is dropped.
 #[derive(Debug)]
 pub(crate) struct Presence {
     pub meter: Arc<Meter>,
     connection: ConnectionId,
 }
 
-/// Takes one connection out of the count for as long as it lives.
+/// A guard that excludes one unresponsive connection from the count until it is dropped.
 pub(crate) struct Silence<'a>(&'a Meter);
 
 impl Usage {
-    /// `None` if the party has `limit` other connections.
+    /// Counts a connection for `party`. Returns `None` if the party already has `limit` other connections.
     pub(crate) fn enter(&self, party: &Party, connection: ConnectionId, limit: Option<i64>) -> Option<Presence> {
         let meter = lock(&self.0).of(party);
         let mut connections = lock(&meter.connections);
@@ -90,7 +90,7 @@ impl Meter {
         lock(&self.connections).len().saturating_sub(self.silent.load(Relaxed))
     }
 
-    /// Whether its limit leaves no room for all its clients to connect a second time.
+    /// Whether more than half of the connection limit is in use, so that not all clients could connect a second time.
     pub(crate) fn is_near_connection_limit(&self) -> bool {
         2 * lock(&self.connections).len() > self.connections_max.load(Relaxed)
     }
@@ -106,8 +106,9 @@ impl Meter {
         self.sent_bytes.fetch_add(bytes as u64, Relaxed);
     }
 
-    /// How long a send has to wait at `rate` bytes a second; `None` if longer than `patience`, and then it takes no turn. A send
-    /// waits for those before it, and not for its own size. `now` is monotonic.
+    /// Charges a send to the limit of `rate` bytes a second, and returns how long it must wait. Returns `None`, and
+    /// charges nothing, if the wait would exceed `patience`. The wait depends on earlier sends, not on this one's size.
+    /// `now` is monotonic.
     pub(crate) fn take_turn(&self, bytes: usize, rate: i64, patience: Duration, now: Duration) -> Option<Duration> {
         if self.rate.swap(rate as u64, Relaxed) != rate as u64 {
             self.paid_at.store(0, Relaxed);

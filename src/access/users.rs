@@ -11,13 +11,13 @@ use crate::proto::addresses::Addresses;
 use crate::proto::body::access::{AclInfo, PolicyInfo, UserInfo, UserLimits};
 use crate::proto::remoting::{response, Reason, Response};
 
-/// The encoded table, at most. It reaches a slave in one frame.
+/// The largest encoded user table. It must reach a slave in one frame.
 pub(crate) const TABLE_BYTES_MAX: usize = 8 << 20;
 pub(crate) const USERS_MAX: usize = 10_000;
 const NAME_BYTES_MAX: usize = 127;
 const SECRET_BYTES_MAX: usize = 1024;
 
-/// Why a change has failed. No text holds a secret.
+/// Why a change of users or policies failed. No error text contains a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ChangeError {
     #[error("{0}")]
@@ -30,10 +30,10 @@ pub(crate) enum ChangeError {
     NeedsSuper,
     #[error("this is the last enabled super user; create another one first")]
     LastSuper,
-    /// The broker cannot store it.
+    /// The broker cannot store the change.
     #[error("{0}")]
     Failed(String),
-    /// The master alone may have the change.
+    /// Replication did not confirm the change, so only the master may have it.
     #[error("{0}")]
     NotConfirmed(String),
 }
@@ -69,9 +69,9 @@ impl From<String> for ChangeError {
 pub(crate) struct User {
     pub name: String,
     pub(super) secret: Secret,
-    /// Valid until a rotation is finished.
+    /// The old secret during a rotation. It stays valid until the rotation is finished.
     pub(super) previous_secret: Option<Secret>,
-    /// Needs no entry for anything.
+    /// A super user has all rights, regardless of its policy.
     pub is_super: bool,
     pub enabled: bool,
     pub policy: Policy,
@@ -124,12 +124,12 @@ impl User {
         Ok(())
     }
 
-    /// Those that are valid.
+    /// The user's valid secrets: one, or two during a rotation.
     pub(crate) fn secrets(&self) -> impl Iterator<Item = &Secret> {
         std::iter::once(&self.secret).chain(&self.previous_secret)
     }
 
-    /// Without its secret.
+    /// The user in the format of responses, without its secret.
     pub(crate) fn info(&self) -> UserInfo {
         UserInfo {
             limits: self.limits,
@@ -141,7 +141,7 @@ impl User {
         }
     }
 
-    /// During a rotation, it is the new secret.
+    /// The user in the format of responses, with its secret. During a rotation, that is the new secret.
     pub(crate) fn info_with_secret(&self) -> UserInfo {
         UserInfo { password: Some(self.secret.reveal().to_owned()), ..self.info() }
     }
@@ -160,38 +160,41 @@ fn checked_secret(text: &str) -> Result<Secret, String> {
     Ok(Secret::new(text))
 }
 
-/// The name in `User:NAME`.
+/// Extracts the user name from a subject of the form `User:NAME`.
 pub(crate) fn subject_user(subject: &str) -> Result<&str, String> {
     let name = subject.split_once(':').filter(|(kind, _)| kind.eq_ignore_ascii_case("User")).map(|(_, name)| name);
     name.ok_or_else(|| format!("`{}` is not a subject; use User:NAME", shown(subject)))
 }
 
-/// All users. Each change can be repeated: `mqadmin` sends it to the master and to every slave, which passes it on.
+/// All users of a broker. Changes are idempotent, because `mqadmin` sends each to the master and to every slave, which
+/// forwards it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Table {
     /// A random number that each change replaces, so that a slave can tell whether it has its master's table.
     pub revision: i64,
-    /// The user that `initAuthenticationUser` has created. Deleting it must outlast a restart.
+    /// The name that `initAuthenticationUser` has created. It is kept so that a restart does not undo that user's
+    /// deletion.
     initial_user: Option<String>,
     pub users: BTreeMap<String, Arc<User>>,
-    /// The store is new, and these users are only those of its settings. None is served until it is known whether the cluster
-    /// has others: it may have revoked these.
+    /// Whether the store is new, and has only the users from the broker's settings. None of them is served until it is
+    /// known whether the cluster has its own user table, which may have revoked them.
     pub is_provisional: bool,
 }
 
 impl Table {
-    /// `by_super`, here and below: whether the caller is a super user.
+    /// Creates a user. Repeating the same request succeeds. Here and below, `by_super` says whether the caller is a
+    /// super user.
     pub(crate) fn create_user(&mut self, info: &UserInfo, by_super: bool) -> Result<(), ChangeError> {
         let user = User::of(info)?;
         let Some(known) = self.users.get(&user.name) else { return self.put(user, by_super) };
-        // A super user's secret cannot be guessed this way.
+        // Only a super user may repeat a super user's creation. Otherwise the result would confirm a guessed secret.
         let is_repeat = (by_super || !known.is_super)
             && (&known.secret, known.is_super, known.enabled) == (&user.secret, user.is_super, user.enabled)
             && (user.limits.is_empty() || user.limits == known.limits);
         is_repeat.then_some(()).ok_or(ChangeError::Exists(user.name))
     }
 
-    /// Changes what `info` names. A new secret replaces all earlier ones at once.
+    /// Updates the fields that are set in `info`. A new secret replaces all earlier ones at once.
     pub(crate) fn update_user(&mut self, info: &UserInfo, by_super: bool) -> Result<(), ChangeError> {
         let mut user = self.copy_of(info.username.as_deref().unwrap_or_default())?;
         user.take_settings(info)?;
@@ -202,7 +205,8 @@ impl Table {
         self.put(user, by_super)
     }
 
-    /// Adds the secret of `info` and keeps the current one valid. Without a secret, drops the older one.
+    /// Starts a rotation to the secret in `info`, and keeps the current one valid. If `info` has no secret, finishes
+    /// the rotation by dropping the old one.
     pub(crate) fn rotate_secret(&mut self, info: &UserInfo, by_super: bool) -> Result<(), ChangeError> {
         let mut user = self.copy_of(info.username.as_deref().unwrap_or_default())?;
         if user.is_super && !by_super {
@@ -226,14 +230,14 @@ impl Table {
         Ok(())
     }
 
-    /// See [`Policy::put`].
+    /// Adds entries to a user's policy. See [`Policy::put`].
     pub(crate) fn put_entries(&mut self, name: &str, entries: Vec<Entry>) -> Result<(), ChangeError> {
         let mut user = self.copy_of(name)?;
         user.policy.put(entries)?;
         self.put(user, true)
     }
 
-    /// Deletes the entries of one resource, or all.
+    /// Deletes a user's entries for one policy type and resource, or all its entries if `resource` is `None`.
     pub(crate) fn delete_entries(
         &mut self,
         name: &str,
@@ -248,7 +252,8 @@ impl Table {
         self.put(user, true)
     }
 
-    /// Creates the user of `initAuthenticationUser` once. It also lets an operator back in who has no super user left.
+    /// Creates the super user of `initAuthenticationUser` once. Creates it again if no enabled super user is left, so
+    /// that an operator can regain access.
     pub(crate) fn add_initial_user(&mut self, initial: &Credentials) -> Result<(), ChangeError> {
         let is_new = self.initial_user.replace(initial.user.clone()).as_ref() != Some(&initial.user);
         if is_new && !self.users.contains_key(&initial.user) || !self.has_super_besides("") {
@@ -257,7 +262,7 @@ impl Table {
         Ok(())
     }
 
-    /// Adds the users of `other` whose names are free.
+    /// Adds the users of `other` that this table does not have yet.
     pub(crate) fn import(&mut self, other: &Table) -> Result<(), ChangeError> {
         for user in other.users.values() {
             if !self.users.contains_key(&user.name) {
@@ -267,7 +272,7 @@ impl Table {
         Ok(())
     }
 
-    /// Makes one user as `other` has it, or lacks it.
+    /// Copies the user `name` from `other`, or deletes it if `other` has no such user.
     pub(crate) fn copy_user(&mut self, name: &str, other: &Table) {
         match other.users.get(name) {
             Some(user) => self.users.insert(name.to_owned(), Arc::clone(user)),
@@ -275,12 +280,12 @@ impl Table {
         };
     }
 
-    /// The table of an Apache broker, from its responses to 3005 and 3010.
+    /// Builds the table of an Apache broker from its responses to AUTH_LIST_USER (3005) and AUTH_LIST_ACL (3010).
     pub(crate) fn of_lists(users: &[UserInfo], acls: Vec<AclInfo>) -> Result<Table, ChangeError> {
         let mut table = Table::default();
         users.iter().try_for_each(|user| table.create_user(user, true))?;
         for mut acl in acls {
-            // Apache stores entries for namespaces, and no request needs one.
+            // Drop the entries for namespaces. Apache's broker stores them, but no request needs one.
             for policy in &mut acl.policies {
                 policy.entries.retain(|entry| !entry.resource.starts_with("Namespace:"));
             }
@@ -326,7 +331,7 @@ impl Table {
         self.users.get(name).map(|user| User::clone(user)).ok_or_else(|| ChangeError::NoUser(name.to_owned()))
     }
 
-    /// The file's content, secrets included.
+    /// Encodes the table as the content of `access.json`, secrets included.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let stored = |user: &Arc<User>| StoredUser {
             info: UserInfo { password: Some(user.secret.reveal().to_owned()), rotating: false, ..user.info() },
@@ -344,7 +349,7 @@ impl Table {
         serde_json::to_vec(&stored).expect("its keys are texts")
     }
 
-    /// The error is the reason. It quotes nothing that could be a secret.
+    /// Decodes the content of `access.json`. The error text quotes nothing that could be a secret.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Table, String> {
         let malformed =
             |error: serde_json::Error| format!("malformed at line {}, column {}", error.line(), error.column());
