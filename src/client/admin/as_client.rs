@@ -1,4 +1,4 @@
-//! Admin requests that go the way of an application's: by its routes, and so through a load balancer.
+//! Admin requests that take an application's path: they use the routes that it gets, and so pass any load balancer.
 
 use super::Admin;
 use crate::client::error::Error;
@@ -12,13 +12,13 @@ use crate::proto::message::system::TOOLS_GROUP;
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
 
-/// The `sysFlag` of a pull that carries its subscription, and waits for a message.
+/// The `sysFlag` of a long-polling pull that carries its subscription.
 const WAITS_WITH_SUBSCRIPTION: &str = "6";
-/// A message may be acknowledged before it is confirmed.
+/// The long-polling time of a pull. A send may be acknowledged before its message is confirmed and readable.
 const PULL_WAIT_MS: &str = "2000";
 
 impl Admin {
-    /// Where the routes send the clients of this replica group. It is read from the route of the topic of the group's name.
+    /// The master address that clients get for this replica group, from the route of the topic named after the group.
     pub(crate) async fn address_for_clients(&self, broker: &str) -> Result<String, Error> {
         let header = GetRouteInfoByTopic { topic: broker.into(), accept_standard_json_only: Some(true) };
         let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header);
@@ -35,7 +35,7 @@ impl Admin {
         offset.ok_or_else(|| Error::Malformed { address: address.to_owned(), what: "no queueOffset".to_owned() })
     }
 
-    /// The body of the message at `offset` of the first queue of `topic` at this address.
+    /// Pulls the message at `offset` in the first queue of `topic` from `address`, and returns its body.
     pub(crate) async fn pull_at(&self, address: &str, topic: &str, offset: i64) -> Result<Vec<u8>, Error> {
         let offset = offset.to_string();
         let fields = [

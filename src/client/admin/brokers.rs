@@ -11,14 +11,14 @@ use crate::client::rules::route::MASTER_ID;
 use crate::proto::body::BrokerData;
 use crate::proto::remoting::Command;
 
-/// The names of the brokers whose master was missed so far.
+/// The servers that an `Admin` has had to do without so far.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MissedMasters {
-    /// A slave answered instead.
+    /// The broker names for which a slave served a read in place of the master.
     pub read_from_slave: BTreeSet<String>,
     /// The addresses of NameServers that lack a change which others have.
     pub nameservers: BTreeSet<String>,
-    /// The addresses of members that let a read time out and were passed over.
+    /// The addresses of members that were skipped after a read timed out.
     silent: BTreeSet<String>,
 }
 
@@ -41,9 +41,9 @@ impl Admin {
         Ok(self.client.fetch_route(topic).await?.broker_datas)
     }
 
-    /// Reads from a broker's master or, if it is not registered or cannot be connected to, from its first slave that can.
-    /// A master that is only slow is not passed over, because its slaves may be behind. With failover, the controllers
-    /// tell a master that is slow or refuses from one that is lost or deposed.
+    /// Runs `read` on a broker's master or, if that is unregistered or unreachable, on the first reachable slave. A
+    /// master that is only slow is not skipped, because its slaves may be behind. With failover, a master that times
+    /// out or refuses is skipped if the controllers report it as lost or deposed.
     pub(crate) async fn read_with<'a, T, F>(
         &self,
         broker: &'a BrokerData,
@@ -60,7 +60,7 @@ impl Admin {
             let mut is_repeat = false;
             let error = loop {
                 match read(address).await {
-                    // The next connection shows whether the broker is gone.
+                    // Retry once: a new connection shows whether the broker is gone.
                     Err(Error::Disconnected { .. }) if !is_repeat => is_repeat = true,
                     Err(error) if may_have_lost_master(&error) => break error,
                     answer => {
@@ -79,7 +79,7 @@ impl Admin {
             if matches!(error, Error::TimedOut { .. }) {
                 self.missed_masters().silent.insert(address.clone());
             }
-            // A refusal may be the answer that every member gives.
+            // Prefer to report a refusal, since every member may respond with the same one.
             if failure.is_none() || error.code().is_some() {
                 failure = Some(error);
             }
@@ -87,7 +87,8 @@ impl Admin {
         Err(failure.unwrap_or_else(|| Error::NoBroker { broker: broker.broker_name.clone() }))
     }
 
-    /// The members by id. A silent one comes last unless it is the living master, so that a command waits for it once.
+    /// The members in the order in which a read tries them: by id. One that has timed out before comes last unless it
+    /// is the live master, so that a command waits for it only once.
     async fn reading_order<'a>(&self, broker: &'a BrokerData) -> Vec<(&'a i64, &'a String)> {
         let (mut first, mut last) = (Vec::new(), Vec::new());
         for (id, address) in &broker.broker_addrs {
@@ -128,7 +129,8 @@ impl Admin {
         Ok(masters)
     }
 
-    /// The masters of a topic for a change, which must leave none out; with `only`, that broker's.
+    /// The addresses of a topic's masters, or with `only` of that broker's master. Fails if one is missing, because a
+    /// change must reach them all.
     pub(crate) async fn all_masters_of(&self, topic: &str, only: Option<&str>) -> Result<Vec<String>, Error> {
         let mut brokers = self.brokers_of(topic).await?;
         brokers.retain(|broker| only.is_none_or(|only| only == broker.broker_name));

@@ -17,16 +17,16 @@ use crate::proto::controller::{ControllerChange, ControllerReport, Group, GroupR
 use crate::proto::remoting::{own_request, response, Command};
 use crate::proto::standby::StandbyStatus;
 
-/// How long silent NameServers are waited for once another one has said that it runs no controller.
+/// How long to wait for the other NameServers once one has responded, for example that it runs no controller.
 pub(super) const OTHERS_LIMIT: Duration = Duration::from_millis(300);
 
-/// What the best informed controller knows.
+/// The cluster's state as one controller reports it. Callers keep the report of the best-informed controller.
 pub(crate) struct Controllers {
-    /// Where it was asked.
+    /// The address of the controller that responded.
     pub asked: String,
-    /// That is a NameServer's outside port.
+    /// Whether `asked` is a NameServer's outside port.
     pub is_outside: bool,
-    /// Only the groups of the client's scope.
+    /// The controllers and the replica groups. `Admin::controllers` limits the groups to the client's scope.
     pub overview: Overview,
 }
 
@@ -40,7 +40,8 @@ impl Controllers {
         self.overview.leads && self.overview.leader.as_ref() == Some(&controller.address)
     }
 
-    /// Whether the leader reaches this controller, and it stores new entries; `None` without a leader.
+    /// Whether the leader reaches `controller`, and that one stores new entries. `None` if the report is not the
+    /// leader's.
     pub fn reaches(&self, controller: &ControllerReport) -> Option<bool> {
         let responds = self.is_leader(controller) || controller.reached == Some(true);
         self.overview.leads.then(|| responds && controller.defect.is_none())
@@ -50,18 +51,18 @@ impl Controllers {
         self.overview.controllers.iter().filter(|controller| controller.votes)
     }
 
-    /// Whether a leader responded that reaches a majority. A leader that is cut off still calls itself one.
+    /// Whether the report is from a leader that reaches a majority. A partitioned leader still claims to lead.
     pub fn have_majority(&self) -> bool {
         2 * self.voters().filter(|voter| self.reaches(voter) == Some(true)).count() > self.voters().count()
     }
 
-    /// The group of this name and its report, unless it is promoted by hand.
+    /// The replica group `name` and its report. `None` if it is unknown, or its master is promoted manually.
     pub fn managed(&self, name: &str) -> Option<(&Group, &GroupReport)> {
         let report = self.overview.groups.get(name)?;
         Some((report.group.as_ref().filter(|group| !group.manual)?, report))
     }
 
-    /// Whether the group has failover, and a member runs that may be its master.
+    /// Whether the replica group has failover, and a live member that can be elected master.
     pub fn can_elect(&self, name: &str) -> bool {
         self.managed(name).is_some_and(|(group, report)| group.trusted().any(|id| report.living.contains_key(&id)))
     }
@@ -73,7 +74,8 @@ impl Controllers {
 }
 
 impl Admin {
-    /// Asks the NameServers, and the leader that they name. `None` if those that respond run no controller.
+    /// Queries the NameServers and the leader that they name, and returns the best-informed report. Returns `None` if
+    /// those that respond run no controller.
     pub(crate) async fn controllers(&self) -> Result<Option<Controllers>, Error> {
         let ask = |address: String| async move {
             let answer = self.ask(&address, Command::request(own_request::GET_CONTROLLERS)).await?;
@@ -91,7 +93,8 @@ impl Admin {
                 Some(Err(Error::Refused { code: response::REQUEST_CODE_NOT_SUPPORTED, .. })) => runs_none = true,
                 Some(Err(error)) => failed = Some(error),
                 Some(Ok(answer)) => {
-                    // Only the given NameServers are followed, so that the number of requests has a bound.
+                    // Follow only a leader that a configured NameServer names, so that the number of requests is
+                    // bounded.
                     let is_followed = self.nameservers().contains(&answer.asked) && !answer.is_outside;
                     let leader = answer.overview.leader.clone().filter(|_| is_followed);
                     answers.extend(
@@ -122,12 +125,12 @@ impl Admin {
         None
     }
 
-    /// Has the leader change a group, and returns the group afterwards.
+    /// Sends an order for a replica group to the controllers' leader, and returns the group's new state.
     pub(crate) async fn order(&self, leader: &str, order: &Order) -> Result<Group, Error> {
         read(leader, &self.change(leader, request(own_request::ORDER_GROUP, order)).await?)
     }
 
-    /// Has the leader add or remove a controller.
+    /// Requests that the controllers' leader add or remove a controller.
     pub(crate) async fn change_controllers(&self, leader: &str, change: &ControllerChange) -> Result<(), Error> {
         self.tell(leader, request(own_request::CHANGE_CONTROLLERS, change)).await
     }
@@ -142,7 +145,7 @@ pub(super) fn read<T: serde::de::DeserializeOwned>(address: &str, answer: &Comma
         .map_err(|error| Error::Malformed { address: address.to_owned(), what: error.to_string() })
 }
 
-/// A group as a NameServer would list it if all of its brokers ran.
+/// A replica group as a NameServer would list it if all of its brokers were running.
 fn as_registered(name: &str, report: &GroupReport) -> BrokerData {
     let members = report.group.iter().flat_map(|group| group.members.values()).map(|member| &member.address);
     BrokerData {

@@ -9,8 +9,8 @@ use crate::proto::body::unrouted::{ASKED_TOPIC, WITHOUT_TOPIC};
 use crate::proto::remoting::{own_request, Command};
 
 impl Admin {
-    /// Whether most NameServers know that none of these broker names had the topic. A single one may have been cut off from a
-    /// broker before the topic was created.
+    /// Whether a majority of the NameServers confirm that none of `brokers` had the topic. One NameServer is not
+    /// enough: it may have been partitioned from a broker before the topic was created.
     pub(crate) async fn left_without(&self, brokers: &BTreeSet<String>, topic: &str) -> bool {
         let command = Command::request(own_request::GET_UNROUTED_BROKERS).with(ASKED_TOPIC, topic);
         let nameservers = self.nameservers();

@@ -1,4 +1,4 @@
-//! Lets a read outlast the election of a master, and gives up early where none can come.
+//! Retries a read while a master is being elected, and gives up early if no election can succeed.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -12,9 +12,9 @@ use crate::env::Retry;
 use crate::proto::remoting::response;
 
 const PAUSE: Duration = Duration::from_millis(200);
-/// Enough for the controllers to elect a leader.
+/// How long to wait for the controllers to elect their leader.
 const LEADER_LIMIT: Duration = Duration::from_secs(5);
-/// Enough for the leader to elect a master too.
+/// How long to wait in total, until that leader has also elected a master.
 const MASTER_LIMIT: Duration = Duration::from_secs(10);
 
 /// The pauses between the attempts of one read at one replica group.
@@ -42,13 +42,13 @@ impl ElectionWait<'_> {
 }
 
 impl Admin {
-    /// Its limits count from now, so call it before the first attempt.
+    /// Starts the wait for an election in `broker`. Its timeouts count from now, so call this before the first attempt.
     pub(crate) fn election_wait<'a>(&'a self, broker: &'a str) -> ElectionWait<'a> {
         let within = |limit: Duration| Retry::every(&self.client.env.clock, PAUSE).within(limit);
         ElectionWait { admin: self, broker, for_leader: within(LEADER_LIMIT), for_master: within(MASTER_LIMIT) }
     }
 
-    /// Runs `read`, which asks the broker of `queue`, and repeats it with new routes during an election.
+    /// Runs `read`, a request to the broker of `queue`, and retries it with fresh routes during an election.
     pub(super) async fn read_queue<T, F>(&self, queue: &MessageQueue, read: impl Fn() -> F) -> Result<T, Error>
     where
         F: Future<Output = Result<T, Error>>,
@@ -69,7 +69,7 @@ impl Admin {
         }
     }
 
-    /// Whether the replica group has failover, and the controllers do not hear its master at `address`.
+    /// Whether the replica group has failover, and the controllers report that `address` is not its live master.
     pub(crate) async fn is_no_living_master(&self, broker: &str, address: &str) -> bool {
         if self.without_failover().contains(broker) {
             return false;
@@ -81,7 +81,8 @@ impl Admin {
             return false;
         };
         let is_heard = group.master.is_some_and(|id| report.living.contains_key(&id));
-        // The routes of an outside port have other addresses than the controllers.
+        // Routes at an outside port have different addresses from those that the controllers know, so do not compare
+        // them.
         let is_master = all.is_outside || group.master_member().is_some_and(|master| master.address == address);
         !(is_heard && is_master)
     }
@@ -91,7 +92,7 @@ impl Admin {
     }
 }
 
-/// A broker that changes its role refuses with SYSTEM_ERROR.
+/// Whether an error may mean that the master is lost. A broker that is changing its role refuses with SYSTEM_ERROR.
 pub(super) fn may_have_lost_master(error: &Error) -> bool {
     matches!(error, Error::Unreachable { .. } | Error::TimedOut { .. } | Error::Disconnected { .. })
         || matches!(error.code(), Some(response::SYSTEM_ERROR | response::SERVICE_NOT_AVAILABLE))

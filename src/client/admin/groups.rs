@@ -52,7 +52,7 @@ impl Admin {
         self.tell(address, put_group_command(group)).await
     }
 
-    /// A group's settings by broker name; none where it is not known.
+    /// A group's settings, by broker name. Brokers that do not know the group are omitted.
     ///
     /// # Errors
     /// As [`Admin::groups`].
@@ -74,8 +74,8 @@ impl Admin {
         Ok(groups.subscription_group_table)
     }
 
-    /// The first groups of the broker at `address`, and the last name among them if more follow. Those that the broker would
-    /// create by itself may be left out.
+    /// Fetches the first page of the groups at `address`, and its last name if more pages follow. Groups that the
+    /// broker would create automatically may be omitted.
     pub(crate) async fn first_groups_at(
         &self,
         address: &str,
@@ -87,7 +87,8 @@ impl Admin {
         Ok((groups, answer.ext("nextKey").map(str::to_owned)))
     }
 
-    /// Deletes a group's settings on every broker and, if wanted, its offsets. Its retry and dead-letter topics stay.
+    /// Deletes a group's settings on every broker and, if `with_offsets` is set, its offsets. Its retry and dead-letter
+    /// topics stay.
     ///
     /// # Errors
     /// As [`Admin::groups`].
@@ -143,7 +144,7 @@ impl Admin {
         for broker in self.brokers_of(topic).await? {
             match self.read(&broker, &command).await {
                 Ok(answer) => all.connection_set.extend(read_body::<ProducerConnection>(&answer)?.connection_set),
-                // What brokers say when the group has no producer.
+                // Brokers respond with this code if the group has no producer.
                 Err(Error::Refused { code: response::SYSTEM_ERROR, .. }) => {}
                 Err(error) => return Err(error),
             }
@@ -214,7 +215,7 @@ impl Admin {
     }
 }
 
-/// What matters here of what a member says of itself.
+/// The subscriptions in a member's response to GET_CONSUMER_RUNNING_INFO.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct RunningInfo {

@@ -27,7 +27,7 @@ impl GroupLag {
         self.queues.values().map(|queue| (queue.broker_offset - queue.consumer_offset).max(0)).sum()
     }
 
-    /// The part of the lag that consumers have: received and not acknowledged, or pulled and not committed.
+    /// The part of the lag that consumers already hold: received and not acknowledged, or pulled and not committed.
     pub fn in_flight(&self) -> i64 {
         self.queues.values().map(GroupLag::in_flight_of).sum()
     }
@@ -48,12 +48,12 @@ impl Admin {
         let mut lag = GroupLag::default();
         for broker in self.brokers().await? {
             let mut stats: ConsumeStats = read_body(&self.read(&broker, &command).await?)?;
-            // The response does not say where queues begin.
+            // The response lacks the queues' minimum offsets, so fetch them for the topics with lag.
             let behind = stats.offset_table.iter().filter(|(_, at)| at.consumer_offset < at.broker_offset);
             for topic in behind.map(|(queue, _)| queue.topic.clone()).collect::<BTreeSet<_>>() {
                 let ends = match self.topic_stats_on(&broker, &topic).await {
                     Err(error) if error.code() == Some(response::TOPIC_NOT_EXIST) => continue,
-                    // The group's right does not cover `%RETRY%group+topic`.
+                    // A right on the group does not cover its POP retry topic, `%RETRY%group+topic`.
                     Err(error) if error.code() == Some(response::NO_PERMISSION) && is_retry_topic(&topic) => continue,
                     ends => ends?.offset_table,
                 };

@@ -36,14 +36,14 @@ impl Admin {
     pub async fn promote(&self, address: &str, despite_master: bool, despite_others: bool) -> Result<i64, Error> {
         let command =
             Command::request(own_request::PROMOTE_BROKER).with_ext(&PromoteBroker { despite_master, despite_others });
-        // It waits for what is under way, and for the disk.
+        // A promotion waits for requests in flight and for the disk, so allow it more time.
         let answer = self.client.ask(address, command, ANSWER_LIMIT * 5).await?;
         let malformed = |what: String| Error::Malformed { address: address.to_owned(), what };
         let fields = answer.ext_fields().map_err(|error| malformed(error.to_string()))?;
         Ok(PromoteBrokerResponse::decode(&fields).map_err(|error| malformed(error.to_string()))?.end)
     }
 
-    /// The brokers that any working NameServer knows of and does not route to. RocketMQ's NameServers know of none.
+    /// The brokers that a working NameServer knows but omits from its routes. RocketMQ's NameServers report none.
     pub(crate) async fn unrouted_brokers(&self) -> Vec<UnroutedBroker> {
         let working = self.working_nameservers().await.unwrap_or_default();
         let lists = join_all(working.iter().map(|address| self.unrouted_at(address))).await;
@@ -59,7 +59,7 @@ impl Admin {
         brokers
     }
 
-    /// The broker names of which no member is left in the routes, although they belong to the cluster.
+    /// The broker names that belong to the cluster, but have no member left in the routes.
     pub(crate) async fn lost_brokers(&self) -> BTreeSet<String> {
         let answer = self.client.ask_nameservers(Command::request(own_request::GET_UNROUTED_BROKERS)).await;
         let unrouted: Vec<UnroutedBroker> = answer.and_then(|answer| read_body(&answer)).unwrap_or_default();
@@ -80,7 +80,8 @@ impl Admin {
         lost
     }
 
-    /// Has every working NameServer forget the lost broker at `address`. Returns how many of them remembered it.
+    /// Unregisters the lost broker at `address` from every working NameServer. Returns how many of them still listed
+    /// it.
     pub(crate) async fn forget_lost_broker(&self, address: &str) -> Result<usize, Error> {
         let mut forgot = 0;
         for nameserver in &self.working_nameservers().await? {

@@ -13,7 +13,7 @@ use crate::proto::message::trace::Trace;
 use crate::proto::remoting::requests::{ConsumeMessageDirectly, QueryMessage, ViewMessageById};
 use crate::proto::remoting::{request, response, Command};
 
-/// What brokers look up in their index.
+/// A query of a broker's message index: by key, or by message id.
 #[derive(Clone, Copy)]
 pub(crate) enum Search<'a> {
     Key { key: &'a str, from: Millis, to: Millis, limit: usize },
@@ -21,12 +21,12 @@ pub(crate) enum Search<'a> {
 }
 
 impl Search<'_> {
-    /// As many messages with this key as a broker returns.
+    /// A search for `key` at any time, with the highest limit that brokers allow.
     pub(crate) fn all_with(key: &str) -> Search<'_> {
         Search::Key { key, from: Millis(0), to: Millis(i64::MAX), limit: 64 }
     }
 
-    /// The index knows only hashes, so it can find other messages too.
+    /// Whether `message` really matches. The index stores only hashes, so a broker can return other messages too.
     fn fits(self, message: &Received) -> bool {
         match self {
             Search::Key { key, .. } => message.keys().any(|own| own == key),
@@ -46,7 +46,7 @@ impl Admin {
         self.packed_message_by_id(id).await.map(Received::into_unpacked)
     }
 
-    /// [`Admin::message_by_id`], but a compressed body stays packed.
+    /// As [`Admin::message_by_id`], but a compressed body stays compressed.
     pub(crate) async fn packed_message_by_id(&self, id: &str) -> Result<Received, Error> {
         let (host, at) = parse_offset_message_id(id).map_err(|error| Error::Invalid(error.to_string()))?;
         let header = ViewMessageById { offset: at.0 as i64, topic: None };
@@ -65,7 +65,8 @@ impl Admin {
                 answer => return first(&owner.broker_name, answer?),
             }
         }
-        // Routes no longer say whose master that address was. A record names the broker that stored it.
+        // The routes no longer show which replica group had that address, so try each. A record names the broker that
+        // stored it.
         for broker in &brokers {
             let found = self.read(broker, &command).await.and_then(|answer| first(&broker.broker_name, answer));
             match found {
@@ -132,7 +133,7 @@ impl Admin {
         Ok(traces)
     }
 
-    /// Oldest first. Compressed bodies stay packed.
+    /// Returns all messages that `search` finds, oldest first. Compressed bodies stay compressed.
     async fn query(&self, topic: &str, search: Search<'_>) -> Result<Vec<Received>, Error> {
         let mut found = Vec::new();
         let keep = |message| {
@@ -144,9 +145,9 @@ impl Admin {
         Ok(found)
     }
 
-    /// Gives each message that is found to `take`, still packed, and holds only one broker's response at a time.
+    /// Passes each message found to `take`, still compressed. Only one broker's response is in memory at a time.
     ///
-    /// Returns how far back a broker has looked, if it found nothing and has older messages in a bucket.
+    /// Returns how far back a broker has searched, if it found nothing and has older messages in object storage.
     pub(crate) async fn search<E: From<Error>>(
         &self,
         topic: &str,

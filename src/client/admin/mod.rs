@@ -54,8 +54,9 @@ pub use statistics::TopicTraffic;
 #[cfg(feature = "operations")]
 pub(crate) use unfinished::{REPLACEMENTS, UNFINISHED_COMMANDS};
 
-/// How long a server may take to change something. One of Apache's brokers writes a file and tells all NameServers first, one
-/// change after the other: with many at once 3 s were not enough. A member that is asked through its broker has 10 s.
+/// The timeout of a change. An Apache broker applies changes one at a time, and for each writes a file and notifies all
+/// NameServers before it responds: 3 s were too short for many at once. A request that a broker forwards to a consumer
+/// may take 10 s.
 const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 
 /// The admin API: what `mqadmin` and the `metaq` commands do. Cheap to clone; created by [`Client::admin`].
@@ -86,10 +87,10 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 pub struct Admin {
     client: Arc<Shared>,
     missed: Arc<Mutex<MissedMasters>>,
-    /// The broker names that were found to have no controllers. Apache's brokers refuse many reads, which must not each
-    /// cost requests to the NameServers.
+    /// The broker names that are known to have no automatic failover. This is cached because Apache's brokers refuse
+    /// many reads, and each refusal would otherwise cost requests to the NameServers.
     without_failover: Arc<Mutex<BTreeSet<String>>>,
-    /// The name of the command line that it moves offsets for.
+    /// Identifies the command line in the brokers' records of offset changes. See `Admin::for_line`.
     line: Option<String>,
 }
 
@@ -129,7 +130,7 @@ impl Admin {
         self.client.ask(address, command, ANSWER_LIMIT).await
     }
 
-    /// A whole table of a broker, in pages if it knows of pages.
+    /// Fetches a whole table from a broker with the request `code`, in pages if the broker supports paging.
     async fn pages<T: Paged>(&self, address: &str, code: i32) -> Result<T, Error> {
         self.pages_of(address, &Command::request(code)).await
     }
@@ -144,17 +145,17 @@ impl Admin {
         pages.into_table().ok_or_else(|| malformed("no table".to_owned()))
     }
 
-    /// Has a server change something, or ask somebody else.
+    /// Sends a request with the longer `CHANGE_LIMIT`: a change, or a request that the server forwards.
     async fn change(&self, address: &str, command: Command) -> Result<Command, Error> {
         self.client.ask(address, command, CHANGE_LIMIT).await
     }
 
-    /// Has a server change something that needs no answer but success.
+    /// Sends a change, and discards the response if it is a success.
     async fn tell(&self, address: &str, command: Command) -> Result<(), Error> {
         self.change(address, command).await.map(drop)
     }
 
-    /// Tells every master the same.
+    /// Sends the same change to each master in turn, and stops at the first error.
     async fn tell_all(&self, command: Command) -> Result<(), Error> {
         for address in self.masters().await? {
             self.tell(&address, command.clone()).await?;

@@ -1,4 +1,4 @@
-//! Requests to all NameServers. They pass over one that is down, silent, or cut off from its cluster.
+//! Requests to all NameServers. They skip one that is down, unresponsive, or partitioned from its cluster.
 
 use futures::future::join_all;
 
@@ -10,25 +10,25 @@ use crate::proto::body::ClusterInfo;
 use crate::proto::remoting::{Command, Reason};
 
 impl Admin {
-    /// What each of the client's NameServers says of the cluster. Healthy ones say the same.
+    /// Fetches the cluster information from each of the client's NameServers. Healthy ones return the same.
     pub async fn each_nameserver(&self) -> Vec<(String, Result<ClusterInfo, Error>)> {
         let nameservers = self.client.look_up_nameservers().await;
         let answers = join_all(nameservers.iter().map(|address| self.clusters_at(address))).await;
         nameservers.into_iter().zip(answers).collect()
     }
 
-    /// What one NameServer says of the cluster.
+    /// Fetches the cluster information from one NameServer, limited to the client's scope.
     pub(crate) async fn clusters_at(&self, nameserver: &str) -> Result<ClusterInfo, Error> {
         Ok(self.client.scope.narrow_clusters(read_body(&self.client.probe(nameserver).await?)?))
     }
 
-    /// The NameServers that are not known to be silent; at least one.
+    /// The NameServers that are not known to be unresponsive; at least one.
     pub(crate) fn awaited_nameservers(&self) -> Vec<String> {
         self.nameservers().into_iter().filter(|address| !self.client.is_passed_over(address)).collect()
     }
 
-    /// The NameServers that respond, without those that call their routes stale, unless all do; at least one.
-    /// A single NameServer is not probed.
+    /// The NameServers that respond; at least one. Those that report stale routes are omitted, unless all do. A single
+    /// NameServer is not probed.
     pub(crate) async fn working_nameservers(&self) -> Result<Vec<String>, Error> {
         self.look_up_nameservers().await;
         let awaited = self.awaited_nameservers();
@@ -50,10 +50,10 @@ impl Admin {
         [fresh, stale].into_iter().find(|found| !found.is_empty()).ok_or(Error::NoNameServer { reason })
     }
 
-    /// Has the working NameServers make a change, side by side, and returns those that lack it.
+    /// Sends a change to all working NameServers concurrently. Returns the NameServers that lack it.
     ///
     /// # Errors
-    /// If one has refused it, or none has made it.
+    /// If a NameServer refuses the change, or none applies it.
     pub(super) async fn tell_nameservers(&self, command: Command) -> Result<Vec<String>, Error> {
         let lacking = self.tell_working_nameservers(command).await?;
         self.missed_masters().nameservers.extend(lacking.iter().cloned());
@@ -69,7 +69,7 @@ impl Admin {
         for (address, outcome) in working.iter().zip(outcomes) {
             match outcome {
                 Ok(()) => lacking.retain(|other| other != address),
-                // It is cut off from the brokers, and has not noticed that yet.
+                // This NameServer is partitioned from the brokers, and has not noticed that yet.
                 Err(error) if is_made && error.reason() == Some(Reason::UserUnchecked) => {}
                 Err(error) if error.code().is_some() || !is_made => return Err(error),
                 Err(_) => self.client.watch(address),

@@ -82,7 +82,8 @@ impl Admin {
     /// The offset from which a group's lag in a queue counts, also if the group has never committed there.
     #[cfg(feature = "operations")]
     pub(crate) async fn position(&self, group: &str, queue: &MessageQueue) -> Result<Option<i64>, Error> {
-        // Only the first form shows a provisional position, and only the second one the beginning of a young queue.
+        // Two queries are needed: only this one returns a provisional position, and only the second the start of a
+        // young queue.
         match self.read_queue(queue, || self.client.committed(group, queue, false)).await? {
             Some(position) => Ok(Some(position)),
             None => self.committed(group, queue).await,
@@ -150,7 +151,7 @@ impl Admin {
         self.tell(master, self.offsets_request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)).await
     }
 
-    /// Returns `false` if the group was already past the message.
+    /// Sends SKIP_MESSAGE, which moves a group past one message. Returns `false` if the group was already past it.
     pub(crate) async fn skip_on(&self, master: &str, header: &SkipMessage<'_>) -> Result<bool, Error> {
         let response = self.change(master, self.offsets_request(own_request::SKIP_MESSAGE).with_ext(header)).await?;
         Ok(response.ext(SKIPPED) == Some("true"))
@@ -189,17 +190,18 @@ impl Admin {
         self.tell(master, self.offsets_request(request::CLONE_GROUP_OFFSET).with_ext(&header)).await
     }
 
-    /// The same, whose moves of offsets are recorded as those of the command line `name`.
+    /// Returns a copy of this handle whose offset changes are recorded under `name`, which identifies a command line.
     pub(crate) fn for_line(&self, name: String) -> Admin {
         Admin { line: Some(name), ..self.clone() }
     }
 
-    /// The name that [`Admin::for_line`] has given it.
+    /// The name that was set with [`Admin::for_line`].
     pub(crate) fn line_name(&self) -> Option<&str> {
         self.line.as_deref()
     }
 
-    /// A request that moves or drops offsets. It names its command for the record of changes.
+    /// Builds a request that moves or deletes offsets. It names the command and the client, for the broker's record of
+    /// changes.
     pub(super) fn offsets_request(&self, code: i32) -> Command {
         let line = self.line.as_ref().map_or_else(String::new, |name| format!("{LINE}{name} "));
         Command::request(code).with(COMMAND, &format!("{line}{}", self.client.id))

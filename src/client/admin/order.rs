@@ -27,7 +27,8 @@ impl Admin {
         Ok(key_queues)
     }
 
-    /// The entries of brokers outside the client's scope. NameServers keep one value a topic for all clusters.
+    /// A topic's key queues on brokers outside the client's scope. NameServers keep one entry per topic for all
+    /// clusters.
     pub(crate) async fn key_queues_elsewhere(&self, topic: &str) -> Result<BTreeMap<String, i32>, Error> {
         if self.client.scope.is_all() {
             return Ok(BTreeMap::new());
@@ -69,17 +70,18 @@ impl Admin {
         fail_if_any(lacking)
     }
 
-    /// Sets only the topic's entry at the working NameServers.
+    /// Sets a topic's key queues at the working NameServers only. The list in the topic's attributes is not changed.
     pub(crate) async fn put_order_entry(&self, topic: &str, queues: &KeyQueues) -> Result<(), Error> {
         self.tell_nameservers(self.put_request(topic, queues).await?).await.map(drop)
     }
 
-    /// Deletes only the topic's entry at the working NameServers.
+    /// Deletes a topic's key queues at the working NameServers only. The list in the topic's attributes is not changed.
     pub(crate) async fn delete_order_entry(&self, topic: &str) -> Result<(), Error> {
         self.tell_nameservers(self.delete_request(topic).await?).await.map(drop)
     }
 
-    /// Replaces a list of the topic's own that overrides the entry, or removes it if `queues` is empty.
+    /// Replaces the key queues in the topic's attributes, which override the NameServers' entry. An empty `queues`
+    /// removes them. A topic without that attribute is not changed.
     async fn replace_own_list(&self, topic: &str, queues: &KeyQueues) -> Result<(), Error> {
         let route = match self.route(topic).await {
             Err(Error::NoRoute { .. }) => return Ok(()),
@@ -127,7 +129,7 @@ impl Admin {
     }
 }
 
-/// A program gets no warning of the NameServers that lack a change, so it gets an error.
+/// Fails if a NameServer lacks the change. A command prints a warning instead, but a library caller would not see one.
 fn fail_if_any(mut lacking: Vec<String>) -> Result<(), Error> {
     let reason = "the NameServer is down or cut off".to_owned();
     lacking.pop().map_or(Ok(()), |address| Err(Error::Unreachable { address, reason }))

@@ -25,13 +25,14 @@ use crate::proto::remoting::requests::{
 };
 use crate::proto::remoting::{own_request, request, response, Command};
 
-/// Requests that a tool has in flight at one broker.
+/// The most concurrent requests that an admin command sends to one broker.
 pub(crate) const IN_FLIGHT: usize = 16;
 
-/// What reports on topics have besides the topics' settings.
+/// The optional parts of topic reports, in addition to the topics' settings.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Wanted<'a> {
-    /// Picks the topics whose figures another kind of broker is asked for.
+    /// If set, reports include statistics. For a broker without metaq's report requests, it selects the topics to
+    /// query.
     pub figures: Option<&'a dyn Fn(&str) -> bool>,
     pub waiting: bool,
 }
@@ -40,7 +41,7 @@ fn is_unknown<T>(answer: &Result<T, Error>) -> bool {
     answer.as_ref().is_err_and(|error| error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED))
 }
 
-/// `None` if the broker refuses.
+/// Turns a refusal into `None`, and keeps other errors.
 fn unless_refused<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
     match answer {
         Err(Error::Refused { .. }) => Ok(None),
@@ -87,8 +88,8 @@ impl Admin {
         Ok(Rows { rows: groups.map(summary).buffered(IN_FLIGHT).try_collect::<Vec<_>>().await?, is_partial: false })
     }
 
-    /// The samples of the last hour, of one group, of one topic, or of all that the caller may see. Other kinds of broker
-    /// have none.
+    /// Fetches the last hour's per-minute samples for one group, one topic, or everything that the caller may see.
+    /// Brokers without metaq's report requests have none.
     pub(crate) async fn last_hour(
         &self,
         broker: &BrokerData,
@@ -97,7 +98,7 @@ impl Admin {
     ) -> Result<Vec<MinuteSample>, Error> {
         let header =
             GetGroupSummaries { last_hour: Some(true), group: group.map(Into::into), topic: topic.map(Into::into) };
-        // Release 0.4.0 ignores that header. The smallest page spares it a summary of every group.
+        // Release 0.4.0 ignores this header. Request the smallest page, so that it does not summarize every group.
         let page = TablePage { page_bytes: Some(1), after: None };
         let request = Command::request(own_request::GET_GROUP_SUMMARIES).with_ext(&header).with_ext(&page);
         let own = self.read(broker, &request).await;
@@ -108,20 +109,20 @@ impl Admin {
         Ok(if found.topic.as_deref() == topic { found.samples } else { Vec::new() })
     }
 
-    /// A report with only the settings, the topics with offsets, and the last refusal.
+    /// Fetches a group's report with only its settings, the topics in which it has offsets, and the last refusal.
     pub(crate) async fn group_settings(&self, broker: &BrokerData, group: &str) -> Result<GroupReport, Error> {
         let header = GetGroupReport { group: group.into(), topic: None, settings_only: Some(true) };
         let own = self.read(broker, &Command::request(own_request::GET_GROUP_REPORT).with_ext(&header)).await;
         if !is_unknown(&own) {
             return read_body(&own?);
         }
-        // The request for one group's settings would create the group.
+        // Fetch all groups, because RocketMQ's request for one group's settings would create that group.
         let config = self.groups_on(broker).await?.remove(group);
         let known_topics = unless_refused(self.known_topics_on(broker, group).await)?.unwrap_or_default();
         Ok(GroupReport { config, known_topics, ..GroupReport::default() })
     }
 
-    /// How the group has begun in a topic. `None` also if the broker records no starts.
+    /// Fetches the record of where a group started consuming a topic. `None` also if the broker keeps no such records.
     pub(crate) async fn group_start(
         &self,
         broker: &BrokerData,
@@ -163,7 +164,8 @@ impl Admin {
         Ok(report)
     }
 
-    /// Adds who owns which queue, and who subscribes to what. A member that does not respond is left out.
+    /// Queries the group's members, and adds to `report` each queue's owner and any differing subscriptions. A member
+    /// that does not respond is omitted.
     async fn ask_members(&self, report: &mut GroupReport, broker: &BrokerData, group: &str) {
         let asked = report.members.iter().flat_map(|members| &members.connection_set).map(|member| async {
             let info = self.running_info(group, &member.client_id).await.ok()?;
@@ -224,7 +226,7 @@ impl Admin {
         }
         let mut all = Vec::new();
         for (topic, mut queues) in topics {
-            // The response does not say where queues begin.
+            // The response lacks the queues' minimum offsets, so fetch them if there is lag.
             let waits = queues.iter().any(|queue| queue.lag() > 0);
             let ends = if waits { unless_refused(self.topic_stats_on(broker, &topic).await)? } else { None };
             let begins = ends
@@ -236,14 +238,14 @@ impl Admin {
                 queue.begin = begins.get(&queue.queue).copied().unwrap_or(0);
                 queue.oldest = queue.resumes_at();
             }
-            // The broker has one rate for all topics.
+            // The broker reports one rate for all of the group's topics. Attribute it to the first.
             let per_second = if all.is_empty() { stats.consume_tps } else { 0.0 };
             all.push(TopicProgress { topic, queues, per_second, ..TopicProgress::default() });
         }
         Ok(all)
     }
 
-    /// All topics, or the one in `only`.
+    /// Fetches a broker's reports on all topics, or on the topic `only`.
     pub(crate) async fn topic_reports(
         &self,
         broker: &BrokerData,

@@ -16,7 +16,8 @@ use crate::proto::marks::MissedChange;
 use crate::proto::remoting::{own_request, request as code, response, version, Command};
 use crate::proto::roster::{self, Roster, KNOWN_NAMES, RETIRED_NAMES};
 
-/// What NameServers and controllers know of the replica groups in the client's scope. Apache's know only the registered ones.
+/// The replica groups in the client's scope, as NameServers and controllers know them. Apache's NameServers know only
+/// the registered ones.
 pub(crate) struct KnownGroups {
     pub roster: Roster,
     pub retired: BTreeSet<String>,
@@ -24,21 +25,21 @@ pub(crate) struct KnownGroups {
 }
 
 impl KnownGroups {
-    /// Those of which no member is registered.
+    /// The replica groups that have no registered member.
     pub fn down(&self) -> impl Iterator<Item = &String> {
         self.roster.iter().filter(|(_, listed)| listed.routed.is_none()).map(|(name, _)| name)
     }
 
-    /// The controller that takes orders.
+    /// The address of the controllers' leader, if it reaches a majority.
     pub fn leader(&self) -> Option<&str> {
         self.controllers.as_ref().filter(|all| all.have_majority()).map(|all| all.asked.as_str())
     }
 }
 
-/// After so long without a response, a NameServer is asked for its release.
+/// After this long without a response, the client checks whether the NameServer runs RocketMQ 4.
 const SILENCE: Duration = Duration::from_millis(300);
 
-/// What one NameServer says.
+/// One NameServer's lists of known and retired replica groups, and its controller's report.
 struct Told {
     known: BTreeMap<String, String>,
     retired: BTreeMap<String, String>,
@@ -83,7 +84,8 @@ impl Admin {
         told.into_iter().filter_map(|one| one.controllers).max_by_key(Controllers::rank)
     }
 
-    /// One that has lost its files lacks the names that are down, so all are asked.
+    /// Fetches the replica groups from all NameServers. One is not enough: if it has lost its files, it lacks the
+    /// groups that are down.
     async fn ask_for_groups(&self) -> Result<Vec<Told>, Error> {
         let awaited = self.awaited_nameservers();
         let mut asked: FuturesUnordered<_> = awaited.iter().map(|address| self.told_by(address)).collect();
@@ -104,7 +106,7 @@ impl Admin {
             }
         }
         if !asked.is_empty() {
-            // The probes find out which one is silent.
+            // Some NameServer has not responded. Probe them all to find out which.
             awaited.iter().for_each(|address| self.client.watch(address));
         }
         Ok(told)
@@ -132,7 +134,7 @@ impl Admin {
         Ok(Told { known, retired, controllers })
     }
 
-    /// A NameServer of RocketMQ 4 does not respond to a request that it does not know. With any other, this never ends.
+    /// Completes only if the NameServer runs RocketMQ 4, which never responds to an unknown request.
     async fn turns_out_to_be_of_4x(&self, address: &str) {
         self.client.env.clock.sleep(SILENCE).await;
         let answer = self.ask(address, Command::request(code::GET_BROKER_CLUSTER_INFO)).await;
@@ -141,13 +143,13 @@ impl Admin {
         }
     }
 
-    /// Has the leader note that replica groups lack a change.
+    /// Records a pending change at the controllers' leader, for the replica groups that have missed it.
     pub(crate) async fn defer_change(&self, leader: &str, change: &MissedChange) -> Result<(), Error> {
         self.tell(leader, request(own_request::MARK_CHANGE, change)).await
     }
 }
 
-/// Two controllers that each hear a leader, and have no peer in common.
+/// Fails if two controllers each have a leader and share no peer, which means that they belong to different clusters.
 fn refuse_two_clusters(told: &[Told]) -> Result<(), Error> {
     let led = told.iter().filter_map(|one| one.controllers.as_ref()).filter(|all| all.overview.leader.is_some());
     let led: Vec<&Controllers> = led.collect();

@@ -13,18 +13,19 @@ use crate::proto::filter::SubscriptionData;
 pub(crate) struct RunningInfo {
     pub mq_table: BTreeMap<MessageQueue, Cache>,
     pub subscription_set: Vec<SubscriptionData>,
-    /// By topic.
+    /// The consumption rates, by topic.
     pub status_table: BTreeMap<String, Rates>,
     pub properties: ConsumerProperties,
 }
 
-/// The messages of one queue that it has fetched and not finished. Times are by its own clock.
+/// A consumer's buffer for one queue: the messages that it has pulled and not finished. Times are by the consumer's
+/// clock.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Cache {
     cached_msg_count: i64,
     cached_msg_min_offset: i64,
-    /// Those that an orderly listener has now.
+    /// The number of messages that an orderly listener is processing.
     pub transaction_msg_count: i64,
     transaction_msg_min_offset: i64,
     pub last_consume_timestamp: i64,
@@ -32,7 +33,7 @@ pub(crate) struct Cache {
     last_lock_timestamp: i64,
 }
 
-/// Messages a second.
+/// A consumer's rates for one topic, in messages per second.
 #[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Rates {
@@ -47,7 +48,7 @@ impl Cache {
         self.cached_msg_count.saturating_add(self.transaction_msg_count).clamp(0, i32::MAX.into())
     }
 
-    /// The offset of its first message.
+    /// The offset of the first unfinished message.
     pub(crate) fn first(&self) -> Option<i64> {
         let taken = (self.transaction_msg_count > 0).then_some(self.transaction_msg_min_offset);
         taken.or((self.cached_msg_count > 0).then_some(self.cached_msg_min_offset))
@@ -71,7 +72,7 @@ impl RunningInfo {
         self.properties.threads()
     }
 
-    /// The latest time that it names.
+    /// The latest timestamp in the report, as an estimate of the consumer's clock.
     pub(crate) fn clock(&self) -> i64 {
         let times = self
             .mq_table

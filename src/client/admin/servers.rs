@@ -19,7 +19,7 @@ use crate::proto::remoting::{request, response, Command};
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct QueueEntry {
-    /// Whether the filter of the group that was asked about selects it.
+    /// Whether the entry matches the filter of the queried consumer group.
     pub eval: bool,
     pub physic_offset: i64,
     pub physic_size: i32,
@@ -29,15 +29,15 @@ pub(crate) struct QueueEntry {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct QueueEntries {
-    /// Why the group's filter was not tried.
+    /// Why the group's filter was not evaluated.
     pub filter_data: Option<String>,
     pub queue_data: Vec<QueueEntry>,
 }
 
-/// What a NameServer says of itself beside its settings.
+/// The id and the warning that a NameServer returns with its settings.
 #[derive(Default)]
 pub(crate) struct NameServerStatus {
-    /// The same at all its addresses. Apache's NameServers and those before 0.5.0 have none.
+    /// Identifies the NameServer at any of its addresses. Apache's NameServers and those before 0.5.0 have no id.
     pub id: Option<String>,
     pub warning: Option<String>,
 }
@@ -45,7 +45,8 @@ pub(crate) struct NameServerStatus {
 /// A server's settings, as `key=value` lines.
 pub(crate) struct ShownSettings {
     pub saved: String,
-    /// Of the keys whose saved value waits for a restart. Apache's servers and earlier releases name none.
+    /// The running values of the settings whose saved value needs a restart. Empty from Apache's servers and earlier
+    /// releases.
     pub in_effect: String,
 }
 
@@ -54,7 +55,7 @@ impl Admin {
         self.client.all_nameservers()
     }
 
-    /// Makes [`Admin::nameservers`] complete, if one name stands for all.
+    /// Resolves a host name that stands for several NameServers, so that [`Admin::nameservers`] lists them all.
     pub(crate) async fn look_up_nameservers(&self) {
         self.client.look_up_nameservers().await;
     }
@@ -65,7 +66,7 @@ impl Admin {
         Ok(String::from_utf8_lossy(&answer.body).into_owned())
     }
 
-    /// `code` is GET_BROKER_CONFIG or GET_NAMESRV_CONFIG.
+    /// Fetches a server's settings. `code` is GET_BROKER_CONFIG or GET_NAMESRV_CONFIG.
     pub(crate) async fn shown_settings(&self, address: &str, code: i32) -> Result<ShownSettings, Error> {
         let answer = self.ask(address, Command::request(code)).await?;
         let in_effect = answer.ext(SETTINGS_IN_EFFECT).unwrap_or_default().to_owned();
@@ -110,7 +111,7 @@ impl Admin {
         }
     }
 
-    /// The same at one NameServer; none if it refuses.
+    /// The pairs of one namespace of one NameServer's KV config. Empty if the NameServer refuses.
     pub(crate) async fn kv_pairs_at(&self, address: &str, namespace: &str) -> Result<BTreeMap<String, String>, Error> {
         let header = GetKvListByNamespace { namespace: namespace.into() };
         match self.ask(address, Command::request(request::GET_KVLIST_BY_NAMESPACE).with_ext(&header)).await {
@@ -143,7 +144,7 @@ impl Admin {
     /// The offsets of all groups at one broker.
     pub(crate) async fn broker_progress(&self, address: &str, is_order: bool) -> Result<ConsumeStatsList, Error> {
         let command = Command::request(request::GET_BROKER_CONSUME_STATS).with_ext(&GetBrokerConsumeStats { is_order });
-        // With many groups it takes as long as a change.
+        // Use the timeout of a change: with many groups, this read takes as long.
         read_body(&self.change(address, command).await?)
     }
 

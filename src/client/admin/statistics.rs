@@ -10,16 +10,16 @@ use crate::proto::body::{BrokerData, BrokerStatsData, KvTable};
 use crate::proto::remoting::requests::ViewBrokerStatsData;
 use crate::proto::remoting::{request, Command};
 
-/// Messages that come into a topic and go out of it, on all its brokers.
+/// The messages that are sent to a topic and consumed from it, summed over its brokers.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct TopicTraffic {
-    /// Messages a second that were stored in the last minute.
+    /// Messages stored per second, over the last minute.
     pub in_per_second: f64,
     /// Messages stored in the last 24 hours.
     pub in_day: i64,
-    /// Messages a second that all groups together were given in the last minute.
+    /// Messages delivered per second to all groups together, over the last minute.
     pub out_per_second: f64,
-    /// Messages that all groups together were given in the last 24 hours.
+    /// Messages delivered to all groups together in the last 24 hours.
     pub out_day: i64,
 }
 
@@ -41,7 +41,7 @@ impl Admin {
         Ok(self.settings_and_group_id(address).await?.0)
     }
 
-    /// A broker's settings, and the id of its replica group if it tells that.
+    /// A broker's settings, and the id of its replica group if the broker reports one.
     pub(crate) async fn settings_and_group_id(&self, address: &str) -> Result<(String, Option<u64>), Error> {
         let answer = self.ask(address, Command::request(request::GET_BROKER_CONFIG)).await?;
         let group_id = answer.ext(REPLICA_GROUP_ID).and_then(|id| id.parse().ok());
@@ -91,7 +91,7 @@ impl Admin {
         Ok(traffic)
     }
 
-    /// A number that a broker counts; zeros if it does not.
+    /// Fetches one of a broker's counters. Returns zeros if the broker has no such counter.
     pub(crate) async fn counted(&self, broker: &BrokerData, name: &str, key: &str) -> Result<BrokerStatsData, Error> {
         match self.read_with(broker, |address| self.broker_stats(address, name, key)).await {
             Err(Error::Refused { .. }) => Ok(BrokerStatsData::default()),

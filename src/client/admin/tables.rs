@@ -20,9 +20,9 @@ use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::{GetRouteInfoByTopic, QueryConsumeQueue, UpdateAndGetGroupForbidden};
 use crate::proto::remoting::{request, response, Command};
 
-/// Topics or groups in one request.
+/// The most topics or groups in one request.
 const ENTRIES_AT_ONCE: usize = 1000;
-/// An append is tried so often, which outlasts an election.
+/// The most attempts of `Admin::append_beside`. They are enough to outlast an election.
 const APPEND_ATTEMPTS: u32 = 20;
 
 impl Admin {
@@ -35,7 +35,7 @@ impl Admin {
         Ok(stored.offsets)
     }
 
-    /// Their attributes have a sign before each key, here and below.
+    /// Creates or updates topics on one broker. Each attribute key must start with `+` or `-`, as in `put_groups_on`.
     pub(crate) async fn put_topics_on(&self, address: &str, topics: &[TopicConfig]) -> Result<(), Error> {
         for part in topics.chunks(self.client.env.threshold(Threshold::ListEntries, ENTRIES_AT_ONCE)) {
             let body = to_vec(&TopicConfigList { topic_config_list: part.to_vec() });
@@ -77,8 +77,8 @@ impl Admin {
         Ok(())
     }
 
-    /// `false` if the rows have to be deleted one by one. Older brokers do not know these requests, and some of them leave unknown
-    /// requests to super users.
+    /// Sends a bulk deletion. Returns `false` if the entries must be deleted one by one: older brokers do not know
+    /// these requests, and some of them deny unknown requests to all but super users.
     async fn delete_list(&self, master: &str, code: i32, list: Vec<u8>) -> Result<bool, Error> {
         match self.change_with(master, code, list).await {
             Err(Error::Refused { code: response::REQUEST_CODE_NOT_SUPPORTED | response::NO_PERMISSION, .. }) => {
@@ -111,7 +111,8 @@ impl Admin {
         self.tell(address, command.with("queueId", &queue.to_string()).with("commitOffset", &offset.to_string())).await
     }
 
-    /// What one NameServer tells clients; `None` for a topic that it does not know.
+    /// Fetches a topic's route from one NameServer, as clients get it. `None` if that NameServer does not know the
+    /// topic.
     pub(crate) async fn route_at(&self, nameserver: &str, topic: &str) -> Result<Option<TopicRouteData>, Error> {
         let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
         match self.ask(nameserver, Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header)).await {
@@ -120,7 +121,7 @@ impl Admin {
         }
     }
 
-    /// The timed messages that a broker has taken in and not delivered.
+    /// The number of timed messages that a broker has accepted and not yet delivered.
     pub(crate) async fn timed_messages(&self, address: &str) -> Result<i64, Error> {
         #[derive(Deserialize)]
         #[serde(rename_all = "camelCase")]
@@ -135,7 +136,7 @@ impl Admin {
         Ok(metrics.timing_count.values().map(|metric| metric.count).sum())
     }
 
-    /// Where a message lies in its broker's log.
+    /// The commit log position of the message at `offset` in `queue`.
     pub(crate) async fn log_offset(&self, queue: &MessageQueue, offset: i64) -> Result<Option<i64>, Error> {
         let query = QueryConsumeQueue {
             topic: queue.topic.as_str().into(),

@@ -12,7 +12,7 @@ impl Admin {
         read_body(&self.ask(address, Command::request(own_request::GET_TIER_STATUS)).await?)
     }
 
-    /// Returns the status once the work has begun.
+    /// Sends an order to a broker's object storage. Returns the status once the work has begun.
     pub(crate) async fn order_tier(&self, address: &str, order: TierOrder) -> Result<TierStatus, Error> {
         read_body(&self.ask(address, Command::request(own_request::ORDER_TIER).with_body(to_vec(&order))).await?)
     }

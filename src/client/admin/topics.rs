@@ -92,7 +92,7 @@ impl Admin {
         Ok(topics.topic_config_table)
     }
 
-    /// The first topics of the broker at `address`, and the last name among them if more follow.
+    /// Fetches the first page of the topics at `address`, and its last name if more pages follow.
     pub(crate) async fn first_topics_at(
         &self,
         address: &str,
@@ -104,7 +104,7 @@ impl Admin {
         Ok((topics, answer.ext("nextKey").map(str::to_owned)))
     }
 
-    /// The topics that a broker keeps for itself, also under names from its settings.
+    /// A broker's system topics, including those whose names come from its settings.
     pub(crate) async fn system_topics_on(&self, broker: &BrokerData) -> Result<BTreeSet<String>, Error> {
         match self.read(broker, &Command::request(request::GET_SYSTEM_TOPIC_LIST_FROM_BROKER)).await {
             Err(Error::Refused { .. }) => Ok(BTreeSet::new()),
@@ -122,7 +122,7 @@ impl Admin {
         self.drop_key_queues(topic).await
     }
 
-    /// A topic of that name that is made later begins without them.
+    /// Deletes a topic's key queues at the NameServers, so that a later topic of that name does not inherit them.
     pub(crate) async fn drop_key_queues(&self, topic: &str) -> Result<(), Error> {
         match self.fixed_queues(topic).await? {
             Some(_) => self.delete_order_entry(topic).await,

@@ -12,9 +12,10 @@ use crate::proto::body::KvTable;
 use crate::proto::remoting::requests::{DeleteKvConfig, GetKvListByNamespace, PutKvConfig};
 use crate::proto::remoting::{request, response, Command};
 
-/// A key is the name of the broker that is to go, and its value the line that finishes the replacement.
+/// The KV namespace of unfinished broker replacements. It maps the old broker's name to the command line that finishes
+/// the replacement.
 pub(crate) const REPLACEMENTS: &str = "METAQ_REPLACEMENTS";
-/// A key is what a command changes, and its value the line that finishes the command.
+/// The KV namespace of other unfinished commands. It maps what a command changes to the command line that finishes it.
 pub(crate) const UNFINISHED_COMMANDS: &str = "METAQ_UNFINISHED";
 
 impl Admin {
@@ -34,8 +35,9 @@ impl Admin {
         self.unfinished(UNFINISHED_COMMANDS, nameservers).await
     }
 
-    /// `None` removes the note. It returns `false` if the user may not change the cluster. NameServers that do not
-    /// respond, or cannot save it, are passed over in silence, because readers go by the majority.
+    /// Stores the note `line` under `key`, or removes it if `line` is `None`. Returns `false` if the user may not
+    /// change the cluster. NameServers that do not respond or cannot save it are skipped silently, because readers go
+    /// by the majority.
     async fn note_unfinished(&self, namespace: &str, key: &str, line: Option<&str>) -> Result<bool, Error> {
         let command = match line {
             Some(line) => {

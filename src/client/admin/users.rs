@@ -27,13 +27,14 @@ impl Admin {
         Ok((users, list(&self.ask(address, Command::request(request::AUTH_LIST_ACL)).await?)?))
     }
 
-    /// Sends a request of this `code` about a user to a master. Returns the broker's warning, here and below.
+    /// Sends the request `code` about a user to a master. Like the ACL changes below, it returns the broker's warning,
+    /// if any.
     pub(crate) async fn change_user(&self, master: &str, code: i32, user: &UserInfo) -> Result<Option<String>, Error> {
         let header = UserRequest { username: user.username.as_deref().map(Into::into) };
         self.change_access(master, Command::request(code).with_ext(&header).with_body(to_vec(user))).await
     }
 
-    /// Adds entries. They replace those of the same resources.
+    /// Adds entries to a user's policy. They replace existing entries for the same resources.
     pub(crate) async fn put_acl(&self, master: &str, acl: &AclInfo) -> Result<Option<String>, Error> {
         let header = AclRequest { subject: acl.subject.as_deref().map(Into::into), policy_type: None, resource: None };
         self.change_access(master, Command::request(request::AUTH_CREATE_ACL).with_ext(&header).with_body(to_vec(acl)))
@@ -57,7 +58,7 @@ impl Admin {
     }
 }
 
-/// An empty list comes without a body.
+/// Decodes a JSON list from a response. Brokers send an empty list as an empty body.
 fn list<T: DeserializeOwned>(answer: &Command) -> Result<Vec<T>, Error> {
     if answer.body.is_empty() {
         return Ok(Vec::new());
