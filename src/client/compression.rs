@@ -10,7 +10,7 @@ pub use crate::proto::message::packed::UnpackError;
 pub(super) use crate::proto::message::packed::{unpack_within, UNPACKED_MAX};
 use crate::proto::message::sys_flag::{self, Compression};
 
-/// Java's level for zlib.
+/// The zlib compression level that the Java client uses.
 const LEVEL: u32 = 5;
 
 /// How a producer compresses bodies.
@@ -26,7 +26,7 @@ pub enum CompressionType {
 }
 
 impl CompressionType {
-    /// The bits of a sysFlag: compressed, and the type as current clients write it.
+    /// The `sysFlag` bits of a body of this type: the compressed bit, and the type as current clients encode it.
     fn flags(self) -> i32 {
         let number = match self {
             CompressionType::Lz4 => 1,
@@ -36,7 +36,7 @@ impl CompressionType {
         sys_flag::COMPRESSED | number << 8
     }
 
-    /// What a body came compressed with; zlib if it came as it is.
+    /// The compression type in a message's `sysFlag`. Returns zlib for an uncompressed body or an unknown type.
     pub(super) fn of(flags: i32) -> CompressionType {
         match Compression::of(flags) {
             Compression::Lz4 => CompressionType::Lz4,
@@ -46,7 +46,7 @@ impl CompressionType {
     }
 }
 
-/// The packed form of a body and its sysFlag bits; `None` if packing makes it no smaller.
+/// Compresses a body, and returns it with its `sysFlag` bits. Returns `None` if compression makes it no smaller.
 pub(super) fn pack(kind: CompressionType, body: &[u8]) -> Option<(Vec<u8>, i32)> {
     let room = Vec::with_capacity(body.len() / 2);
     let packed = match kind {

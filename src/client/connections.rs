@@ -1,7 +1,6 @@
 //! The client's connection pool. A connection is opened on first use, and again after it breaks.
 //!
-//! Frames, the table of requests that wait for answers, and requests of the server are carried by
-//! `crate::net`.
+//! `crate::net` handles framing, matches responses to pending requests, and dispatches requests from the server.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
@@ -21,7 +20,7 @@ use crate::env::{Changes, Env};
 use crate::net::{connect, CallError, ConnectionHandle, Request};
 use crate::proto::remoting::{response, Command};
 
-/// Requests of one connection that may wait for their answers.
+/// The most pending requests on one connection.
 const IN_FLIGHT_MAX: usize = 65_535;
 
 /// All connections of one client.
@@ -37,24 +36,24 @@ struct Link {
     address: String,
     /// The live connection, if there is one.
     handle: Mutex<Option<ConnectionHandle>>,
-    /// Held by whoever connects, so that callers at the same time share one attempt.
+    /// Held during a connection attempt, so that concurrent callers share that attempt.
     connecting: tokio::sync::Mutex<Backoff>,
     in_flight: AtomicUsize,
-    /// Monotonic ms at which an answer came last.
+    /// When the last response arrived, in monotonic ms.
     heard_at: AtomicU64,
-    /// The same as [`Connections::take_news`] last saw it.
+    /// The value of `heard_at` at the last call of [`Connections::take_news`].
     heard_at_before: AtomicU64,
     has_failed: AtomicBool,
     abandoned: Changes,
 }
 
-/// How a server has done since this was last asked.
+/// The activity of a server's connection since the last call of `Connections::take_news`.
 #[derive(Default)]
 pub(super) struct News {
     /// A request waits for a response or a connection now.
     pub is_waiting: bool,
     pub has_answered: bool,
-    /// A request has failed as it does when a master is lost.
+    /// A request got no response, `SYSTEM_ERROR` or `GO_AWAY`. Each may mean that the master is lost.
     pub has_failed: bool,
 }
 
@@ -64,12 +63,12 @@ impl Connections {
         Connections { env: env.clone(), service, client, links: Mutex::default() }
     }
 
-    /// Sends a request and waits for its answer, whatever its code, for `limit` in all.
+    /// Sends a request and returns its response, whatever the response code. `limit` includes the time to connect.
     pub async fn call(&self, address: &str, command: Command, limit: Duration) -> Result<Command, Error> {
         self.call_with_body(address, command, None, limit).await
     }
 
-    /// As [`Connections::call`], with a body that is kept here.
+    /// As [`Connections::call`], with a shared body that the caller can reuse for a retry.
     pub async fn call_with_body(
         &self,
         address: &str,
@@ -109,7 +108,8 @@ impl Connections {
             Err(CallError::Closed) => Err(Error::Disconnected { address: link.address.clone() }),
             Err(CallError::Busy) => Err(Error::Busy { address: link.address.clone() }),
             Err(CallError::TimedOut) => {
-                // Nothing at all came since: the peer or the way to it is gone, and TCP may notice only much later.
+                // No response of any kind has arrived since this request was sent. Drop the connection: the peer or the
+                // network path is gone, and TCP may notice only much later.
                 if link.heard_at.load(Ordering::Relaxed) < asked_at.as_millis() as u64 {
                     link.forget(&handle);
                 }
@@ -118,7 +118,7 @@ impl Connections {
         }
     }
 
-    /// Sends a request that is not answered. `Ok` says that it was handed to the connection.
+    /// Sends a one-way request. `Ok` means only that it was handed to the connection.
     pub async fn send_one_way(&self, address: &str, request: Request, limit: Duration) -> Result<(), Error> {
         let link = self.link(address)?;
         let handle = self.connected(&link, Deadline::after(&*self.env.clock, limit), limit).await?;
@@ -139,7 +139,7 @@ impl Connections {
         }
     }
 
-    /// Fails the requests that wait for a server.
+    /// Fails all pending requests and connection attempts to `address`, and resets its connection.
     pub fn abandon(&self, address: &str) {
         if let Some(link) = self.known(address) {
             link.abandoned.add();
@@ -153,7 +153,7 @@ impl Connections {
         self.links.lock().expect("no holder panics").get(address).cloned()
     }
 
-    /// Ends connections to servers that are not in `wanted`.
+    /// Closes the connections to servers that are not in `wanted`, unless they have pending requests.
     pub fn keep_only(&self, wanted: &BTreeSet<String>) {
         self.links.lock().expect("no holder panics").retain(|address, link| {
             let keep = wanted.contains(address) || link.in_flight.load(Ordering::Relaxed) > 0;
@@ -164,7 +164,7 @@ impl Connections {
         });
     }
 
-    /// Ends all connections; requests under way fail.
+    /// Closes all connections. Pending requests fail.
     pub fn close(&self) {
         std::mem::take(&mut *self.links.lock().expect("no holder panics")).values().for_each(|link| link.close());
     }
@@ -191,7 +191,7 @@ impl Connections {
         Ok(link)
     }
 
-    /// The live connection of a link, or a new one.
+    /// Returns the link's live connection, and connects if there is none.
     async fn connected(&self, link: &Link, deadline: Deadline, limit: Duration) -> Result<ConnectionHandle, Error> {
         if let Some(handle) = link.live() {
             return Ok(handle);
@@ -253,7 +253,7 @@ impl Link {
         self.handle.lock().expect("no holder panics").clone().filter(|handle| !handle.is_closed())
     }
 
-    /// Gives up a connection, unless a newer one has taken its place.
+    /// Resets the connection `dead`, and removes it from the link unless a newer one has replaced it.
     fn forget(&self, dead: &ConnectionHandle) {
         let mut handle = self.handle.lock().expect("no holder panics");
         if handle.as_ref().is_some_and(|handle| handle.id() == dead.id()) {
@@ -271,12 +271,12 @@ impl Link {
 
 impl Drop for Connections {
     fn drop(&mut self) {
-        // A connection lives as long as its session, which does not end because nobody has requests any more.
+        // Close explicitly: a connection's session keeps running even when no caller is left.
         self.close();
     }
 }
 
-/// Counts a request while its caller waits, whichever way the caller stops waiting.
+/// Counts a request as pending until this guard is dropped, so also if the caller is cancelled.
 struct InFlight<'a>(&'a Link);
 
 impl<'a> InFlight<'a> {

@@ -119,7 +119,7 @@ impl Error {
         }
     }
 
-    /// The reason of a refusal, where its code does not say enough.
+    /// The detailed reason of a refusal, for response codes that have several causes.
     pub(crate) fn reason(&self) -> Option<Reason> {
         match self {
             Error::Refused { code, remark, .. } => error_texts::reason_of_client_remark(*code, remark),
@@ -127,7 +127,7 @@ impl Error {
         }
     }
 
-    /// Why no server was reached, if that points to TLS.
+    /// The kind of connection failure, if it suggests a TLS problem.
     pub(crate) fn connection_failure(&self) -> Option<ConnectionFailure> {
         match self {
             Error::NoNameServer { reason } | Error::Unreachable { reason, .. } => {
@@ -138,7 +138,7 @@ impl Error {
     }
 }
 
-/// The codes after which RocketMQ's producers try another broker.
+/// The response codes after which RocketMQ's producers retry on another broker.
 pub(super) const RETRYABLE_CODES: [i32; 8] = [
     response::TOPIC_NOT_EXIST,
     response::SERVICE_NOT_AVAILABLE,
@@ -154,7 +154,7 @@ fn code_name(code: i32) -> String {
     response::name(code).map_or_else(String::new, |name| format!(", {name}"))
 }
 
-/// The name in an [`Error::NoBroker`] when any broker would have done.
+/// The broker name in an [`Error::NoBroker`] for a request that any broker could have served.
 pub(crate) const ANY_BROKER: &str = "any";
 
 fn no_broker(broker: &str) -> String {

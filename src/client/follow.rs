@@ -16,16 +16,17 @@ use crate::env::{spawn, Env};
 use crate::maps::CollectMap;
 
 const TICK: Duration = Duration::from_millis(500);
-/// After so many ticks of silence only every other one asks: an idle consumer's long polls are silent too.
+/// After a broker has been silent for this many ticks, its routes are refreshed only on every other tick. The long
+/// polls of an idle consumer are silent too.
 const EAGER_TICKS: u32 = 8;
-/// Routes that one tick fetches.
+/// The most routes without a master that one tick refreshes.
 const ROUTES_MAX: usize = 16;
-/// The pause of a consumer after an error.
+/// A consumer's pause after an error from a replica group with failover.
 const AFTER_ERROR: Duration = Duration::from_millis(200);
 
 #[derive(Default)]
 pub(super) struct Followed {
-    /// Broker names.
+    /// The broker names of the replica groups that have automatic failover.
     groups: BTreeSet<String>,
     is_watched: bool,
 }
@@ -40,7 +41,7 @@ impl Shared {
         self.followed().groups.contains(broker)
     }
 
-    /// Whether that holds for a broker in the route at hand.
+    /// Whether any broker in the topic's cached route has automatic failover.
     pub fn topic_has_failover(&self, topic: &str) -> bool {
         let route = self.routes().peek(topic);
         route.is_some_and(|route| route.data.broker_datas.iter().any(|broker| self.has_failover(&broker.broker_name)))
@@ -55,7 +56,8 @@ impl Shared {
         }
     }
 
-    /// Takes what a NameServer says about a broker name.
+    /// Records whether a broker name has failover, as a NameServer reports it. The first that does starts the watch
+    /// task.
     pub fn note_failover(&self, broker: &str, has_failover: bool) {
         let mut followed = self.followed();
         if !has_failover {
@@ -65,7 +67,9 @@ impl Shared {
         }
     }
 
-    /// `silent` has the members of the last tick, each with the number of ticks for which it has been silent.
+    /// Runs one tick: refreshes the routes of replica groups with a silent or failing member, and abandons silent
+    /// brokers that the routes no longer list. `silent` maps each member's address to its number of silent ticks in a
+    /// row.
     async fn look_after_groups(&self, silent: &mut BTreeMap<String, u32>) {
         let members = self.members_of_groups();
         let mut doubted = BTreeSet::new();
@@ -75,7 +79,7 @@ impl Shared {
         silent.retain(|address, ticks| {
             let news = self.connections.take_news(address);
             *ticks = if news.is_waiting && !news.has_answered { ticks.saturating_add(1) } else { 0 };
-            // A request that began just before the first of these ticks has not waited yet.
+            // One silent tick proves nothing: the request may have been sent just before it.
             let is_silent = *ticks >= 2;
             match members.get(address) {
                 Some(group) if news.has_failed || is_silent && (*ticks <= EAGER_TICKS || *ticks % 2 == 0) => {
@@ -93,7 +97,7 @@ impl Shared {
         }
     }
 
-    /// Broker names by address.
+    /// Maps the address of each member of a replica group with failover to its broker name.
     fn members_of_groups(&self) -> BTreeMap<String, String> {
         let groups = self.followed().groups.clone();
         let routes = self.routes();
@@ -103,7 +107,8 @@ impl Shared {
             .collect_map()
     }
 
-    /// One topic for each doubted group, and those whose route lacks a master that may have been elected since.
+    /// The topics whose routes to refresh: one for each replica group in `doubted`, and those whose route lacks a
+    /// master that may have been elected since.
     fn topics_to_fetch(&self, mut doubted: BTreeSet<&str>) -> Vec<String> {
         let groups = self.followed().groups.clone();
         let routes = self.routes();

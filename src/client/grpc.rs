@@ -22,7 +22,7 @@ use crate::proto::grpc::{
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 const WINDOW_BYTES: u32 = 4 << 20;
-/// Brokers do not check its age.
+/// The timestamp that requests are signed with. It can be fixed, because brokers do not check its age.
 const DATE_TIME: &str = "20260101T000000Z";
 
 /// Why a call has no response. A refusal in a response's `Status` is no such error.
@@ -32,7 +32,7 @@ pub enum GrpcError {
     /// The connection or the call broke, or the response cannot be read.
     #[error("{0}")]
     Broken(String),
-    /// The call's limit has passed. The call is cancelled.
+    /// The call timed out, and was cancelled.
     #[error("the call timed out")]
     TimedOut,
     /// The call ended with this `grpc-status` and `grpc-message`.
@@ -101,7 +101,7 @@ impl Channel {
         self.responses(request, limit).await?.pop().ok_or_else(|| broken("the response has no message"))
     }
 
-    /// ReceiveMessage: its status and its messages.
+    /// Calls ReceiveMessage, and returns the response's status and messages.
     pub async fn receive(
         &self,
         request: &ReceiveMessageRequest,
@@ -113,7 +113,7 @@ impl Channel {
         Ok((status, items.into_iter().filter_map(|item| item.message).collect()))
     }
 
-    /// All messages of a call's response.
+    /// Makes a call, and returns all messages of its response stream.
     pub async fn responses<T: Rpc>(&self, request: &T, limit: Duration) -> Result<Vec<T::Response>, GrpcError> {
         let messages = self.raw(T::METHOD.name(), frame::encode(request), limit).await?;
         messages.into_iter().map(|bytes| frame::decode(bytes).map_err(broken)).collect()
@@ -178,7 +178,7 @@ impl Telemetry {
 
 struct Incoming {
     head: ResponseFuture,
-    /// Once the headers have come.
+    /// The response body. `None` until the headers have arrived.
     body: Option<RecvStream>,
     frames: Frames,
 }

@@ -27,11 +27,11 @@ use crate::net::Dialer;
 use crate::proto::error_texts;
 use crate::proto::remoting::{response, Command};
 
-/// Routes are fetched anew this often, and brokers told of the client's groups.
+/// The interval of route refreshes and heartbeats.
 const UPKEEP_PERIOD: Duration = Duration::from_secs(30);
-/// A route younger than this is not fetched again because something failed.
+/// After a failure, a route is fetched again only if it is at least this old.
 const ROUTE_AGE_MIN: Duration = Duration::from_millis(500);
-/// The same where masters are elected, which takes less time than that.
+/// Replaces `ROUTE_AGE_MIN` for topics with automatic failover, because an election takes less time than that.
 const ELECTED_ROUTE_AGE_MIN: Duration = Duration::from_millis(50);
 
 /// A connection to one cluster, and the entry point of the library. Cheap to clone. Producers, consumers and
@@ -62,31 +62,31 @@ pub struct Client {
     pub(super) shared: Arc<Shared>,
 }
 
-/// What the parts of one client share.
+/// The state that a client's producers, consumers and admin handles share.
 pub(super) struct Shared {
     pub env: Env,
     pub own: Weak<Shared>,
-    /// Names this client among the members of its groups.
+    /// The client id, which identifies this client among the members of its groups.
     pub id: String,
     pub connections: Connections,
     pub nameservers: NameServers,
     pub silence: Arc<Silence>,
     pub scope: Scope,
     pub routes: Mutex<RouteTable>,
-    /// Held while a topic's route is fetched, so that callers at the same time share the answer.
+    /// A lock for each topic whose route is being fetched, so that concurrent callers share one fetch.
     fetching: Mutex<BTreeMap<String, Weak<tokio::sync::Mutex<()>>>>,
     pub followed: Mutex<Followed>,
     pub members: Mutex<Members>,
-    /// Told when a consumer has left its group.
+    /// Notified when a consumer has left its group.
     pub consumer_left: Notify,
     pub keys: MessageKeys,
-    /// Replies that are waited for.
+    /// The request-reply calls that wait for their replies.
     pub requests: Requests,
-    /// Notes what happens to messages, if that is wanted.
+    /// Collects message traces. Set only if tracing is on.
     pub tracer: OnceLock<Tracer>,
-    /// Told of what producers and consumers do and see, if somebody wants to know.
+    /// Records the events of producers and consumers for `metaq audit`. Set only if recording is on.
     pub recorder: OnceLock<Recorder>,
-    /// Those that sign its requests: one, or none.
+    /// The credentials that sign this client's requests. The list has at most one entry.
     credentials: Published<Arc<Vec<Arc<Credentials>>>>,
     closed: AtomicBool,
 }
@@ -117,8 +117,8 @@ impl Client {
         let silence = options.silence.unwrap_or_default();
         let address = env.net.own_address();
         let instance = env.rng.next_u64();
-        // Two clients with one id would each be given the same queues: ids are random, so they cannot be configured
-        // into a clash (REB-1).
+        // Two clients with the same id would be assigned the same queues. The id is random, so that no configuration
+        // can cause that.
         let id = format!("{address}@{instance:016x}");
         let shared = Arc::new_cyclic(|weak| Shared {
             connections: Connections::new(&dialing, Weak::clone(weak)),
@@ -176,7 +176,7 @@ impl Shared {
         self.closed.load(Ordering::Acquire)
     }
 
-    /// Sends a request and waits for its answer, which has to be a success.
+    /// Sends a request and returns its response. Any response code but `SUCCESS` becomes an error.
     pub async fn ask(&self, address: &str, command: Command, limit: Duration) -> Result<Command, Error> {
         let answer = self.connections.call(address, command, limit).await?;
         if answer.code == response::SUCCESS {
@@ -185,7 +185,7 @@ impl Shared {
         Err(refusal(address, answer))
     }
 
-    /// The route of a topic: the one at hand, else fetched.
+    /// Returns a topic's cached route, and fetches it if there is none.
     pub async fn route(&self, topic: &str) -> Result<Arc<Route>, Error> {
         match self.known_route(topic) {
             Some(route) => Ok(route),
@@ -193,8 +193,8 @@ impl Shared {
         }
     }
 
-    /// The route to send by. If the topic does not exist, it is the one that the topic will have once a broker makes it
-    /// with at most `queues` queues.
+    /// Returns the route for a send. For a topic that does not exist, this is the route that it will have once a broker
+    /// creates it with at most `queues` queues.
     pub async fn route_to_send(&self, topic: &str, queues: i32) -> Result<Arc<Route>, Error> {
         match self.known_route(topic) {
             Some(route) => Ok(route),
@@ -202,7 +202,7 @@ impl Shared {
         }
     }
 
-    /// The route of a topic, fetched anew unless it is very young: something about the one at hand did not work.
+    /// Fetches a topic's route again, unless the cached one is very recent. Call it when the cached route has failed.
     pub async fn fresh_route(&self, topic: &str) -> Result<Arc<Route>, Error> {
         self.refresh_old(topic).await?;
         self.known_route(topic).ok_or_else(|| Error::NoRoute { topic: topic.to_owned() })
@@ -214,8 +214,8 @@ impl Shared {
         self.refresh(topic, self.env.clock.monotonic().saturating_sub(age), None).await
     }
 
-    /// Has [`Shared::fresh_route`] done beside the caller, unless a fetch is under way: while NameServers are silent, each
-    /// would wait for all before it.
+    /// Runs [`Shared::fresh_route`] in the background, unless a fetch is already running. Otherwise fetches would pile
+    /// up while the NameServers do not respond.
     pub fn refresh_soon(self: &Arc<Self>, topic: &str) {
         let client = Arc::clone(self);
         let topic = topic.to_owned();
@@ -226,7 +226,7 @@ impl Shared {
         });
     }
 
-    /// The route at hand.
+    /// Returns a topic's cached route, and marks it as used.
     pub fn known_route(&self, topic: &str) -> Option<Arc<Route>> {
         self.routes().get(topic, self.env.clock.monotonic())
     }
@@ -236,8 +236,8 @@ impl Shared {
         self.known_route(topic).ok_or_else(|| Error::NoRoute { topic: topic.to_owned() })
     }
 
-    /// Fetches a topic's route, unless somebody else has since `since`; with `template`, for an unknown topic the route
-    /// it will have with at most so many queues.
+    /// Fetches and caches a topic's route, unless it was fetched at or after `since`. With `template`, an unknown topic
+    /// gets the route that it will have once it is created with at most that many queues.
     async fn refresh(&self, topic: &str, since: Duration, template: Option<i32>) -> Result<(), Error> {
         let lock = self.fetching(topic);
         let _guard = lock.lock().await;
@@ -288,7 +288,8 @@ impl Shared {
         address.ok_or_else(|| Error::NoBroker { broker: broker.to_owned() })
     }
 
-    /// Servers that may be connected to now.
+    /// The servers whose connections are kept open: the NameServers, the brokers in the routes, and the masters that
+    /// may send back-checks.
     fn wanted_addresses(&self) -> BTreeSet<String> {
         let askers = self.members().askers.clone();
         let routes = self.routes();
@@ -297,7 +298,7 @@ impl Shared {
     }
 }
 
-/// The error of an answer that is no success.
+/// Converts an error response from `address` to an `Error::Refused`.
 pub(super) fn refusal(address: &str, answer: Command) -> Error {
     let remark = error_texts::client_remark(answer.code, answer.reason(), answer.remark.unwrap_or_default());
     Error::Refused { address: address.to_owned(), code: answer.code, remark }
@@ -313,7 +314,7 @@ async fn upkeep(client: Weak<Shared>, env: Env) {
         for topic in topics {
             if let Err(error) = client.refresh(&topic, now, None).await {
                 tracing::debug!(topic, %error, "the route could not be fetched");
-                // To wait for each topic in vain would hold heartbeats up until brokers forget this client.
+                // Waiting for a timeout on each topic would delay the heartbeats until brokers expire this client.
                 if matches!(error, Error::NoNameServer { .. }) {
                     break;
                 }

@@ -6,18 +6,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::env::Millis;
 use crate::proto::message::UniqueKeys;
 
-/// A key holds milliseconds and a counter of 16 bits.
+/// A message id contains a time in ms and a counter of this many bits.
 const COUNTER_BITS: u32 = 16;
 
-/// Makes keys that never repeat, though the clock be set back: time in keys only goes on (PRO-5).
+/// Generates message ids. The time in them never decreases, so they do not repeat if the clock is set back.
 pub(super) struct MessageKeys {
     keys: UniqueKeys,
-    /// Milliseconds and keys within them, as one number that only grows.
+    /// The time in ms and the count of ids within that ms, packed into one number that only grows.
     last: AtomicU64,
 }
 
 impl MessageKeys {
-    /// `instance` is random: it tells clients of one address apart.
+    /// `instance` is a random number that distinguishes clients with the same address.
     pub fn new(address: IpAddr, instance: u64) -> MessageKeys {
         let keys = UniqueKeys::new(address, (instance >> 32) as u32, instance as u32);
         MessageKeys { keys, last: AtomicU64::new(0) }
@@ -45,7 +45,7 @@ mod tests {
         let end_of_november = 1_701_388_800_000;
         let mut seen = BTreeSet::new();
         for step in 0..200_000 {
-            // 100 keys a millisecond; half-way the clock goes back by as much as it went on.
+            // 100 keys a millisecond. Halfway through, the clock jumps back to its start.
             let now = Millis(end_of_november - 500 + step % 100_000 / 100);
             assert!(seen.insert(one.next(now)), "step {step}");
             assert!(seen.insert(other.next(now)), "step {step}");

@@ -17,55 +17,55 @@ use crate::proto::body::{
 use crate::proto::remoting::requests::UnregisterClient;
 use crate::proto::remoting::{request, response, Command};
 
-/// The groups of one client.
+/// The producers and consumers of one client, by group.
 #[derive(Default)]
 pub(super) struct Members {
     pub producers: Memberships<Option<Checker>>,
     pub consumers: Memberships<Arc<dyn GroupMember>>,
-    /// Addresses of all masters, while a producer answers back-checks: any of them may have one.
+    /// The addresses of all masters, since any of them may send a back-check. Empty without a transactional producer.
     pub askers: BTreeSet<String>,
-    /// The last heartbeats were refused, and the log says so.
+    /// Whether the last heartbeats were denied. The warning is logged only when this becomes true.
     is_denied: bool,
 }
 
-/// Answers what became of the transaction of a message, as END_TRANSACTION says it.
+/// Handles a back-check: returns the outcome of a half message's transaction, as END_TRANSACTION encodes it.
 pub(super) type Checker = Arc<dyn Fn(Received) -> BoxFuture<'static, i32> + Send + Sync>;
 
-/// A consumer, as brokers and tools reach it. None of the calls may wait.
+/// The interface through which a consumer supplies its heartbeat and gets requests from brokers. No method may block.
 pub(super) trait GroupMember: Send + Sync {
-    /// Whether it stops, or was dropped: another one may take its place soon.
+    /// Whether the consumer is stopping or was dropped, so that another one can soon join its group.
     fn is_ending(&self) -> bool;
-    /// What heartbeats say about it.
+    /// The consumer's entry in a heartbeat.
     fn heartbeat(&self) -> ConsumerData;
-    /// Members came or went.
+    /// Called when the group's members or a route have changed.
     fn members_changed(&self);
-    /// A tool has set offsets.
+    /// Called when an operator has reset the group's offsets in `topic`.
     fn reset(&self, topic: &str, offsets: BTreeMap<MessageQueue, i64>);
-    /// How far it is in its queues of a topic.
+    /// The consumed offset in each of the consumer's queues of `topic`.
     fn progress(&self, topic: &str) -> BTreeMap<MessageQueue, i64>;
-    /// What tools show about it, as JSON.
+    /// The JSON body of the response to GET_CONSUMER_RUNNING_INFO.
     fn running_info(&self) -> Vec<u8>;
-    /// Consumes a message out of order, because a tool asks for it.
+    /// Passes a message to the listener out of order, for an operator's CONSUME_MESSAGE_DIRECTLY.
     fn consume_directly(&self, message: Received) -> BoxFuture<'static, ConsumeMessageDirectlyResult>;
 }
 
 impl Shared {
-    /// Adds a producer group, with who answers its back-checks.
+    /// Joins a producer group. `checker` handles the group's back-checks.
     pub fn join_producers(&self, group: &str, checker: Option<Checker>) -> Result<Membership, Error> {
         let membership = self.members().producers.take(group, checker);
         membership.ok_or_else(|| Error::Invalid(format!("this client already has a producer of the group `{group}`")))
     }
 
-    /// Who answers back-checks of a producer group.
+    /// The handler of a producer group's back-checks, if this client has one.
     pub fn checker(&self, group: &str) -> Option<Checker> {
         self.members().producers.get(group).cloned().flatten()
     }
 
-    /// Adds a consumer group. A consumer that is ending is waited for: what it still commits and gives back would be the
-    /// new one's, for brokers know both by the client's id.
+    /// Joins a consumer group. If this client's previous consumer of the group is still stopping, waits for it. Brokers
+    /// know both by the same client id, so they would attribute its last commits and unlocks to the new one.
     pub async fn join_consumers(&self, group: &str, member: Arc<dyn GroupMember>) -> Result<Membership, Error> {
         loop {
-            // From here on no goodbye is missed.
+            // Subscribe before checking, so that no notification is missed.
             let left = self.consumer_left.notified();
             {
                 let mut members = self.members();
@@ -81,19 +81,19 @@ impl Shared {
         }
     }
 
-    /// The consumer of a group.
+    /// This client's consumer in `group`, if it has one.
     pub fn consumer(&self, group: &str) -> Option<Arc<dyn GroupMember>> {
         self.members().consumers.get(group).cloned()
     }
 
-    /// Leaves a producer group and tells the brokers.
+    /// Leaves a producer group, and unregisters from the brokers.
     pub async fn leave_producers(&self, group: &str, membership: Membership) {
         if self.members().producers.free(group, membership) {
             self.say_goodbye(Some(group), None).await;
         }
     }
 
-    /// Leaves a consumer group and tells the brokers.
+    /// Leaves a consumer group, and unregisters from the brokers.
     pub async fn leave_consumers(&self, group: &str, membership: Membership) {
         if self.members().consumers.vacate(group, membership) {
             self.say_goodbye(None, Some(group)).await;
@@ -101,7 +101,7 @@ impl Shared {
         self.forget_consumer(group, membership);
     }
 
-    /// Leaves a consumer group that no broker has heard of, or whose brokers were told.
+    /// Leaves a consumer group without notifying brokers. Use it if the consumer never registered, or has unregistered.
     pub fn forget_consumer(&self, group: &str, membership: Membership) {
         self.members().consumers.free(group, membership);
         self.consumer_left.notify_waiters();
@@ -122,7 +122,7 @@ impl Shared {
         }
     }
 
-    /// Looks which brokers may ask about transactions, whatever this client has sent so far.
+    /// Updates `Members::askers`. A back-check can come from any master, even one that this client has never sent to.
     pub async fn find_askers(&self) {
         if self.members().producers.iter().all(|(_, checker)| checker.is_none()) {
             return self.members().askers.clear();
@@ -137,7 +137,8 @@ impl Shared {
         }
     }
 
-    /// Tells every broker which groups this client is in. Returns a refusal for want of credentials or rights, if there is one.
+    /// Sends a heartbeat with this client's groups to its brokers. Returns an error only if a broker denies it for lack
+    /// of credentials or rights.
     pub async fn heartbeat_all(&self) -> Option<Error> {
         let body = self.heartbeat_body()?;
         let beats = self.member_brokers().into_iter().map(|address| self.heartbeat_to(address, body.clone(), true));
@@ -148,7 +149,7 @@ impl Shared {
         denial
     }
 
-    /// A connection was made: a broker that has lost the last one has forgotten this client.
+    /// Sends a heartbeat on a new connection to a broker, which forgot this client when the previous connection closed.
     pub fn on_connected(self: &Arc<Self>, address: &str) {
         if !self.member_brokers().contains(address) {
             return;
@@ -162,11 +163,12 @@ impl Shared {
         });
     }
 
-    /// With `again`, on a new connection if the old one is gone.
+    /// Sends one heartbeat, and returns the error if it is denied. With `again`, retries once if the connection breaks.
     async fn heartbeat_to(&self, address: String, body: Vec<u8>, again: bool) -> Option<Error> {
         let command = Command::request(request::HEART_BEAT).with_body(body);
         let answer = match self.ask(&address, command.clone(), ANSWER_LIMIT).await {
-            // Only now does a quiet connection show that its broker has started again, and knows nobody.
+            // An idle connection reveals a broker's restart only when it is used. That broker must learn of this client
+            // again.
             Err(Error::Disconnected { .. }) if again => self.ask(&address, command, ANSWER_LIMIT).await,
             answer => answer,
         };
@@ -175,7 +177,7 @@ impl Shared {
         Some(error).filter(|error| error.code() == Some(response::NO_PERMISSION))
     }
 
-    /// `None` while this client is in no group.
+    /// The encoded heartbeat. `None` while this client is in no group.
     fn heartbeat_body(&self) -> Option<Vec<u8>> {
         let members = self.members();
         if members.producers.iter().next().is_none() && members.consumers.iter().next().is_none() {
@@ -190,7 +192,7 @@ impl Shared {
         }))
     }
 
-    /// Addresses that want heartbeats: all masters, and slaves only where this client may read.
+    /// The brokers that get heartbeats: all known masters, and also their slaves if this client has a consumer.
     fn member_brokers(&self) -> BTreeSet<String> {
         let consumes = self.members().consumers.iter().next().is_some();
         let askers = self.members().askers.clone();

@@ -117,7 +117,7 @@ impl Message {
         &self.body
     }
 
-    /// Appends the text of its properties, with the unique key.
+    /// Appends the properties to `text` in wire format, with `unique_key` as `UNIQ_KEY`.
     pub(super) fn encode_properties(&self, unique_key: &str, text: &mut String) {
         for (name, value) in &self.properties {
             properties::append(text, name, value);
@@ -125,7 +125,7 @@ impl Message {
         properties::append(text, properties::UNIQ_KEY, unique_key);
     }
 
-    /// Whether it can be sent at all.
+    /// Validates the topic name, the body's size and the properties before a send.
     pub(crate) fn check(&self, body_max: usize) -> Result<(), Error> {
         let invalid = |what: String| Err(Error::Invalid(what));
         validate_topic(&self.topic).or_else(|error| invalid(error.to_string()))?;
@@ -214,7 +214,8 @@ impl Received {
         }
     }
 
-    /// A reply as a broker hands it over. It lies in no queue that one could read from here.
+    /// Builds the reply message that a broker has pushed to this client. It has no offset or broker name to read it
+    /// from.
     pub(super) fn of_reply(header: &PushReplyMessage<'_>, body: &[u8]) -> Received {
         // Java's brokers write addresses with a slash before them.
         let host = |text: &str| {
@@ -242,7 +243,7 @@ impl Received {
         .into_unpacked()
     }
 
-    /// The messages in the body of an answer of broker `broker`. Compressed bodies stay packed.
+    /// Decodes the records in the body of a response from `broker`. Compressed bodies stay compressed.
     pub(super) fn all_in(broker: &str, mut records: &[u8]) -> Result<Vec<Received>, Error> {
         let malformed = |what: String| Error::Malformed { address: broker.to_owned(), what };
         let mut found = Vec::new();
@@ -261,7 +262,7 @@ impl Received {
         Ok(found)
     }
 
-    /// Sorts oldest first. Within a millisecond, the place in a broker's log decides.
+    /// A sort key that puts the oldest message first: the store time, then the position in the commit log.
     pub(crate) fn order(&self) -> (Millis, i64) {
         (self.stored_at, self.physical_offset)
     }
@@ -276,7 +277,8 @@ impl Received {
         properties::iterate(&self.properties)
     }
 
-    /// The topic that a copy for `group` names. For another group's dead letter, that is the dead-letter topic.
+    /// The original topic to record in a retry copy for `group`. For another group's dead letter, it is the dead-letter
+    /// topic.
     pub(crate) fn topic_for(&self, group: &str) -> &str {
         match self.queue.topic.strip_prefix(names::DLQ_PREFIX) {
             Some(owner) if owner != group => &self.queue.topic,
@@ -306,7 +308,7 @@ impl Received {
     }
 }
 
-/// A queue that messages were read from; they share its names.
+/// The topic and queue that messages were read from. Messages of one queue share these allocations.
 struct Origin {
     topic: Arc<str>,
     queue: Arc<MessageQueue>,
@@ -336,7 +338,7 @@ impl Origin {
     }
 }
 
-/// The `body_error` of a body as it came.
+/// The initial `body_error` of a received body: `Deferred` if `flags` say that it is compressed.
 fn deferred(flags: i32) -> Option<UnpackError> {
     (!matches!(Compression::of(flags), Compression::None)).then_some(UnpackError::Deferred)
 }

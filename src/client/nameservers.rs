@@ -18,14 +18,15 @@ use crate::proto::message::names::{dlq_topic, group_of_retry_topic};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
 
-/// How long a NameServer is waited for before the next one is asked as well.
+/// How long to wait for a NameServer before also sending the request to the next one.
 const NEXT_AFTER: Duration = Duration::from_millis(300);
-/// How long silent ones may take to know better than one that refused. A send to a new topic has 3 s for two routes.
+/// After one NameServer has refused, how long to wait for a success from the others. A send to a new topic must fetch
+/// two routes within 3 s.
 const REFUSAL_STANDS_AFTER: Duration = Duration::from_secs(1);
-/// How long the others may take to know a newer master than the first that responded.
+/// After the first route has arrived, how long to wait for another NameServer that knows a newer master.
 const NEWER_WITHIN: Duration = Duration::from_millis(100);
 
-/// The NameServers of a cluster and the one that answered last.
+/// The NameServer addresses of a cluster, and the index of the one to try first: the last that gave a usable response.
 pub(super) struct NameServers {
     addresses: Vec<String>,
     current: AtomicUsize,
@@ -50,20 +51,21 @@ impl NameServers {
 }
 
 impl Shared {
-    /// The address of each NameServer, also if one name stands for all.
+    /// The address of each NameServer. A host name that stands for several NameServers is expanded.
     pub fn all_nameservers(&self) -> Vec<String> {
         self.env.servers_of(self.nameservers.addresses.iter().map(String::as_str))
     }
 
-    /// The same after a look-up of that name, unless the last one is fresh.
+    /// Like `all_nameservers`, but resolves such a host name first, unless it was resolved recently.
     pub async fn look_up_nameservers(&self) -> Vec<String> {
         self.env.look_up_servers(self.nameservers.addresses.iter().map(String::as_str).collect()).await;
         self.all_nameservers()
     }
 
-    /// Asks one NameServer after the other until one answers with success, the next one already when the last is slow. A
-    /// refusal counts only if none does better soon, as one that has just started may not know yet what the others do.
-    /// The same holds for an answer that says it may be stale. Such a route does not count if most NameServers lack its topic.
+    /// Sends a request to the NameServers in turn, and returns the first successful response. A slow one does not hold
+    /// up the next. A refusal, or a response marked as possibly stale, is returned only if nothing better arrives soon:
+    /// a NameServer that has just started may know less than the others. A stale route is discarded if most NameServers
+    /// lack its topic.
     pub async fn ask_nameservers(&self, command: Command) -> Result<Command, Error> {
         let addresses = self.look_up_nameservers().await;
         let current = &self.nameservers.current;
@@ -108,8 +110,9 @@ impl Shared {
         })
     }
 
-    /// The route of a topic, straight from a NameServer. It has the brokers' own addresses: this client follows an election
-    /// sooner than a load balancer does, and its commands ask particular members.
+    /// Fetches a topic's route, bypassing the cache. It asks for the members' own addresses instead of a service
+    /// address: this client follows an election sooner than a load balancer does, and admin commands address particular
+    /// members.
     pub async fn fetch_route(&self, topic: &str) -> Result<TopicRouteData, Error> {
         let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
         let command =
@@ -130,8 +133,8 @@ impl Shared {
         self.scope.narrow_route(route).ok_or_else(|| Error::NoRoute { topic: topic.to_owned() })
     }
 
-    /// Asks all NameServers for a route, and takes the one with the newest epochs and then the most masters. A NameServer
-    /// that is cut off together with a deposed master still names that one, and the topics that were deleted since.
+    /// Requests a route from all NameServers, and returns the one with the newest epochs and then the most masters. A
+    /// NameServer that is partitioned together with a deposed master still lists that master, and topics deleted since.
     async fn ask_for_newest(&self, command: Command) -> Result<Command, Error> {
         let clock = &*self.env.clock;
         let addresses = self.look_up_nameservers().await;
@@ -173,13 +176,14 @@ impl Shared {
         best.map(|(_, answer)| answer).filter(counts).ok_or(failure)
     }
 
-    /// As [`Shared::fetch_route`]; for a topic that does not exist, the route it will have once the broker makes it.
+    /// As [`Shared::fetch_route`], but a missing topic gets the route that it will have once a broker creates it.
     pub async fn fetch_route_or_template(&self, topic: &str, queues: i32) -> Result<Route, Error> {
         match self.fetch_route(topic).await {
             Ok(data) => Ok(Route::new(topic, data)),
             Err(error @ Error::NoRoute { .. }) => {
                 let template = match (self.fetch_route(TEMPLATE_TOPIC).await, group_of_retry_topic(topic)) {
-                    // Brokers create retry topics without a template. The dead letters show which brokers serve the group.
+                    // Brokers create retry topics without a template. The dead-letter topic's route shows which brokers
+                    // serve the group.
                     (Err(_), Some(group)) => self.fetch_route(&dlq_topic(group)).await,
                     (template, _) => template,
                 };
@@ -194,23 +198,24 @@ impl Shared {
         Ok(self.scope.narrow_clusters(self.all_clusters().await?))
     }
 
-    /// All clusters and brokers.
+    /// Fetches all clusters and brokers, regardless of this client's scope.
     pub async fn all_clusters(&self) -> Result<ClusterInfo, Error> {
         read_body(&self.ask_nameservers(Command::request(request::GET_BROKER_CLUSTER_INFO)).await?)
     }
 
-    /// All topics.
+    /// Fetches the names of all topics from a NameServer.
     pub async fn topic_list(&self) -> Result<TopicList, Error> {
         read_body(&self.ask_nameservers(Command::request(request::GET_ALL_TOPIC_LIST_FROM_NAMESERVER)).await?)
     }
 }
 
-/// The epochs of the groups with failover in a route, by broker name.
+/// Reads from a route response the epoch of each replica group with failover, by broker name.
 fn epochs_in(answer: &Command) -> BTreeMap<String, i64> {
     answer.ext(FAILOVER_EPOCHS).and_then(|epochs| from_slice(epochs.as_bytes()).ok()).unwrap_or_default()
 }
 
-/// The newer of two routes has the higher rank. A NameServer that is cut off may still list members that the others have lost.
+/// A sort key for route responses, higher for the newer route. The number of members counts last, because a partitioned
+/// NameServer may still list members that the others have dropped.
 fn rank_of(answer: &Command) -> (i64, usize, bool, usize) {
     let brokers = read_body::<TopicRouteData>(answer).unwrap_or_default().without_standbys().broker_datas;
     let masters = brokers.iter().filter(|broker| broker.broker_addrs.contains_key(&MASTER_ID)).count();
@@ -219,7 +224,7 @@ fn rank_of(answer: &Command) -> (i64, usize, bool, usize) {
     (epochs_in(answer).into_values().fold(0, i64::saturating_add), masters, is_fresh, members)
 }
 
-/// Reads the JSON body of an answer.
+/// Decodes the JSON body of a response.
 pub(super) fn read_body<T: serde::de::DeserializeOwned>(answer: &Command) -> Result<T, Error> {
     from_slice(&answer.body).map_err(|error| Error::Malformed { address: "the server".into(), what: error.to_string() })
 }

@@ -31,14 +31,14 @@ use crate::net::tls::{self, KeyFiles};
 pub struct ClientOptions {
     pub(crate) credentials: Option<Credentials>,
     pub(crate) tls: Option<tls::ClientOptions>,
-    /// The visitor of the HTTP port that the client acts for.
+    /// The caller of the HTTP port on whose behalf this client sends its requests.
     pub(crate) on_behalf: Option<OnBehalf>,
-    /// Set if several clients serve one command.
+    /// The record of unresponsive NameServers, if several clients of one command share it.
     pub(crate) silence: Option<Arc<Silence>>,
 }
 
 impl ClientOptions {
-    /// Plain text, and unsigned requests.
+    /// Returns options without TLS or credentials.
     pub fn new() -> ClientOptions {
         ClientOptions::default()
     }
@@ -54,7 +54,8 @@ impl ClientOptions {
     }
 }
 
-/// Whom a client trusts, and what it presents. The files are PEM, and are reloaded when they change.
+/// The certificates that a client trusts, and its own certificate. The files are PEM, and are reloaded when they
+/// change.
 #[derive(Clone, Debug, Default)]
 pub struct TlsOptions(tls::ClientOptions);
 

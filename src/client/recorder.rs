@@ -1,4 +1,4 @@
-//! Keeps what producers and consumers did and saw in a history file, for `metaq audit`.
+//! Records the events of producers and consumers in a history file, for `metaq audit`.
 //!
 //! Up to [`GATHERED_MAX`] events are buffered. They are written every 100 ms, when the buffer is full, and before each
 //! offset commit. So no broker knows of progress that the history lacks.
@@ -17,15 +17,15 @@ use crate::audit::mark::{number, Fingerprint, FOREIGN, PROPERTY};
 use crate::env::{spawn, Env, File, OpenMode};
 use crate::proto::message::{delay_levels, properties, DelayLevels};
 
-/// Events that wait to be written, at most.
+/// The most events that are buffered before a write.
 const GATHERED_MAX: usize = 16 * 1024;
-/// How often they are written.
+/// How often buffered events are written.
 const PERIOD: Duration = Duration::from_millis(100);
 
 /// A history file of this process. Cheap to clone; one serves any number of clients.
 ///
-/// Recorded messages get a property (`metaqAudit`) that says which one each is and what its body was; others are recorded
-/// by their place when they are consumed.
+/// Each recorded send adds a property (`metaqAudit`) with the message's number and a fingerprint of its body. A
+/// consumed message without it is recorded by its queue and offset.
 ///
 /// ```
 /// # use metaq::client::{Message, Recorder};
@@ -52,12 +52,12 @@ pub struct Recorder {
 
 struct Inner {
     env: Env,
-    /// Tells histories apart, and their messages; not 0, which is no recorder's.
+    /// Identifies this history, and is part of its message numbers. Never 0, which means no recorder.
     id: u32,
     name: String,
     path: PathBuf,
     gathered: Mutex<Gathered>,
-    /// Held while blocks are written, so that they come in order.
+    /// Locked during a write, so that blocks reach the file in order.
     file: Mutex<Output>,
 }
 
@@ -72,7 +72,7 @@ struct Gathered {
 struct Output {
     file: Arc<dyn File>,
     len: u64,
-    /// Why nothing is written any more.
+    /// The write error that ended the recording.
     failed: Option<String>,
 }
 
@@ -99,7 +99,7 @@ impl Recorder {
         let id = env.rng.next_u64() as u32 | 1;
         let name = path.file_stem().map_or_else(String::new, |stem| stem.to_string_lossy().into_owned());
         let mut output = Output { file, len: 0, failed: None };
-        // A history of nothing is a history too.
+        // Write an empty block, so that the file is a valid history even without events.
         let first = Block { recorder: id, name: name.clone(), zero_us: 0, entries: Vec::new() };
         output.write(&first).map_err(|error| Error::File(format!("history {}: {error}", path.display())))?;
         let inner =
@@ -154,14 +154,15 @@ impl Recorder {
         self.gather(|at_us| events.into_iter().map(move |event| Entry::Event(at_us, event)));
     }
 
-    /// Adds entries made of the present time in microseconds.
+    /// Buffers the entries that `entries` builds from the current monotonic time in microseconds. Flushes a full
+    /// buffer.
     fn gather<I: IntoIterator<Item = Entry>>(&self, entries: impl FnOnce(u64) -> I) {
         let full = {
             let mut gathered = self.inner.gathered();
             if gathered.closed {
                 return;
             }
-            // Looked at with the lock held, so that times and order agree.
+            // Read the clock under the lock, so that the entries are in the order of their timestamps.
             let clock = &self.inner.env.clock;
             let wall = clock.now().0;
             let monotonic = clock.monotonic().as_micros() as u64;
@@ -170,12 +171,12 @@ impl Recorder {
             gathered.entries.len() >= GATHERED_MAX
         };
         if full {
-            // Why it failed is told by whoever closes it.
+            // The error is kept, and `close` returns it.
             let _ = self.inner.flush();
         }
     }
 
-    /// Messages are about to be sent: marks them.
+    /// Records the start of a send, and adds the audit property to each message.
     pub(super) fn sending(&self, messages: &mut [Message]) -> Sending {
         let first = {
             let mut gathered = self.inner.gathered();
@@ -194,7 +195,7 @@ impl Recorder {
         Sending { recorder: self.clone(), messages: under_way }
     }
 
-    /// A consumer of `group` is done with messages, or whoever asked for them has them.
+    /// Records that a listener of `group` has consumed these messages, or that a poll has returned them.
     pub(super) fn consumed<'a>(&self, group: &str, messages: impl IntoIterator<Item = &'a Arc<Received>>) {
         let group: Arc<str> = group.into();
         let events = messages.into_iter().flat_map(|message| {
@@ -204,7 +205,7 @@ impl Recorder {
                 Event::Damaged(group.clone(), queue_of(&message.queue), what)
             }))
         });
-        // Not within the lock: bodies are read.
+        // Collect the events before taking the lock, because checking the bodies takes time.
         self.add_all(events.collect::<Vec<_>>());
     }
 
@@ -212,7 +213,7 @@ impl Recorder {
         self.add(Event::HandingBack(group.into(), number_of(message)));
     }
 
-    /// A broker took a message back; it comes again unless it is `hopeless`.
+    /// Records a successful send-back. With `hopeless`, the message is dead-lettered instead of redelivered.
     pub(super) fn handed_back(&self, group: &str, message: &Received, hopeless: bool) {
         let event = if hopeless { Event::GivenUp } else { Event::HandedBack };
         self.add(event(group.into(), number_of(message)));
@@ -222,13 +223,14 @@ impl Recorder {
         self.add(Event::Began(group.into(), (queue_of(queue), offset.max(0) as u64)));
     }
 
-    /// A broker told where a group is in a queue.
+    /// Records the committed offset that a broker reported for a group in a queue.
     pub(super) fn told_offset(&self, group: &str, queue: &MessageQueue, offset: Option<i64>) {
         let offset = offset.and_then(|offset| u64::try_from(offset).ok());
         self.add(Event::Offset(group.into(), queue_of(queue), offset));
     }
 
-    /// An offset is about to be committed: everything before it must be in the file.
+    /// Records the start of a commit, and flushes: all earlier events must be in the file before the broker has the
+    /// offset.
     pub(super) fn committing(&self, group: &str, queue: &MessageQueue, offset: i64) {
         self.add(Event::Committing(group.into(), (queue_of(queue), offset.max(0) as u64)));
         let _ = self.inner.flush();
@@ -292,20 +294,20 @@ async fn write_now_and_then(inner: Weak<Inner>, env: Env) {
 }
 
 impl Drop for Inner {
-    /// Nobody closed it, so it does not end: but what is known is kept.
+    /// Writes the buffered events. Without `close`, the history has no end marker.
     fn drop(&mut self) {
         let _ = self.flush();
     }
 }
 
-/// What a broker's answer to a send promises.
+/// What a successful response to a send guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Promise {
-    /// That the message is stored where the answer says.
+    /// The message is stored at the queue and offset in the response.
     Stored,
-    /// That it will be delivered after this time.
+    /// The message will be delivered after this delay.
     Later(Duration),
-    /// Nothing that could be asked for later.
+    /// Nothing that the audit can check.
     Nothing,
 }
 
@@ -326,20 +328,20 @@ impl Promise {
     }
 }
 
-/// The delay of a level by RocketMQ's default table; a cluster that has another one is not to be recorded with delays.
+/// The delay of a level in RocketMQ's default table. Do not record delayed messages on a cluster with another table.
 fn delay_of(level: i32) -> Option<Duration> {
     let delay_ms = DelayLevels::parse(delay_levels::DEFAULT).ok()?.delay_ms(level)?;
     Some(Duration::from_millis(u64::try_from(delay_ms).ok()?))
 }
 
-/// Messages that are being sent. If nobody says how it ended, nobody knows.
+/// The messages of a send in flight. If this is dropped without `ended`, their outcome is recorded as unknown.
 pub(super) struct Sending {
     recorder: Recorder,
     messages: Vec<(u64, Promise)>,
 }
 
 impl Sending {
-    /// What came of it.
+    /// Records the result of the send.
     pub fn ended(mut self, result: &Result<Vec<Sent>, SendError>) {
         let messages = std::mem::take(&mut self.messages);
         let events: Vec<Event> = match result {
@@ -366,7 +368,7 @@ fn unknown(messages: Vec<(u64, Promise)>) -> impl Iterator<Item = Event> {
 
 fn told((number, promise): (u64, Promise), sent: &Sent) -> Event {
     match promise {
-        // Stored, but not as safely as was asked for: nobody may rely on it.
+        // The fsync or replication did not complete, so the message may still be lost.
         _ if sent.durability != Durability::AsAsked => Event::Unknown(number),
         Promise::Stored => Event::Acknowledged(number, (queue_of(&sent.queue), sent.offset.max(0) as u64)),
         Promise::Later(delay) => Event::Scheduled(number, delay),
@@ -390,7 +392,7 @@ fn number_of(message: &Received) -> u64 {
     fingerprint_of(message).map_or(FOREIGN, |fingerprint| fingerprint.message)
 }
 
-/// What is wrong with a message's body, if anything is and it can be told.
+/// Describes the corruption of a message's body: it cannot be decompressed, or does not match its fingerprint.
 fn damage(message: &Received) -> Option<String> {
     if let Some(error) = &message.body_error {
         return Some(format!("the body at {} cannot be decompressed: {error}", message.offset));

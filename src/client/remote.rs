@@ -13,11 +13,11 @@ use crate::proto::remoting::requests::{
 };
 use crate::proto::remoting::{request, response, Command};
 
-/// How long a server may take to answer.
+/// The usual timeout of a request.
 pub(super) const ANSWER_LIMIT: Duration = Duration::from_secs(3);
 
 impl Shared {
-    /// The address of the master that has a queue; routes are asked again if they do not name it.
+    /// The address of a queue's master. Refreshes the route if the cached one has no master.
     pub async fn master_of(&self, queue: &MessageQueue) -> Result<String, Error> {
         if let Ok(address) = self.master(&queue.broker_name) {
             return Ok(address);
@@ -26,8 +26,8 @@ impl Shared {
         self.master(&queue.broker_name)
     }
 
-    /// The address of the broker that answers for a queue: its master, or a slave while there is none (as RocketMQ's own
-    /// clients do). Routes are asked again if they name neither.
+    /// The address of a queue's master or, as in RocketMQ's clients, of a slave while there is no master. Refreshes the
+    /// route if the cached one has neither.
     pub async fn broker_of(&self, queue: &MessageQueue) -> Result<String, Error> {
         let known = || self.routes().reader(&queue.broker_name, MASTER_ID).map(|(_, address)| address.to_owned());
         if let Some(address) = known() {
@@ -37,20 +37,21 @@ impl Shared {
         known().ok_or_else(|| Error::NoBroker { broker: queue.broker_name.clone() })
     }
 
-    /// Asks the broker that answers for a queue.
+    /// Sends a request to a queue's master, or to a slave while there is no master.
     pub async fn ask_broker(&self, queue: &MessageQueue, command: Command) -> Result<Command, Error> {
         let address = self.broker_of(queue).await?;
         self.ask(&address, command, ANSWER_LIMIT).await
     }
 
-    /// Asks the master of a queue.
+    /// Sends a request to a queue's master.
     pub async fn ask_master(&self, queue: &MessageQueue, command: Command) -> Result<Command, Error> {
         let address = self.master_of(queue).await?;
         self.ask(&address, command, ANSWER_LIMIT).await
     }
 
-    /// The offset that a group has committed for a queue; `None` if it never has, but with `young_is_zero` 0 for a queue whose
-    /// first message is still in memory. Brokers before RocketMQ 5 always answer so.
+    /// Fetches a group's committed offset in a queue, or `None` if it has none. With `young_is_zero`, the broker
+    /// returns 0 instead of none for a young queue, whose first message is still in memory. Brokers before RocketMQ 5
+    /// always do so.
     pub async fn committed(
         &self,
         group: &str,
@@ -71,7 +72,7 @@ impl Shared {
         }
     }
 
-    /// Commits an offset and waits until the broker has taken it.
+    /// Commits an offset, and waits for the broker's response.
     pub async fn commit(&self, group: &str, queue: &MessageQueue, offset: i64) -> Result<(), Error> {
         let header = UpdateConsumerOffset {
             consumer_group: group.into(),

@@ -9,10 +9,10 @@ use super::instance::Shared;
 use super::message::Received;
 use crate::proto::message::properties;
 
-/// Topics whose brokers are known to know this client; beyond, they are told again.
+/// The most topics in `Table::introduced`. At this limit the set is cleared, and their brokers get a heartbeat again.
 const INTRODUCED_MAX: usize = 1024;
 
-/// The requests of one client.
+/// The pending request-reply calls of one client.
 #[derive(Default)]
 pub(super) struct Requests {
     table: Mutex<Table>,
@@ -20,13 +20,13 @@ pub(super) struct Requests {
 
 #[derive(Default)]
 struct Table {
-    /// By correlation id.
+    /// The channel to each waiting caller, by correlation id.
     waiting: BTreeMap<String, oneshot::Sender<Received>>,
     introduced: BTreeSet<String>,
 }
 
 impl Requests {
-    /// A reply came. Nobody may wait for it any more.
+    /// Passes a reply to the caller that waits for it. Drops the reply if there is no such caller.
     pub fn replied(&self, reply: Received) {
         let waiting = reply.property(properties::CORRELATION_ID).and_then(|id| self.table().waiting.remove(id));
         match waiting {
@@ -35,12 +35,12 @@ impl Requests {
         }
     }
 
-    /// Whether the topic's brokers were told of this client.
+    /// Whether the topic's brokers have had a heartbeat from this client, which they need to push replies to it.
     pub fn is_introduced(&self, topic: &str) -> bool {
         self.table().introduced.contains(topic)
     }
 
-    /// The topic's brokers were told of this client. Those that come later are when they are connected to.
+    /// Records that the topic's brokers have had a heartbeat. A broker that is added later gets one on connecting.
     pub fn introduced(&self, topic: &str) {
         let mut table = self.table();
         if table.introduced.len() >= INTRODUCED_MAX {
@@ -54,7 +54,7 @@ impl Requests {
     }
 }
 
-/// One request, which waits for its reply until this is dropped.
+/// A pending request-reply call. Dropping it stops waiting for the reply.
 pub(super) struct Waiting {
     client: Arc<Shared>,
     id: String,
@@ -62,14 +62,14 @@ pub(super) struct Waiting {
 }
 
 impl Waiting {
-    /// From now on a reply with this correlation id is expected.
+    /// Starts waiting for the reply with the correlation id `id`.
     pub fn new(client: &Arc<Shared>, id: &str) -> Waiting {
         let (replies, reply) = oneshot::channel();
         client.requests.table().waiting.insert(id.to_owned(), replies);
         Waiting { client: Arc::clone(client), id: id.to_owned(), reply }
     }
 
-    /// The reply.
+    /// Waits for the reply.
     pub async fn reply(&mut self) -> Option<Received> {
         (&mut self.reply).await.ok()
     }

@@ -14,7 +14,7 @@ pub(crate) struct Scope {
 }
 
 impl Scope {
-    /// Whether no broker is left out.
+    /// Whether the scope includes all brokers.
     pub fn is_all(&self) -> bool {
         self.cluster.is_none() && self.broker.is_none()
     }
@@ -25,7 +25,7 @@ impl Scope {
             && self.broker.as_ref().is_none_or(is_called)
     }
 
-    /// The address of the slave that it names, if it names one of this broker.
+    /// The address in `self.broker`, if it is that of a slave of the replica group `data`.
     pub(super) fn named_slave<'a>(&self, data: &'a BrokerData) -> Option<&'a String> {
         data.broker_addrs.range(1..).map(|(_, address)| address).find(|at| Some(*at) == self.broker.as_ref())
     }
@@ -41,7 +41,7 @@ impl Scope {
         info
     }
 
-    /// `None` if none of its brokers has the topic.
+    /// Removes the brokers outside the scope from a route. Returns `None` if no broker in the scope has the topic.
     pub(super) fn narrow_route(&self, mut route: TopicRouteData) -> Option<TopicRouteData> {
         if self.is_all() {
             return Some(route);

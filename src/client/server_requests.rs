@@ -23,14 +23,14 @@ use crate::proto::remoting::{encode_response, request, response, Head, RawFrame,
 /// Serves the requests of all connections of one client.
 pub(super) struct ServerRequests {
     client: Weak<Shared>,
-    /// Back-checks that may be open at once.
+    /// Limits the back-checks that run at once.
     checks: Arc<Semaphore>,
 }
 
-/// Back-checks that wait for their answers at once. The broker asks again for those beyond.
+/// The most back-checks that run at once. Further ones are refused, and the broker repeats them later.
 const CHECKS_MAX: usize = 256;
 
-/// An answer at hand, or one on its way.
+/// A response that is ready, or a future that yields it.
 enum Reply {
     Now(Response),
     Later(crate::env::BoxFuture<'static, Response>),
@@ -124,7 +124,7 @@ impl Service for ServerRequests {
     ) -> Result<(), String> {
         if head.code == request::CHECK_TRANSACTION_STATE {
             if let Err(error) = self.check(connection, head, frame.body) {
-                // TXN-8: an error, not silence.
+                // Log the failure and respond with an error, so that a lost back-check does not go unnoticed.
                 tracing::warn!(%error, "cannot handle a transaction back-check");
                 return self.write(head, frame, output, Reply::Now(Response::error(response::SYSTEM_ERROR, error)));
             }
@@ -140,8 +140,8 @@ impl Service for ServerRequests {
 }
 
 impl ServerRequests {
-    /// Has the back-check answered by the producer of the message's group: over the connection on which it came, once it
-    /// is known.
+    /// Handles a back-check: runs the checker of the message's producer group in a task, which sends the outcome on the
+    /// same connection.
     fn check(&self, connection: &ConnectionHandle, head: &Head<'_>, body: &[u8]) -> Result<(), String> {
         let header = CheckTransactionState::decode(&head.ext).map_err(|error| error.to_string())?;
         let broker = header.broker_name.unwrap_or_default();
@@ -160,7 +160,7 @@ impl ServerRequests {
             let id = message.message_id();
             let decision = checker(message).await;
             let named = Named { topic: Some(&topic), group: &group, id: &id, offset, position };
-            // If it does not arrive, the broker asks again.
+            // If this request is lost, the broker repeats the back-check.
             let _ = connection.send_one_way(named.end(decision, true).oneway());
             drop(turn);
         });

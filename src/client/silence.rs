@@ -1,6 +1,6 @@
 //! Remembers the NameServers that have let a request time out, so that a command waits for each only once.
 //!
-//! Requests leave a silent NameServer out. A task goes on probing it, and its first response ends that.
+//! Requests skip such a silent NameServer. A task keeps probing it, and it is used again after its first response.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
@@ -12,11 +12,12 @@ use super::remote::ANSWER_LIMIT;
 use crate::env::{spawn, Retry};
 use crate::proto::remoting::{request, Command};
 
-/// A request that fails sooner, as at a closed port, costs too little to be avoided.
+/// A NameServer is skipped only if its request took this long to fail. A faster failure, as at a closed port, is cheap.
 pub(crate) const SLOW_FAILURE: Duration = Duration::from_secs(1);
 /// The pause between two probes of a silent NameServer.
 const PROBE_PAUSE: Duration = Duration::from_millis(100);
-/// How long a failed probe counts. It outlasts the next probe, and the closing of the client that made it.
+/// How long a NameServer is skipped after a failed probe. This outlasts the next probe, and the closing of the client
+/// that probed.
 const SILENT_FOR: Duration = Duration::from_secs(10);
 
 /// The silent NameServers. The clients of one command share it.
@@ -25,7 +26,7 @@ pub(crate) struct Silence(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// Until when each address is left out, in monotonic time.
+    /// Until when each address is skipped, in monotonic time.
     silent_until: BTreeMap<String, Duration>,
     /// The addresses that a task is probing.
     watched: BTreeSet<String>,
@@ -38,7 +39,7 @@ impl Silence {
 }
 
 impl Shared {
-    /// Whether requests leave this NameServer out. If all are silent, none is left out.
+    /// Whether requests skip this NameServer. If all are silent, none is skipped.
     pub fn is_passed_over(&self, nameserver: &str) -> bool {
         let state = self.silence.state();
         let is_silent =
@@ -46,7 +47,7 @@ impl Shared {
         is_silent(nameserver) && !self.all_nameservers().iter().all(|address| is_silent(address))
     }
 
-    /// Asks a NameServer for its brokers, and notes whether it is silent.
+    /// Requests the cluster information from one NameServer, and records whether it is silent.
     pub async fn probe(&self, nameserver: &str) -> Result<Command, Error> {
         let began = self.env.clock.monotonic();
         let answer = self.ask(nameserver, Command::request(request::GET_BROKER_CLUSTER_INFO), ANSWER_LIMIT).await;

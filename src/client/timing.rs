@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::env::Clock;
 
-/// What `future` gives, unless `limit` passes first.
+/// Runs `future` with a timeout. Returns `None` if `limit` passes first.
 pub(super) async fn within<T>(clock: &dyn Clock, limit: Duration, future: impl Future<Output = T>) -> Option<T> {
     let mut future = pin!(future);
     let mut timer = None;
@@ -15,13 +15,13 @@ pub(super) async fn within<T>(clock: &dyn Clock, limit: Duration, future: impl F
         if let Poll::Ready(value) = future.as_mut().poll(cx) {
             return Poll::Ready(Some(value));
         }
-        // Most of what is waited for is there at once, and a timer costs more than that.
+        // Create the timer only now: most futures are ready at once, and a timer costs more than polling them.
         timer.get_or_insert_with(|| clock.sleep(limit)).as_mut().poll(cx).map(|()| None)
     })
     .await
 }
 
-/// The moment after which nobody waits any more, on a node's monotonic clock.
+/// The time at which a wait ends, on the node's monotonic clock.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Deadline(Duration);
 
@@ -30,12 +30,12 @@ impl Deadline {
         Deadline(clock.monotonic().saturating_add(limit))
     }
 
-    /// The moment itself.
+    /// The deadline as a monotonic time.
     pub fn at(self) -> Duration {
         self.0
     }
 
-    /// What is left, at least zero.
+    /// The time left; zero once the deadline has passed.
     pub fn left(self, clock: &dyn Clock) -> Duration {
         self.0.saturating_sub(clock.monotonic())
     }

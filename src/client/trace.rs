@@ -21,23 +21,23 @@ use crate::proto::message::properties;
 use crate::proto::message::system::{is_system_topic, TRACE_TOPIC};
 use crate::proto::message::trace::{Trace, TraceKind};
 
-/// The group in whose name traces are sent.
+/// The producer group that sends trace messages.
 const GROUP: &str = "CLIENT_INNER_TRACE_PRODUCER";
-/// Notes that wait; further ones are left out.
+/// The most buffered trace entries. Further ones are dropped.
 const WAITING_MAX: usize = 2048;
-/// Bytes of one trace message, as RocketMQ's clients have it, and of the keys it is found by.
+/// The body size at which a trace message is sent, as in RocketMQ's clients. `KEYS_MAX` limits its index keys likewise.
 const BODY_MAX: usize = 128_000;
 const KEYS_MAX: usize = 16_000;
-/// How long a note waits for others.
+/// How long a trace entry waits for others to share its message.
 const HOLD: Duration = Duration::from_millis(500);
-/// Kinds of messages, in RocketMQ's numbers.
+/// RocketMQ's codes for the message type in a trace.
 const PLAIN: i32 = 0;
 const HALF: i32 = 1;
 const DELAYED: i32 = 3;
-/// How long a client that ends waits for its last notes.
+/// How long a closing client waits for its last trace entries to be sent.
 const FLUSH_LIMIT: Duration = Duration::from_secs(3);
 
-/// Takes notes.
+/// Queues trace entries for the task that sends them.
 pub(super) struct Tracer {
     topic: String,
     notes: mpsc::Sender<Note>,
@@ -46,7 +46,7 @@ pub(super) struct Tracer {
 
 enum Note {
     Trace(Box<Trace>),
-    /// Tell when all before it is written.
+    /// Signals the sender once all earlier entries have been sent.
     Flush(oneshot::Sender<()>),
 }
 
@@ -89,7 +89,7 @@ impl Tracer {
         }
     }
 
-    /// Waits until what was noted is written, a moment at most.
+    /// Waits until the queued entries have been sent, for `FLUSH_LIMIT` at most.
     pub async fn flush(&self, clock: &dyn Clock) {
         let (written, waits) = oneshot::channel();
         within(clock, FLUSH_LIMIT, async {
@@ -102,12 +102,12 @@ impl Tracer {
 }
 
 impl Shared {
-    /// The tracer, unless it is the trace itself that is sent or consumed.
+    /// The tracer for messages of `topic`. `None` if tracing is off, or for the trace topic and system topics.
     fn tracer_for(&self, topic: &str) -> Option<&Tracer> {
         self.tracer.get().filter(|tracer| tracer.topic != topic && !is_system_topic(topic))
     }
 
-    /// A send begins, of one message or of a batch; the properties are those of the message.
+    /// Starts the trace of a send of one message or a batch. `text` holds the message's encoded properties.
     pub fn trace_sending(
         &self,
         group: &str,
@@ -135,12 +135,12 @@ impl Shared {
         })
     }
 
-    /// It has ended.
+    /// Completes the trace of a send with its result.
     pub fn trace_sent(&self, sending: Sending, result: &Result<Vec<Sent>, SendError>) {
         let Some(tracer) = self.tracer.get() else { return };
         let first = result.as_ref().ok().and_then(|sent| sent.first());
         let region = match first {
-            // A broker that wants no traces says so.
+            // The broker has turned tracing off in its response.
             Some(Sent { trace_region: None, .. }) => return,
             Some(Sent { trace_region: Some(region), .. }) => region.clone(),
             None => String::new(),
@@ -166,7 +166,7 @@ impl Shared {
         });
     }
 
-    /// A listener gets messages. What the broker marked as not to be traced is left out.
+    /// Traces the start of a listener call. Skips messages that the broker has marked as not to be traced.
     pub fn trace_consuming(&self, group: &str, batch: &[Arc<Received>]) -> Option<Consuming> {
         let tracer = self.tracer_for(&batch.first()?.topic)?;
         let request_id = self.keys.next(self.env.clock.now());
@@ -189,7 +189,7 @@ impl Shared {
         Some(Consuming { group: group.to_owned(), request_id, messages })
     }
 
-    /// It is done with them.
+    /// Traces the end of a listener call.
     pub fn trace_consumed(&self, consuming: Consuming, code: ConsumeCode, took: Duration) {
         let Some(tracer) = self.tracer.get() else { return };
         for message in &consuming.messages {
@@ -209,7 +209,7 @@ impl Shared {
     }
 }
 
-/// A send under way.
+/// The trace data of a send in flight.
 pub(super) struct Sending {
     at: i64,
     began: Duration,
@@ -222,14 +222,14 @@ pub(super) struct Sending {
     message_type: i32,
 }
 
-/// A call of a listener under way.
+/// The trace data of a running listener call.
 pub(super) struct Consuming {
     group: String,
     request_id: String,
     messages: Vec<Arc<Received>>,
 }
 
-/// How a call of a listener ended, in RocketMQ's numbers.
+/// The result of a listener call, as RocketMQ's traces encode it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ConsumeCode {
     Success = 0,
@@ -237,7 +237,7 @@ pub(super) enum ConsumeCode {
     Failed = 4,
 }
 
-/// Writes notes for as long as the client lives.
+/// Batches trace entries and sends them to `topic`, until the client is dropped.
 async fn write(client: Weak<Shared>, clock: Arc<dyn Clock>, topic: String, mut notes: mpsc::Receiver<Note>) {
     while let Some(note) = notes.recv().await {
         let deadline = Deadline::after(&*clock, HOLD);
@@ -261,7 +261,7 @@ async fn write(client: Weak<Shared>, clock: Arc<dyn Clock>, topic: String, mut n
     }
 }
 
-/// Notes that share a message.
+/// The trace entries that are sent in one message.
 #[derive(Default)]
 struct Batch {
     body: String,

@@ -9,14 +9,15 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use super::compression::{unpack_within, UnpackError, UNPACKED_MAX};
 use super::message::Received;
 
-/// Unpacked bytes of one batch: one poll, or one call of a listener. The longest body fits.
+/// The most decompressed bytes of one poll or one listener call. The largest allowed body fits.
 const BATCH_BYTES_MAX: u64 = UNPACKED_MAX;
-/// Unpacked bytes of all listener calls of one consumer, and of one query: 64 bodies of 4 MiB, a broker's default maximum.
+/// The most decompressed bytes in all listener calls of one consumer, or in one query. This is 64 bodies of 4 MiB, a
+/// broker's default maximum.
 const TOTAL_BYTES_MAX: u64 = 256 << 20;
 
 impl Received {
-    /// This message with its body unpacked, if [`UnpackError::Deferred`] says that it is still packed. Afterwards
-    /// `body_error` is `None` or the reason why the body cannot be unpacked.
+    /// Returns this message with its body decompressed, if [`UnpackError::Deferred`] says that it is still compressed.
+    /// Afterwards `body_error` is `None`, or the reason why decompression failed.
     pub fn unpacked(&self) -> Cow<'_, Received> {
         Allowance(UNPACKED_MAX).unpack(self)
     }
@@ -33,11 +34,11 @@ impl Received {
     }
 }
 
-/// Bytes that may still be unpacked.
+/// A budget of decompressed bytes, which each decompressed body reduces.
 pub(crate) struct Allowance(u64);
 
 impl Allowance {
-    /// For messages that are listed together: the bound of a query, or `bytes` if that is less.
+    /// The budget for a list of messages: `bytes`, but at most `TOTAL_BYTES_MAX`.
     pub(crate) fn of_list(bytes: usize) -> Allowance {
         Allowance(TOTAL_BYTES_MAX.min(bytes as u64))
     }
@@ -49,7 +50,8 @@ impl Allowance {
         }
     }
 
-    /// The message unpacked, or still [`UnpackError::Deferred`] if it does not fit.
+    /// Returns the message with its body decompressed. It stays [`UnpackError::Deferred`] if the body exceeds the
+    /// budget.
     fn unpack<'a>(&mut self, message: &'a Received) -> Cow<'a, Received> {
         if !message.is_deferred() {
             return Cow::Borrowed(message);
@@ -66,14 +68,14 @@ impl Allowance {
     }
 }
 
-/// Unpacks the results of a query as far as its allowance goes.
+/// Decompresses the results of a query. Bodies that exceed the query's budget stay compressed.
 pub(super) fn unpack_list(messages: &mut [Received]) {
     let mut allowance = Allowance::of_list(usize::MAX);
     messages.iter_mut().for_each(|message| allowance.apply(message));
 }
 
-/// Unpacks messages in place, and removes those from the first one on that does not fit the batch. The first always fits.
-/// Returns the unpacked bytes.
+/// Decompresses messages in place, and truncates `batch` at the first one that exceeds `BATCH_BYTES_MAX` in total. The
+/// first message always fits. Returns the decompressed bytes.
 pub(super) fn unpack_batch(batch: &mut Vec<Arc<Received>>) -> u64 {
     let mut allowance = Allowance(BATCH_BYTES_MAX);
     let mut fits = |message: &mut Arc<Received>| {
@@ -88,7 +90,7 @@ pub(super) fn unpack_batch(batch: &mut Vec<Arc<Received>>) -> u64 {
     BATCH_BYTES_MAX - allowance.0
 }
 
-/// The unpacked bytes that the listener calls of one consumer hold together.
+/// Limits the decompressed bytes that all listener calls of one consumer hold together.
 pub(super) struct UnpackBudget(Semaphore);
 
 impl Default for UnpackBudget {
@@ -98,12 +100,12 @@ impl Default for UnpackBudget {
 }
 
 impl UnpackBudget {
-    /// [`unpack_batch`], once there is room. The permit is to be held while the unpacked messages are.
+    /// Waits for room in the budget, then calls [`unpack_batch`]. Hold the permit for as long as the messages.
     pub(super) async fn unpack(&self, batch: &mut Vec<Arc<Received>>) -> Option<SemaphorePermit<'_>> {
         if !batch.iter().any(|message| message.is_deferred()) {
             return None;
         }
-        // A body's length is known only afterwards. Nobody closes the semaphore.
+        // Reserve a full batch, since the decompressed size is known only afterwards. The semaphore is never closed.
         let mut whole_batch = self.0.acquire_many(BATCH_BYTES_MAX as u32).await.ok()?;
         whole_batch.split(unpack_batch(batch) as usize)
     }

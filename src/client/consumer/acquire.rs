@@ -30,7 +30,8 @@ impl State {
     /// Starts consuming `queues`: locks them for an orderly consumer, finds their start offsets, and spawns their
     /// tasks.
     ///
-    /// Returns false if a queue could not be acquired. A start offset is never guessed (OFF-1).
+    /// Returns false if a queue could not be acquired. A start offset is never guessed, since a wrong one would skip or
+    /// repeat messages.
     pub async fn acquire(&mut self, queues: Vec<MessageQueue>) -> bool {
         let wanted = queues.len();
         let locked = if self.core.needs_locks() { self.locked(&queues).await } else { unlocked(queues) };
@@ -148,7 +149,7 @@ impl State {
     }
 
     /// Shuts the consumer down. Waits up to `grace` for running listener calls and cancels the rest. Then commits
-    /// offsets, unlocks the queues and leaves the group (OFF-10, REB-4).
+    /// offsets, unlocks the queues and leaves the group, so that other members can take over at once.
     pub async fn stop(&mut self, grace: Duration) {
         let core = Arc::clone(&self.core);
         core.listener_calls.stop();
@@ -214,8 +215,7 @@ fn unlocked(queues: Vec<MessageQueue>) -> Vec<(MessageQueue, Option<Duration>)> 
 }
 
 /// Returns a queue's start offset and its committed offset. With auto-commit, a start at the queue's end or at a time
-/// is committed at once. Otherwise a restart before the first commit could skip the messages that arrived meanwhile
-/// (OFF-8).
+/// is committed at once. Otherwise a restart before the first commit could skip the messages that arrived meanwhile.
 async fn find_start(core: &Core, queue: &MessageQueue) -> Result<(i64, Option<i64>), Error> {
     let committed = core.offsets.read(&core.client, &core.group, queue, core.settings.consume_from).await?;
     if let Some(recorder) = core.recorder() {

@@ -146,8 +146,8 @@ async fn call<'a>(core: &'a Core, owned: &OwnedQueue, batch: &[Arc<Received>]) -
     let clock = &*core.client.env.clock;
     let began = core.now();
     let traced = core.client.trace_consuming(&core.group, batch);
-    // A call that times out is cancelled at its next await, so it cannot overlap with its retry (RTY-4). The timeout
-    // excludes the time in the pending queue (RTY-5).
+    // A call that times out is cancelled at its next await, so it cannot overlap with its retry. The timeout excludes
+    // the time in the pending queue.
     let call = within(clock, core.settings.consume_timeout, listener(batch.to_vec()));
     let verdict = core.listener_calls.unless_ended(call).await?;
     let took = core.now().saturating_sub(began);

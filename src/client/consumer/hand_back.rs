@@ -23,7 +23,7 @@ const FIRST_LEVEL: i32 = 3;
 const COMPRESS_ABOVE: usize = 4096;
 
 /// Asks the message's broker to retry its stored copy (CONSUMER_SEND_MSG_BACK). If that fails, sends a copy to the
-/// retry topic. After `Ok`, the offset may pass the message (RTY-1, RTY-6).
+/// retry topic. Only after `Ok` may the offset pass the message.
 pub(super) async fn hand_back(core: &Core, message: &Received, level: i32) -> Result<(), Error> {
     let Some(recorder) = core.recorder() else { return give_back(core, message, level).await };
     recorder.handing_back(&core.group, message);

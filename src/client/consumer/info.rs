@@ -113,7 +113,7 @@ impl GroupMember for Member {
     }
 }
 
-/// Body of GET_CONSUMER_RUNNING_INFO's answer.
+/// The body of the response to GET_CONSUMER_RUNNING_INFO.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct RunningInfo {

@@ -20,7 +20,7 @@ use crate::proto::remoting::{request, Command};
 const LEASE: Duration = Duration::from_secs(30);
 /// How often locks are renewed.
 const RENEWAL: Duration = Duration::from_secs(10);
-/// How long a broker may take to answer.
+/// The timeout of a lock or unlock request.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
 
 /// Renews a consumer's locks until it has shut down. This is a separate task, so that a slow rebalance cannot let them

@@ -22,7 +22,7 @@ pub(super) enum Offsets {
     Brokers,
     /// Nowhere: a reader without a group commits no offsets.
     Nowhere,
-    /// In a local file, in broadcasting mode. It keeps the offsets of queues whose broker is down (OFF-9).
+    /// In a local file, in broadcasting mode. It keeps the offsets of queues whose broker is down.
     Local(LocalOffsets),
 }
 
@@ -32,7 +32,7 @@ pub(super) struct LocalOffsets {
 }
 
 impl LocalOffsets {
-    /// Reads `directory/group/offsets.json`, the form of the Java client.
+    /// Reads `directory/group/offsets.json`, which has the Java client's format.
     pub fn open(env: &Env, directory: &Path, group: &str) -> Result<LocalOffsets, Error> {
         let path = directory.join(group).join("offsets.json");
         let (file, loaded) = ConfigFile::open(env.disk.clone(), path, FILE_LEN_MAX, from_file::<ResetOffsetBody>)

@@ -105,7 +105,7 @@ pub(super) async fn revoked(owned: &OwnedQueue) {
 }
 
 /// Completes when a running pull must be abandoned: the queue is revoked, or the subscription has changed. A long poll
-/// with the old filter would skip messages that the new one wants (SUB-3).
+/// with the old filter would skip messages that the new one wants.
 async fn interrupted(core: &Core, owned: &OwnedQueue, version: i64) {
     let current = || core.subscriptions().get(&owned.queue.topic).map_or(0, |subscription| subscription.sub_version);
     while !owned.is_dropped() && current() == version {
@@ -178,7 +178,7 @@ pub(super) fn read_answer(
     }
 }
 
-/// Whether a message has a subscribed tag. Brokers compare only tag hashes, which can collide (SUB-2).
+/// Whether a message has a subscribed tag. Brokers compare only tag hashes, which can collide.
 pub(in crate::client) fn wants(subscription: &SubscriptionData, message: &Received) -> bool {
     subscription.expression_type != ExpressionType::Tag
         || subscription.tags_set.is_empty()

@@ -131,8 +131,8 @@ impl PushConsumerBuilder {
         self
     }
 
-    /// Where a broadcasting member keeps its offsets: `directory/group/offsets.json`. By default
-    /// `~/.rocketmq_offsets/ADDRESS@DEFAULT`, as the Java client has it. Two members on one machine need two directories.
+    /// Where a broadcasting member keeps its offsets: `directory/group/offsets.json`. The default directory is the Java
+    /// client's, `~/.rocketmq_offsets/ADDRESS@DEFAULT`. Two members on one machine need two directories.
     pub fn local_offsets(mut self, directory: impl Into<PathBuf>) -> Self {
         self.setup.local_offsets = directory.into();
         self

@@ -16,7 +16,7 @@ use crate::proto::remoting::{request, response, Command};
 
 /// How long a failing pull is retried. It is long enough to outlast an election.
 const RETRY_LIMIT: Duration = Duration::from_secs(30);
-/// metaq's own bit of a pull's sysFlag: the queue may be one that the topic has lost.
+/// metaq's own bit of a pull's `sysFlag`: the pull may read a queue that was removed from the topic.
 const REMOVED_QUEUE: i32 = 0x4000_0000;
 
 /// Reads the messages of one topic that match an expression.
@@ -27,7 +27,7 @@ pub(crate) struct Scanner {
 }
 
 impl Scanner {
-    /// The most messages of one pull. Brokers give no more by default.
+    /// The most messages in one pull. By default, brokers return no more than this.
     pub const BATCH: i64 = 32;
 
     pub async fn new(client: &Client, topic: &str, kind: ExpressionType, expression: &str) -> Result<Scanner, Error> {
@@ -37,8 +37,8 @@ impl Scanner {
         Ok(Scanner { client: Arc::clone(&client.shared), subscription, sys_flag: HAS_SUBSCRIPTION })
     }
 
-    /// A scanner that also reads the queues that the topic has lost. No broker checks the expression before the first
-    /// pull, because that needs a right to the tools' group.
+    /// Creates a scanner that also reads queues that were removed from the topic. No broker checks the expression
+    /// before the first pull, because that check needs a right on the tools' consumer group.
     pub fn with_removed_queues(
         client: &Client,
         topic: &str,

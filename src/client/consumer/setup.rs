@@ -184,7 +184,8 @@ impl Core {
         Ok(())
     }
 
-    /// Changes a subscription while the consumer runs, or with `None` ends it. When this returns, brokers have been told.
+    /// Changes a subscription while the consumer runs, or removes it if `tags` is `None`. Returns after a heartbeat has
+    /// announced the change to the brokers.
     pub async fn resubscribe(&self, topic: &str, tags: Option<&str>) -> Result<(), Error> {
         check_subscribed(topic)?;
         {

@@ -22,14 +22,14 @@ use crate::proto::message::RecallHandle;
 use crate::proto::remoting::requests::{RecallMessage, SendHeader, SendNames, SendResponse};
 use crate::proto::remoting::{request, response, Command, Text};
 
-/// The region of brokers that name none.
+/// The region in traces if the broker's response names none.
 const DEFAULT_REGION: &str = "DefaultRegion";
-/// How long to wait before a route that went away is asked for again.
+/// The pause between fetches of a route that has disappeared or lacks a master.
 const ROUTE_PAUSE: Duration = Duration::from_millis(100);
-/// Topics whose turn a producer remembers.
+/// The most topics for which a producer keeps a round-robin counter.
 const ROBINS_MAX: usize = 10_000;
 
-/// Where an attempt has put a packet.
+/// Where the broker has stored a packet, from the response to a successful attempt.
 #[derive(Clone)]
 struct Placed {
     offset_ids: String,
@@ -41,13 +41,13 @@ struct Placed {
 }
 
 impl Inner {
-    /// The route to send by, that of the template for a topic that does not exist yet.
+    /// Returns the route for a send. A topic that does not exist yet gets the route of the template topic.
     pub async fn route(&self, topic: &str) -> Result<Arc<Route>, Error> {
         self.client.route_to_send(topic, self.settings.default_queues).await
     }
 
-    /// The route within what time there is. What will come back is waited for: a route that was there before and is not
-    /// now, because the only broker restarts, and the master of one whose brokers have none, because a slave takes its place.
+    /// Returns the route for a send, before `deadline`. It waits out two temporary conditions: a route that has
+    /// disappeared because its only broker restarts, and a route without a master while a slave takes over.
     pub async fn route_in_time(&self, topic: &str, deadline: Deadline) -> Result<Arc<Route>, Error> {
         let clock = &*self.client.env.clock;
         if let Some(route) = self.client.known_route(topic).filter(|route| !route.lacks_master()) {
@@ -112,7 +112,7 @@ impl Inner {
                 self.choices().latency.on_failure(&queue.broker_name, now);
             }
             let is_elected = failure != Failure::Final && self.client.has_failover(&queue.broker_name);
-            // With no other broker to turn to, the send waits for the election as it does for a route.
+            // With no other broker to try, the send waits for the election, as it does for a missing route.
             let has_failed_before = failed.iter().any(|attempt| attempt.broker == queue.broker_name);
             let awaits_master = is_elected && (!others || has_failed_before || matches!(target, Target::Queue(_)));
             if is_elected && met_no_master(&error) {
@@ -134,7 +134,7 @@ impl Inner {
         }
     }
 
-    /// Sends a packet once and waits for nothing.
+    /// Sends a packet one-way: a single attempt, without a response.
     pub async fn throw(&self, packet: &Packet) -> Result<(), SendError> {
         let deadline = self.deadline();
         let route = self.route_in_time(&packet.topic, deadline).await?;
@@ -195,7 +195,7 @@ impl Inner {
         })
     }
 
-    /// Takes back a message that waits, at the broker that holds it; its unique key.
+    /// Recalls a timed message at the broker that holds it, and returns its message id.
     pub async fn recall(&self, topic: &str, handle: &str) -> Result<String, Error> {
         let invalid = || Error::Invalid(format!("`{handle}` is not a valid recall handle"));
         let broker = RecallHandle::decode(handle).ok_or_else(invalid)?.broker;
@@ -215,7 +215,7 @@ impl Inner {
         Ok(answer.ext("msgId").unwrap_or_default().to_owned())
     }
 
-    /// What to send but for the body.
+    /// Builds the send request for a packet, without the body.
     fn command(&self, packet: &Packet, queue: &MessageQueue) -> Command {
         let header = SendHeader {
             producer_group: self.group.as_str().into(),
@@ -239,7 +239,8 @@ impl Inner {
         Command::request(code).with_ext(&(SendNames::V2, &header))
     }
 
-    /// After an error that may come of an old route, fetches it anew: at once where the next attempt needs it.
+    /// Refreshes the route after an error that a stale route may have caused. Waits for it only if the next attempt
+    /// needs it.
     async fn refresh_route_after(&self, topic: &str, error: &Error) {
         match error {
             Error::NoBroker { .. } | Error::Refused { code: response::TOPIC_NOT_EXIST, .. } => {
@@ -258,7 +259,7 @@ impl Inner {
     ) -> Result<(SemaphorePermit<'_>, SemaphorePermit<'_>), SendError> {
         let clock = &*self.client.env.clock;
         let kib = (packet.body.len() / 1024).min(self.settings.in_flight_bytes_max / 1024) as u32;
-        // Mostly there is room, and nobody to wait behind.
+        // Fast path: usually permits are free, and no other send waits for them.
         if let (Ok(message), Ok(kib)) = (self.messages.try_acquire(), self.kib.try_acquire_many(kib)) {
             return Ok((message, kib));
         }
@@ -281,7 +282,7 @@ impl Inner {
     }
 }
 
-/// Whether an attempt ended before any master had the request.
+/// Whether an attempt failed before any master accepted the request.
 fn met_no_master(error: &Error) -> bool {
     matches!(error, Error::Unreachable { .. } | Error::NoBroker { .. } | Error::Refused { code: response::GO_AWAY, .. })
 }
@@ -313,7 +314,7 @@ fn results(packet: Packet, queue: &MessageQueue, mut placed: Placed, failed: Vec
 }
 
 impl Placed {
-    /// The result for the one message placed here.
+    /// Builds the send result of one message.
     fn sent(self, message_id: String, queue: MessageQueue, failed_attempts: Vec<Attempt>) -> Sent {
         Sent {
             message_id,

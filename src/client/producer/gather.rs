@@ -12,20 +12,20 @@ use crate::client::Message;
 use crate::env::spawn;
 use crate::proto::message::{batch::ITEM_OVERHEAD, properties};
 
-/// What the messages of a batch have in common: topic, and whether they wait.
+/// The key of a batch: its messages have the same topic and the same `WAIT` property.
 type Kind = (String, Option<String>);
 
-/// A message that waits for its batch, and who waits for it.
+/// A message in an open batch, and the channel for its send result.
 pub(super) struct Waiting {
     message: Message,
     reply: oneshot::Sender<Result<Sent, SendError>>,
 }
 
-/// The batches of one producer that are open.
+/// The open batches of one producer.
 pub(super) type Gathering = Accumulator<Kind, Waiting>;
 
 impl Producer {
-    /// Sends a message with others.
+    /// Adds a message to an automatic batch, and waits for the result of that batch's send.
     pub(super) async fn gather(&self, message: Message) -> Result<Sent, SendError> {
         let settings = &self.inner.settings;
         message.check(settings.body_max)?;
@@ -63,7 +63,7 @@ impl Inner {
             1 => self.send_one(messages.remove(0), Target::Any, self.deadline()).await.map(|sent| vec![sent]),
             _ => self.send_batch(messages).await,
         };
-        // Whoever stopped waiting meanwhile is not told.
+        // A caller may have been cancelled meanwhile, so a closed channel is ignored.
         match sent {
             Ok(sent) => replies.into_iter().zip(sent).for_each(|(reply, sent)| drop(reply.send(Ok(sent)))),
             Err(error) => replies.into_iter().for_each(|reply| drop(reply.send(Err(error.clone())))),
@@ -71,7 +71,7 @@ impl Inner {
     }
 }
 
-/// Bytes of a message within a batch, with its unique key.
+/// The estimated size of a message in an encoded batch, including its message id.
 fn size_of(message: &Message) -> usize {
     const KEY_LEN: usize = 64;
     let properties: usize = message.properties.iter().map(|(name, value)| name.len() + value.len() + 2).sum();

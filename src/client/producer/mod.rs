@@ -68,17 +68,17 @@ pub struct Producer {
 struct Inner {
     client: Arc<Shared>,
     group: String,
-    /// Its place in the group; none for what the library sends itself.
+    /// The producer's membership of its group. `None` for the library's internal sends, such as traces.
     membership: Option<Membership>,
     settings: Settings,
     choices: Mutex<Choices>,
     gathering: Mutex<Gathering>,
-    /// Messages, and KiB of their bodies, that may be under way.
+    /// Limits the sends in flight. `kib` limits the size of their bodies, in KiB.
     messages: Semaphore,
     kib: Semaphore,
 }
 
-/// What queues are chosen by.
+/// The state for choosing a queue: the brokers' latencies, and a round-robin counter for each topic.
 #[derive(Default)]
 struct Choices {
     latency: LatencyTable,
@@ -173,7 +173,7 @@ impl Producer {
     /// Only failures before the message was handed to a connection.
     pub async fn send_oneway(&self, mut message: Message) -> Result<(), SendError> {
         message.check(self.inner.settings.body_max)?;
-        // Nobody will say what came of it.
+        // A one-way send has no result, so its outcome is recorded as unknown.
         drop(self.inner.recorded(from_mut(&mut message)));
         let packet = Packet::of_message(message, &self.inner.client, &self.inner.settings);
         self.inner.throw(&packet).await
@@ -211,7 +211,7 @@ impl Producer {
 }
 
 impl Inner {
-    /// When a send that begins now is given up.
+    /// The deadline of a send that starts now.
     fn deadline(&self) -> Deadline {
         Deadline::after(&*self.client.env.clock, self.settings.timeout)
     }
@@ -224,7 +224,7 @@ impl Inner {
         sent.pop().ok_or_else(|| Error::Malformed { address: "the broker".into(), what: "no result".into() }.into())
     }
 
-    /// Sends a message and tells neither recorder nor trace.
+    /// Sends a message without recording it for the audit or tracing it.
     async fn send_unnoticed(&self, message: Message, target: Target) -> Result<Sent, SendError> {
         message.check(self.settings.body_max)?;
         let mut sent =
@@ -238,7 +238,7 @@ impl Inner {
         self.deliver_recorded(packet, Target::Any, self.deadline(), recorded).await
     }
 
-    /// Tells the recorder, if there is one, of messages that are about to be sent.
+    /// Records the start of a send, if the client has a recorder.
     fn recorded(&self, messages: &mut [Message]) -> Option<Sending> {
         self.client.recorder.get().map(|recorder| recorder.sending(messages))
     }
@@ -269,7 +269,7 @@ impl Inner {
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        // Whoever wants the brokers told at once calls `close`.
+        // Dropping does not unregister from the brokers. Only `close` does that at once.
         if let Some(membership) = self.membership {
             self.client.members().producers.free(&self.group, membership);
         }

@@ -15,14 +15,14 @@ use crate::client::{Client, CompressionType, Error, Message};
 use crate::proto::message::names::validate_group;
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
-/// The longest that anything may be told to take.
+/// The upper limit of the `timeout` option.
 const TIME_MAX: Duration = Duration::from_secs(60 * 60);
-/// Nothing longer travels.
+/// The upper limit of the size options. A larger body does not fit in a frame.
 const BODY_MAX: usize = MAX_FRAME_LEN;
-/// Most queues that a broker gives a topic.
+/// The most queues that a topic can have on one broker.
 const QUEUES_MAX: i32 = 16_384;
 
-/// What a producer does. The defaults are those of RocketMQ's clients.
+/// A producer's options. The defaults are those of RocketMQ's clients.
 #[derive(Clone, Debug)]
 pub(super) struct Settings {
     pub timeout: Duration,
@@ -37,7 +37,7 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    /// That every option lies in its range.
+    /// Checks that every option is in its range.
     fn check(&self) -> Result<(), Error> {
         let millisecond = Duration::from_millis(1);
         in_range("timeout", self.timeout, millisecond..=TIME_MAX)?;
@@ -190,7 +190,7 @@ impl ProducerBuilder {
         Ok(self.build(Some(membership)))
     }
 
-    /// Sends a message of the library's own in the name of a group that nobody joins: no recorder and no trace is told.
+    /// Sends one of the library's internal messages, without joining the group, recording or tracing.
     pub(in crate::client) async fn send_unnoticed(self, message: Message) -> Result<(), SendError> {
         let producer = self.build(None);
         producer.inner.send_unnoticed(message, Target::Any).await.map(drop)

@@ -12,23 +12,23 @@ use crate::client::instance::Shared;
 use crate::env::Millis;
 use crate::proto::message::{batch, names, properties};
 
-/// What is sent.
+/// The body and header fields of one send request.
 pub(super) struct Packet {
     pub topic: String,
-    /// Every attempt sends this one.
+    /// The encoded body, which all attempts share.
     pub body: Arc<Vec<u8>>,
     pub properties: String,
     pub sys_flag: i32,
     pub flag: i32,
     pub born_at: Millis,
-    /// The unique key of each message in it.
+    /// The id (`UNIQ_KEY`) of each message in the packet.
     pub ids: SmallVec<[String; 1]>,
     pub is_batch: bool,
-    /// It answers a request, and goes on to the client that waits for it.
+    /// Whether this is the reply of a request-reply call, which the broker pushes to the requesting client.
     pub is_reply: bool,
 }
 
-/// Whether a message may share a batch with others: RocketMQ delays no batches, and hands none back.
+/// Whether a message may be batched. RocketMQ supports neither delays nor retry topics for batches.
 pub(super) fn fits_a_batch(message: &Message) -> bool {
     !message.properties.contains_key(properties::DELAY)
         && !message.properties.keys().any(|name| name.starts_with("TIMER_") || name == "__STARTDELIVERTIME")

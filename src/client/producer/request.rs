@@ -14,7 +14,7 @@ use crate::client::requests::Waiting;
 use crate::client::timing::{within, Deadline};
 use crate::proto::message::properties;
 
-/// What replies say they are.
+/// The value of the message type property that marks a reply.
 pub(super) const REPLY: &str = "reply";
 
 /// Why [`Producer::request`] got no reply.
@@ -91,7 +91,7 @@ impl Producer {
             .property(properties::TTL, limit.as_millis().to_string());
         let sent =
             within(clock, deadline.left(clock), self.inner.send_one(message, Target::Any, self.inner.deadline())).await;
-        // If somebody may have got it all the same, the reply would say so.
+        // Fail now only if the request is certainly not stored. Otherwise a reply may still arrive.
         if let Some(Err(error)) = sent.as_ref().filter(|sent| sent.as_ref().is_err_and(|error| !error.may_be_stored()))
         {
             return Err(RequestError::NotSent(error.clone()));
@@ -125,14 +125,14 @@ impl Producer {
         self.inner.send_unnoticed(reply, Target::Queue(queue)).await
     }
 
-    /// Sees to it that the topic's brokers know this client, so that they can hand it replies.
+    /// Sends a heartbeat before the first request to a topic, so that its brokers can push replies to this client.
     async fn introduce(&self, topic: &str, deadline: Deadline) -> Result<(), SendError> {
         let client: &Arc<Shared> = &self.inner.client;
         if client.requests.is_introduced(topic) {
             return Ok(());
         }
         self.inner.route_in_time(topic, deadline).await?;
-        // A broker that hangs leaves time to ask by another.
+        // Wait only half of the time, so that a hanging broker leaves time to send the request through another.
         let clock = &*client.env.clock;
         if within(clock, deadline.left(clock) / 2, client.heartbeat_all()).await.is_some() {
             client.requests.introduced(topic);

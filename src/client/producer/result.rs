@@ -26,7 +26,7 @@ pub struct Sent {
     pub durability: Durability,
     /// Earlier attempts that failed. One with an unknown outcome may have stored a duplicate.
     pub failed_attempts: Vec<Attempt>,
-    /// The broker's region, if it wants traces.
+    /// The broker's region, for the message trace. `None` if the broker has tracing off.
     pub(in crate::client) trace_region: Option<String>,
 }
 
@@ -44,7 +44,7 @@ pub enum Durability {
 }
 
 impl Durability {
-    /// What a response code says; `None` if it says that nothing is stored.
+    /// The durability that a send's response code reports. `None` for an error code.
     pub(super) fn of_code(code: i32) -> Option<Durability> {
         match code {
             response::SUCCESS => Some(Durability::AsAsked),

@@ -14,7 +14,7 @@ use crate::proto::message::{ids, properties, sys_flag};
 use crate::proto::remoting::requests::EndTransaction;
 use crate::proto::remoting::{request, Command};
 
-/// How long the broker may take to say that it has taken a decision.
+/// The timeout of an END_TRANSACTION request.
 const END_LIMIT: Duration = Duration::from_secs(3);
 
 /// The outcome of a local transaction.
@@ -29,7 +29,7 @@ pub enum LocalTransaction {
 }
 
 impl LocalTransaction {
-    /// As END_TRANSACTION says it.
+    /// The outcome as END_TRANSACTION encodes it.
     pub(in crate::client) fn code(self) -> i32 {
         match self {
             LocalTransaction::Commit => sys_flag::TRANSACTION_COMMIT,
@@ -104,7 +104,7 @@ impl ProducerBuilder {
         });
         let producer = self.join(Some(checker))?;
         let client = Arc::clone(&producer.inner.client);
-        // Transactions of an earlier process may wait for their answers.
+        // Register with all masters now: an earlier process may have left transactions that wait for a back-check.
         spawn(async move {
             client.find_askers().await;
             client.heartbeat_all().await;
@@ -168,7 +168,7 @@ impl Inner {
         sent.pop().ok_or_else(|| Error::Malformed { address: "the broker".into(), what: "no result".into() }.into())
     }
 
-    /// Tells the broker of a half message what was decided. RocketMQ's clients do not wait for the answer.
+    /// Sends the outcome to the half message's broker. Unlike RocketMQ's clients, it waits for the response.
     async fn end(&self, half: &Sent, state: LocalTransaction) -> Result<(), Error> {
         if state == LocalTransaction::Unknown {
             return Ok(());
@@ -188,20 +188,20 @@ impl Inner {
     }
 }
 
-/// A half message, as END_TRANSACTION names it.
+/// The fields by which END_TRANSACTION identifies a half message.
 pub(in crate::client) struct Named<'a> {
     pub topic: Option<&'a str>,
     pub group: &'a str,
     /// The transaction's id: the message's unique key.
     pub id: &'a str,
-    /// Its number in the half queue.
+    /// The message's offset in the queue of half messages.
     pub offset: i64,
-    /// Where in the broker's log it lies.
+    /// The message's position in the commit log.
     pub position: i64,
 }
 
 impl Named<'_> {
-    /// END_TRANSACTION with a decision; `asked`: as the answer to a back-check.
+    /// Builds the END_TRANSACTION request for `decision`. `asked` marks it as the response to a back-check.
     pub fn end(&self, decision: i32, asked: bool) -> Command {
         let header = EndTransaction {
             topic: self.topic.map(Into::into),

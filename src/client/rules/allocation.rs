@@ -34,9 +34,9 @@ pub enum Allocation {
     AverageByCircle,
     /// Exactly these queues, regardless of the other members.
     Config(Vec<MessageQueue>),
-    /// Queues of brokers named `room@name` whose room is one of these; nobody gets the others.
+    /// Only the queues of brokers named `room@name` whose room is in this set. Other queues are not assigned.
     MachineRoom(BTreeSet<String>),
-    /// Queues go to members in the same machine room; those of rooms without members to all.
+    /// Queues go to members in the same machine room. Those of a room without members are shared by all members.
     MachineRoomNearby {
         /// How the queues of a room are shared.
         inner: Box<Allocation>,
@@ -230,7 +230,7 @@ mod tests {
         }
     }
 
-    /// REB-7: more members than queues crashed the average; every queue has exactly one owner, for any order.
+    /// Covers more members than queues, which once crashed the average strategy, and lists in a different order.
     #[test]
     fn every_queue_has_exactly_one_owner() {
         let nearby = Allocation::MachineRoomNearby { inner: Box::default(), rooms: Arc::new(OneRoom) };

@@ -53,7 +53,7 @@ mod tests {
         ["a", "b"].into_iter().flat_map(|broker| (0..4).map(move |id| (broker, id))).map(queue).collect()
     }
 
-    /// PRO-8: the same queue again and again; PRO-2: the counter overflowed after 2^31 sends.
+    /// Guards against choosing the same queue repeatedly, and against an overflow of the counter after 2^31 sends.
     #[test]
     fn queues_take_turns_across_the_counters_end() {
         let queues = queues();

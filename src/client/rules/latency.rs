@@ -7,7 +7,7 @@ use std::time::Duration;
 /// applies.
 const AVOIDED_MS: [(u64, u64); 7] =
     [(50, 0), (100, 0), (550, 2_000), (1_800, 5_000), (3_000, 6_000), (5_000, 10_000), (15_000, 30_000)];
-/// A failure counts as an answer that took this long.
+/// A failure counts as a response with this latency.
 const FAILURE: Duration = Duration::from_secs(10);
 
 /// Until when brokers are avoided. Times are of a monotonic clock.
@@ -17,7 +17,7 @@ pub struct LatencyTable {
 }
 
 impl LatencyTable {
-    /// A broker answered after `took`.
+    /// Records a response with the latency `took`, which decides how long the broker is avoided.
     pub fn on_answer(&mut self, broker: &str, took: Duration, now: Duration) {
         let took_ms = took.as_millis() as u64;
         let avoided_ms = AVOIDED_MS.iter().rev().find(|(latency, _)| took_ms >= *latency).map_or(0, |row| row.1);
@@ -28,7 +28,7 @@ impl LatencyTable {
         }
     }
 
-    /// A send to a broker failed.
+    /// Records a failed send to a broker.
     pub fn on_failure(&mut self, broker: &str, now: Duration) {
         self.on_answer(broker, FAILURE, now);
     }

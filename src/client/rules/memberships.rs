@@ -67,7 +67,7 @@ impl<T> Memberships<T> {
 mod tests {
     use super::*;
 
-    /// A producer that was closed, and dropped later, took the group away from the next one.
+    /// A closed producer that is dropped later must not remove its successor from the group.
     #[test]
     fn nobody_gives_up_the_place_of_another() {
         let mut memberships = Memberships::default();

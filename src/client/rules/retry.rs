@@ -20,7 +20,7 @@ pub enum Failure {
     Final,
 }
 
-/// Refusals that say for certain that nothing was stored, so that an ordered send may be repeated.
+/// Whether a response code guarantees that nothing was stored, so that an ordered send may be retried.
 pub fn certainly_not_stored(code: i32) -> bool {
     matches!(
         code,
@@ -52,7 +52,7 @@ impl Attempts {
     }
 
     /// Starts an attempt and returns its timeout, or `None` if no time or attempt is left. If a retry could go to
-    /// another broker, the attempt gets only half of the remaining time, in case this broker hangs (PRO-1).
+    /// another broker, the attempt gets only half of the remaining time, in case this broker hangs.
     pub fn begin(&mut self, now: Duration, other_brokers: bool) -> Option<Duration> {
         let time = self.deadline.saturating_sub(now);
         if self.left == 0 || time.is_zero() {
@@ -69,7 +69,7 @@ impl Attempts {
         self.made = self.made.saturating_sub(1);
     }
 
-    /// An attempt failed: how long to wait before the next one, `None` if there should be none.
+    /// Returns the pause before the retry of a failed attempt, or `None` if the send must not be retried.
     pub fn failed(&self, failure: Failure, now: Duration, other_brokers: bool) -> Option<Duration> {
         let again = match failure {
             Failure::NotStored => true,
@@ -90,7 +90,7 @@ mod tests {
 
     const SECOND: Duration = Duration::from_secs(1);
 
-    /// PRO-1: the first attempt used up the whole time.
+    /// The first attempt must not use up the whole timeout.
     #[test]
     fn a_hanging_broker_leaves_time_for_the_others() {
         let mut attempts = Attempts::new(2, 4 * SECOND, false);

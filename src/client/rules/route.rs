@@ -23,7 +23,7 @@ pub struct Route {
     pub data: TopicRouteData,
     /// Queues that producers send to, by broker name and number.
     pub writable: Vec<MessageQueue>,
-    /// Queues that consumers read, in the order of queues.
+    /// The queues that consumers read, sorted.
     pub readable: Vec<MessageQueue>,
 }
 
@@ -35,7 +35,8 @@ impl Route {
         Route { writable: writable(topic, &data), readable: readable_queues(topic, &data), data }
     }
 
-    /// The route of a topic that does not exist yet, from that of its template: the broker will make at most `queues`.
+    /// The route of a topic that does not exist yet, derived from its template's route. Each broker will create at most
+    /// `queues` queues.
     pub fn from_template(topic: &str, mut template: TopicRouteData, queues: i32) -> Route {
         for data in &mut template.queue_datas {
             data.write_queue_nums = data.write_queue_nums.min(queues);
@@ -154,7 +155,7 @@ impl RouteTable {
         self.brokers.get(broker)?.get(&MASTER_ID).map(String::as_str)
     }
 
-    /// The address to read from: that of `id`, else of the lowest id there is.
+    /// The id and address of the replica to read from: `id` if the routes list it, otherwise the lowest id.
     pub fn reader(&self, broker: &str, id: i64) -> Option<(i64, &str)> {
         let addresses = self.brokers.get(broker)?;
         let found = addresses.get_key_value(&id).or_else(|| addresses.first_key_value())?;
@@ -167,7 +168,7 @@ impl RouteTable {
     }
 
     fn collect_brokers(&mut self) {
-        // Of two routes that differ about a broker the one fetched last is right.
+        // If two routes disagree about a broker, the one that was fetched last wins.
         let mut entries: Vec<&Entry> = self.topics.values().collect();
         entries.sort_by_key(|entry| entry.fetched_at);
         self.brokers.clear();

@@ -39,7 +39,7 @@ pub enum Start {
 }
 
 /// Chooses the start position. A committed offset always wins. Without one, a retry queue starts at its beginning under
-/// any policy, so that messages which failed before the group knew the queue are redelivered (RTY-7).
+/// any policy, so that messages which failed before the group knew the queue are redelivered.
 pub fn start(policy: ConsumeFrom, committed: Option<i64>, is_retry_queue: bool) -> Start {
     match (committed, policy) {
         (Some(offset), _) if offset >= 0 => Start::At(offset),

@@ -16,7 +16,7 @@ use crate::env::spawn;
 use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::message::names::validate_group;
 
-/// The longest invisible time that brokers take.
+/// The longest invisible time that brokers accept.
 pub(super) const INVISIBLE_MAX: Duration = Duration::from_secs(12 * 3_600);
 
 pub(super) struct Settings {
@@ -46,7 +46,7 @@ impl Client {
 
 impl SimpleConsumerBuilder {
     /// Subscribes to a topic with a tag expression: `a || b`, or `*` for all messages. All members of a group need the
-    /// same filter: a message that one member's filter passes over is consumed for the whole group.
+    /// same filter: a message that one member's filter skips is consumed for the whole group.
     pub fn subscribe(mut self, topic: impl Into<String>, tags: impl Into<String>) -> Self {
         self.subscriptions.push((topic.into(), ExpressionType::Tag, tags.into()));
         self
@@ -83,7 +83,7 @@ impl SimpleConsumerBuilder {
         self
     }
 
-    /// Starts the consumer. A topic that does not exist yet is looked for again while it receives.
+    /// Starts the consumer. A missing topic is no error: receives keep looking for its route.
     ///
     /// # Errors
     /// [`Error::Invalid`] for a bad option, or if this client already has a consumer of the group.

@@ -20,9 +20,9 @@ use crate::proto::message::receipt::{Origin, Receipt};
 use crate::proto::remoting::requests::{AckMessage, ChangeInvisibleTimeResponse, PopResponse};
 use crate::proto::remoting::{request, Command};
 
-/// A batch ack has a bit for each offset from its start on. A message that lies further from there gets its own request.
+/// A batch ack is a bitmap of offsets from a start offset. A message this far from the start is acknowledged alone.
 const SPAN_MAX: u64 = 4_096;
-/// Messages in one batch ack.
+/// The most messages in one batch ack.
 const BATCH_MAX: usize = 4_096;
 
 /// A message that a [`SimpleConsumer`](super::SimpleConsumer) has received and has yet to acknowledge. It dereferences to
@@ -49,12 +49,12 @@ impl Leased {
         self.receipt.to_string()
     }
 
-    /// The message alone. It can no longer be acknowledged.
+    /// Returns the message without its receipt handle. It can then no longer be acknowledged.
     pub fn into_message(self) -> Received {
         self.message
     }
 
-    /// The messages in the response to a POP request.
+    /// Decodes the messages in a POP response, and builds their receipt handles.
     pub(super) fn all_in(
         group: &str,
         Source { topic, broker }: &Source,
@@ -99,7 +99,7 @@ impl Leased {
     }
 }
 
-/// One entry of `startOffsetInfo`.
+/// Parses one entry of a POP response's `startOffsetInfo`: the origin, the queue id and the start offset.
 fn start(entry: &str) -> Option<((Origin, i32), u64)> {
     let mut words = entry.split(' ');
     Some(((Origin::of_flag(words.next()?)?, words.next()?.parse().ok()?), words.next()?.parse().ok()?))
@@ -109,7 +109,7 @@ fn malformed(broker: &str, error: impl ToString) -> Error {
     Error::Malformed { address: broker.to_owned(), what: error.to_string() }
 }
 
-/// One entry for each queue of each receive.
+/// Builds the entries of a batch ack: one for each queue of each POP response.
 fn batch_of(group: &str, messages: &[&Leased]) -> Vec<BatchAck> {
     let mut entries = BTreeMap::<_, (i64, Vec<u64>)>::new();
     for Leased { topic, receipt, .. } in messages {
@@ -176,7 +176,8 @@ impl Core {
         })
     }
 
-    /// Asks the master that has a message. After a failure the route is fetched, so that a repeat finds a new master.
+    /// Sends a request to the master that has `message`. A failure refreshes the route, so that a retry finds a new
+    /// master.
     async fn ask_about(&self, message: &Leased, command: Command) -> Result<Command, Error> {
         let answer = match self.client.master(&message.receipt.broker_name) {
             Ok(address) => self.client.ask(&address, command, STORE_LIMIT).await,

@@ -31,7 +31,7 @@ impl GroupMember for Member {
         }
     }
 
-    /// The client also calls it when a route has changed.
+    /// Wakes waiting receives. The client also calls this when a route has changed.
     fn members_changed(&self) {
         if let Some(core) = self.0.upgrade() {
             core.changed.notify_waiters();

@@ -32,7 +32,8 @@ use super::rules::ranges::in_range;
 use crate::env::Millis;
 use crate::proto::filter::SubscriptionData;
 
-/// How long a broker may take to store a lease or an ack. Its own limits for an fsync and for slaves are shorter.
+/// The time allowed for a broker to store a lease or an ack. The broker's own fsync and replication timeouts are
+/// shorter.
 const STORE_LIMIT: Duration = Duration::from_secs(8);
 
 /// A consumer that acknowledges each message, like the `SimpleConsumer` of RocketMQ 5's SDKs or an SQS client. Created by
@@ -65,11 +66,11 @@ const STORE_LIMIT: Duration = Duration::from_secs(8);
 pub struct SimpleConsumer {
     core: Arc<Core>,
     membership: Membership,
-    /// Dropping it makes a task leave the group.
+    /// Dropping this sender wakes the task that leaves the group.
     _alive: oneshot::Sender<()>,
 }
 
-/// What a consumer shares with its tasks.
+/// The state that a simple consumer shares with its background tasks.
 struct Core {
     client: Arc<Shared>,
     group: String,

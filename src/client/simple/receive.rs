@@ -18,13 +18,13 @@ use crate::proto::body::permission;
 use crate::proto::remoting::requests::{PopMessage, PopQueue};
 use crate::proto::remoting::{request, response, Command};
 
-/// The longest that a broker is asked to hold a request.
+/// The longest long-polling timeout of a request.
 const HOLD: Duration = Duration::from_secs(15);
 /// The pause after an error.
 const AFTER_ERROR: Duration = Duration::from_secs(1);
-/// The pause after a notification that led to no message: another member was faster, or a filter passed over it.
+/// The pause after a notification that led to no message: another member was faster, or a filter skipped the message.
 const AFTER_FALSE_ALARM: Duration = Duration::from_millis(20);
-/// Refusals that last until a person does something.
+/// The response codes that persist until an operator fixes their cause.
 const LASTING: [i32; 5] = [
     response::NO_PERMISSION,
     response::SUBSCRIPTION_GROUP_NOT_EXIST,
@@ -46,7 +46,7 @@ impl Core {
             let changed = self.changed.notified();
             let left = deadline.left(clock);
             let (next, count) = self.next_source();
-            // When the time is over, each source is still asked once.
+            // Even after the deadline, each source gets one POP request.
             let Some(source) = next.filter(|_| late_asks < count) else {
                 if refused.is_some() || left.is_zero() {
                     return refused.or_else(|| self.sources().failure()).map_or(Ok(Vec::new()), Err);
@@ -64,7 +64,7 @@ impl Core {
         }
     }
 
-    /// The source to ask now, and how many the routes name.
+    /// Returns the source for the next POP request, and the number of sources in the current routes.
     fn next_source(&self) -> (Option<Source>, usize) {
         let mut current = BTreeSet::new();
         let mut missing = Vec::new();
@@ -84,7 +84,8 @@ impl Core {
         (sources.next(), sources.len())
     }
 
-    /// A task outlives a caller that gives up, and gives back what the broker leases afterwards.
+    /// Runs a POP request in its own task. If the caller is cancelled, the task makes the leased messages visible
+    /// again.
     async fn pop_in_task(self: &Arc<Core>, source: Source, hold: Option<Duration>) -> Result<Vec<Leased>, Error> {
         let core = Arc::clone(self);
         let (done, result) = oneshot::channel();
@@ -94,14 +95,15 @@ impl Core {
                     !unwanted.is_empty(),
                     "a simple consumer gave back the messages of a cancelled receive"
                 );
-                // If this fails, they come back after their invisible time.
+                // If this fails, the messages are redelivered after their invisible time.
                 join_all(unwanted.iter_mut().map(|message| core.change_invisible(message, Duration::ZERO))).await;
             }
         });
         result.await.unwrap_or(Err(Error::Closed))
     }
 
-    /// Without `hold`, a source that has nothing is watched from now on. So is one that fails.
+    /// Sends a POP request, and updates the source's state. Starts a `watch` task if the request fails, or if it finds
+    /// no messages and was no long poll (`hold` is `None`).
     async fn pop_and_note(self: &Arc<Core>, source: &Source, hold: Option<Duration>) -> Result<Vec<Leased>, Error> {
         let repeated = self.sources().state(source).and_then(|state| state.attempt_id.take());
         let fresh = || format!("{}-{:016x}", self.client.id, self.client.env.rng.next_u64());
@@ -145,7 +147,7 @@ impl Core {
             queue_id: -1,
             max_msg_nums: self.settings.batch_size as i32,
             invisible_time: self.settings.invisible.as_millis() as i64,
-            // Rounded up, or the last part of a millisecond would be spent on requests that do not wait.
+            // Round up, or the last fraction of a millisecond would be spent in a busy loop of requests.
             poll_time: hold.as_micros().div_ceil(1_000) as i64,
             born_time: self.client.env.clock.now().0,
             init_mode: i32::from(self.settings.consume_from != ConsumeFrom::First),
@@ -164,12 +166,13 @@ impl Core {
         };
         let (wanted, passed_over): (Vec<_>, Vec<_>) =
             messages.into_iter().partition(|message| wants(subscription, message));
-        // If this fails, they are delivered and passed over again.
+        // Acknowledge the messages that the tag filter rejects. If this fails, they are redelivered and skipped again.
         let _ = self.ack_all(&passed_over).await;
         Ok(wanted)
     }
 
-    /// Runs until a source is worth a receive. A broker that does not respond holds up this task, and no receive.
+    /// Waits for an empty or failing source in the background, then makes it available to receives again. A broker that
+    /// does not respond thus blocks only this task.
     async fn watch(self: Arc<Core>, source: Source, mut pause: Duration) {
         let has_messages = loop {
             let is_failing = self.sources().state(&source).is_some_and(|state| state.failure.is_some());
@@ -199,7 +202,7 @@ impl Core {
         self.changed.notify_waiters();
     }
 
-    /// Waits until the source has a message for the group, or [`HOLD`] is over.
+    /// Long-polls with NOTIFICATION for up to [`HOLD`]. Returns whether the source has a message for the group.
     async fn notification(&self, source: &Source) -> Result<bool, Error> {
         let address = self.client.master(&source.broker)?;
         let answer = self.client.ask(&address, self.about(request::NOTIFICATION, source), HOLD + STORE_LIMIT).await?;
@@ -209,7 +212,8 @@ impl Core {
         }
     }
 
-    /// Succeeds on any response: the next receive finds out whether the source works again.
+    /// Checks that a failing source's broker responds. Any response counts: the next receive shows whether it works
+    /// again.
     async fn probe(&self, source: &Source) -> Result<bool, Error> {
         let address = self.client.master(&source.broker)?;
         self.client

@@ -1,11 +1,11 @@
-//! Decides which topic and broker a simple consumer asks next. It does no I/O.
+//! Chooses the topic and broker for a simple consumer's next POP request. It does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::client::Error;
 
-/// How often a topic without a route is looked for.
+/// How often the route of a missing topic is looked up.
 pub(super) const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// One topic on one broker.
@@ -17,13 +17,14 @@ pub(super) struct Source {
 
 #[derive(Debug, Default)]
 pub(super) struct State {
-    /// A task waits for its notification. Until then, receives pass it over.
+    /// Whether a background task is waiting for this source. Receives skip the source meanwhile.
     pub is_watched: bool,
-    /// A notification has said that it has messages, and none was received since.
+    /// Whether a notification has reported messages, and no POP request has completed since.
     pub was_announced: bool,
     /// Why the last request failed.
     pub failure: Option<Error>,
-    /// The id of a FIFO request that failed. Repeating it yields the batch that the broker may have leased.
+    /// The attempt id of a failed FIFO request. A retry with the same id gets the batch that the broker may have
+    /// leased.
     pub attempt_id: Option<String>,
 }
 
@@ -35,7 +36,7 @@ pub(super) struct Sources {
 }
 
 impl Sources {
-    /// Takes the sources that the routes name now.
+    /// Replaces the set of sources. Those that remain keep their state.
     pub(super) fn set(&mut self, current: BTreeSet<Source>) {
         self.states.retain(|source, _| current.contains(source));
         for source in current {
@@ -47,12 +48,12 @@ impl Sources {
         self.states.len()
     }
 
-    /// `None` once the routes no longer name it.
+    /// The state of a source. `None` if the routes no longer list it.
     pub(super) fn state(&mut self, source: &Source) -> Option<&mut State> {
         self.states.get_mut(source)
     }
 
-    /// The next one in turn that may have messages.
+    /// Returns the next source, round-robin, that no background task is waiting for.
     pub(super) fn next(&mut self) -> Option<Source> {
         let mut ready = self.states.iter().filter(|(_, state)| !state.is_watched).map(|(source, _)| source);
         let next = ready.clone().find(|source| Some(*source) > self.last.as_ref()).or_else(|| ready.next())?.clone();
@@ -66,7 +67,7 @@ impl Sources {
         failures?.pop().cloned()
     }
 
-    /// Whether it is time to look for missing routes again.
+    /// Whether a lookup of missing routes is due. If so, records `now` as the time of the last lookup.
     pub(super) fn may_look_up(&mut self, now: Duration) -> bool {
         let is_time = self.looked_up_at.is_none_or(|at| now >= at + LOOKUP_INTERVAL);
         if is_time {
