@@ -13,12 +13,12 @@ pub(super) enum Server {
     NameServer,
 }
 
-/// A key that asks for something metaq lacks.
+/// An Apache RocketMQ key that enables a feature that metaq lacks.
 pub(super) struct Refused {
     pub key: &'static str,
-    /// The values that ask for nothing, Apache's default first.
+    /// The values that leave the feature off, Apache's default first.
     pub accepted: &'static [&'static str],
-    /// Completes "metaq has no".
+    /// The missing feature, worded to follow "metaq has no" in the error.
     pub feature: &'static str,
 }
 
@@ -42,7 +42,7 @@ const BOTH: &[Refused] = &[unless("socksProxyConfig", &["{}", ""], "SOCKS client
 
 const PROXY_TLS: &str = "separate TLS settings for gRPC (set tls.server.certPath and tls.server.keyPath)";
 
-/// The keys by which `rmq-proxy.json` protects Apache's proxy. Both servers refuse them.
+/// The security keys of Apache's proxy (`rmq-proxy.json`). Both servers refuse them.
 pub(super) const PROXY_SECURITY: &[Refused] = &[
     unless("enableACL", OFF, "separate access control for gRPC (set aclEnable=true, which covers all ports)"),
     unless("tlsTestModeEnable", ON, PROXY_TLS),
@@ -145,8 +145,8 @@ const BROKER: &[Refused] = &[
     unless("remotingAccessAddr", EMPTY, "proxy for remoting clients (see serviceAddress)"),
 ];
 
-/// Whether a line of Apache's files for controller mode asks for what `enableFailover` does anyway: the controllers choose
-/// the id, and a send waits for the whole in-sync set.
+/// Whether a key and value of Apache's controller mode only request what `enableFailover` does anyway: the controllers
+/// choose the broker id, and a send waits for the whole in-sync set.
 pub(crate) fn is_implied_by_failover(key: &str, value: &str) -> bool {
     matches!((key, &*value.trim().to_ascii_lowercase()), ("brokerId", "-1") | ("allAckInSyncStateSet", "true"))
 }

@@ -1,4 +1,4 @@
-//! Settings of a broker: the keys of RocketMQ's `broker.conf` that mean something here.
+//! Settings of a broker: the keys of RocketMQ's `broker.conf` that metaq supports.
 
 pub(crate) mod budgets;
 mod changes;
@@ -19,32 +19,33 @@ pub use changes::{Update, UpdateError, Warning};
 pub(crate) use effective::{Conflict, InEffect};
 pub use extra::{BrokerSettings, ExtraConfig};
 
-/// What a broker is to its group.
+/// A broker's role in its replica group (`brokerRole`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum BrokerRole {
-    /// Takes messages and answers before slaves have them.
+    /// A master that acknowledges a send without waiting for slaves.
     #[default]
     AsyncMaster,
-    /// Takes messages and answers once slaves have them.
+    /// A master that acknowledges a send once slaves have replicated it.
     SyncMaster,
-    /// Copies a master.
+    /// A slave, which replicates a master's log.
     Slave,
 }
 
-/// When a message counts as stored.
+/// When a message counts as stored, so that its send can be acknowledged (`flushDiskType`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum FlushDiskType {
-    /// Once it is in the page cache.
+    /// Once the message is in the page cache.
     #[default]
     AsyncFlush,
-    /// Once it has survived a sync.
+    /// After the message's fsync.
     SyncFlush,
 }
 
 pub(crate) const SEGMENT_SIZE_KEY: &str = "mappedFileSizeCommitLog";
-/// The largest body that a frame can bring to a consumer. 64 KiB are for the record's other fields and the frame's header.
+/// The largest message body that fits in a frame to a consumer. 64 KiB are reserved for the record's other fields and
+/// the frame's header.
 pub(super) const BODY_BYTES_MAX: u32 = (MAX_FRAME_LEN - (64 << 10)) as u32;
 
 settings! {
@@ -52,7 +53,7 @@ settings! {
     /// comment says otherwise. [`BrokerSettings`] holds these and the remaining keys.
     BrokerConfig;
 
-    // Who it is and where it listens.
+    // Identity and addresses.
     /// File that run-time changes are saved to: the `-c` file. If empty, `config/broker.properties` in the store.
     broker_config_path: String = String::new(), path;
     /// Name of the cluster.
@@ -145,7 +146,7 @@ settings! {
     /// A slave that lags by more than this many bytes is not in sync.
     ha_max_gap_not_in_sync: u64 = 256 << 20, live, unit("bytes");
 
-    // Messages with a time of their own.
+    // Scheduled messages.
     /// Accept scheduled messages with an arbitrary delivery time. Messages already accepted are delivered either way.
     timer_wheel_enable: bool = true, live;
     /// Maximum delay of a scheduled message, in seconds.
@@ -245,7 +246,7 @@ settings! {
     /// Entries per index file.
     max_index_num: u32 = 20_000_000, clamp(0, i32::MAX as u64);
 
-    // Bounds that RocketMQ has no key for.
+    // Limits that RocketMQ has no key for.
     /// Maximum bytes of sends in flight on one connection. Its other requests have a limit of the same size. The
     /// default is lower with less than 4 GiB of memory. metaq only.
     in_flight_bytes_per_session: usize = 64 << 20, min(1), unit("bytes");
@@ -283,18 +284,18 @@ settings! {
     config_black_list: String = "configBlackList;brokerConfigPath".to_owned();
 }
 
-/// The most bytes of a cluster's or broker's name.
+/// The maximum length of a cluster name or broker name, in bytes.
 const NAME_BYTES_MAX: usize = 127;
 
 impl BrokerConfig {
-    /// Takes what the environment says: NAMESRV_ADDR, unless a file or flag names NameServers.
+    /// Takes the NameServers from the environment variable NAMESRV_ADDR, unless a file or flag has set them.
     pub fn apply_environment(&mut self, variable: impl Fn(&str) -> Option<String>) {
         if self.namesrv_addr.is_empty() {
             self.namesrv_addr = variable("NAMESRV_ADDR").unwrap_or_default();
         }
     }
 
-    /// Where settings that a request changes are kept.
+    /// The file that run-time changes of settings are saved to.
     pub fn settings_path(&self) -> PathBuf {
         match self.broker_config_path.as_str() {
             "" => Path::new(&self.store_path_root_dir).join("config").join("broker.properties"),
@@ -302,19 +303,19 @@ impl BrokerConfig {
         }
     }
 
-    /// GET_BROKER_CONFIG: all keys with their values, `key=value` a line.
+    /// All keys with their values, one `key=value` per line, for the response to GET_BROKER_CONFIG.
     pub fn to_properties(&self) -> String {
         let mut shown = self.clone();
         shown.ha_listen_port = self.ha_port();
         keys::to_properties(&shown)
     }
 
-    /// The most bytes of a body: `maxMessageSize`, as far as a frame can bring the record to a consumer.
+    /// The maximum size of a message body: `maxMessageSize`, capped so that the record fits in a frame to a consumer.
     pub fn body_bytes_max(&self) -> u32 {
         self.max_message_size.min(BODY_BYTES_MAX)
     }
 
-    /// The port for slaves.
+    /// The replication port: `haListenPort`, or `listenPort` + 1 if that is 0.
     pub fn ha_port(&self) -> u16 {
         if self.ha_listen_port == 0 {
             self.listen_port.wrapping_add(1)
@@ -323,7 +324,7 @@ impl BrokerConfig {
         }
     }
 
-    /// Copies a send waits for, the master's included.
+    /// The number of replicas that a send waits for, including the master.
     pub fn replicas_needed(&self) -> usize {
         match (self.broker_role, self.in_sync_replicas) {
             (BrokerRole::SyncMaster, 0) => 2,
@@ -332,27 +333,28 @@ impl BrokerConfig {
         }
     }
 
-    /// The delay levels. The text is checked when it is set, so the default stands in for nothing else.
+    /// The parsed `messageDelayLevel`. The text is validated when it is set, so the fallback to the default hides no
+    /// error.
     pub fn delay_levels(&self) -> DelayLevels {
         DelayLevels::parse(&self.message_delay_level).unwrap_or_default()
     }
 
-    /// NameServers, each `host:port`.
+    /// The NameServer addresses in `namesrvAddr`, each `host:port`.
     pub fn name_servers(&self) -> impl Iterator<Item = &str> {
         values::addresses(&self.namesrv_addr)
     }
 
-    /// Whether the whole broker may be read.
+    /// Whether `brokerPermission` allows reads.
     pub fn is_readable(&self) -> bool {
         self.broker_permission & crate::proto::body::permission::READ != 0
     }
 
-    /// Whether the whole broker may be written.
+    /// Whether `brokerPermission` allows writes.
     pub fn is_writable(&self) -> bool {
         self.broker_permission & crate::proto::body::permission::WRITE != 0
     }
 
-    /// The bits of a topic's permission that routes show, so that clients leave a broker that is being drained.
+    /// The mask for topic permissions in routes. It makes clients leave a broker that is being drained.
     pub fn route_permission(&self) -> i32 {
         if self.is_readable() && self.is_writable() {
             !0
@@ -361,10 +363,10 @@ impl BrokerConfig {
         }
     }
 
-    /// What role and id together may not be, with which a broker does not start. The text is the reason.
+    /// Checks that `brokerRole` and `brokerId` agree. A broker does not start otherwise.
     ///
     /// # Errors
-    /// A slave without an id of its own.
+    /// The reason, if a slave has the master's id 0.
     pub fn check_role(&self) -> Result<(), String> {
         match (self.broker_role, self.broker_id) {
             (BrokerRole::Slave, 0) => Err("a slave needs a brokerId of its own, above 0".to_owned()),
@@ -372,7 +374,7 @@ impl BrokerConfig {
         }
     }
 
-    /// Clients and slaves need a port each. The text is the reason.
+    /// Checks that the client port and the replication port differ. The error is the reason.
     pub(crate) fn check_ports(&self) -> Result<(), String> {
         if self.listen_port != 0 && self.listen_port == self.ha_listen_port {
             return Err(format!("listenPort and haListenPort are both {}; they have to differ", self.listen_port));
@@ -380,10 +382,10 @@ impl BrokerConfig {
         Ok(())
     }
 
-    /// What types do not say. The text is the reason.
+    /// Validates the values beyond their types.
     ///
     /// # Errors
-    /// The first thing that cannot be.
+    /// The reason why the first invalid value is refused.
     pub fn check(&self) -> Result<(), String> {
         let require = |holds: bool, reason: &str| if holds { Ok(()) } else { Err(reason.to_owned()) };
         let nameable =

@@ -4,24 +4,24 @@ use std::path::PathBuf;
 
 use http::Uri;
 
-/// Where a broker's objects lie.
+/// The parsed `tieredStoreUrl`: where a broker's objects are stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum BucketUrl {
     Off,
-    /// The store gives its bucket up.
+    /// The value `forget`: the store stops using the bucket that it had.
     Forget,
     Folder(PathBuf),
     Server {
         is_tls: bool,
         /// The host, with its port if the URL has one.
         authority: String,
-        /// Empty, or with a slash at its end only.
+        /// The URL's path: empty, or with a trailing slash and no leading one.
         path: String,
     },
 }
 
 impl BucketUrl {
-    /// The error is the reason. It repeats nothing of the text, which may hold a secret.
+    /// Parses the setting. The error never quotes the text, which may hold a secret.
     pub(crate) fn parse(text: &str) -> Result<BucketUrl, &'static str> {
         let text = text.trim();
         let Some((scheme, rest)) = text.split_once("://") else {

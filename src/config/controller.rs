@@ -1,4 +1,5 @@
-//! A NameServer's settings for automatic failover and its outside port. Users build `NameServerSettings` by its fields, so it cannot grow.
+//! A NameServer's settings for automatic failover and its outside port. `NameServerSettings` cannot get new fields,
+//! because programs build it with struct literals.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,18 +7,18 @@ use super::apache::Server;
 use super::keys::{self, SetError};
 use super::values;
 
-/// The most controllers of one cluster.
+/// The maximum number of controllers in a cluster.
 pub(crate) const CONTROLLERS_MAX: usize = 7;
 
 settings! {
-    /// What a NameServer does for automatic failover, and for clients outside. No request can change it.
+    /// A NameServer's settings for automatic failover and its outside port. They cannot be changed at run time.
     #[non_exhaustive]
     ControllerConfig;
 
     /// Run a controller. The value lists the NameServers that run one, this one included, separated by `;`. `--peers`
     /// overrides it. metaq only.
     controller_peers: String = String::new();
-    /// How long a broker may be silent before the controller takes it for dead, in ms.
+    /// How long a broker may be silent before the controller considers it dead, in ms.
     controller_heart_beat_timeout_mills: u64 = 2_000, unit("ms");
     /// Add a write-only broker name `NAME@standby` to routes, which leads to a slave. Producers whose master is dead
     /// retry there. metaq only.
@@ -35,8 +36,7 @@ settings! {
 impl ControllerConfig {
     /// Sets one key from text.
     ///
-    /// # Errors
-    /// If the key is none of this struct's, or the value does not fit.
+    /// # Errors If this struct has no such key, or the value is invalid.
     pub fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
         if let Some(changed) = keys::changed(self, Server::NameServer, key, value)? {
             changed.check().map_err(|reason| SetError::bad_value(key, value, reason))?;
@@ -45,7 +45,7 @@ impl ControllerConfig {
         Ok(())
     }
 
-    /// Whether `key` is one of this struct's.
+    /// Whether this struct has the setting `key`.
     pub fn has(key: &str) -> bool {
         keys::list(&ControllerConfig::default()).iter().any(|(known, _)| known == key)
     }
@@ -57,7 +57,7 @@ impl ControllerConfig {
         peers
     }
 
-    /// Checks the values. The text is the reason.
+    /// Validates the values. The error is the reason.
     pub(crate) fn check(&self) -> Result<(), String> {
         let peers = self.peers();
         peers.iter().try_for_each(|peer| check_peer(peer))?;
@@ -73,13 +73,13 @@ impl ControllerConfig {
         Ok(())
     }
 
-    /// All keys with their values, `key=value` a line.
+    /// All keys with their values, one `key=value` per line.
     pub fn to_properties(&self) -> String {
         keys::to_properties(self)
     }
 }
 
-/// Checks the address of a controller. The text is the reason.
+/// Validates the address of a controller. The error is the reason.
 pub(crate) fn check_peer(address: &str) -> Result<(), String> {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
     if !values::is_host_and_port(address) {

@@ -47,7 +47,7 @@ impl Encoding {
         Ok((text, Encoding { mark, charset }))
     }
 
-    /// The same with U+FFFD for each byte above 127 of a file in a legacy encoding, for a format that is only read.
+    /// Decodes a file that is never written back. In a legacy encoding, each byte above 127 becomes U+FFFD.
     #[cfg(feature = "operations")]
     pub(crate) fn decode_lossy(bytes: &[u8]) -> Result<String, String> {
         let (text, Encoding { charset, .. }) = Encoding::decode(bytes)?;

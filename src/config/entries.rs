@@ -15,7 +15,7 @@ pub(crate) struct Entry {
     pub key: String,
     pub default: String,
     pub unit: Option<&'static str>,
-    /// What a change by request does: `live`, `restart` or `startup only`.
+    /// The effect of a run-time change: `live`, `restart` or `startup only`.
     pub change: &'static str,
     /// The key's doc comment, then its range.
     pub meaning: String,

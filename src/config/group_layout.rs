@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 pub const GROUPS_MAX: u16 = 64;
 
-/// `broker-a` is followed by `broker-b`, and `orders` by `orders-2`. Groups are counted from 1.
+/// The broker name of replica group number `group`, counted from 1. `broker-a` is followed by `broker-b`, and `orders`
+/// by `orders-2`.
 pub fn name(first: &str, group: u16) -> String {
     match first.strip_suffix("-a") {
         _ if group == 1 => first.to_owned(),
@@ -13,7 +14,8 @@ pub fn name(first: &str, group: u16) -> String {
     }
 }
 
-/// The highest number that a group of these has, as `--groups` counts. `known` has the first group's name.
+/// The highest replica group number among the broker `names`, as `--groups` counts. `known` must include the first
+/// group's name.
 pub fn last_number(names: &[&str], known: &[&str]) -> u16 {
     let is_used = |group: &u16| known.iter().any(|first| names.contains(&name(first, *group).as_str()));
     (2..=GROUPS_MAX).rfind(is_used).unwrap_or(1)

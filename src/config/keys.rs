@@ -17,7 +17,7 @@ pub enum SetError {
     /// There is no such key.
     #[error("unknown setting `{key}`{}", hint(.nearest.as_deref()))]
     UnknownKey {
-        /// The key asked for.
+        /// The unknown key.
         key: String,
         /// The key that was probably meant.
         nearest: Option<String>,
@@ -29,10 +29,10 @@ pub enum SetError {
         key: String,
         /// The value.
         value: String,
-        /// What is expected.
+        /// Why the value is invalid, or what is expected instead.
         reason: String,
     },
-    /// The key is Apache RocketMQ's, and its value asks for a feature that metaq lacks.
+    /// An Apache RocketMQ key has a value that enables a feature that metaq lacks.
     #[error("`{key}={value}` is not supported: metaq has no {feature}; remove the key to run without it")]
     NotOffered {
         /// The key.
@@ -42,13 +42,13 @@ pub enum SetError {
         /// What metaq lacks.
         feature: &'static str,
     },
-    /// A request is larger than any settings file.
+    /// The request has more keys or bytes than any settings file.
     #[error("a request can have {REQUEST_KEYS_MAX} keys and {} bytes at most", properties::BYTES_MAX)]
     TooLarge,
-    /// There is no such key, and it resembles one that protects the server.
+    /// The key is unknown, and looks like a misspelt security setting.
     #[error("unknown setting `{key}`, did you mean `{nearest}`? It affects security: correct it or remove it")]
     NearMiss {
-        /// The key asked for.
+        /// The unknown key.
         key: String,
         /// The key that was probably meant.
         nearest: String,
@@ -61,7 +61,7 @@ impl SetError {
     }
 }
 
-/// The value, unless it is a secret.
+/// The value for display: a placeholder if it is or may contain a secret.
 pub(crate) fn hidden<'a>(key: &str, value: &'a str) -> &'a str {
     let may_hold_one = key == "tieredStoreUrl" && value.contains(['@', '?', '#']);
     if may_hold_one || security::is_secret(key) && !value.is_empty() {
@@ -75,21 +75,21 @@ fn hint(nearest: Option<&str>) -> String {
     nearest.map_or_else(String::new, |nearest| format!(", did you mean `{nearest}`?"))
 }
 
-/// No key is longer.
+/// An upper bound on the length of known keys.
 const KEY_BYTES_MAX: usize = 100;
-/// How much of a key or value an error repeats.
+/// The maximum number of characters of a key or value that an error quotes.
 const SHOWN_CHARS: usize = 200;
 
-/// About twice as many keys as Apache RocketMQ has.
+/// The maximum number of keys in a request: about twice as many as Apache RocketMQ has.
 const REQUEST_KEYS_MAX: usize = 1_200;
 
-/// The beginning of a text, for an error. Characters that cannot be seen are escaped.
+/// Truncates a text for an error message, and escapes its invisible characters.
 pub(crate) fn shown(text: &str) -> String {
     let escaped = |c: char| if matches!(c, '\\' | '"' | '\'') { c.to_string() } else { c.escape_debug().to_string() };
     text.chars().take(SHOWN_CHARS).map(escaped).collect()
 }
 
-/// The last entry of each key, which is the one that counts, in their order.
+/// Keeps only the last entry of each key, without changing the order.
 fn last_of_each<T>(mut entries: Vec<T>, key: impl Fn(&T) -> &String) -> Vec<T> {
     let mut seen = BTreeSet::new();
     entries.reverse();
@@ -98,7 +98,8 @@ fn last_of_each<T>(mut entries: Vec<T>, key: impl Fn(&T) -> &String) -> Vec<T> {
     entries
 }
 
-/// The entries that count: the last of each key, but for those that `enableFailover=true` among them makes needless.
+/// The effective entries: the last of each key. If they include `enableFailover=true`, the entries that it implies are
+/// dropped.
 pub(crate) fn that_count<T>(entries: Vec<T>, pair: impl Fn(&T) -> (&String, &String)) -> Vec<T> {
     let mut entries = last_of_each(entries, |entry| pair(entry).0);
     let is_failover =
@@ -109,17 +110,17 @@ pub(crate) fn that_count<T>(entries: Vec<T>, pair: impl Fn(&T) -> (&String, &Str
     entries
 }
 
-/// The pairs of a properties text that count.
+/// The effective keys and values of a properties text.
 ///
 /// # Errors
-/// If one asks for a feature that metaq lacks. That comes first: it explains why other values do not fit.
+/// If one enables a feature that metaq lacks. This is checked first, because it explains why other values are invalid.
 pub(super) fn pairs(server: Server, text: &str) -> Result<Vec<(String, String)>, SetError> {
     let pairs = that_count(properties::parse(text), |(key, value)| (key, value));
     pairs.iter().try_for_each(|(key, value)| offered(server, key, value))?;
     Ok(pairs)
 }
 
-/// [`pairs`] of a request, whose size bounds the work it causes.
+/// [`pairs`] for the body of a request, with size limits that bound the work it causes.
 pub(super) fn requested_pairs(server: Server, text: &str) -> Result<Vec<(String, String)>, SetError> {
     if text.len() > properties::BYTES_MAX {
         return Err(SetError::TooLarge);
@@ -137,7 +138,7 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
     let (key, value) = security::canonical(key, value);
     offered(server, key, value)?;
     if let Some(default) = security::default_of(key).filter(|_| !fields(settings).contains_key(key)) {
-        // Apache's defaults of the last two differ from ours. They concern only servers that use TLS.
+        // Apache's defaults for these two keys differ from metaq's. They matter only to servers that use TLS.
         let is_idle = default.eq_ignore_ascii_case(value.trim())
             || ["tls.client.authServer", "tls.test.mode.enable"].contains(&key);
         let reason = match server {
@@ -148,7 +149,7 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
         };
         return if is_idle { Ok(None) } else { Err(SetError::bad_value(key, value, reason.to_owned())) };
     }
-    // `BrokerConfig` lacks these keys of Apache's. It ignores them, unless they ask for a port.
+    // `BrokerConfig` lacks these Apache keys. It ignores them, unless they enable the metrics port.
     let extra = ["metricsExporterType", "metricsPromExporterHost", "metricsPromExporterPort", "priorityOrderAsc"];
     if server == Server::Broker && extra.contains(&key) && !fields(settings).contains_key(key) {
         let is_idle = key != extra[0] || ["", "DISABLE"].contains(&&*value.trim().to_uppercase());
@@ -218,7 +219,7 @@ pub fn merged<S: Clone + Serialize + DeserializeOwned>(into: &S, from: &S, keys:
             values.insert((*key).to_owned(), value);
         }
     }
-    // Each value is one that such a struct had before.
+    // This cannot fail: every value comes from a struct of the same type.
     serde_json::from_value(Value::Object(values)).unwrap_or_else(|_| into.clone())
 }
 
@@ -231,7 +232,7 @@ pub fn list<S: Serialize>(settings: &S) -> Vec<(String, String)> {
     fields(settings).into_iter().map(|(key, value)| (key, text(value))).collect()
 }
 
-/// All keys with their values, `key=value` a line. Secrets are hidden.
+/// All keys with their values, one `key=value` per line. Secrets are hidden.
 pub(super) fn to_properties<S: Serialize>(settings: &S) -> String {
     let mut text = String::new();
     for (key, value) in list(settings) {
@@ -240,9 +241,9 @@ pub(super) fn to_properties<S: Serialize>(settings: &S) -> String {
     text
 }
 
-/// The key that differs least from `key`, if it differs little enough to be a slip.
+/// The key that is most similar to `key`, if it is close enough for a typo.
 pub fn nearest<'a>(key: &str, keys: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    // Comparing takes the product of the lengths, and whoever sends a request chooses this one.
+    // The edit distance costs the product of both lengths, and a client controls the length of `key`.
     if key.len() > KEY_BYTES_MAX {
         return None;
     }
@@ -251,7 +252,7 @@ pub fn nearest<'a>(key: &str, keys: impl Iterator<Item = &'a str>) -> Option<&'a
     (distance <= 2.max(key.len() / 4)).then_some(nearest)
 }
 
-/// Characters to insert, remove or replace to make `a` of `b`.
+/// The edit distance (Levenshtein) between `a` and `b`.
 fn distance(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();

@@ -1,7 +1,7 @@
 //! One settings struct per role, with RocketMQ's keys.
 
-/// A settings struct and its defaults from one table. A key's doc comment is its entry in docs/reference/settings.md.
-/// What follows a default is explained in `rows.rs`.
+/// Defines a settings struct and its defaults from one table. A key's doc comment is its entry in
+/// docs/reference/settings.md. `rows.rs` explains the attributes after a default.
 macro_rules! settings {
     (
         $(#[$outer:meta])* $table:ident;
@@ -24,7 +24,7 @@ macro_rules! settings {
         }
 
         impl $table {
-            /// In the order of the keys.
+            /// The attributes of the keys, in their order.
             pub(crate) const ROWS: &[$crate::config::rows::Row] =
                 &[$($crate::config::rows::Row::PLAIN $(.$rule($($($argument),+)?))*),+];
 

@@ -29,7 +29,7 @@ settings! {
     order_message_enable: bool = false, live;
     /// Return the configuration of ordered topics to brokers when they register.
     return_order_topic_config_to_broker: bool = true, live;
-    /// If a broker name has no master and its brokers ask for it, list the slave with the lowest id as the master.
+    /// If a replica group has no master and its brokers opt in, list the slave with the lowest id as the master.
     support_acting_master: bool = false, live;
     /// Serve the list of all topics (`GET_ALL_TOPIC_LIST_FROM_NAMESERVER`).
     enable_all_topic_list: bool = true, live;
@@ -58,17 +58,17 @@ settings! {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ChangeError {
-    /// The key is one that no request may change.
+    /// The request names a key that cannot be changed at run time.
     #[error("Can not update config in black list.")]
     Protected,
-    /// The value does not fit the key.
+    /// A value is invalid.
     #[error(transparent)]
     Illegal(#[from] SetError),
 }
 
 impl NameServerSettings {
-    /// Takes every pair of a properties text at the start, when nothing is protected yet; unknown keys come back to be
-    /// warned of, a value that does not fit is an error.
+    /// Applies all keys of a properties text at start-up, including protected ones. Returns the unknown keys, for
+    /// warnings. An invalid value is an error.
     pub fn apply(&mut self, text: &str) -> Result<Vec<SetError>, SetError> {
         let mut unknown = Vec::new();
         for (key, value) in keys::pairs(Server::NameServer, text)? {
@@ -89,8 +89,8 @@ impl NameServerSettings {
         Ok(())
     }
 
-    /// The settings as a NameServer uses them, for a start, `-p` and a request alike. Each warning names a value that was
-    /// replaced.
+    /// The effective settings, with a warning for each value that was replaced. Start-up, `-p` and run-time changes all
+    /// use this.
     pub(crate) fn in_effect(mut self) -> (Self, Vec<String>) {
         let mut warnings = Vec::new();
         used::replace(&mut self, &mut warnings);
@@ -113,8 +113,8 @@ impl NameServerSettings {
             || ControllerConfig::has(key)
     }
 
-    /// These settings changed by the body of UPDATE_NAMESRV_CONFIG, a properties text. Unknown keys are ignored, as in
-    /// RocketMQ. With them come the keys and values that were taken.
+    /// Applies the properties text of an UPDATE_NAMESRV_CONFIG request. Returns the new settings, and the keys and
+    /// values that were accepted. Unknown keys are ignored, as in RocketMQ.
     pub fn changed_by(&self, text: &str) -> Result<(Self, Vec<(String, String)>), ChangeError> {
         let mut changed = self.clone();
         let mut changes = Vec::new();

@@ -6,10 +6,10 @@ use super::keys::{self, SetError};
 use super::nameserver::NameServerSettings;
 use super::security;
 
-/// Protecting keys besides those of TLS and access control.
+/// Security settings besides those of TLS and access control.
 const PROTECTING: [&str; 2] = ["bindAddress", "configBlackList"];
 
-/// What an error of `set` comes to at a start: an unknown key that resembles a protecting one is no mere warning.
+/// At start-up, turns an unknown key that resembles a security setting into a fatal error. Other errors are unchanged.
 pub(crate) fn at_start(key: &str, error: SetError) -> SetError {
     let is_unknown = matches!(error, SetError::UnknownKey { .. });
     match is_unknown.then(|| meant(key)).flatten().filter(|meant| protects(meant)) {
@@ -22,9 +22,9 @@ fn protects(key: &str) -> bool {
     security::default_of(key).is_some() || PROTECTING.contains(&key) || PROXY_SECURITY.iter().any(|it| it.key == key)
 }
 
-/// The nearest key of either server.
+/// The broker or NameServer key that is most similar to `key`.
 fn meant(key: &str) -> Option<String> {
-    // Without quotes, and without a value behind a full-width `=`.
+    // Strip quotes, and a value after a full-width `=`.
     let key = key.split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)).find(|word| !word.is_empty())?;
     let served = [keys::list(&BrokerSettings::default()), keys::list(&NameServerSettings::default())].concat();
     let mut known: Vec<&str> = served.iter().map(|(key, _)| key.as_str()).chain(security::ALIASES).collect();
@@ -38,7 +38,8 @@ fn meant(key: &str) -> Option<String> {
     known.clone().find(|known| stem(known) == wanted).or_else(|| keys::nearest(key, known)).map(str::to_owned)
 }
 
-/// Apache's switches have `enable` in front, or `Enable` or `Enabled` behind. Its SDKs say SSL for TLS, and people abbreviate.
+/// Normalizes a key for comparison. Apache's switches have the prefix `enable` or the suffix `Enable` or `Enabled`, its
+/// SDKs say SSL for TLS, and people abbreviate.
 fn stem(key: &str) -> String {
     let key = key.to_lowercase().replace(['.', '_', '-'], "").replace("enabled", "").replace("enable", "");
     key.replace("ssl", "tls").replace("authentication", "auth").replace("bindaddress", "bindaddr")

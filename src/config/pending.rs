@@ -1,10 +1,10 @@
-//! Saved values that wait for a restart.
+//! Saved settings that take effect only after a restart.
 
 use serde::Serialize;
 
 use super::{keys, properties};
 
-/// The keys whose saved value is not in effect. Its values are for display: short, and without secrets.
+/// The keys whose saved value is not in effect yet. The values are for display: truncated, and without secrets.
 #[derive(Default)]
 pub(crate) struct Pending(Vec<Entry>);
 
@@ -15,7 +15,7 @@ struct Entry {
 }
 
 impl Pending {
-    /// Of the keys that differ, those that `wait`.
+    /// Collects the keys that differ between `running` and `saved`, and for which `wait` is true.
     pub(crate) fn between<S: PartialEq + Serialize>(running: &S, saved: &S, wait: impl Fn(&str) -> bool) -> Pending {
         let mut pending = Pending::default();
         if running == saved {
@@ -30,14 +30,14 @@ impl Pending {
         pending
     }
 
-    /// For `metaq cluster health`.
+    /// The warning for `metaq cluster health`; `None` if no setting is pending.
     pub(crate) fn warning(&self) -> Option<String> {
         let named = |Entry { key, in_effect, saved }: &Entry| format!("`{key}={saved}` (`{in_effect}` is in effect)");
         let all: Vec<String> = self.0.iter().map(named).collect();
         (!all.is_empty()).then(|| format!("saved settings wait for a restart: {}", all.join(", ")))
     }
 
-    /// The values in effect, `key=value` a line; `None` if nothing waits.
+    /// The running values of the pending keys, one `key=value` per line; `None` if there are none.
     pub(crate) fn in_effect(&self) -> Option<String> {
         let mut text = String::new();
         self.0.iter().for_each(|entry| properties::write(&mut text, &entry.key, &entry.in_effect));

@@ -1,6 +1,6 @@
-//! The settings that change what a broker accepts from clients, keeps for them or promises them. `cluster health` warns where
-//! masters differ in one, and `broker replace` refuses a new broker that promises less. With failover, a change by
-//! request applies to the whole replica group.
+//! The promised settings: those that clients rely on, such as the retention. `cluster health` warns if masters differ
+//! in one, and `broker replace` refuses a new broker with a weaker value. With failover, a run-time change applies to
+//! the whole replica group.
 
 use std::collections::BTreeMap;
 
@@ -13,18 +13,19 @@ use crate::maps::CollectMap;
 /// Promised settings by key, as text.
 pub(crate) type Values = BTreeMap<String, String>;
 
-/// When one broker's value is worse than another's.
+/// The rule that says when a new value of a setting is weaker than the old one.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Promise {
-    /// If it is a smaller number.
+    /// A smaller number is weaker.
     AtLeast,
-    /// The same, where more than this number counts as it. Apache's brokers and earlier releases show more.
+    /// A smaller number is weaker, with the old value capped at this bound. Apache's brokers and earlier releases
+    /// report values above it.
     UpTo(i64),
-    /// If only the other has this value.
+    /// Leaving this value is weaker.
     Keeps(&'static str),
-    /// If it differs.
+    /// Any different value counts as weaker.
     SameValue,
-    /// `broker replace` has a rule of its own for it, or none.
+    /// No value counts as weaker here. `broker replace` may have its own rule for the setting.
     Compared,
 }
 
@@ -67,12 +68,12 @@ pub(crate) fn is_promised(key: &str) -> bool {
     PROMISES.iter().any(|(promised, _)| *promised == key)
 }
 
-/// The promised ones among `settings`.
+/// The values of the promised settings.
 pub(crate) fn of(settings: &BrokerSettings) -> Values {
     keys::list(settings).into_iter().filter(|(key, _)| is_promised(key)).collect_map()
 }
 
-/// `running` with the promised values of `saved`.
+/// `running`, with the promised settings taken from `saved`.
 pub(crate) fn put_in_effect(running: &BrokerSettings, saved: &BrokerSettings) -> BrokerSettings {
     keys::merged(running, saved, &PROMISES.map(|(key, _)| key))
 }
@@ -84,20 +85,20 @@ pub(crate) fn pending_delay_levels<'a>(running: &Values, saved: &'a Values) -> O
     saved.get(DELAY_LEVELS).filter(|levels| running.get(DELAY_LEVELS) != Some(levels))
 }
 
-/// Whether a member would break a promise of its master.
+/// Whether any promised setting of a member is weaker than its master's.
 pub(crate) fn is_less(own: &Values, of_master: &Values) -> bool {
     weaker_keys(own, of_master).next().is_some()
 }
 
-/// The keys in which a member promises less than its master. A key that one of them lacks does not count.
+/// The keys in which a member's value is weaker than its master's. A key that either lacks is skipped.
 pub(crate) fn weaker_keys<'a>(own: &'a Values, of_master: &'a Values) -> impl Iterator<Item = &'static str> + 'a {
     PROMISES.iter().filter_map(|(key, promise)| promise.is_broken(of_master.get(*key)?, own.get(*key)?).then_some(*key))
 }
 
-/// The values of its replica group that differ from a member's `own`, and that a request could change there.
+/// The replica group's values that a member has to adopt: those that differ from its `own` and are not protected.
 pub(crate) fn to_take(config: &BrokerConfig, own: &Values, of_group: &Values) -> Values {
     let mut values = Vec::from_iter(of_group.clone());
-    // An earlier release has saved them as they were asked for.
+    // An earlier release saved the requested values, not the effective ones.
     used::replace_changes(&mut values);
     values.retain(|(key, value)| own.get(key).is_some_and(|own| *own != *value) && !config.is_protected(key));
     values.collect_map()

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-/// Most bytes of a properties file that are read.
+/// The maximum size of a properties file, in bytes.
 pub const BYTES_MAX: usize = 1 << 20;
 
 /// The pairs of a text in order, repeated keys included (the last one counts). Lines without a key are left out.
@@ -18,9 +18,9 @@ pub fn parse(text: &str) -> Vec<(String, String)> {
 pub(crate) struct Pair {
     pub key: String,
     pub value: String,
-    /// The line it begins in, from 1.
+    /// The number of the pair's first line, counted from 1.
     pub line: usize,
-    /// Its lines with their line ends.
+    /// The byte range of the pair's lines, including their line ends.
     bytes: Range<usize>,
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn pairs(text: &str) -> Vec<Pair> {
     pairs
 }
 
-/// A pair as a line that [`parse`] reads back.
+/// Appends a key and value as a line that [`parse`] reads back.
 pub fn write(out: &mut String, key: &str, value: &str) {
     out.push_str(key);
     out.push('=');
@@ -69,8 +69,8 @@ pub fn write(out: &mut String, key: &str, value: &str) {
     out.push('\n');
 }
 
-/// A text with values changed. A key that is there gets its new value where it stood last, which is the one that counts;
-/// the others are appended. Everything else stays byte for byte: comments, blank lines, order, line ends.
+/// Returns `text` with `changes` applied. An existing key is changed at its last occurrence, which is the effective
+/// one. New keys are appended. Everything else stays byte for byte: comments, blank lines, order, line ends.
 pub fn edited(text: &str, changes: &[(String, String)]) -> String {
     let mut out = text.to_owned();
     for (key, value) in changes {
@@ -123,7 +123,7 @@ fn ends_in_continuation(line: &str) -> bool {
     line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }
 
-/// The key ends at the first `=`, `:` or blank that no backslash stands before.
+/// Splits a line into key and value at the first unescaped `=`, `:` or white space.
 fn split(line: &str) -> (&str, &str) {
     let mut escaped = false;
     let end = line.find(|character: char| {
@@ -151,7 +151,7 @@ fn unescape(text: &str) -> String {
             Some('r') => out.push('\r'),
             Some('f') => out.push('\u{c}'),
             Some('u') => {
-                // A character beyond the first plane is two escapes.
+                // A character outside the Basic Multilingual Plane is a surrogate pair of two escapes.
                 let mut units = vec![code_unit(&mut rest)];
                 while let Some(next) = rest.as_str().strip_prefix("\\u") {
                     rest = next.chars();
@@ -166,7 +166,7 @@ fn unescape(text: &str) -> String {
     out
 }
 
-/// The four digits of a `\u` escape; the replacement character if they are no number.
+/// Parses the four hex digits of a `\u` escape; U+FFFD if they are invalid.
 fn code_unit(rest: &mut std::str::Chars<'_>) -> u16 {
     u16::from_str_radix(&rest.take(4).collect::<String>(), 16).unwrap_or(0xfffd)
 }
@@ -240,7 +240,7 @@ mod tests {
             write(&mut text, "key", &value);
             let pairs = parse(&text);
             proptest::prop_assert_eq!(pairs.len(), 1);
-            // Other blanks and line ends than Java's escapes cover are trimmed, as Java does.
+            // White space that Java has no escape for is trimmed, as in Java.
             proptest::prop_assert!(pairs[0].1 == value || value.contains(|c: char| c.is_whitespace() && c != ' '));
         }
 

@@ -5,13 +5,14 @@ use super::properties;
 
 pub(crate) const KEY: &str = "unfinishedRetirement";
 
-/// Whether the broker refuses all sends. One that is only drained takes those of producers with an old route.
+/// Whether `broker retire` has closed the broker, so that it refuses all sends. A broker that is only drained still
+/// accepts sends from producers with a stale route.
 #[inline]
 pub(crate) fn is_closed(settings: &BrokerSettings) -> bool {
     !settings.config.is_writable() && !settings.extra.unfinished_retirement.is_empty()
 }
 
-/// The properties text that records this command line. An empty one opens the broker again.
+/// The properties text that closes a broker and records the `broker retire` command `line`. An empty `line` reopens it.
 pub(crate) fn setting(line: &str) -> String {
     let mut text = String::new();
     properties::write(&mut text, KEY, line);

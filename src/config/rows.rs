@@ -11,23 +11,24 @@ use super::keys;
 use super::nameserver::NameServerSettings;
 use super::security::{AccessConfig, SecurityConfig};
 
-/// A row lists calls of the `const` methods after its default: `pop_open_max: usize = 1_000_000, live, min(1);`.
+/// The attributes of one key. A table row calls the `const` methods after its default: `pop_open_max: usize =
+/// 1_000_000, live, min(1);`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Row {
     pub is_live: bool,
     pub is_path: bool,
     pub locates_store: bool,
     pub min: u64,
-    /// With the same in words.
+    /// The largest accepted number, and its wording for messages, such as "a week".
     pub max: Option<(u64, &'static str)>,
-    /// The smallest and the largest number that is used.
+    /// The bounds that an accepted number is clamped to.
     pub used: (u64, u64),
-    /// A count has none.
+    /// The unit of the value; `None` for a count.
     pub unit: Option<&'static str>,
 }
 
 impl Row {
-    /// A request may change the key, with effect from the next start.
+    /// A key without attributes: a request may change it, with effect from the next start.
     pub(super) const PLAIN: Row = Row {
         is_live: false,
         is_path: false,
@@ -48,7 +49,7 @@ impl Row {
         Row { is_path: true, ..self }
     }
 
-    /// With another value, the next start would not find the store's files. A request may only repeat the value.
+    /// The key is needed to find the store's files at the next start, so a request may only repeat its value.
     pub(super) const fn store(self) -> Row {
         Row { locates_store: true, ..self }
     }
@@ -76,7 +77,7 @@ impl Row {
         self.clamp(min, u64::MAX)
     }
 
-    /// The error is the reason.
+    /// Checks `number` against the key's minimum and maximum. The error is the reason.
     pub(super) fn check_range(self, number: u64) -> Result<(), String> {
         match self.max {
             _ if number < self.min => Err(format!("it has to be {} or more", self.min)),
@@ -112,12 +113,13 @@ pub fn build_tables() {
     LazyLock::force(&super::security::DEFAULTS);
 }
 
-/// Serde lists the keys in the order of the table.
+/// Adds the rows of `T` under their key names. Serde lists the keys in the order of the table.
 fn add<T: Default + Serialize>(rows: &mut Rows, table: &[Row]) {
     rows.extend(keys::list(&T::default()).into_iter().map(|(key, _)| key).zip(table.iter().copied()));
 }
 
-/// The row of a key of either server. A key that both have is the broker's here, and an unknown one is plain.
+/// The row of a broker or NameServer key. The broker's row wins if both have the key. An unknown key gets
+/// [`Row::PLAIN`].
 pub(super) fn of(key: &str) -> Row {
     OF_BROKER.get(key).or_else(|| OF_NAME_SERVER.get(key)).copied().unwrap_or(Row::PLAIN)
 }

@@ -36,16 +36,16 @@ settings! {
     /// Use TLS for the connections that this server opens. Also `useTLS`.
     #[serde(rename = "tls.enable")]
     client_tls: bool = false;
-    /// Verify the certificates of the servers that it connects to. Apache's default is `false`.
+    /// Verify the certificates of other servers. Apache's default is `false`.
     #[serde(rename = "tls.client.authServer")]
     client_verifies: bool = true;
-    /// PEM file with the CAs or the certificates of those servers. Without one, the system's CAs are trusted.
+    /// PEM file with the CAs or certificates of other servers. Without one, the system's CAs are trusted.
     #[serde(rename = "tls.client.trustCertPath")]
     client_trust_path: String = String::new();
-    /// PEM file with the certificate that it presents to them.
+    /// PEM file with this server's client certificate.
     #[serde(rename = "tls.client.certPath")]
     client_cert_path: String = String::new();
-    /// PEM file with that certificate's key.
+    /// PEM file with the client's key.
     #[serde(rename = "tls.client.keyPath")]
     client_key_path: String = String::new();
     /// Without `tls.client.trustCertPath`, do not verify other servers. Apache's default is `true`.
@@ -61,7 +61,7 @@ settings! {
     /// `/etc/rocketmq/tls.properties` if that exists.
     #[serde(rename = "tls.config.file")]
     config_file: String = String::new();
-    /// Addresses or networks of load balancers whose PROXY protocol header is believed, separated by `,`. metaq only.
+    /// Addresses or networks of load balancers whose PROXY protocol header is trusted, separated by `,`. metaq only.
     proxy_protocol_addresses: String = String::new();
     /// The credentials that the servers of a cluster share: `{"accessKey":"NAME","secretKey":"SECRET"}`. Of an array of
     /// such objects, all are accepted and the first one signs.
@@ -74,7 +74,7 @@ settings! {
 }
 
 settings! {
-    /// Who may do what at a broker.
+    /// A broker's settings for authentication and authorization.
     #[non_exhaustive]
     AccessConfig;
 
@@ -94,9 +94,9 @@ settings! {
     /// The path of `plain_acl.yml`. The command line defaults to `conf/plain_acl.yml` in `rocketmqHome` or ROCKETMQ_HOME,
     /// else to the folder of the settings file. metaq only.
     acl_file: String = String::new();
-    /// At each start, create the accounts of `plain_acl.yml` that are no users yet.
+    /// At each start, create the missing users from `plain_acl.yml`.
     migrate_auth_from_v1_enabled: bool = false;
-    /// Tell a user's secret to a client that asks with the inner credentials, as Apache's proxy does. metaq only.
+    /// Return a user's secret to a client with the inner credentials, such as Apache's proxy. metaq only.
     secrets_for_inner_clients: bool = false;
     /// Addresses or networks of slaves that may replicate without TLS or any proof, as Apache's must, separated by `,`.
     /// metaq only.
@@ -127,7 +127,7 @@ impl fmt::Debug for SecretText {
 /// Apache's default for `tls.config.file`.
 pub(crate) const APACHE_TLS_FILE: &str = "/etc/rocketmq/tls.properties";
 
-/// Apache's second names of two keys.
+/// Apache's aliases of `tls.server.mode` and `tls.enable`.
 pub(crate) const ALIASES: [&str; 2] = ["tlsMode", "useTLS"];
 
 /// What is shown instead of a secret.
@@ -135,14 +135,13 @@ pub(super) const HIDDEN: &str = "(hidden)";
 
 const INNER_CREDENTIALS: &str = "innerClientAuthenticationCredentials";
 const INITIAL_USER: &str = "initAuthenticationUser";
-/// Inner credentials that are accepted at one time, at most.
+/// The maximum number of inner credentials that are accepted at the same time.
 const INNER_CREDENTIALS_MAX: usize = 8;
 
 impl SecurityConfig {
     /// Sets one key from text.
     ///
-    /// # Errors
-    /// If the key is none of this struct's, or the value does not fit.
+    /// # Errors If this struct has no such key, or the value is invalid.
     pub fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
         if let Some(changed) = keys::changed(self, Server::NameServer, key, value)? {
             *self = changed;
@@ -150,13 +149,13 @@ impl SecurityConfig {
         Ok(())
     }
 
-    /// Whether `key` is one of this struct's.
+    /// Whether this struct has the setting `key`.
     pub(crate) fn has(key: &str) -> bool {
         let (key, _) = canonical(key, "");
         DEFAULTS[0].iter().any(|(known, _)| known == key)
     }
 
-    /// Takes the `tls.*` keys of a `tls.properties`.
+    /// Applies a `tls.properties` file, which may have only `tls.*` keys.
     pub(crate) fn apply_tls_file(&mut self, text: &str) -> Result<(), SetError> {
         for (key, value) in keys::pairs(Server::NameServer, text)? {
             if !key.starts_with("tls.") {
@@ -167,7 +166,7 @@ impl SecurityConfig {
         Ok(())
     }
 
-    /// Checks the keys that depend on each other. The text is the reason.
+    /// Checks the keys that depend on each other. The error is the reason.
     pub(crate) fn check(&self) -> Result<(), String> {
         let asks_for_certificates = self.client_auth() != "none";
         let reason = if self.server_cert_path.is_empty() != self.server_key_path.is_empty() {
@@ -197,7 +196,7 @@ impl SecurityConfig {
         canonical("tls.server.need.client.auth", &self.server_client_auth).1
     }
 
-    /// Whether it has inner credentials, and demands them of other servers.
+    /// Whether this server has inner credentials, and requires them of other servers.
     pub(crate) fn has_inner_credentials(&self) -> bool {
         self.signs() && self.inner_credentials_enforced
     }
@@ -207,12 +206,12 @@ impl SecurityConfig {
         !self.inner_credentials_file.is_empty() || !self.inner_client_authentication_credentials.0.is_empty()
     }
 
-    /// The inner credentials in the settings themselves.
+    /// The inner credentials in `innerClientAuthenticationCredentials`, not those in `innerCredentialsFile`.
     pub(crate) fn inner_credentials(&self) -> Vec<Arc<Credentials>> {
         inner_credentials(self.inner_client_authentication_credentials.0.as_bytes()).unwrap_or_default()
     }
 
-    /// All keys with their values, `key=value` a line. Secrets are hidden.
+    /// All keys with their values, one `key=value` per line. Secrets are hidden.
     pub fn to_properties(&self) -> String {
         keys::to_properties(self)
     }
@@ -224,7 +223,7 @@ impl AccessConfig {
         self.authentication_enabled || self.acl_enable
     }
 
-    /// Checks the keys that depend on each other. The text is the reason.
+    /// Checks the keys that depend on each other. The error is the reason.
     pub(crate) fn check(&self) -> Result<(), String> {
         let reason = if self.acl_enable && (self.authentication_enabled || self.authorization_enabled) {
             "aclEnable excludes authenticationEnabled and authorizationEnabled; migrateAuthFromV1Enabled imports its accounts"
@@ -247,7 +246,7 @@ impl AccessConfig {
 pub(super) static DEFAULTS: LazyLock<[Vec<(String, String)>; 2]> =
     LazyLock::new(|| [keys::list(&SecurityConfig::default()), keys::list(&AccessConfig::default())]);
 
-/// The default of a key of either struct; `None` for all other keys.
+/// The default of a key of [`SecurityConfig`] or [`AccessConfig`]; `None` for all other keys.
 pub(super) fn default_of(key: &str) -> Option<&'static str> {
     let (key, _) = canonical(key, "");
     DEFAULTS.iter().flatten().find(|(known, _)| known == key).map(|(_, value)| value.as_str())
@@ -258,7 +257,8 @@ pub(crate) fn is_secret(key: &str) -> bool {
     [INNER_CREDENTIALS, INITIAL_USER].contains(&key) || key.ends_with("keyPassword")
 }
 
-/// A pair as the structs have it. Apache has two names for some keys, and reads words in any case and empty switches.
+/// Normalizes a key and value. Apache has aliases for some keys, ignores the case of keywords, and reads an empty
+/// switch as off.
 pub(super) fn canonical<'a>(key: &'a str, value: &'a str) -> (&'a str, &'a str) {
     let key = match key {
         "tlsMode" => "tls.server.mode",
@@ -297,18 +297,18 @@ pub(super) fn check_value(key: &str, value: &str) -> Result<(), String> {
     }
 }
 
-/// For settings that a program has built field by field.
+/// Validates one value of a struct that a program has built field by field. The error names the key.
 fn checked(key: &str, value: &str) -> Result<(), String> {
     values::check(key, value).map_err(|reason| format!("{key}: {reason}"))
 }
 
-/// The codes of a whitelist.
+/// Parses the request codes of a whitelist.
 pub(crate) fn request_codes(list: &str) -> Result<Vec<i32>, String> {
     let codes = values::addresses(list).map(str::parse).collect::<Result<_, _>>();
     codes.map_err(|_| "request codes are expected, such as `10,310`".to_owned())
 }
 
-/// One object with `accessKey` and `secretKey`, or an array of them.
+/// Parses inner credentials: one JSON object with `accessKey` and `secretKey`, or an array of them.
 pub(crate) fn inner_credentials(json: &[u8]) -> Result<Vec<Arc<Credentials>>, String> {
     #[derive(Deserialize)]
     #[serde(rename_all = "camelCase")]

@@ -1,5 +1,5 @@
-//! Values that are accepted, but used as another one: a number beyond its key's `clamp`, or a `deleteWhen` with a part
-//! that is no hour. They are replaced when settings take effect, so what a server shows is what it uses.
+//! Values that are accepted but replaced: a number outside its key's `clamp`, or a `deleteWhen` with an invalid hour.
+//! They are replaced when settings take effect, so a server shows the values that it uses.
 
 use std::fmt;
 
@@ -9,10 +9,10 @@ use serde::Serialize;
 use super::{keys, properties, rows};
 use crate::maps::CollectMap;
 
-/// The value that is used in place of a given one. Its text is the warning.
+/// The value that is used in place of a given one. Its `Display` text is the warning.
 pub(super) struct Replacement {
     pub used: String,
-    /// A clause that begins with the key.
+    /// The reason for the warning, as a clause that begins with the key.
     cause: String,
 }
 
@@ -22,7 +22,7 @@ impl fmt::Display for Replacement {
     }
 }
 
-/// `None` if the value is used as it is.
+/// The replacement for a value; `None` if the value is used as it is.
 pub(super) fn replacement(key: &str, value: &str) -> Option<Replacement> {
     if key == "deleteWhen" {
         return of_hours(value);
@@ -61,11 +61,11 @@ pub(crate) fn bounds(key: &str) -> (u64, u64) {
     rows::of(key).used
 }
 
-/// Gives a table of settings the values that are used, with a warning for each that changes.
+/// Replaces the values in `table` by the effective ones, with a warning for each that changes.
 pub(crate) fn replace<S: Serialize + DeserializeOwned>(table: &mut S, warnings: &mut Vec<String>) {
     for (key, value) in keys::list(&*table) {
         let Some(replacement) = replacement(&key, &value) else { continue };
-        // A key's bounds fit its type.
+        // This cannot fail: a key's bounds fit its type.
         if let Ok(changed) = keys::with(&*table, &key, &replacement.used) {
             *table = changed;
             warnings.push(replacement.to_string());
@@ -73,7 +73,7 @@ pub(crate) fn replace<S: Serialize + DeserializeOwned>(table: &mut S, warnings: 
     }
 }
 
-/// Gives the changes of a request the values that are used, so that those are saved.
+/// Replaces the values in a request's `changes` by the effective ones, so that those are saved.
 pub(crate) fn replace_changes(changes: &mut [(String, String)]) {
     for (key, value) in changes {
         if let Some(replacement) = replacement(key, value) {
@@ -82,7 +82,7 @@ pub(crate) fn replace_changes(changes: &mut [(String, String)]) {
     }
 }
 
-/// For the response to the request `text`: a warning for each of its `changes` that has got another value.
+/// The warnings for the response to the request `text`: one for each of its `changes` whose value was replaced.
 pub(crate) fn remarks(text: &str, changes: &[(String, String)]) -> Vec<String> {
     let asked = properties::parse(text).collect_map();
     changes.iter().filter_map(|(key, _)| replacement(key, asked.get(key)?)).map(|it| it.to_string()).collect()

@@ -5,11 +5,11 @@ use std::net::{IpAddr, Ipv4Addr};
 use super::bucket_url::BucketUrl;
 use super::rows;
 
-/// The longest value. With it, all keys together fit a settings file.
+/// The maximum length of a value, chosen so that all keys together fit in a settings file.
 const VALUE_BYTES_MAX: usize = 16 << 10;
 /// The longest path that Linux takes.
 const PATH_BYTES_MAX: usize = 4095;
-/// The longest host name in DNS. Values that are stored with every message get no more either.
+/// The longest host name in DNS. It also limits the values that are stored with every message.
 const NAME_BYTES_MAX: usize = 253;
 
 /// Whether the key names a file or folder.
@@ -17,7 +17,7 @@ pub(super) fn is_path(key: &str) -> bool {
     rows::of(key).is_path
 }
 
-/// Checks the value of a served key. The error is the reason.
+/// Validates the value of a supported key. The error is the reason.
 pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
     let (key, value) = super::security::canonical(key, value);
     let bytes_max = match key {
@@ -76,15 +76,15 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
     Err(reason.to_owned())
 }
 
-/// Why a value is no `sessionThreads`.
+/// The error for an invalid `sessionThreads`.
 pub(super) const THREAD_COUNT: &str = "a number from 1 to 256 or `auto` is expected";
 
 pub(super) fn is_thread_count(value: &str) -> bool {
     value.trim() == "auto" || value.trim().parse::<u16>().is_ok_and(|count| (1..=256).contains(&count))
 }
 
-/// The further check of a value that a request changes. A start binds to these addresses. A request cannot try that, so
-/// it may only save what cannot fail there.
+/// An additional check for run-time changes of listen addresses. The server binds them only at its next start, so a
+/// request may save only an address that cannot fail then.
 pub(super) fn check_requested(key: &str, value: &str) -> Result<(), String> {
     let value = value.trim();
     let reason = match key {
@@ -99,7 +99,8 @@ pub(super) fn check_requested(key: &str, value: &str) -> Result<(), String> {
     Err(reason.to_owned())
 }
 
-/// Why a value probably does not mean what its author thinks. RocketMQ takes all of these literally too.
+/// A warning if a value is probably a mistake, such as one with quotes or a trailing comment. RocketMQ also takes these
+/// literally.
 pub(crate) fn doubt(key: &str, value: &str) -> Option<&'static str> {
     let value = value.trim();
     let has_drive = matches!(value.as_bytes(), [letter, b':', ..] if letter.is_ascii_alphabetic());
@@ -154,7 +155,7 @@ pub(crate) fn is_host(host: &str) -> bool {
     }
 }
 
-/// An IPv6 address may have brackets and a zone.
+/// Parses an IP address. An IPv6 address may have brackets and a zone.
 pub(crate) fn ip(host: &str) -> Option<IpAddr> {
     let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
     bare.split_once('%').filter(|(ip, _)| ip.contains(':')).map_or(bare, |(ip, _)| ip).parse().ok()

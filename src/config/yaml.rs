@@ -1,4 +1,4 @@
-//! Reads and writes YAML. All readers come through here, so all have the same bounds.
+//! Reads and writes YAML. All YAML parsing goes through this module, so the same limits apply everywhere.
 
 use std::borrow::Cow;
 
@@ -7,9 +7,10 @@ use serde_saphyr::budget::BudgetBreach;
 use serde_saphyr::granit_parser::{ErrorKind, Event, Parser};
 use serde_saphyr::{Error, ExternalMessageSource, Location, MessageFormatter, Options, UserMessageFormatter};
 
-/// Lists and mappings inside each other.
+/// The maximum nesting depth of lists and mappings.
 const DEPTH_MAX: usize = 32;
-/// Keys, values and brackets that the aliases of any file may add. A file above 1 MB may add one for every four of its bytes.
+/// The number of keys, values and brackets that aliases may expand to in any file. A file above 1 MB is allowed one for
+/// every four of its bytes.
 const ALIASED_ITEMS_MIN: usize = 250_000;
 /// Bytes of text that aliases may add, beyond the file's own length.
 const ALIASED_BYTES: usize = 4 << 20;
@@ -17,11 +18,11 @@ const ALIASED_BYTES: usize = 4 << 20;
 /// Why a text is not the YAML that was expected.
 #[derive(Debug)]
 pub(crate) struct YamlError {
-    /// `None` if the whole file is meant.
+    /// The position of the error; `None` if it concerns the whole file.
     pub place: Option<Place>,
     /// What is wrong, and what would be right.
     pub reason: String,
-    /// Whether the reason can hold text of the file.
+    /// Whether `reason` may quote the file's content.
     pub quotes_the_file: bool,
 }
 
@@ -49,14 +50,14 @@ impl std::fmt::Display for YamlError {
 
 impl std::error::Error for YamlError {}
 
-/// The one document of a text, or `None` if it has none. Empty documents do not count. `values_max` bounds its keys, values,
-/// lists and mappings together, since two bytes of text can take a hundred in memory.
+/// Parses a text with one YAML document; `None` if it has none. Empty documents are skipped. `values_max` limits the
+/// total of keys, values, lists and mappings, since two bytes of text can take a hundred in memory.
 pub(crate) fn read<T: DeserializeOwned>(text: &str, values_max: usize) -> Result<Option<T>, YamlError> {
     let too_many = "it has several YAML documents, separated by `---`; join them into one";
     read_up_to(text, values_max, 1, too_many).map(|mut documents| documents.pop())
 }
 
-/// All documents of a text. They share what aliases may add.
+/// Parses all documents of a text. They share one limit on alias expansion.
 #[cfg(feature = "operations")]
 pub(crate) fn read_all<T: DeserializeOwned>(text: &str, values_max: usize) -> Result<Vec<T>, YamlError> {
     let has_content = |part: &&str| {
@@ -82,13 +83,13 @@ fn read_up_to<T: DeserializeOwned>(
     Ok(documents)
 }
 
-/// Quotes each text that a reader of YAML 1.1 or 1.2 would take for something else.
+/// Serializes a value as YAML. Quotes each string that a YAML 1.1 or 1.2 parser would read as another type.
 #[cfg(feature = "operations")]
 pub(crate) fn write(value: &serde_json::Value) -> Result<String, serde_saphyr::SerializeError> {
     serde_saphyr::to_string_with_options(&Quoting(value), serde_saphyr::ser_options! { prefer_block_scalars: false })
 }
 
-/// Puts double quotes around a text with signs beyond ASCII. Only there can an invisible one be replaced by its escape.
+/// Double-quotes strings with non-ASCII symbols, because an invisible character can be escaped only in double quotes.
 #[cfg(feature = "operations")]
 struct Quoting<'a>(&'a serde_json::Value);
 
@@ -122,8 +123,8 @@ pub(crate) fn line_of_key(text: &str, mapping: Place, key: &str, item: Option<us
     Some(item.and_then(|item| items.nth(item)).unwrap_or(found).place.line)
 }
 
-/// YAML needs a space in `'text'#comment`, but RocketMQ's parser does not. Each one costs a pass over the text, so beyond a bound
-/// they stay errors.
+/// Inserts the space that YAML needs in `'text'#comment`, which RocketMQ's parser does not require. Each insertion
+/// costs a pass over the text, so the number of passes is limited. Further cases remain errors.
 fn with_spaces_before_comments(text: &str) -> Cow<'_, str> {
     const PARSED_BYTES_MAX: usize = 4 << 20;
     let is_suspect = text.as_bytes().windows(2).any(|pair| b"'\"[]{},".contains(&pair[0]) && pair[1] == b'#');
@@ -143,7 +144,8 @@ fn options(text_len: usize, values_max: usize, documents: usize) -> Options {
     serde_saphyr::options! {
         budget: serde_saphyr::budget! {
             max_nodes: values_max,
-            // The caller bounds the text's length, and with it all that is written out. Only aliases can add to that.
+            // The caller limits the text's length, and so everything that is spelled out in it. Only aliases can expand
+            // beyond that.
             max_events: usize::MAX,
             max_aliases: usize::MAX,
             max_anchors: usize::MAX,
@@ -168,12 +170,12 @@ fn options(text_len: usize, values_max: usize, documents: usize) -> Options {
     }
 }
 
-/// The parser's error in the words of somebody who edits the file.
+/// Rewords a parser error for the person who edits the file.
 fn explain(text: &str, error: &Error) -> YamlError {
     let cause = error.original_error();
     let mut place = error.location().map(Place::from);
     if matches!(syntax_error(cause), Some(ErrorKind::TabInPlainScalar)) {
-        // The parser names the value before the tab.
+        // The parser reports the position of the value before the tab, not of the tab.
         place = place.and_then(|value| tab_below(text, value.line)).or(place);
     }
     if let Some(reason) = explain_form(cause) {
@@ -204,7 +206,7 @@ fn explain(text: &str, error: &Error) -> YamlError {
     YamlError { place, reason, quotes_the_file: true }
 }
 
-/// For errors that can be explained without any text of the file.
+/// Explains the errors that need no quotation from the file; `None` for the others.
 fn explain_form(cause: &Error) -> Option<String> {
     let too_deep = || format!("more than {DEPTH_MAX} lists and mappings are nested");
     let reason = match (cause, syntax_error(cause)) {
@@ -258,7 +260,7 @@ fn char_before(text: &str, place: Place) -> Option<char> {
     line.chars().nth(place.column.checked_sub(2)? as usize)
 }
 
-/// What should stand where a value of another kind was found.
+/// The expected kind of value, for a type error.
 fn expectation(cause: &Error) -> Option<&str> {
     match cause {
         Error::InvalidBooleanStrict { .. } | Error::InvalidScalar { ty: "boolean", .. } => {
@@ -278,27 +280,27 @@ fn expectation(cause: &Error) -> Option<&str> {
     }
 }
 
-/// A value, or a list's or mapping's beginning or end.
+/// One parser event: a value, or the start or end of a list or mapping.
 #[cfg_attr(not(feature = "operations"), allow(dead_code, reason = "only a definition looks for a key's line"))]
 struct Step {
     place: Place,
-    /// Lists and mappings that are open after it.
+    /// The number of open lists and mappings after this event.
     depth: usize,
-    /// Those that were open before it. `None` for an end.
+    /// The number of open lists and mappings before this event; `None` for an end event.
     depth_of_parent: Option<usize>,
     opens_mapping: bool,
-    /// The innermost key that it belongs to. A key belongs to itself.
+    /// The innermost key that this event belongs to. A key belongs to itself.
     key: Option<String>,
 }
 
-/// A list or mapping that has begun.
+/// A list or mapping that has not ended yet.
 struct Open {
     is_mapping: bool,
     expects_key: bool,
     key: Option<String>,
 }
 
-/// Goes over a text up to its first syntax error, without following aliases.
+/// Yields the parser events of a text up to its first syntax error, without following aliases.
 fn walk(text: &str) -> impl Iterator<Item = Step> + '_ {
     let mut open: Vec<Open> = Vec::new();
     Parser::new_from_str(text).map_while(Result::ok).filter_map(move |(event, span)| {
@@ -324,9 +326,9 @@ fn walk(text: &str) -> impl Iterator<Item = Step> + '_ {
 }
 
 impl Open {
-    /// In a mapping, keys and values take turns.
+    /// Records the next item of this list or mapping. In a mapping, keys and values alternate.
     fn on_item(&mut self, text: Option<&str>) {
-        /// A longer key is no key of ours, and each step copies it.
+        /// Keys are truncated to this length, because each event copies its key. No valid key is longer.
         const KEY_CHARS_MAX: usize = 64;
         if self.expects_key {
             self.key = text.map(|text| text.chars().take(KEY_CHARS_MAX).collect());

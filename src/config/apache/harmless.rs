@@ -162,7 +162,7 @@ pub(super) const BROKER: &[&str] = &[
      topicRouteServiceCacheExpiredSeconds topicRouteServiceCacheMaxNum topicRouteServiceCacheRefreshSeconds
      topicRouteServiceThreadPoolNums topicRouteServiceThreadPoolQueueCapacity transactionHeartbeatThreadPoolNums
      transactionHeartbeatThreadPoolQueueCapacity userCacheExpiredSeconds userCacheRefreshSeconds",
-    // Its names and timers, and what it suggests to SDKs.
+    // Names and timers of Apache's proxy, and the settings that it suggests to SDKs.
     "channelExpiredInSeconds contextExpiredInSeconds defaultInvisibleTimeMills detectInterval detectTimeout
      enableAclRpcHookForClusterMode enableBatchAck enableGrpcEpoll enablePrintJstack enableRemotingLocalProxyGrpc
      grpcClientConsumerLongPollingBatchSize grpcClientConsumerLongPollingTimeoutMillis

@@ -2,18 +2,20 @@
 
 use super::BrokerSettings;
 
-/// With so much memory, one server has the full defaults. Those of a broker add up to about a third of it.
+/// A server with this much memory gets the full default budgets. A broker's add up to about a third of it.
 const FULL_MEMORY_MIB: u64 = 4 << 10;
-/// The smallest default. It holds two messages of the default `maxMessageSize`. A larger request goes through alone.
+/// The smallest default budget. It holds two messages of the default `maxMessageSize`. A request that is larger than
+/// its budget is admitted alone.
 const BYTES_MIN: usize = 8 << 20;
-/// The smallest share of a broker that has enough memory. It holds the largest frame four times.
+/// The smallest share of a budget for one of a process's brokers, if memory suffices. It holds four frames of the
+/// maximum size.
 const SHARE_BYTES_MIN: usize = 64 << 20;
 
 /// The settings whose defaults depend on the memory.
 pub(crate) const KEYS: [&str; 4] =
     ["inFlightBytesPerBroker", "inFlightRequestBytesPerBroker", "unwrittenBytesPerBroker", "inFlightBytesPerSession"];
 
-/// The size of a budget of `full` bytes at a server that has `memory` bytes.
+/// Scales a default budget of `full` bytes down for a server that has `memory` bytes.
 pub(crate) fn fitted(full: usize, memory: u64) -> usize {
     let memory_mib = (memory >> 20).min(FULL_MEMORY_MIB);
     let mib = (full >> 20) as u64 * memory_mib / FULL_MEMORY_MIB;
@@ -21,7 +23,8 @@ pub(crate) fn fitted(full: usize, memory: u64) -> usize {
 }
 
 impl BrokerSettings {
-    /// Sizes the budgets that were not set by their keys. The process has `memory` bytes, and runs so many `brokers`.
+    /// Sizes the byte budgets that were not set explicitly. The process has `memory` bytes, shared by this number of
+    /// `brokers`.
     pub(crate) fn fit_budgets(&mut self, memory: u64, brokers: u16) {
         let are_set = self.budgets_are_set.0;
         let mut defaults = BrokerSettings::default();
@@ -33,7 +36,7 @@ impl BrokerSettings {
         }
     }
 
-    /// In the order of [`KEYS`].
+    /// The byte budgets, in the order of [`KEYS`].
     fn budgets(&mut self) -> [&mut usize; 4] {
         [
             &mut self.config.in_flight_bytes_per_broker,
@@ -43,7 +46,7 @@ impl BrokerSettings {
         ]
     }
 
-    /// These settings were made from `before` by setting `key`.
+    /// Records which budgets were set explicitly: those of `before`, and `key` if it names one.
     pub(super) fn note_set_budgets(&mut self, before: &BrokerSettings, key: &str) {
         self.budgets_are_set.0 = std::array::from_fn(|at| before.budgets_are_set.0[at] || key == KEYS[at]);
     }

@@ -1,4 +1,4 @@
-//! How a broker's settings are changed: by a file, by the command line, by a request.
+//! Applies changes to a broker's settings from a file, the command line or a request.
 
 use serde::de::DeserializeOwned;
 use serde::Serialize;
@@ -7,13 +7,13 @@ use super::{BrokerConfig, BrokerSettings, SetError};
 use crate::config::apache::Server;
 use crate::config::{keys, near_miss, rows, security, values};
 
-/// In the response to a request that has changed the broker's advertised address, this precedes the new one.
+/// The text before the new address in the response to a request that has changed the broker's advertised address.
 pub(crate) const MOVED_TO: &str = "routes now name this broker as ";
 
-/// Something in a settings text that was not taken.
+/// A key in a properties text that was ignored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Warning {
-    /// The key means nothing here, perhaps because of a slip.
+    /// The key is unknown, perhaps misspelt.
     Unknown(SetError),
     /// The key belongs to RocketMQ and has no effect here. Only the response to a request reports it.
     WithoutEffect {
@@ -31,21 +31,21 @@ impl std::fmt::Display for Warning {
     }
 }
 
-/// What a request to change settings did.
+/// The result of an UPDATE_BROKER_CONFIG request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Update {
-    /// Keys whose new values count from now on.
+    /// Keys whose new values take effect at once.
     pub now: Vec<String>,
-    /// Keys whose new values count from the next start on.
+    /// Keys whose new values need a restart.
     pub at_next_start: Vec<String>,
-    /// What was not taken.
+    /// Keys that were ignored, with the reasons.
     pub ignored: Vec<Warning>,
-    /// Keys and values that were taken.
+    /// The keys and values that were accepted.
     pub changes: Vec<(String, String)>,
 }
 
 impl std::fmt::Display for Update {
-    /// What the one who asked should know; nothing if all counts from now on.
+    /// Lists the keys that need a restart or were ignored. Writes nothing if all changes take effect at once.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let mut separator = "";
         if !self.at_next_start.is_empty() {
@@ -63,23 +63,23 @@ impl std::fmt::Display for Update {
 /// Why no setting was changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UpdateError {
-    /// A key is protected.
+    /// The request names a key that cannot be changed at run time.
     #[error("Can not update config in black list.")]
     Protected,
-    /// A value does not fit.
+    /// A value is invalid.
     #[error(transparent)]
     Value(#[from] SetError),
-    /// The store that is there would not open.
+    /// The change of a path or file size would keep the existing store from opening.
     #[error("the store's paths and file sizes cannot be changed by request: the broker would not find its files after a restart")]
     Store,
-    /// Role and id do not go together.
+    /// `brokerRole` and `brokerId` would contradict each other.
     #[error("{0}")]
     Role(String),
 }
 
 impl BrokerSettings {
-    /// Takes every pair of a properties text. Unknown keys come back as warnings, unless they resemble a key that
-    /// protects. A value that does not fit is an error.
+    /// Applies all keys of a properties text. Unknown keys are returned as warnings, unless they resemble a security
+    /// setting. Such a key or an invalid value is an error.
     pub fn apply(&mut self, text: &str) -> Result<Vec<Warning>, SetError> {
         apply(self, text)
     }
@@ -89,12 +89,13 @@ impl BrokerSettings {
         set(self, key, value).map(drop)
     }
 
-    /// UPDATE_BROKER_CONFIG: all pairs of a properties text or none. Unknown keys are ignored, as RocketMQ does, and reported.
+    /// Applies the properties text of an UPDATE_BROKER_CONFIG request: all keys or none. Unknown keys are ignored, as
+    /// in RocketMQ, and listed in the result.
     pub fn update(&mut self, text: &str) -> Result<Update, UpdateError> {
         update(self, text)
     }
 
-    /// These settings with the newer values of the keys that take effect at once.
+    /// A copy of these settings with `newer`'s values for the keys that change without a restart.
     pub fn with_runtime_keys_of(&self, newer: &BrokerSettings) -> BrokerSettings {
         keys::merged(self, newer, &rows::broker_keys(|row| row.is_live))
     }
@@ -116,12 +117,12 @@ impl BrokerConfig {
         update(self, text)
     }
 
-    /// These settings with the newer values of the keys that count at once.
+    /// A copy of these settings with `newer`'s values for the keys that change without a restart.
     pub fn with_runtime_keys_of(&self, newer: &BrokerConfig) -> BrokerConfig {
         keys::merged(self, newer, &rows::broker_keys(|row| row.is_live))
     }
 
-    /// Whether no request may change the key.
+    /// Whether requests are forbidden to change `key`.
     pub fn is_protected(&self, key: &str) -> bool {
         let listed = self.config_black_list.split(';').any(|it| it.trim() == key);
         // The store's paths are refused only if they change.
@@ -133,11 +134,11 @@ impl BrokerConfig {
     }
 }
 
-/// What the two settings structs have in common.
+/// What [`BrokerConfig`] and [`BrokerSettings`] have in common.
 trait Table: Clone + PartialEq + Serialize + DeserializeOwned {
     fn config(&self) -> &BrokerConfig;
     fn check_values(&self) -> Result<(), String>;
-    /// Keeps what is no key: this table was made from `before` by setting `key`.
+    /// Restores the fields that are not keys, after `self` was made from `before` by setting `key`.
     fn carry_over(&mut self, _before: &Self, _key: &str) {}
 }
 
@@ -183,7 +184,7 @@ fn apply(table: &mut impl Table, text: &str) -> Result<Vec<Warning>, SetError> {
     Ok(warnings)
 }
 
-/// Returns the table as it was before; `None` for a key without effect.
+/// Sets one key, and returns the previous settings; `None` if the key has no effect in metaq.
 fn set<T: Table>(table: &mut T, key: &str, value: &str) -> Result<Option<T>, SetError> {
     let Some(mut changed) = keys::changed(table, Server::Broker, key, value)? else { return Ok(None) };
     changed.carry_over(table, key);
@@ -192,7 +193,8 @@ fn set<T: Table>(table: &mut T, key: &str, value: &str) -> Result<Option<T>, Set
 }
 
 fn is_about_security(key: &str) -> bool {
-    // These say where the messages go, which program runs, and whether a copy of the store may delete messages.
+    // These keys decide where messages are uploaded, which program runs, and whether a copy of the store may delete
+    // messages.
     let bucket = [
         "Url",
         "PathStyle",
@@ -210,8 +212,8 @@ fn is_about_security(key: &str) -> bool {
     security::default_of(key).is_some() || key == "metricsPlainText" || is_about_bucket
 }
 
-/// Whether the pair only repeats a security setting, as tools do that send a whole file. A secret never counts: the response
-/// would confirm a guess.
+/// Whether the pair only repeats the current value of a security setting, as when a tool sends a whole file. Always
+/// false for a secret, because the response would confirm a guess.
 fn repeats_security<T: Table>(table: &T, (key, value): &(String, String)) -> bool {
     let is_same = |changed: Option<T>| changed.is_none_or(|changed| changed == *table);
     is_about_security(key)

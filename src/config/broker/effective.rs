@@ -1,4 +1,5 @@
-//! The settings in effect. A start, `-p` and a request all get them here, so they refuse and replace the same values.
+//! Computes a broker's effective settings. Start-up, `-p` and run-time changes all use this module, so they refuse and
+//! replace the same values.
 
 use super::{BrokerRole, BrokerSettings};
 use crate::config::used;
@@ -6,15 +7,15 @@ use crate::config::used;
 /// Settings as a broker uses them.
 pub(crate) struct InEffect {
     pub settings: BrokerSettings,
-    /// Each names a value that does not act as it is written.
+    /// A warning for each value that does not take effect as written.
     pub warnings: Vec<String>,
 }
 
-/// Why no broker starts with some settings.
+/// Why a broker cannot start with the given settings.
 #[derive(Debug, thiserror::Error)]
 #[error("{reason}")]
 pub(crate) struct Conflict {
-    /// The keys of which one has to change, the likeliest first. Empty if a broker must not do without the given values.
+    /// The keys of which one has to change, the likeliest first. Empty if dropping a value is not a safe remedy.
     pub keys: &'static [&'static str],
     pub reason: String,
 }
@@ -26,7 +27,7 @@ impl From<String> for Conflict {
 }
 
 impl BrokerSettings {
-    /// Checks every rule of a start that needs neither disk nor network, and gives each key the value that is used.
+    /// Runs all start-up checks that need neither disk nor network, and gives each key its effective value.
     pub(crate) fn in_effect(&self) -> Result<InEffect, Conflict> {
         self.check()?;
         self.check_role()?;
@@ -50,7 +51,8 @@ impl BrokerSettings {
         Ok(InEffect { settings, warnings })
     }
 
-    /// A master's id is 0. The key keeps its value, because `mqadmin` sets id and role in two requests.
+    /// The effective broker id, which is 0 for a master without failover. `brokerId` keeps its value, because `mqadmin`
+    /// sets id and role in two requests.
     pub(crate) fn used_id(&self) -> u64 {
         if self.extra.enable_failover || self.config.broker_role == BrokerRole::Slave {
             self.config.broker_id
@@ -59,7 +61,7 @@ impl BrokerSettings {
         }
     }
 
-    /// The rules for values that count only with failover.
+    /// Checks the values that matter only with failover.
     pub(crate) fn check_failover(&self) -> Result<(), Conflict> {
         let BrokerSettings { config, extra, .. } = self;
         let interval = extra.broker_heartbeat_interval;
@@ -85,7 +87,7 @@ impl BrokerSettings {
         }
     }
 
-    /// Whether it can reach its controllers, and be trusted by the other members.
+    /// Checks that the broker has the controller addresses and credentials that it needs in its replica group.
     fn check_members(&self) -> Result<(), String> {
         if self.extra.enable_failover && self.controllers().is_empty() {
             let reason = "failover needs controllers: list the NameServers that run with --peers in namesrvAddr";

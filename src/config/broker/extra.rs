@@ -9,7 +9,7 @@ use crate::config::security::{AccessConfig, SecurityConfig};
 use crate::config::{keys, values};
 
 const AUTO: &str = "auto";
-/// What `diskSpaceEnoughBytes=auto` comes to.
+/// The value of `diskSpaceEnoughBytes=auto`.
 const AUTO_ENOUGH_BYTES: u64 = 16 << 30;
 const INVISIBLE_MS_MAX: u64 = 12 * 3_600_000;
 
@@ -18,7 +18,7 @@ settings! {
     #[non_exhaustive]
     ExtraConfig;
 
-    /// Address that all of its ports listen on.
+    /// Address that all broker ports bind to.
     bind_address: String = "0.0.0.0".to_owned();
 
     /// Port advertised to clients and other brokers, if a mapping leads from it to `listenPort`. 0: `listenPort`. Without
@@ -41,7 +41,7 @@ settings! {
     /// pending data in this many ms. metaq only.
     stalled_connection_millis: u64 = 3_000, min(1), unit("ms");
 
-    /// The line of a `metaq broker retire` that has closed this replica group. While it is set, a drained broker refuses all
+    /// The `metaq broker retire` command that closed this replica group. While it is set, a drained broker refuses all
     /// sends. `metaq broker undrain` clears it. metaq only.
     unfinished_retirement: String = String::new(), live;
 
@@ -74,14 +74,14 @@ settings! {
     /// Maximum subscriptions of lite topics, of all clients together.
     max_lite_subscription_count: usize = 2_000_000, live;
 
-    /// Milliseconds for which an idle lite topic stays at least, whatever its parent's `lite.topic.expiration` is.
+    /// Minimum lifetime of an idle lite topic, in ms, whatever its parent's `lite.topic.expiration` is.
     min_lite_t_tl: u64 = 900_000, live, unit("ms");
 
     /// `PULL` or `POP`: how a consumer that leaves the assignment to the broker gets messages, unless `metaq group mode`
     /// has set that for its group and topic.
     default_message_request_mode: String = "PULL".to_owned(), live;
 
-    /// With that default `POP`, a member also reads the queues of this many other members. 0 or less: all queues.
+    /// If the default is `POP`, a member also reads the queues of this many other members. 0 or less: all queues.
     default_pop_share_queue_num: i32 = -1, live;
 
     /// Divide the queues among the members that ask the broker for an assignment. If false, each gets all queues.
@@ -157,7 +157,8 @@ settings! {
     /// File with the bucket's key, its secret and an optional session token: a line each, or under their names as in AWS's
     /// credentials file. It is read again when it changes. Without one, requests are not signed. metaq only.
     tiered_store_credentials_file: String = String::new(), path;
-    /// Where the bucket's key comes from: `file`, `webIdentity`, `container` or `process`. No other source is asked. metaq only.
+    /// Where the bucket's key comes from: `file`, `webIdentity`, `container` or `process`. No other source is tried.
+    /// metaq only.
     tiered_store_credentials_source: String = "file".to_owned();
     /// For `container`, its endpoint. For `webIdentity`, that of STS; empty: AWS's in `tieredStoreRegion`. metaq only.
     tiered_store_credentials_url: String = String::new();
@@ -178,16 +179,16 @@ settings! {
     tiered_store_file_reserved_time: u32 = 72, live, unit("h");
     /// Time between two backups, in ms. None is made while nothing changes. metaq only.
     tiered_backup_interval: u64 = 60_000, live, min(100), unit("ms");
-    /// A backup of each hour stays for this many hours after the next one has replaced it. The newest always does. metaq only.
+    /// Hours to keep each hourly backup after the next one has replaced it. The newest is always kept. metaq only.
     tiered_backup_hours: u32 = 24, live, max(8_760, "a year"), unit("h");
-    /// Memory for what was read from the bucket, in bytes. metaq only.
+    /// Size of the cache for bucket reads, in bytes. metaq only.
     tiered_store_cache_bytes: usize = 64 << 20, min(1), unit("bytes");
     /// For a copy of a store: the broker neither writes nor deletes objects. metaq only.
     tiered_store_read_only: bool = false;
 }
 
 impl ExtraConfig {
-    /// Whether `metricsExporterType` asks for a port.
+    /// Whether `metricsExporterType` enables the metrics port.
     pub(crate) fn exports_metrics(&self) -> bool {
         self.metrics_exporter_type.trim().eq_ignore_ascii_case("PROM")
     }
@@ -202,18 +203,18 @@ impl ExtraConfig {
         bare_host(&self.service_address)
     }
 
-    /// The same of `outsideAddress`.
+    /// The host of `outsideAddress`, without the brackets of an IPv6 address; empty if there is none.
     pub(crate) fn outside_host(&self) -> &str {
         bare_host(&self.outside_address)
     }
 
-    /// What `sessionThreads` comes to on so many cores.
+    /// The number of session threads on a machine with this number of `cores`, with `auto` resolved.
     pub(crate) fn session_thread_count(&self, cores: usize) -> usize {
         // One core is the log writer's; one is left for the index, fsyncs and the kernel's write-back.
         self.session_threads.trim().parse().unwrap_or(cores.saturating_sub(2).clamp(1, 16))
     }
 
-    /// What `diskSpaceEnoughBytes` comes to; `None` if only the ratios count.
+    /// `diskSpaceEnoughBytes` with `auto` resolved; `None` if only the disk ratios apply.
     pub(crate) fn enough_free_bytes(&self) -> Option<u64> {
         match self.disk_space_enough_bytes.trim() {
             AUTO => Some(AUTO_ENOUGH_BYTES),
@@ -221,19 +222,21 @@ impl ExtraConfig {
         }
     }
 
-    /// The default of `up` and `Embedded`, whose disk is usually shared with much else.
+    /// Sets `diskSpaceEnoughBytes=auto`, the default of `up` and `Embedded`, whose disk is usually shared with other
+    /// data.
     pub(crate) fn expect_shared_disk(&mut self) {
         self.disk_space_enough_bytes = AUTO.to_owned();
     }
 
-    /// An operator who sets a disk ratio expects it to apply.
+    /// Turns `diskSpaceEnoughBytes=auto` off, because an operator who sets a disk ratio expects it to apply.
     pub(super) fn on_disk_ratio_set(&mut self) {
         if self.disk_space_enough_bytes.trim() == AUTO {
             self.disk_space_enough_bytes = "0".to_owned();
         }
     }
 
-    /// The address to listen on: `address`, or `bindAddress` if that is a wildcard. `bindAddress` names the result afterwards.
+    /// Returns the address to listen on: `address`, with the IP of `bindAddress` in place of a wildcard. Stores the
+    /// resulting IP in `bindAddress`.
     pub(crate) fn bind(&mut self, mut address: SocketAddr) -> Result<SocketAddr, String> {
         if address.ip().is_unspecified() {
             let host = &self.bind_address;
@@ -246,7 +249,7 @@ impl ExtraConfig {
         Ok(address)
     }
 
-    /// Checks what the types do not. The text is the reason.
+    /// Validates the values beyond their types. The error is the reason.
     pub(super) fn check(&self) -> Result<(), String> {
         if self.bind_address.is_empty() {
             return Err("bindAddress is empty; 0.0.0.0 listens on all addresses".to_owned());
@@ -272,10 +275,10 @@ fn bare_host(address: &str) -> &str {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct BrokerSettings {
-    /// Most of the keys.
+    /// The main broker settings.
     #[serde(flatten)]
     pub config: BrokerConfig,
-    /// The other keys.
+    /// The broker settings that [`BrokerConfig`] has no field for.
     #[serde(flatten)]
     pub extra: ExtraConfig,
     /// TLS, load balancers and inner credentials.
@@ -284,13 +287,13 @@ pub struct BrokerSettings {
     /// Users and rights.
     #[serde(flatten)]
     pub access: AccessConfig,
-    /// `minInSyncReplicas` was set by its key. With failover, 1 is not the default.
+    /// Whether `minInSyncReplicas` was set explicitly. If not, failover raises it to 2.
     #[serde(skip)]
     pub(crate) min_in_sync_is_set: Note<bool>,
-    /// `mappedFileSizeCommitLog` was set by its key.
+    /// Whether `mappedFileSizeCommitLog` was set explicitly.
     #[serde(skip)]
     pub(crate) segment_size_is_set: Note<bool>,
-    /// Which of the [byte budgets](super::budgets::KEYS) were set by their keys.
+    /// Which of the [byte budgets](super::budgets::KEYS) were set explicitly.
     #[serde(skip)]
     pub(crate) budgets_are_set: Note<[bool; 4]>,
     /// How many other stores the process has on the same disk.
@@ -298,7 +301,7 @@ pub struct BrokerSettings {
     pub(crate) other_stores: Note<u16>,
 }
 
-/// A fact about how settings came about. Settings with the same values are equal, whatever it says.
+/// Metadata about settings, such as whether a key was set explicitly. Comparisons of settings ignore it.
 #[derive(Clone, Copy, Debug, Default, Eq)]
 pub(crate) struct Note<T>(pub T);
 
@@ -315,16 +318,17 @@ impl From<BrokerConfig> for BrokerSettings {
 }
 
 impl BrokerSettings {
-    /// Checks what the types do not.
+    /// Validates the values beyond their types.
     ///
     /// # Errors
-    /// The first value that is out of range, as a sentence.
+    /// The reason why the first invalid value is refused.
     pub fn check(&self) -> Result<(), String> {
         self.config.check()?;
         self.extra.check()
     }
 
-    /// [`BrokerConfig::check_role`]. With failover a slave needs no id, unless its store turns out to be no member's.
+    /// [`BrokerConfig::check_role`], skipped with failover. A slave then needs an id only if its store turns out not to
+    /// belong to a member.
     pub(crate) fn check_role(&self) -> Result<(), String> {
         if self.extra.enable_failover {
             Ok(())
@@ -333,7 +337,7 @@ impl BrokerSettings {
         }
     }
 
-    /// Whether the store decides the size of its segments.
+    /// Whether the store chooses its segment size, because `mappedFileSizeCommitLog` is not set.
     pub(crate) fn leaves_segment_size_open(&self) -> bool {
         let default = BrokerConfig::default().mapped_file_size_commit_log;
         !self.segment_size_is_set.0 && self.config.mapped_file_size_commit_log == default
@@ -360,7 +364,7 @@ impl BrokerSettings {
         values::addresses(list).map(str::to_owned).collect()
     }
 
-    /// GET_BROKER_CONFIG: all keys with their values, `key=value` a line. Secrets are hidden.
+    /// All keys with their values, one `key=value` per line, for the response to GET_BROKER_CONFIG. Secrets are hidden.
     pub fn to_properties(&self) -> String {
         let extra = keys::to_properties(&self.extra);
         let access = keys::to_properties(&self.access);
