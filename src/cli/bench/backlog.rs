@@ -19,9 +19,9 @@ use crate::env::real::{self, process};
 
 /// The topic of both brokers.
 const TOPIC: &str = "metaq_backlog";
-/// Parts in which the backlog is made; the rate of each is told.
+/// The number of steps in which the backlog is built. The send rate of each is printed.
 const PARTS: u64 = 20;
-/// Messages at the end of the queues that count as the new ones, and what the other broker holds.
+/// The number of messages at the end of the backlog that count as new. The reference broker holds as many.
 const NEW_MESSAGES: u64 = 1_000_000;
 
 /// Arguments of `metaq bench backlog`.
@@ -50,7 +50,7 @@ pub struct BacklogArgs {
     json: bool,
 }
 
-/// What a part of the filling was like.
+/// The measurements after one step of building the backlog.
 struct Part {
     messages: u64,
     rate: f64,
@@ -89,7 +89,7 @@ pub fn run(bench: &Bench, args: BacklogArgs) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Sends until as many messages wait as are wanted.
+/// Sends until the topic has `--messages` messages.
 fn fill(bench: &Bench, broker: &PrivateBroker, args: &BacklogArgs) -> Result<Vec<Part>> {
     let target = broker.target(&bench.clock, TOPIC)?;
     let mut there: u64 = target.ends(&bench.clock)?.iter().sum();
@@ -113,7 +113,7 @@ fn fill(bench: &Bench, broker: &PrivateBroker, args: &BacklogArgs) -> Result<Vec
     Ok(parts)
 }
 
-/// Sends and pulls with the backlog and with little.
+/// Compares sends and pulls on the `large` broker with those on a new broker that has few messages.
 fn compare(bench: &Bench, ground: &Ground, large: &PrivateBroker, args: &BacklogArgs) -> Result<Value> {
     let small = PrivateBroker::start(ground, &[])?;
     let few = small.target(&bench.clock, TOPIC)?;
@@ -139,12 +139,13 @@ fn compare(bench: &Bench, ground: &Ground, large: &PrivateBroker, args: &Backlog
     let pull = |target: &Target, starts| bench.consume_from(target, starts, round());
     let ends = many.ends(&bench.clock)?;
     let of_few = || pull(&few, vec![0; ends.len()]);
-    // The sends may have pushed them out of memory.
+    // Read the small broker's messages once: the sends may have evicted them from the page cache.
     bench.consume_from(&few, vec![0; ends.len()], extent(5.0, None))?;
     let newest = ends.iter().map(|end| end.saturating_sub(NEW_MESSAGES / ends.len() as u64));
     let newest: Vec<u64> = newest.collect();
     done(Beside::measure("pull the newest", rounds, |_| of_few(), |_| pull(&many, newest.clone()))?);
-    // Each round reads another part of the older half: the first round of one would make the next one's pages present.
+    // Each round reads a different part of the older half, since a part that was read before would be in the page
+    // cache.
     let oldest = |round: usize| ends.iter().map(|end| end / 2 * round as u64 / rounds as u64).collect();
     done(Beside::measure("pull the oldest", rounds, |_| of_few(), |round| pull(&many, oldest(round)))?);
     let memory = [&small, large].map(|broker| process::anonymous_memory(broker.process()));
@@ -159,8 +160,8 @@ fn compare(bench: &Bench, ground: &Ground, large: &PrivateBroker, args: &Backlog
     Ok(Value::Array(rows))
 }
 
-/// Pulls of old messages where the small broker has to read them from disk as well: what the backlog's size costs, apart
-/// from what the disk does.
+/// Compares pulls that both brokers serve from disk. This separates the cost of the backlog's size from that of the
+/// disk.
 fn from_disk(
     bench: &Bench,
     ground: &Ground,

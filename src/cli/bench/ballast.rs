@@ -18,12 +18,12 @@ use crate::env::{Disk, File, OpenMode};
 
 /// Bytes read at once.
 const PIECE: usize = 1 << 20;
-/// What is left to the machine.
+/// The memory that is left free, in bytes.
 const MARGIN: u64 = 200 << 20;
-/// More memory than this is not filled at once.
+/// The maximum number of bytes that one call fills.
 const MAX: u64 = 64 << 30;
 
-/// Memory full of pages that nobody needs.
+/// A sparse file whose cached pages fill the free memory.
 pub struct Ballast {
     disk: Arc<dyn Disk>,
     path: PathBuf,
@@ -31,7 +31,7 @@ pub struct Ballast {
 }
 
 impl Ballast {
-    /// Holds nothing yet.
+    /// Creates the empty file.
     pub fn new(ground: &Ground) -> Result<Ballast> {
         let disk = Arc::clone(&ground.env.disk);
         let path = ground.folder("ballast");
@@ -39,7 +39,7 @@ impl Ballast {
         Ok(Ballast { disk, path, file })
     }
 
-    /// Fills the memory that is free. Takes a second for some gigabytes; on a fresh virtual machine half a minute.
+    /// Fills the free memory. Takes a second for a few gigabytes, or half a minute on a fresh virtual machine.
     pub fn fill(&self) -> Result<()> {
         let free = process::free_memory().context("cannot read the amount of free memory")?;
         let from = self.file.len().with_context(|| self.failed())?;
@@ -59,7 +59,7 @@ impl Ballast {
 
 impl Drop for Ballast {
     fn drop(&mut self) {
-        // A file of holes that stays behind is the user's to remove; there is nobody to tell.
+        // A drop cannot report an error. If the sparse file stays, the user has to remove it.
         let _ = self.disk.remove_file(&self.path);
     }
 }

@@ -6,23 +6,23 @@ use serde_json::{json, Value};
 use super::measured::{grouped, median, Measured};
 use crate::cli::support::output::say;
 
-/// How fast work goes here and, in the same rounds, there.
+/// The throughput of a set-up (`here`) compared with that of a `reference` in the same rounds.
 pub struct Beside {
     name: &'static str,
-    /// Messages per second, the middle of the rounds.
+    /// The reference's messages per second, as the median of the rounds.
     reference: f64,
     here: f64,
-    /// The middle of the rounds' ratios, the lowest and the highest.
+    /// The median, lowest and highest of the rounds' ratios.
     ratio: [f64; 3],
-    /// 99th percentiles of the latency in µs, the middle of the rounds.
+    /// The median p99 latency in µs, of the reference and of `here`.
     p99_micros: [f64; 2],
 }
 
 impl Beside {
-    /// Runs `reference` and `here` in turn, each first as often as the other. Both are told the round's number.
+    /// Runs `reference` and `here` in each round, alternating which goes first. Both get the round's number.
     ///
     /// # Errors
-    /// Those of the work.
+    /// If either workload fails.
     pub fn measure(
         name: &'static str,
         rounds: usize,
@@ -51,19 +51,19 @@ impl Beside {
         })
     }
 
-    /// The line above the rows.
+    /// Prints the table's header.
     pub fn print_head(reference: &str, here: &str) {
         say!("{:<24} {reference:>14} {here:>14} {:>6} (low–high)", "messages/s", "ratio");
     }
 
-    /// For people.
+    /// Prints the result as a table row.
     pub fn print(&self) {
         let [ratio, low, high] = self.ratio;
         let [reference, here] = [self.reference, self.here].map(|rate| grouped(rate as u64));
         say!("{:<24} {reference:>14} {here:>14} {ratio:>6.2} ({low:.2}–{high:.2})", self.name);
     }
 
-    /// For programs.
+    /// The result for `--json`.
     pub fn to_json(&self) -> Value {
         json!({
             "work": self.name,

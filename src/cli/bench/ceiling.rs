@@ -15,28 +15,28 @@ use super::target::Target;
 use super::work::{Bench, Extent, Pulls, Sends};
 use crate::cli::support::output::{say, tell};
 
-/// The probe's log, a sparse file: more than a run writes, so that the probe overwrites nothing.
+/// The size of the probe's log, a sparse file. It exceeds what a run writes, so the probe overwrites nothing.
 const PROBE_BYTES: u64 = 256 << 30;
-/// Messages that are there before pulls are measured, in bytes of bodies.
+/// The total size of the bodies that are stored before pulls are measured.
 const PRELOAD_BYTES: u64 = 200 << 20;
-/// Messages a second of the open loop.
+/// The fixed send rate of the open-loop case, in messages per second.
 const OPEN_LOOP_RATE: f64 = 50_000.0;
 
-/// Work that is done by both.
+/// A workload that runs against both the probe and the broker.
 #[derive(Clone, Copy, Debug)]
 pub enum Work {
-    /// Sends.
+    /// A send workload.
     Sends(Sends),
     /// Pulls from topics that hold messages of `size` bytes.
     Pulls {
-        /// The pulls.
+        /// The parameters of the pulls.
         pulls: Pulls,
-        /// Bytes of a body.
+        /// The body size in bytes.
         size: usize,
     },
 }
 
-/// What counts in a measurement.
+/// The figure by which probe and broker are compared.
 #[derive(Clone, Copy, Debug)]
 pub enum Metric {
     /// Messages per second.
@@ -70,15 +70,15 @@ impl Metric {
     }
 }
 
-/// One line of the table.
+/// One row of the result table: a metric of one case, for the probe and the broker.
 #[derive(Clone, Debug)]
 pub struct Row {
-    /// What was done.
+    /// The name of the case.
     pub name: &'static str,
     metric: Metric,
     probe: f64,
     broker: f64,
-    /// The middle of the rounds' ratios, the lowest and the highest.
+    /// The median, lowest and highest of the rounds' ratios of broker to probe.
     ratio: [f64; 3],
     /// Server CPU in µs per message, probe and broker.
     server_micros: [f64; 2],
@@ -102,7 +102,7 @@ impl Row {
         }
     }
 
-    /// For people.
+    /// Prints the result as a table row.
     pub fn print(&self) {
         let [ratio, low, high] = self.ratio;
         let [probe, broker] = self.server_micros;
@@ -120,7 +120,7 @@ impl Row {
         );
     }
 
-    /// For docs/internals/benchmarks.md.
+    /// The result as a row of the Markdown table in docs/internals/benchmarks.md.
     pub(crate) fn to_table_row(&self) -> TableRow {
         let ratio = self.ratio[0];
         let (target, is_missed) = match self.metric.name() {
@@ -137,12 +137,12 @@ impl Row {
         TableRow { workload, result, reference, ratio: Some(ratio), target, is_missed }
     }
 
-    /// The line above the rows.
+    /// Prints the table's header.
     pub fn print_head() {
         say!("{:<20} {:<5} {:>14} {:>14} {:>6} {:<13} server µs/msg", "", "", "probe", "broker", "ratio", "(low–high)");
     }
 
-    /// For programs.
+    /// The result for `--json`.
     pub fn to_json(&self) -> Value {
         json!({
             "work": self.name,
@@ -158,16 +158,16 @@ impl Row {
     }
 }
 
-/// Work, and what is shown of it.
+/// A benchmark case: a workload and the metrics that are reported for it.
 #[derive(Clone, Debug)]
 pub struct Case {
-    /// The rows' name.
+    /// The name in the result rows, which `--only` matches.
     pub name: &'static str,
-    /// The work.
+    /// The workload.
     pub work: Work,
-    /// One row each.
+    /// The metrics to report, one row each.
     pub metrics: Vec<Metric>,
-    /// Whether `metaq bench ceiling` runs it only when asked to.
+    /// Whether `metaq bench ceiling` runs the case only with `--all` or `--only`.
     pub(crate) is_extra: bool,
 }
 
@@ -192,7 +192,7 @@ pub fn cases(size: usize) -> Vec<Case> {
     ]
 }
 
-/// Runs a case in `rounds` rounds.
+/// Runs a case against the probe and the broker for `rounds` rounds, and returns a row for each metric.
 pub fn compare(
     (bench, ballast): (&Bench, Option<&Ballast>),
     case: &Case,
@@ -204,7 +204,7 @@ pub fn compare(
         preload(bench, probe, size)?;
         preload(bench, broker, size)?;
     }
-    // One send after another touches few pages.
+    // With one send in flight, few pages are written, so no ballast is needed.
     let writes = matches!(case.work, Work::Sends(sends) if sends.connections * sends.in_flight > 1);
     let turn = |target: &Target| {
         ballast.filter(|_| writes).map_or(Ok(()), Ballast::fill)?;
@@ -213,7 +213,7 @@ pub fn compare(
     let mut measured = Vec::new();
     for round in 0..rounds {
         tell!("{}: round {} of {rounds}", case.name, round + 1);
-        // Each goes first as often as the other.
+        // Alternate which server goes first.
         let (first, second) = if round % 2 == 0 { (probe, broker) } else { (broker, probe) };
         let first = turn(first)?;
         let second = turn(second)?;
@@ -222,7 +222,7 @@ pub fn compare(
     Ok(case.metrics.iter().map(|metric| Row::of(case.name, *metric, &measured)).collect())
 }
 
-/// A lone send beside an echo of the same bytes: whether the probe is one.
+/// Compares a single send to the probe with an echo of the same bytes, to check that the probe adds almost no latency.
 pub fn honesty(bench: &Bench, probe: &Probe, topic: &str, size: usize, rounds: usize, extent: Extent) -> Result<Row> {
     let sends = Sends { connections: 1, in_flight: 1, size, batch: 1, rate: None };
     let mut measured = Vec::new();
@@ -241,7 +241,7 @@ fn run(bench: &Bench, work: Work, target: &Target, extent: Extent) -> Result<Mea
     }
 }
 
-/// Sends what is to be pulled.
+/// Stores the messages that a pull workload will read.
 pub fn preload(bench: &Bench, target: &Target, size: usize) -> Result<()> {
     let messages = PRELOAD_BYTES / size.max(1) as u64;
     let sends = Sends { connections: 1, in_flight: 4, size, batch: 32, rate: None };
@@ -250,12 +250,12 @@ pub fn preload(bench: &Bench, target: &Target, size: usize) -> Result<()> {
     bench.produce(target, sends, extent).map(drop)
 }
 
-/// Servers for one case.
+/// Starts a probe and a broker for one case.
 pub fn servers(ground: &Ground, settings: &[String]) -> Result<(Probe, PrivateBroker)> {
     Ok((Probe::start(ground, PROBE_BYTES)?, PrivateBroker::start(ground, settings)?))
 }
 
-/// A probe alone, for a broker that runs already.
+/// Starts only a probe, for comparison with a running broker.
 pub fn probe(ground: &Ground) -> Result<Probe> {
     Probe::start(ground, PROBE_BYTES)
 }

@@ -15,16 +15,16 @@ use crate::env::real::process;
 use crate::env::Clock;
 use crate::proto::remoting::{frame, Serialization};
 
-/// Bytes asked for in one read.
+/// The size of the read buffer.
 const READ_BYTES: usize = 256 * 1024;
-/// How long answers may take once nothing more is asked for.
+/// How long to wait for outstanding responses after the last request.
 pub const DRAIN_LIMIT: Duration = Duration::from_secs(5);
-/// Waits are not longer, so that an interrupt is noticed.
+/// The longest single wait, so that an interrupt is noticed.
 const WAIT_MAX: Duration = Duration::from_millis(200);
-/// Waits shorter than this are spun: waking up takes about as long.
+/// Shorter waits spin instead of sleeping, because a wake-up takes about as long.
 const SPIN: Duration = Duration::from_micros(30);
 
-/// A connection and the requests on it that wait for answers.
+/// A connection and its requests in flight. Each request occupies a slot.
 pub struct Link {
     socket: Channel,
     wire: Wire,
@@ -39,19 +39,19 @@ pub struct Link {
 }
 
 impl Link {
-    /// Slots without a request.
+    /// The number of free slots.
     pub fn free(&self) -> usize {
         self.free.len()
     }
 
-    /// Takes a slot for a request that counts from `since`.
+    /// Takes a free slot for a request whose latency is measured from `since`.
     pub fn take(&mut self, since: u64) -> Option<u32> {
         let slot = self.free.pop()?;
         self.slots[slot as usize] = since;
         Some(slot)
     }
 
-    /// Where requests are written to.
+    /// The buffer to append requests to.
     pub fn out(&mut self) -> &mut Vec<u8> {
         if self.wire.signs() {
             &mut self.unsigned
@@ -60,7 +60,7 @@ impl Link {
         }
     }
 
-    /// Sends what has been written, as far as there is room.
+    /// Signs the buffered requests, and writes as much as the socket accepts.
     fn flush(&mut self) -> Result<()> {
         if !self.unsigned.is_empty() {
             self.wire.sign(&self.unsigned, &mut self.out)?;
@@ -78,24 +78,24 @@ impl Link {
     }
 }
 
-/// What is asked for. Links are told apart by their position.
+/// A workload: decides which requests to send, and handles the responses. A link is identified by its index.
 pub trait Load {
     /// Sends what is due now; called often. Returns when the next request is due, if time decides that.
     fn tick(&mut self, links: &mut [Link], now: u64) -> Option<u64>;
 
-    /// An answer came to the request sent at `since`; its slot is free again and may be taken at once.
+    /// Handles the response to the request sent at `since`. Its slot is free again and may be taken at once.
     ///
     /// # Errors
-    /// What makes measuring pointless.
+    /// If the response makes further measuring pointless.
     fn answered(&mut self, link: (usize, &mut Link), answer: &Answer<'_>, since: u64, now: u64) -> Result<()>;
 
-    /// Counts start anew.
+    /// Resets the counters at the end of the warm-up.
     fn begin(&mut self);
 
-    /// Whether what was asked for is done.
+    /// Whether the workload has finished.
     fn is_done(&self) -> bool;
 
-    /// No requests any more, and answers that come from now on do not count.
+    /// Stops sending requests. Later responses are not counted, except those to sends at a fixed rate.
     fn stop(&mut self);
 }
 
@@ -128,12 +128,12 @@ impl Client {
         Ok(Client { poller, links, clock: Arc::clone(clock), buffer: vec![0; READ_BYTES], tokens: Vec::new() })
     }
 
-    /// Nanoseconds of the clock that all times here are of.
+    /// The monotonic time in nanoseconds. All times in this module use this clock.
     pub fn now(&self) -> u64 {
         self.clock.monotonic().as_nanos() as u64
     }
 
-    /// Requests that wait for answers.
+    /// The number of requests in flight.
     pub(crate) fn outstanding(&self) -> usize {
         self.links.iter().map(|link| link.slots.len() - link.free.len()).sum()
     }
@@ -154,7 +154,7 @@ impl Client {
         }
     }
 
-    /// Ends the load and waits for the answers that are still on their way; those that do not come are not counted.
+    /// Stops the load, and waits up to [`DRAIN_LIMIT`] for outstanding responses. Missing ones are not counted.
     pub fn drain(&mut self, load: &mut dyn Load) -> Result<()> {
         load.stop();
         let end = self.now() + DRAIN_LIMIT.as_nanos() as u64;
@@ -168,7 +168,7 @@ impl Client {
         self.links.iter_mut().filter(|link| !link.out.is_empty() || !link.unsigned.is_empty()).try_for_each(Link::flush)
     }
 
-    /// Waits at most `limit` for answers and takes them.
+    /// Waits at most `limit` for responses, and passes them to `load`.
     fn turn(&mut self, load: &mut dyn Load, limit: Duration) -> Result<()> {
         if process::interrupted() {
             bail!("interrupted");
@@ -207,7 +207,7 @@ impl Client {
             if read < self.buffer.len() {
                 return Ok(());
             }
-            // What was asked for meanwhile need not wait for the rest.
+            // Send the requests that these responses have triggered before reading more.
             link.flush()?;
         }
     }
@@ -217,7 +217,7 @@ fn closed(error: io::Error) -> Failure {
     Failure::unreachable(format!("the server closed a connection: {error}"))
 }
 
-/// Hands over the answers in `bytes`; returns how many bytes they took.
+/// Passes the complete responses in `bytes` to `load`, and returns the number of bytes consumed.
 fn take_frames(link: (usize, &mut Link), bytes: &[u8], load: &mut dyn Load, now: u64) -> Result<usize> {
     let (number, link) = link;
     let mut used = 0;

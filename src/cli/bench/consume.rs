@@ -10,21 +10,22 @@ use super::measured::Measured;
 use crate::proto::message::{record, BodyCrc};
 use crate::proto::remoting::response;
 
-/// The error code for a response that leaves out offsets. That ends no run, since a compacted topic has gaps.
+/// The error code recorded for a response that skips offsets. It does not end the run, since a compacted topic has
+/// gaps.
 const GAP: i32 = -1;
 
 /// What a reader does at the end of its queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AtEnd {
-    /// Begin anew, to go on measuring.
+    /// Start over, to keep measuring.
     Again,
-    /// Wait for more: its pulls are of the kind that the server holds.
+    /// Wait for new messages by long polling.
     Wait,
-    /// Read no more.
+    /// Stop reading.
     Stop,
 }
 
-/// Pulls over all links, in turn for each of the groups that the templates are of.
+/// The pull workload. There is a request template for each consumer group, and links are assigned to them round-robin.
 pub struct Consume {
     groups: Vec<Template>,
     /// Where reading begins in each queue.
@@ -33,16 +34,16 @@ pub struct Consume {
     limit: u64,
     started: bool,
     stopped: bool,
-    /// Where each slot of each link reads.
+    /// The next offset to pull, by link and slot.
     places: Vec<Vec<u64>>,
-    /// Slots that read on.
+    /// The number of slots that are still reading.
     reading: usize,
     /// What has been measured so far.
     pub measured: Measured,
 }
 
 impl Consume {
-    /// Reads queues, one for each of `starts` and from there on, until `limit` messages have come.
+    /// A workload that reads queue `i` from offset `starts[i]`, until `limit` messages have arrived.
     pub fn new(groups: Vec<Template>, starts: Vec<u64>, at_end: AtEnd, limit: Option<u64>) -> Consume {
         Consume {
             groups,
@@ -158,13 +159,13 @@ fn count_records(body: &[u8], queue: u32, mut offsets: Range<u64>) -> Result<u64
     Ok(count)
 }
 
-/// Sends over the first links and pulls over the others, at once.
+/// A workload that sends over the first links and concurrently pulls over the others.
 pub struct Mixed<'a> {
-    /// The sender.
+    /// The send workload.
     pub produce: &'a mut dyn Load,
-    /// The reader.
+    /// The pull workload.
     pub consume: &'a mut dyn Load,
-    /// Links of the sender.
+    /// The number of links that send.
     pub producers: usize,
 }
 

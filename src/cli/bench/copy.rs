@@ -12,9 +12,9 @@ use crate::cli::support::output::say;
 use crate::env::real::poll::{Acceptor, Poller, Socket};
 use crate::env::{real, Clock, Disk, File, OpenMode};
 
-/// Bytes read and written at once, as replication does.
+/// The size of one read or write, the same as in replication.
 const PIECE: usize = 256 << 10;
-/// How long a connection attempt may take, and how long nothing may happen.
+/// The timeout of a connection attempt, and of each wait for the socket.
 const LIMIT: Duration = Duration::from_secs(10);
 
 /// Arguments of the hidden `metaq bench copy-sink`.
@@ -28,7 +28,8 @@ pub struct SinkArgs {
     pub bytes: u64,
 }
 
-/// Takes the bytes of one connection after another into the file, and answers with a byte once all are written.
+/// Runs the sink. For each connection, writes the received bytes to the file, and responds with one byte when all are
+/// written.
 pub fn serve(args: &SinkArgs) -> Result<std::convert::Infallible> {
     let disk = real::env().disk;
     let mut acceptor = Acceptor::listen(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))?;
@@ -42,7 +43,7 @@ pub fn serve(args: &SinkArgs) -> Result<std::convert::Infallible> {
                 break socket;
             }
         };
-        // A new file each time: its pages are new to both.
+        // A new file for each copy, so that the sink writes to new pages, as a new slave does.
         let file = disk.open(&args.to, OpenMode::Truncate)?;
         take(&mut socket, &*file, args.bytes)?;
         drop(file);
@@ -80,7 +81,7 @@ pub struct Source {
 }
 
 impl Source {
-    /// The files of a folder in the order of their names.
+    /// Uses the files of `folder`, in the order of their names.
     ///
     /// # Errors
     /// If it cannot be read.
@@ -90,7 +91,8 @@ impl Source {
         Ok(Source { disk: Arc::clone(disk), clock: Arc::clone(clock), files })
     }
 
-    /// Has their first `bytes` bytes in memory. The kernel keeps what was read twice.
+    /// Loads the first `bytes` bytes of the files into the page cache. It reads them twice, so that the kernel keeps
+    /// them.
     ///
     /// # Errors
     /// If they cannot be read.
@@ -115,7 +117,7 @@ impl Source {
         Ok(())
     }
 
-    /// Sends their first `bytes` bytes to a sink and says how long it took until all were written there.
+    /// Sends the first `bytes` bytes of the files to a sink, and returns the time until the sink had written them all.
     ///
     /// # Errors
     /// If the sink goes away, or hangs.

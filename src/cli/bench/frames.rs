@@ -6,43 +6,44 @@ use std::time::Duration;
 use crate::proto::remoting::requests::{PullHeader, QueryMessage, SendHeader, SendNames, UpdateAndCreateTopic};
 use crate::proto::remoting::{request, Command, Serialization, Text};
 
-/// Ten digits, so that a patched number has always the same width.
+/// Added to a slot's number to make the request's `opaque`, so that it always has ten digits and can be patched in
+/// place.
 const OPAQUE_BASE: u32 = 1_000_000_000;
-/// What every unique key begins with.
+/// The prefix of every `UNIQ_KEY`.
 const KEY_PREFIX: &str = "BENCH00000000000";
-/// What stands for the part of a key that is patched.
+/// The placeholder for the part of a key that is patched.
 const KEY_MARK: &str = "KKKKKKKKKKKKKKKK";
-/// The same for offsets, which need leading zeros to have always the same width.
+/// The placeholder for an offset. Offsets are patched in with leading zeros, so that their width is fixed.
 const OFFSET_MARK: i64 = 7_777_777_777_777_777_777;
 const OFFSET_DIGITS: usize = 19;
 
-/// A request to be sent again and again with other numbers in it.
+/// An encoded request that is sent repeatedly, with its [`Numbers`] patched in.
 pub struct Template {
     bytes: Vec<u8>,
     opaque_at: usize,
     queue_at: usize,
-    /// Where the 16 digits of each message's key stand.
+    /// The positions of the 16 digits of each message's key.
     keys_at: Vec<usize>,
-    /// Where offsets stand, with leading zeros.
+    /// The positions of the offsets.
     offsets_at: Vec<usize>,
     /// Where the body begins.
     body_at: usize,
-    /// Messages in it.
+    /// The number of messages in the request.
     pub messages: u32,
-    /// Bytes of their bodies.
+    /// The total size of the message bodies.
     pub payload: u64,
 }
 
 /// What changes from one request to the next.
 #[derive(Clone, Copy, Default)]
 pub struct Numbers {
-    /// Comes back as [`Answer::slot`].
+    /// The request's slot, which the response returns as [`Answer::slot`].
     pub slot: u32,
-    /// One digit.
+    /// The queue id; only its last digit is used.
     pub queue: u32,
-    /// Numbers the messages; a batch takes as many as it has.
+    /// The number in the first message's key. The further messages of a batch get the following numbers.
     pub key: u64,
-    /// Where a pull reads.
+    /// The queue offset of a pull.
     pub offset: u64,
 }
 
@@ -52,7 +53,7 @@ impl Template {
         Template::send_timed(topic, broker, size, batch, None)
     }
 
-    /// The same for messages that are delivered after `delay`.
+    /// Like [`Template::send`], for messages that are delivered after `delay`.
     pub fn send_timed(topic: &str, broker: &str, size: usize, batch: u32, delay: Option<Duration>) -> Template {
         let mut properties = format!("UNIQ_KEY\u{1}{KEY_PREFIX}{KEY_MARK}\u{2}WAIT\u{1}true\u{2}TAGS\u{1}TagA\u{2}");
         properties.extend(delay.map(|delay| format!("TIMER_DELAY_MS\u{1}{}\u{2}", delay.as_millis())));
@@ -88,7 +89,7 @@ impl Template {
         Template::new(command, "e", messages, u64::from(messages) * size as u64)
     }
 
-    /// A PULL_MESSAGE of up to `messages`. `waits`: it is held while there is nothing to read.
+    /// A PULL_MESSAGE of up to `messages`. With `waits`, it is a long poll.
     pub fn pull(topic: &str, broker: &str, group: &str, messages: u32, waits: bool) -> Template {
         const COMMIT: i32 = 1;
         const SUSPEND: i32 = 2;
@@ -124,7 +125,7 @@ impl Template {
             end_timestamp: i64::MAX,
             unique_key_query: true,
         };
-        // A query names no queue; the digit goes where it does no harm.
+        // A query has no queue id, so the patched digit goes to a field where it is harmless.
         Template::new(Command::request(request::QUERY_MESSAGE).with_ext(&header), "beginTimestamp", 1, 0)
     }
 
@@ -142,7 +143,7 @@ impl Template {
             attributes: None,
             force: false,
         };
-        // The last digit of a field that nobody reads takes the number of the queue that others name.
+        // This request has no queue id, so the patched digit goes to a field where it is harmless.
         let command = Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&header);
         Template::new(command, "topicSysFlag", 1, 0)
     }
@@ -189,7 +190,7 @@ impl Template {
     }
 }
 
-/// A message of a batch body.
+/// Appends one message to the body of a batch.
 fn push_item(out: &mut Vec<u8>, body: &[u8], properties: &[u8]) {
     let total = 4 + 4 + 4 + 4 + 4 + body.len() + 2 + properties.len();
     out.extend_from_slice(&(total as u32).to_be_bytes());
@@ -200,23 +201,23 @@ fn push_item(out: &mut Vec<u8>, body: &[u8], properties: &[u8]) {
     out.extend_from_slice(properties);
 }
 
-/// An answer, as far as the bench looks.
+/// The parts of a response that the benchmark needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Answer<'a> {
-    /// Its code.
+    /// The response code.
     pub code: i32,
     /// The request's slot.
     pub slot: u32,
-    /// The header, for the values that few answers are asked for.
+    /// The JSON header, for fields that are parsed only on demand.
     pub header: &'a [u8],
     /// The body.
     pub body: &'a [u8],
 }
 
 impl<'a> Answer<'a> {
-    /// Takes the answer out of a JSON header; `None` if it is not one to a request of ours.
+    /// Parses a response from its JSON header; `None` if it does not belong to a request of the benchmark.
     pub fn parse(header: &'a [u8], body: &'a [u8]) -> Option<Answer<'a>> {
-        // Both brokers write the code first and the number near the end.
+        // metaq and RocketMQ both write `code` first and `opaque` near the end.
         let code = number(header.strip_prefix(b"{\"code\":")?)?;
         const OPAQUE: &[u8] = b"\"opaque\":";
         let at = header.windows(OPAQUE.len()).rposition(|window| window == OPAQUE)?;
@@ -259,7 +260,7 @@ impl<'a> Iterator for Records<'a> {
     }
 }
 
-/// Where the body's length stands in a record with IPv4 addresses.
+/// The position of the body length in a record with IPv4 addresses.
 const BODY_LENGTH_AT: usize = 84;
 
 /// The body of a record with IPv4 addresses.

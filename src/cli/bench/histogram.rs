@@ -25,7 +25,7 @@ impl Histogram {
         self.max = self.max.max(nanos);
     }
 
-    /// The duration that the share `quantile` of all does not exceed; 0 of none.
+    /// The duration at `quantile`, in nanoseconds; 0 if the histogram is empty.
     pub fn quantile(&self, quantile: f64) -> u64 {
         self.counts.value_at_quantile(quantile).min(self.max)
     }

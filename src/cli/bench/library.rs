@@ -19,16 +19,16 @@ use crate::client::{Action, AutoBatch, Client, ConsumeFrom, Message, OrderlyActi
 use crate::env::real::{self, process};
 use crate::env::{Clock, Retry};
 
-/// Sends under way at once, in the library and in the loop.
+/// The number of sends in flight, for both the library and the minimal client.
 const IN_FLIGHT: usize = 64;
-/// Sends under way where messages gather into batches.
+/// The number of sends in flight when the library batches automatically.
 const GATHERING: usize = 512;
-/// Messages of one pull.
+/// The maximum number of messages per pull.
 const RECORDS: u32 = 32;
 /// How long the first message may take.
 const FIRST_LIMIT: Duration = Duration::from_secs(20);
 
-/// One kind of work, done both ways.
+/// The results of one workload, with the minimal client (`bare`) and with the library.
 pub struct Row {
     name: &'static str,
     bare: Measured,
@@ -47,7 +47,7 @@ impl Row {
         say!("{:<16} {rate:>12} {library:>12.0} {bare:>12.0} {:>12.0}", self.name, library - bare);
     }
 
-    /// For programs.
+    /// The result for `--json`.
     pub fn to_json(&self) -> Value {
         json!({
             "work": self.name,
@@ -58,7 +58,7 @@ impl Row {
     }
 }
 
-/// Measures sends and consumption with the library and without it, against a broker whose topic may be filled.
+/// Measures sends and consumption with the library and without it, and leaves the sent messages in the broker's topic.
 ///
 /// # Errors
 /// If either cannot do its work.
@@ -84,7 +84,7 @@ pub fn measure(bench: &Bench, target: &Target, nameservers: &str, size: usize, e
     Ok(rows)
 }
 
-/// For people.
+/// Prints the results as a table.
 pub fn print(rows: &[Row]) {
     tell!("note: client CPU time in ns per message; 64 sends in flight, pulls of {RECORDS}");
     say!("{:<16} {:>12} {:>12} {:>12} {:>12}", "WORK", "MSG/S", "LIBRARY", "BARE LOOP", "OVERHEAD");
@@ -129,7 +129,7 @@ impl Work<'_> {
         measured
     }
 
-    /// A listener that does nothing but count.
+    /// Measures a push consumer whose listener only counts. `kind` is `orderly` or `concurrently`.
     async fn push(&self, kind: &str) -> Result<Measured> {
         let client = self.client()?;
         let consumed = Arc::new(AtomicU64::new(0));
@@ -182,14 +182,14 @@ impl Work<'_> {
         Ok(stats.offset_table.values().map(|offsets| (offsets.max_offset - offsets.min_offset) as u64).sum())
     }
 
-    /// Waits until so many have come, or the time is over.
+    /// Waits until `total` messages are consumed, or the measuring time is over.
     async fn until(&self, consumed: &AtomicU64, total: u64) -> Result<()> {
         let have_come = || consumed.load(Ordering::Relaxed) >= total;
         Retry::every(self.clock, Duration::from_millis(2)).within(self.extent.span).until(have_come).await;
         Ok(())
     }
 
-    /// What the counter has gained while something ran, and what that cost.
+    /// Runs `work`, and measures the increase of `counter`, the elapsed time and this process's CPU time.
     async fn counted(&self, counter: &AtomicU64, work: impl Future<Output = Result<()>>) -> Result<Measured> {
         let cpu = || process::cpu_time(std::process::id()).context("the CPU time of this process");
         let began = self.clock.monotonic();

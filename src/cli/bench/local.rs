@@ -14,31 +14,32 @@ use super::wire::Wire;
 use crate::env::real::process;
 use crate::env::{Clock, Disk, Env};
 
-/// The server chooses. A port that was found free beforehand may be taken by the time it listens.
+/// Port 0 lets the server pick a free port. One that was found free beforehand could be taken before the server
+/// listens.
 const ANY_PORT: &str = "127.0.0.1:0";
 
-/// Where private servers keep their data, how they are run.
+/// How the benchmark runs its own servers, and where they keep their data.
 #[derive(Clone)]
 pub struct Ground {
-    /// The world.
+    /// The clock, disk and random numbers.
     pub env: Env,
-    /// The folder under which theirs are made.
+    /// The parent of the servers' data folders.
     pub data: PathBuf,
     /// Settings of the broker, as KEY=VALUE.
     pub settings: Vec<String>,
-    /// The one CPU servers run on.
+    /// The CPU that servers are pinned to, if any.
     pub cpu: Option<usize>,
     /// The binary that servers run, if it is not this one.
     pub(crate) program: Option<PathBuf>,
 }
 
 impl Ground {
-    /// A new folder's name.
+    /// A new random path for a server's data.
     pub(super) fn folder(&self, kind: &str) -> PathBuf {
         self.data.join(format!("metaq-bench-{kind}-{:016x}", self.env.rng.next_u64()))
     }
 
-    /// The last steps of a start: pins the process.
+    /// Pins a started server to [`Ground::cpu`], if that is set.
     fn settle(&self, child: &Child) -> Result<()> {
         match self.cpu {
             Some(cpu) => process::pin(child.id(), cpu).context("cannot pin a server to a CPU"),
@@ -47,7 +48,7 @@ impl Ground {
     }
 }
 
-/// The data of servers, which goes with the last who uses it unless somebody wants to keep it.
+/// A server's data folder. Unless `keep` is set, it is removed when its last user drops it.
 pub struct DataFolder {
     path: PathBuf,
     disk: Arc<dyn Disk>,
@@ -55,17 +56,17 @@ pub struct DataFolder {
 }
 
 impl DataFolder {
-    /// A new one, which goes.
+    /// Creates a folder that is removed on drop.
     pub fn temporary(ground: &Ground, kind: &str) -> Result<Arc<DataFolder>> {
         DataFolder::make(ground, ground.folder(kind), false)
     }
 
-    /// The user's, which stays.
+    /// Uses a folder that the user has named, and keeps it.
     pub fn kept(ground: &Ground, path: PathBuf) -> Result<Arc<DataFolder>> {
         DataFolder::make(ground, path, true)
     }
 
-    /// Takes its files out of the page cache, but for pages that a running server has mapped.
+    /// Evicts the folder's files from the page cache, except pages that a running server has mapped.
     pub(crate) fn evict(&self) -> Result<()> {
         process::evict(&self.path).context("cannot evict the broker's files from the page cache")
     }
@@ -80,13 +81,13 @@ impl DataFolder {
 impl Drop for DataFolder {
     fn drop(&mut self) {
         if !self.keep {
-            // A folder that stays behind is the user's to remove; there is nobody to tell.
+            // A drop cannot report an error. If the folder stays, the user has to remove it.
             let _ = self.disk.remove_dir_all(&self.path);
         }
     }
 }
 
-/// A running child, which ends when it is dropped, and its folder.
+/// A server process and its data folder. Dropping it stops the process.
 struct Running {
     child: Child,
     folder: Arc<DataFolder>,
@@ -121,7 +122,7 @@ impl Drop for Running {
     }
 }
 
-/// A server's address lines.
+/// The lines that a server prints at start-up, which have its addresses.
 struct Told(Vec<String>);
 
 impl Told {
@@ -136,24 +137,24 @@ impl Told {
     }
 }
 
-/// A NameServer and a broker of our own.
+/// A `metaq up` process, with a NameServer and a broker, that the benchmark has started.
 pub struct PrivateBroker {
     running: Running,
     nameserver: SocketAddr,
     address: SocketAddr,
     /// The address of its gRPC port, if it has one.
     pub(super) grpc: Option<String>,
-    /// From its start to the line that says it is ready.
+    /// The time from the start of the process to its `ready` line.
     pub ready_after: Duration,
 }
 
 impl PrivateBroker {
-    /// Starts one with nothing stored.
+    /// Starts a broker with an empty store.
     pub fn start(ground: &Ground, settings: &[String]) -> Result<PrivateBroker> {
         PrivateBroker::start_in(ground, &DataFolder::temporary(ground, "broker")?, settings)
     }
 
-    /// Starts one on the data of another that has ended.
+    /// Starts a broker in `folder`, which may hold the store of a stopped broker.
     pub fn start_in(ground: &Ground, folder: &Arc<DataFolder>, settings: &[String]) -> Result<PrivateBroker> {
         let started = ground.env.clock.monotonic();
         let mut arguments =
@@ -174,27 +175,27 @@ impl PrivateBroker {
         Ok(PrivateBroker { running, nameserver, address, grpc, ready_after })
     }
 
-    /// Where clients find it.
+    /// The NameServer's address.
     pub fn nameserver(&self) -> String {
         self.nameserver.to_string()
     }
 
-    /// Its process.
+    /// The process id.
     pub fn process(&self) -> u32 {
         self.running.child.id()
     }
 
-    /// Where it answers.
+    /// The broker's listen address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Where its log's files are.
+    /// The commit log directory.
     pub fn log(&self) -> PathBuf {
         self.running.folder.path.join("commitlog")
     }
 
-    /// The files of its log and their lengths, oldest first.
+    /// The commit log's segment files and their lengths, oldest first.
     pub(crate) fn segments(&self) -> Result<Vec<(PathBuf, u64)>> {
         let disk = &self.running.folder.disk;
         let log = self.log();
@@ -203,43 +204,43 @@ impl PrivateBroker {
         segments.map(|entry| log.join(&entry.name)).map(|path| Ok((path.clone(), disk.metadata(&path)?.len))).collect()
     }
 
-    /// Has it read its files from the disk again.
+    /// Evicts the broker's files from the page cache, so that it reads them from disk again.
     pub fn evict(&self) -> Result<()> {
         self.running.folder.evict()
     }
 
-    /// Stops it and starts it again.
+    /// Stops the broker, and starts it again on the same store.
     pub fn restart(self, ground: &Ground, settings: &[String]) -> Result<PrivateBroker> {
         let folder = Arc::clone(&self.running.folder);
         drop(self);
         PrivateBroker::start_in(ground, &folder, settings)
     }
 
-    /// Ends it as a crash of its process would.
+    /// Kills the broker's process, to simulate a crash.
     pub fn kill(mut self) -> Result<()> {
         self.running.child.kill().context("cannot kill the broker")
     }
 
-    /// It and a topic, which is made.
+    /// The target for `topic` on this broker. Creates the topic if it is missing.
     pub fn target(&self, clock: &Arc<dyn Clock>, topic: &str) -> Result<Target> {
         self.target_over(clock, &Wire::default(), topic)
     }
 
-    /// The same for a broker that needs TLS or credentials.
+    /// Like [`PrivateBroker::target`], for a broker that needs TLS or credentials.
     pub fn target_over(&self, clock: &Arc<dyn Clock>, wire: &Wire, topic: &str) -> Result<Target> {
         let target = Target::find(clock, wire, &self.nameserver(), topic, true)?;
         Ok(Target { process: Some(self.process()), ..target })
     }
 }
 
-/// A slave of a broker of our own.
+/// A slave of a [`PrivateBroker`], in its own process.
 pub struct PrivateSlave {
     running: Running,
     address: SocketAddr,
 }
 
 impl PrivateSlave {
-    /// Starts one, with an empty folder.
+    /// Starts a slave with an empty store.
     pub fn start(ground: &Ground, master: &PrivateBroker) -> Result<PrivateSlave> {
         let folder = DataFolder::temporary(ground, "slave")?;
         let mut arguments = vec!["broker".to_owned(), "-n".to_owned(), master.nameserver()];
@@ -253,26 +254,26 @@ impl PrivateSlave {
         Ok(PrivateSlave { running, address: told.address("broker")? })
     }
 
-    /// Where it answers.
+    /// The slave's listen address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Its process.
+    /// The process id.
     pub fn process(&self) -> u32 {
         self.running.child.id()
     }
 }
 
-/// A process that writes into a file what it gets.
+/// A process that writes the bytes it receives to a file: the receiver of the plain TCP copy.
 pub struct Sink {
     _running: Running,
-    /// Where it listens.
+    /// The sink's listen address.
     pub address: SocketAddr,
 }
 
 impl Sink {
-    /// Starts one that takes so many bytes at a time.
+    /// Starts a sink that expects `bytes` bytes on each connection.
     pub fn start(ground: &Ground, bytes: u64) -> Result<Sink> {
         let folder = DataFolder::temporary(ground, "copy")?;
         let file = folder.path.join("copy").display().to_string();
@@ -290,7 +291,7 @@ pub struct Probe {
 }
 
 impl Probe {
-    /// Starts one with a log of `bytes` bytes.
+    /// Starts a probe with a log of `bytes` bytes.
     pub fn start(ground: &Ground, bytes: u64) -> Result<Probe> {
         let folder = DataFolder::temporary(ground, "probe")?;
         let log: &Path = &folder.path.join("log");
@@ -299,7 +300,7 @@ impl Probe {
         Ok(Probe { running, serve: told.address("probe")?, echo: told.address("echo")? })
     }
 
-    /// The probe, for requests like a broker's.
+    /// The target for the probe's port that serves sends and pulls.
     pub fn target(&self, topic: &str) -> Target {
         Target {
             wire: Wire::default(),
@@ -311,7 +312,7 @@ impl Probe {
         }
     }
 
-    /// The port that only echoes.
+    /// The target for the probe's port that only echoes.
     pub fn echo(&self, topic: &str) -> Target {
         Target { address: self.echo.to_string(), ..self.target(topic) }
     }

@@ -19,7 +19,7 @@ impl TableRow {
         TableRow { workload: workload.to_owned(), result, target, ..TableRow::default() }
     }
 
-    /// The table's head, and the row that names a command and what it compares with.
+    /// Prints the table's header, and a row that names the command and its reference.
     pub(crate) fn print_head(command: &str, reference: &str) {
         say!("| workload | metaq | reference | ratio | target |");
         say!("| --- | --- | --- | --- | --- |");

@@ -9,27 +9,27 @@ use super::histogram::Histogram;
 use crate::cli::support::output::{say, tell};
 use crate::maps::CollectMap;
 
-/// Counts of one load over one span of time.
+/// The results of one workload over one measuring period.
 #[derive(Clone, Default)]
 pub struct Measured {
     /// Messages sent and acknowledged, or received.
     pub messages: u64,
-    /// Bytes of their bodies when sent, of their records when received.
+    /// The size of the sent bodies, or of the received records.
     pub bytes: u64,
-    /// Answers that were errors, by code, with the first remark.
+    /// The error responses by code: their count and the first remark.
     pub errors: BTreeMap<i32, (u64, String)>,
-    /// From when a request was to be sent to its answer; one count for each message.
+    /// The time from when a request was due until its response, recorded once per message.
     pub latency: Histogram,
-    /// The span.
+    /// The length of the measuring period.
     pub elapsed: Duration,
-    /// CPU time that the server used in it, if it runs on this machine.
+    /// The server's CPU time during the period, if it runs on this machine.
     pub server_cpu: Option<Duration>,
-    /// CPU time that the bench itself used in it.
+    /// The benchmark's own CPU time during the period.
     pub client_cpu: Duration,
 }
 
 impl Measured {
-    /// Counts an answer that is an error.
+    /// Counts an error response.
     pub fn error(&mut self, code: i32, remark: impl FnOnce() -> String) {
         self.errors.entry(code).or_insert_with(|| (0, remark())).0 += 1;
     }
@@ -56,13 +56,14 @@ impl Measured {
         Some(cpu.as_secs_f64() * 1e6 / self.messages as f64)
     }
 
-    /// Whether the bench was busy all the time, so that the server could have done more.
+    /// Whether the benchmark client was CPU-bound and the server was not, so that the server may be faster than
+    /// measured.
     pub fn client_bound(&self) -> bool {
         let idle_server = self.server_cpu.is_none_or(|cpu| cpu < self.elapsed.mul_f64(0.9));
         idle_server && self.client_cpu > self.elapsed.mul_f64(0.95)
     }
 
-    /// What to say if there were clearly fewer messages than were to be sent.
+    /// A note for the user if the measured rate is below 95 % of the requested `rate`.
     pub fn shortfall(&self, rate: f64) -> Option<String> {
         (self.rate() < 0.95 * rate).then(|| {
             let got = grouped(self.rate() as u64);
@@ -71,12 +72,12 @@ impl Measured {
         })
     }
 
-    /// A latency in µs.
+    /// The latency at `quantile`, in µs.
     pub fn micros(&self, quantile: f64) -> f64 {
         self.latency.quantile(quantile) as f64 / 1e3
     }
 
-    /// For people, one line of results and one for each error.
+    /// Prints one line of results, and one line for each error code.
     pub fn print(&self, name: &str) {
         let cpu = match self.server_micros() {
             Some(micros) => format!("  server {micros:.2} µs/msg"),
@@ -99,7 +100,7 @@ impl Measured {
         }
     }
 
-    /// For programs.
+    /// The result for `--json`.
     pub fn to_json(&self) -> Value {
         let errors = self.errors.iter().map(|(code, (count, _))| (code.to_string(), *count)).collect_map();
         json!({
@@ -119,7 +120,7 @@ impl Measured {
     }
 }
 
-/// µs for people.
+/// Formats a duration given in µs, in a suitable unit.
 pub fn span(micros: f64) -> String {
     match micros {
         0.0..1000.0 => format!("{micros:.0} µs"),
@@ -128,7 +129,7 @@ pub fn span(micros: f64) -> String {
     }
 }
 
-/// A number with its thousands set apart.
+/// Formats a number with spaces as thousands separators.
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::new();
@@ -141,7 +142,7 @@ pub fn grouped(number: u64) -> String {
     out
 }
 
-/// The middle one of an odd number of values, the mean of the two in the middle of an even one; 0 of none.
+/// Sorts `values` and returns their median; 0 if there are none.
 pub fn median(values: &mut [f64]) -> f64 {
     values.sort_by(f64::total_cmp);
     match values.len() {

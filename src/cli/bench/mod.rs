@@ -267,7 +267,7 @@ impl Common {
         Ok(Ground { env: real::env(), data, settings: self.set.clone(), cpu, program: None })
     }
 
-    /// The broker to measure, and, if it was started for that, what ends it when dropped.
+    /// The broker to measure. With `--start`, also the temporary broker's handle, which stops it when dropped.
     fn target(&self, bench: &Bench, ground: &Ground, make: bool) -> Result<(Target, Option<PrivateBroker>)> {
         if !self.start {
             let login = self.login.resolve()?;
@@ -278,7 +278,7 @@ impl Common {
         Ok((broker.target(&bench.clock, &self.topic)?, Some(broker)))
     }
 
-    /// Prints the results. Fails if the server refused all of a load.
+    /// Prints the results. Fails if the server refused every request of a workload.
     fn show(&self, results: &[(&str, &Measured)]) -> Result<()> {
         if self.json {
             let values = results.iter().map(|(name, measured)| ((*name).to_owned(), measured.to_json()));
@@ -403,7 +403,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Compares a broker with the probe.
+/// Compares a broker with the ceiling probe, and prints the result.
 fn against(bench: &Bench, common: &Common, ground: &Ground, target: &Target, case: Case) -> Result<ExitCode> {
     let probe = ceiling::probe(ground)?;
     let targets = (&probe.target(&common.topic), target);

@@ -9,13 +9,13 @@ use crate::proto::remoting::{request, response};
 
 /// Sends the same requests again and again over all links.
 pub struct Produce {
-    /// One for each topic, all of as many messages and bytes.
+    /// A request for each topic. All have the same number of messages and bytes.
     templates: Vec<Template>,
     messages_each: u32,
     payload_each: u64,
     queues: u32,
     pace: Option<Pace>,
-    /// Messages after which it is done.
+    /// The number of acknowledged messages after which the workload is done.
     limit: u64,
     started: bool,
     stopped: bool,
@@ -27,8 +27,8 @@ pub struct Produce {
     pub measured: Measured,
 }
 
-/// When requests are due. They are, whether the server keeps up or not: a request that has to wait for its turn is
-/// counted from the time at which it was due, so that a slow answer shows in all that it held up.
+/// The schedule of an open-loop workload. Requests are due at a fixed rate, whether the server keeps up or not. Latency
+/// is measured from the due time, so a slow response shows in all the requests that it delayed.
 struct Pace {
     nanos_each: f64,
     first: Option<u64>,
@@ -42,8 +42,8 @@ impl Pace {
 }
 
 impl Produce {
-    /// Sends `templates` in turn, each to its topic's `queues` queues in turn, `rate` messages a second if one is given,
-    /// until `limit` messages are acknowledged.
+    /// A workload that sends `templates` round-robin, each to its topic's `queues` queues in turn, until `limit`
+    /// messages are acknowledged. `rate` is a fixed number of messages per second.
     pub fn new(templates: Vec<Template>, queues: u32, rate: Option<f64>, limit: Option<u64>) -> Produce {
         let (messages_each, payload_each) = templates.first().map_or((1, 0), |first| (first.messages, first.payload));
         let nanos_each = |rate: f64| 1e9 * f64::from(messages_each) / rate;
@@ -115,7 +115,7 @@ impl Load for Produce {
     }
 
     fn answered(&mut self, (_, link): (usize, &mut Link), answer: &Answer<'_>, since: u64, now: u64) -> Result<()> {
-        // At a given rate every request counts that was due in time, however late its answer comes.
+        // At a fixed rate, every request that was due during the measurement counts, however late its response is.
         let counts = !self.stopped || self.pace.is_some();
         match answer.code {
             // An echo comes back with the request's code.

@@ -22,9 +22,9 @@ use crate::proto::remoting::response;
 
 /// The topic of the reference: four queues.
 const TOPIC: &str = "metaq_bench";
-/// Parts in which topics are made; the rate of each is told.
+/// The number of steps in which the topics are created. The rate of each is printed.
 const PARTS: usize = 5;
-/// No part takes longer.
+/// The time limit of one step.
 const PART_LIMIT: Duration = Duration::from_secs(3600);
 
 /// Arguments of `metaq bench queues`.
@@ -56,7 +56,7 @@ pub struct QueuesArgs {
     json: bool,
 }
 
-/// What the broker holds.
+/// The broker's anonymous memory and number of open files.
 #[derive(Clone, Copy)]
 struct Holds {
     memory: u64,
@@ -137,7 +137,7 @@ pub fn run(bench: &Bench, args: QueuesArgs) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Makes the topics by request.
+/// Creates the topics by request, and returns the rate of each step.
 fn create(bench: &Bench, target: &Target, topics: &[String], args: &QueuesArgs) -> Result<Value> {
     let mut parts = Vec::new();
     for part in topics.chunks(topics.len().div_ceil(PARTS).max(1)) {
@@ -152,7 +152,7 @@ fn create(bench: &Bench, target: &Target, topics: &[String], args: &QueuesArgs) 
     Ok(Value::Array(parts))
 }
 
-/// Requests that make topics.
+/// The workload that creates topics.
 struct Creation<'a> {
     topics: &'a [String],
     queues: u32,

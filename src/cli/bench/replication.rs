@@ -22,11 +22,11 @@ use crate::env::real::{self, process};
 use crate::proto::body::{from_slice, KvTable};
 use crate::proto::remoting::{request, Command};
 
-/// How long a slave may take to have everything.
+/// How long a slave may take to catch up.
 const LIMIT: Duration = Duration::from_secs(600);
-/// How often it is asked how far it is.
+/// The interval between queries of the slave's progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// Of a round of sends.
+/// The length of a round of sends.
 const EXTENT: Extent =
     Extent { warmup: Duration::from_millis(300), span: Duration::from_millis(1_500), messages: None };
 
@@ -76,7 +76,7 @@ struct Run<'a> {
     args: &'a ReplicationArgs,
 }
 
-/// One copy of the log by a slave.
+/// The measurements of one slave's catch-up.
 struct Copied {
     bytes: u64,
     took: Duration,
@@ -85,7 +85,7 @@ struct Copied {
 }
 
 impl Run<'_> {
-    /// The log is copied in turn by a fresh slave and plainly.
+    /// Measures replication to a new slave and a plain TCP copy of the same log, in alternating rounds.
     fn copies(&self) -> Result<Value> {
         let master = PrivateBroker::start(self.ground, &[])?;
         let target = master.target(&self.bench.clock, "metaq_bench")?;
@@ -131,13 +131,14 @@ impl Run<'_> {
         }))
     }
 
-    /// Has the file system finish deleting the last copy: else the next one's first sync waits for that.
+    /// Waits until the file system has deleted the previous copy. Otherwise the next copy's first fsync would wait for
+    /// that.
     fn settle(&self) -> Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().build()?;
         Ok(runtime.block_on(async { self.ground.env.disk.sync_dir(&self.ground.data).await })?)
     }
 
-    /// Sends until the log is as long as was asked for; says where it ends.
+    /// Sends until the log has the size of `--log`, and returns its end position.
     fn fill(&self, target: &Target) -> Result<u64> {
         let sends = Sends { connections: 1, in_flight: 8, size: self.args.size, batch: 32, rate: None };
         let wanted = self.args.log << 20;
@@ -173,7 +174,7 @@ impl Run<'_> {
         self.number(address, "commitLogMaxOffset")
     }
 
-    /// A number of what a broker tells of itself.
+    /// Reads the number `key` from a broker's runtime info (GET_BROKER_RUNTIME_INFO).
     fn number(&self, address: impl ToString, key: &str) -> Result<u64> {
         let answer = call(
             &self.bench.clock,
@@ -200,7 +201,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// One send after another: to a broker alone, and to one that waits for a slave.
+    /// Measures the latency of single sends to a broker without slaves, and to a master that waits for a slave.
     fn sends(&self) -> Result<Value> {
         let probe = ceiling::probe(self.ground)?;
         let alone = PrivateBroker::start(self.ground, &[])?;

@@ -11,19 +11,19 @@ use super::measured::span;
 use crate::cli::support::output::{say, tell};
 use crate::env::real::process;
 
-/// A stop, a start after it, and a start after a crash.
+/// How long a broker takes to stop, to start after that, and to start after a crash.
 pub struct Restart {
     stop: Duration,
-    /// Until it said that it was ready.
+    /// The time until `ready` after a clean stop.
     after_stop: Duration,
     after_crash: Duration,
-    /// Anonymous bytes after the start.
+    /// The broker's anonymous memory after that start, in bytes.
     memory: u64,
 }
 
 impl Restart {
-    /// Stops `broker`, starts it again, kills it, starts it once more; `sends` happens before it is killed, so that the
-    /// crash finds something to look at.
+    /// Stops `broker`, starts it, kills it, and starts it again. `sends` runs before the kill, so that crash recovery
+    /// has work to do.
     ///
     /// # Errors
     /// If one of the starts fails.
@@ -47,7 +47,7 @@ impl Restart {
         Ok((Restart { stop, after_stop, after_crash: broker.ready_after, memory }, broker))
     }
 
-    /// For people.
+    /// Prints the results as text.
     pub fn print(&self) {
         let [stop, after_stop, after_crash] =
             [self.stop, self.after_stop, self.after_crash].map(|time| span(time.as_secs_f64() * 1e6));
@@ -55,7 +55,7 @@ impl Restart {
         say!("{:<24} {:.1} MB anonymous", "after the start", self.memory as f64 / 1e6);
     }
 
-    /// For programs.
+    /// The result for `--json`.
     pub fn to_json(&self) -> Value {
         json!({
             "stopSeconds": self.stop.as_secs_f64(),

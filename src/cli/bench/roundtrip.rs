@@ -10,14 +10,14 @@ use crate::proto::remoting::response;
 /// Link 0 pulls, link 1 sends; both use queue 0.
 const CONSUMER: usize = 0;
 const PRODUCER: usize = 1;
-/// How long a pull has been under way before a message is sent to it: it waits in the broker by then.
+/// How long to wait between a pull and the next send, so that the broker is holding the pull by then.
 const PARKED_NANOS: u64 = 300_000;
-/// A message that has not come after this is missed: its pull was not woken.
+/// A message that is not delivered within this time counts as missed: its long poll was not woken.
 const MISSED_NANOS: u64 = 1_000_000_000;
-/// An offset that no queue has reached: the answer tells the end.
+/// An offset beyond any queue. The response to a pull from it gives the queue's end.
 const BEYOND: u64 = i64::MAX as u64;
 
-/// One message at a time, each to a pull that waits.
+/// The workload that sends one message at a time, each to a waiting long poll.
 pub struct Roundtrip {
     send: Template,
     pull: Template,
@@ -26,22 +26,22 @@ pub struct Roundtrip {
     started: bool,
     stopped: bool,
     place: u64,
-    /// Since when the pull that waits has been under way; `None` while the queue's end is not known.
+    /// When the current pull was sent; `None` until the queue's end is known.
     pulling_since: Option<u64>,
-    /// The message on its way: its number and when it was sent.
+    /// The message in flight: its number and its send time.
     on_its_way: Option<(u64, u64)>,
     next_send: u64,
     sent: u64,
-    /// Messages that did not come in time.
+    /// The number of messages that were not delivered in time.
     pub missed: u64,
-    /// Send to delivery.
+    /// The latency from send to delivery.
     pub delivery: Measured,
-    /// Send to acknowledgement.
+    /// The latency from send to acknowledgement.
     pub acknowledged: Measured,
 }
 
 impl Roundtrip {
-    /// `rate` messages a second.
+    /// A workload of at most `rate` messages per second, which ends after `limit` deliveries.
     pub fn new(send: Template, pull: Template, rate: f64, limit: Option<u64>) -> Roundtrip {
         Roundtrip {
             send,

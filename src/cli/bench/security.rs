@@ -21,7 +21,7 @@ use crate::proto::body::access::{AclInfo, EntryInfo, PolicyInfo, UserInfo};
 use crate::proto::remoting::request;
 use crate::server::new_secret;
 
-/// Messages of one round, at most. It bounds the disk space.
+/// The maximum number of messages in one round, which limits the disk space.
 const ROUND_MESSAGES: u64 = 200_000;
 
 pub(super) fn run(bench: &Bench, common: &Common) -> Result<()> {
@@ -124,7 +124,7 @@ async fn scrape(exporter: SocketAddr) -> Result<()> {
     Ok(())
 }
 
-/// A super user's rights are never looked up, so the bench runs as a user with entries.
+/// Creates the user that the benchmark runs as. It has ACL entries, because a super user's rights are never looked up.
 fn ordinary_user(broker: &PrivateBroker, secret: &str, topic: &str) -> Result<Credentials> {
     let entry = |resource: String| EntryInfo {
         actions: vec!["Pub".into(), "Sub".into()],

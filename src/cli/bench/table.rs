@@ -16,9 +16,9 @@ use crate::env::real::process;
 
 /// How long an idle broker is watched.
 const IDLE: Duration = Duration::from_secs(5);
-/// Syncs measured for comparison.
+/// The number of bare fdatasyncs that are timed as the reference for `SYNC_FLUSH`.
 const SYNCS: usize = 100;
-/// Unless all is asked for, rounds that are not compared with the probe are shorter by this factor.
+/// Rounds that are not compared with the probe are shorter by this factor, unless `--all` or `--only` selects them.
 const SHORTER: u32 = 3;
 
 /// How results are printed.
@@ -29,37 +29,37 @@ pub(crate) enum Format {
     Markdown,
 }
 
-/// What a part without a probe found, in each format.
+/// The results of a case that is not compared with the probe, in each output format.
 struct Found {
     lines: Vec<String>,
     value: Value,
     rows: Vec<TableRow>,
 }
 
-/// What is measured, and how.
+/// The parameters of a `metaq bench ceiling` run.
 pub struct Table<'a> {
-    /// The bench.
+    /// Runs the workloads.
     pub bench: &'a Bench,
-    /// Where servers run.
+    /// How the servers are started.
     pub ground: &'a Ground,
     /// The topic.
     pub topic: &'a str,
-    /// Bytes of a body.
+    /// The body size in bytes.
     pub size: usize,
     /// Rounds of each case.
     pub rounds: usize,
-    /// Of one round.
+    /// The length of one round.
     pub extent: Extent,
-    /// Only cases whose name holds one of these, extra ones included.
+    /// If not empty, only the cases whose name contains one of these run, including extra ones.
     pub only: &'a [String],
-    /// Also the extra cases.
+    /// Whether the extra cases run too (`--all`).
     pub(crate) all: bool,
     /// Whether a [`Ballast`] fills the memory before rounds of sends.
     pub(crate) fills_memory: bool,
 }
 
 impl Table<'_> {
-    /// Runs the cases. Results come at the end, so that progress does not tear the table apart.
+    /// Runs the cases. The results are printed at the end, so that progress lines do not interrupt the table.
     pub fn run(&self, format: Format) -> Result<()> {
         let rows = self.cases()?;
         let others: [(&str, Part<'_>); 3] =
@@ -96,9 +96,9 @@ impl Table<'_> {
         }
     }
 
-    /// All that is compared with the probe.
+    /// Runs the selected cases that are compared with the probe.
     fn cases(&self) -> Result<Vec<Row>> {
-        // One for all cases: filling the memory anew takes seconds.
+        // All cases share one ballast, because filling the memory again takes seconds.
         let ballast = self.fills_memory.then(|| Ballast::new(self.ground)).transpose()?;
         let mut rows = Vec::new();
         for case in ceiling::cases(self.size).iter().filter(|case| self.wants(case.name, case.is_extra)) {
@@ -118,13 +118,13 @@ impl Table<'_> {
         Ok(rows)
     }
 
-    /// One round of the part `name`.
+    /// The length of one round of the case `name`.
     fn extent_of(&self, name: &str) -> Extent {
         let shorter = if self.wants(name, true) { 1 } else { SHORTER };
         Extent { warmup: self.extent.warmup / shorter, span: self.extent.span / shorter, ..self.extent }
     }
 
-    /// Sends that wait for the disk.
+    /// Measures sends under `SYNC_FLUSH`, compared with a bare fdatasync.
     fn sync_flush(&self) -> Result<Found> {
         let broker = PrivateBroker::start(self.ground, &["flushDiskType=SYNC_FLUSH".to_owned()])?;
         let target = broker.target(&self.bench.clock, self.topic)?;
@@ -173,7 +173,7 @@ impl Table<'_> {
         Ok(Found { lines, value: Value::Object(value), rows })
     }
 
-    /// Pulls that wait.
+    /// Measures the latency from a send to its delivery by long polling.
     fn roundtrip(&self) -> Result<Found> {
         let broker = PrivateBroker::start(self.ground, &[])?;
         let target = broker.target(&self.bench.clock, self.topic)?;
@@ -199,7 +199,7 @@ impl Table<'_> {
         Ok(Found { lines: vec![line], value, rows: vec![row] })
     }
 
-    /// A broker that nobody uses.
+    /// Measures a broker's start-up time, and its memory and CPU use while idle.
     fn idle(&self) -> Result<Found> {
         let clock = &self.bench.clock;
         let mut readies = Vec::new();
@@ -209,7 +209,7 @@ impl Table<'_> {
             drop(last.take());
             let started = clock.monotonic();
             let broker = PrivateBroker::start(self.ground, &[])?;
-            // Making the topic is a first send and its acknowledgement.
+            // Creating the topic takes a first send and its acknowledgement.
             broker.target(clock, self.topic)?;
             firsts.push((clock.monotonic() - started).as_secs_f64() * 1e6);
             readies.push(broker.ready_after.as_secs_f64() * 1e6);

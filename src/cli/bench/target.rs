@@ -16,34 +16,34 @@ use crate::proto::body::{self, TopicRouteData};
 use crate::proto::remoting::requests::{GetMaxOffset, GetRouteInfoByTopic, OffsetResponse};
 use crate::proto::remoting::{frame, request, response, Command, Serialization};
 
-/// How long one question may take.
+/// The timeout of one request.
 const LIMIT: Duration = Duration::from_secs(5);
-/// The template of topics that are made when they are first sent to.
+/// The template for automatically created topics.
 const DEFAULT_TOPIC: &str = "TBW102";
 
-/// A server and the topic used there.
+/// The server and the topic that a workload runs against.
 #[derive(Clone, Debug)]
 pub struct Target {
-    /// Where it serves, by the name that its certificate has.
+    /// The server's address, with the host name that its certificate has.
     pub address: String,
     /// The broker's name.
     pub broker: String,
     /// The topic.
     pub topic: String,
-    /// Its queues.
+    /// The number of queues to use.
     pub queues: u32,
-    /// The server's process, if it runs on this machine and is ours to see.
+    /// The server's process id, if it runs on this machine and is visible to this user.
     pub process: Option<u32>,
-    /// How to talk to it.
+    /// The TLS options and credentials for the server.
     pub wire: Wire,
 }
 
 impl Target {
-    /// Asks NameServers, separated by `;`, for the topic's broker. A topic that is not there is made by a first
-    /// message if `make` says so.
+    /// Looks up the topic's broker at `nameservers`, separated by `;`. With `make`, a missing topic is created by
+    /// sending a first message.
     ///
     /// # Errors
-    /// If no NameServer answers, or none knows a broker.
+    /// If no NameServer responds, or none knows a broker.
     pub fn find(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str, topic: &str, make: bool) -> Result<Target> {
         let route = match route(clock, wire, nameservers, topic)? {
             Some(route) => route,
@@ -68,7 +68,7 @@ impl Target {
         })
     }
 
-    /// Where each of its queues ends.
+    /// The end offset of each queue.
     pub fn ends(&self, clock: &Arc<dyn Clock>) -> Result<Vec<u64>> {
         (0..self.queues as i32)
             .map(|queue| {
@@ -109,7 +109,7 @@ fn route(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str, topic: &str) ->
     Err(failure.unwrap_or_else(|| anyhow::anyhow!("no NameServer address given; use -n HOST:PORT")))
 }
 
-/// Sends a first message: the broker makes the topic.
+/// Sends a first message, so that the broker creates the topic.
 fn make_topic(clock: &Arc<dyn Clock>, wire: &Wire, route: &TopicRouteData, topic: &str) -> Result<()> {
     let data = route.broker_datas.first().context("the route names no broker")?;
     let address = data.broker_addrs.get(&0).context("the broker has no master")?;
@@ -128,7 +128,7 @@ pub fn resolve(address: &str) -> Result<SocketAddr> {
     addresses.next().with_context(|| format!("`{address}` has no address"))
 }
 
-/// Asks one question over a connection of its own.
+/// Sends one request over a new connection, and waits for the response.
 pub(super) fn call(clock: &Arc<dyn Clock>, wire: &Wire, address: &str, command: &Command) -> Result<Command> {
     let mut request = Vec::new();
     command.encode(Serialization::Json, &mut request)?;

@@ -47,7 +47,7 @@ pub fn run(args: TransactionsArgs) -> Result<ExitCode> {
 async fn measure(cluster: Cluster, args: TransactionsArgs) -> Result<ExitCode> {
     let producer = cluster.client.producer("metaq_bench_transactions");
     let producer = producer.transactional(|_| async { LocalTransaction::Commit })?;
-    // The topic is there, and connections are made, before anything counts.
+    // One unmeasured transaction creates the topic and opens the connections.
     transact(&producer, &args).await?;
     let measured = RefCell::new(Measured::default());
     let clock = &cluster.env.clock;

@@ -19,10 +19,10 @@ use crate::net::tls::Connector;
 use crate::proto::remoting::{frame, signature, Command, Head};
 use crate::proto::remoting::{ExtFields, Text};
 
-/// How long a connection may take, and how long its handshake.
+/// The timeout of the TCP connect, and again of the TLS handshake.
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 
-/// How to talk to a cluster. The default is plain and unsigned.
+/// The TLS options and credentials for a cluster. The default is plain text without signatures.
 #[derive(Clone, Default)]
 pub struct Wire {
     pub options: ClientOptions,
@@ -96,7 +96,7 @@ impl Wire {
     }
 }
 
-/// The two fields that sign a request, as members of a JSON object, each with a comma behind it.
+/// Appends the two fields that sign a request, as members of a JSON object, each followed by a comma.
 fn write_json_fields(out: &mut Vec<u8>, credentials: &Credentials, ext: &ExtFields<'_>, body: &[u8]) {
     let own = (signature::ACCESS_KEY.into(), Some(Text::plain(&credentials.user)));
     let fields = ext.iter().map(|field| (field.name.str(), field.value)).chain([own]);
@@ -108,14 +108,14 @@ fn write_json_fields(out: &mut Vec<u8>, credentials: &Credentials, ext: &ExtFiel
     }
 }
 
-/// A connection that never waits.
+/// A non-blocking connection, with or without TLS.
 pub struct Channel {
     stream: Box<dyn Stream>,
     is_tls: bool,
 }
 
 impl Channel {
-    /// What has come; `None` if nothing has. Less than `into` holds means that nothing more is there.
+    /// Reads the available bytes; `None` if there are none. If `into` is not filled, no more are available.
     pub fn read(&mut self, into: &mut [u8]) -> io::Result<Option<usize>> {
         let mut filled = 0;
         while filled < into.len() && (filled == 0 || self.is_tls) {
@@ -128,7 +128,7 @@ impl Channel {
         Ok(Some(filled).filter(|filled| *filled > 0))
     }
 
-    /// Writes what there is room for; `None` if there is none.
+    /// Writes as many bytes as the socket accepts; `None` if it would block.
     pub fn write(&mut self, bytes: &[u8]) -> io::Result<Option<usize>> {
         Ok(match self.stream.poll_write(&mut Context::from_waker(Waker::noop()), bytes)? {
             Poll::Ready(written) => Some(written),

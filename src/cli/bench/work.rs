@@ -16,70 +16,70 @@ use crate::env::real::poll::Poller;
 use crate::env::real::process;
 use crate::env::Clock;
 
-/// The group of a reader whose progress nobody needs.
+/// The benchmark's consumer group. Its committed offsets are never read.
 pub const GROUP: &str = "metaq_bench_consumer";
-/// Requests of one connection at a fixed rate that may wait for answers; beyond, they wait to be sent.
+/// The maximum number of requests in flight per connection at a fixed rate. Further ones wait to be sent.
 const OPEN_LOOP_IN_FLIGHT: usize = 4096;
 
-/// How long a measurement goes on: until one of the two is reached.
+/// The length of a measurement. It ends after `span` or after `messages`, whichever comes first.
 #[derive(Clone, Copy, Debug)]
 pub struct Extent {
-    /// Before it, without being counted.
+    /// The unmeasured time before the measurement.
     pub warmup: Duration,
-    /// The span.
+    /// The maximum measuring time.
     pub span: Duration,
-    /// Messages.
+    /// The number of messages after which the measurement ends early.
     pub messages: Option<u64>,
 }
 
 impl Extent {
-    /// Without a warm-up, until so many messages are done; an hour at most.
+    /// A measurement without warm-up that ends after this number of `messages`, or after an hour.
     pub(crate) fn until(messages: u64) -> Extent {
         Extent { warmup: Duration::ZERO, span: Duration::from_secs(3600), messages: Some(messages) }
     }
 }
 
-/// Sends.
+/// The parameters of a send workload.
 #[derive(Clone, Copy, Debug)]
 pub struct Sends {
-    /// Connections.
+    /// The number of connections.
     pub connections: usize,
-    /// Requests of each that wait for answers.
+    /// The number of requests in flight per connection.
     pub in_flight: usize,
-    /// Bytes of a body.
+    /// The body size in bytes.
     pub size: usize,
-    /// Messages of a request.
+    /// The number of messages per request.
     pub batch: u32,
-    /// Messages per second; as many as the answers allow if absent.
+    /// A fixed rate in messages per second; `None` sends as fast as responses arrive.
     pub rate: Option<f64>,
 }
 
-/// Pulls.
+/// The parameters of a pull workload.
 #[derive(Clone, Copy, Debug)]
 pub struct Pulls {
-    /// Connections; they take turns in the groups.
+    /// The number of connections, which are assigned to the groups round-robin.
     pub connections: usize,
-    /// Pulls of each that wait for answers, one per queue.
+    /// The number of pulls in flight per connection, one per queue.
     pub in_flight: usize,
-    /// Groups that read everything, each for itself.
+    /// The number of consumer groups, each of which reads all messages.
     pub groups: usize,
-    /// Messages of one pull, at most.
+    /// The maximum number of messages per pull.
     pub records: u32,
     /// What happens at the end of a queue.
     pub at_end: AtEnd,
 }
 
-/// What a roundtrip run found.
+/// The results of a round-trip measurement.
 pub struct Delivered {
-    /// From send to delivery.
+    /// The latency from send to delivery.
     pub delivery: Measured,
-    /// From send to acknowledgement.
+    /// The latency from send to acknowledgement.
     pub acknowledged: Measured,
     /// Messages that were not delivered within a second.
     pub missed: u64,
 }
 
-/// Runs work against targets.
+/// Runs and measures workloads against a [`Target`].
 pub struct Bench {
     /// The clock that times are measured by.
     pub clock: Arc<dyn Clock>,
@@ -91,7 +91,7 @@ impl Bench {
         self.produce_timed(target, sends, None, extent)
     }
 
-    /// The same for messages that are delivered after `delay`.
+    /// Measures sends of messages that are delivered after `delay`.
     pub fn produce_timed(
         &self,
         target: &Target,
@@ -114,7 +114,7 @@ impl Bench {
         Ok(Measured { elapsed, server_cpu, client_cpu, ..load.measured })
     }
 
-    /// Measures sends to many topics in turn; `target` tells the server and the queues of each.
+    /// Measures sends to `topics`, round-robin. `target` gives the server and the number of queues per topic.
     pub fn produce_to(&self, target: &Target, topics: &[String], sends: Sends, extent: Extent) -> Result<Measured> {
         let mut client = Client::connect(&self.clock, target, sends.connections, in_flight(sends))?;
         let template = |topic: &String| Template::send(topic, &target.broker, sends.size, sends.batch);
@@ -124,7 +124,8 @@ impl Bench {
         Ok(Measured { elapsed, server_cpu, client_cpu, ..load.measured })
     }
 
-    /// Measures pulls that begin at given places, one for each queue, and begin there again at the end.
+    /// Measures pulls from the offsets `starts`, one for each queue. At its queue's end, a reader starts over from
+    /// there.
     pub fn consume_from(&self, target: &Target, starts: Vec<u64>, extent: Extent) -> Result<Measured> {
         let mut client = Client::connect(&self.clock, target, 1, starts.len())?;
         let template = Template::pull(&target.topic, &target.broker, GROUP, 32, false);
@@ -133,7 +134,7 @@ impl Bench {
         Ok(Measured { elapsed, server_cpu, client_cpu, ..load.measured })
     }
 
-    /// Runs any load to its end or for `span`.
+    /// Runs `load` until it is done or `span` has passed, and returns the elapsed time.
     pub fn run(&self, target: &Target, in_flight: usize, load: &mut dyn Load, span: Duration) -> Result<Duration> {
         let mut client = Client::connect(&self.clock, target, 1, in_flight)?;
         let start = client.now();
@@ -143,7 +144,8 @@ impl Bench {
         Ok(elapsed)
     }
 
-    /// Measures both at once; the server's CPU time is that of both. What the topic holds already is not pulled.
+    /// Measures concurrent sends and pulls. Both results have the server's total CPU time. Only new messages are
+    /// pulled.
     pub fn mixed(&self, target: &Target, sends: Sends, pulls: Pulls, extent: Extent) -> Result<(Measured, Measured)> {
         let in_flight = in_flight(sends).max(pulls.in_flight);
         let connections = sends.connections + pulls.connections;
@@ -157,7 +159,7 @@ impl Bench {
         Ok((counted(produce.measured), counted(consume.measured)))
     }
 
-    /// Measures the way from a send to its delivery, `rate` times a second.
+    /// Measures the latency from a send to its delivery, at up to `rate` messages per second.
     pub fn roundtrip(&self, target: &Target, size: usize, rate: f64, extent: Extent) -> Result<Delivered> {
         if size < size_of::<u64>() {
             bail!("`bench roundtrip` needs a body of at least {} bytes", size_of::<u64>());
@@ -176,7 +178,8 @@ impl Bench {
         Ok(Delivered { delivery: spanned(delivery), acknowledged: spanned(acknowledged), missed })
     }
 
-    /// Warms up, measures, and waits for what is still on its way.
+    /// Warms up, measures, and waits for outstanding responses. Returns the elapsed time, and the CPU times of the
+    /// server and the client.
     fn measure(
         &self,
         client: &mut Client,
@@ -200,7 +203,7 @@ impl Bench {
     }
 }
 
-/// Lets time pass.
+/// Sleeps for `time`. Fails if the process is interrupted.
 pub(crate) fn wait(time: Duration) -> Result<()> {
     Poller::new()?.wait(Some(time), &mut Vec::new())?;
     anyhow::ensure!(!process::interrupted(), "interrupted");

@@ -16,14 +16,15 @@ use crate::cli::bench::work::{Extent, Sends, GROUP};
 use crate::cli::support::output::tell;
 use crate::env::real::process::files;
 
-/// They alternate in the log message by message. Neighbours read the first.
+/// The backlog's topics, whose messages are interleaved in the log. Neighbours read the first.
 const TOPICS: [&str; 4] = ["metaq_backlog_0", "metaq_backlog_1", "metaq_backlog_2", "metaq_backlog_3"];
-/// Messages of one pull, and queries in flight: the same number of records is asked for at once.
+/// The number of messages per pull, and of queries in flight, so that both request the same number of records at once.
 const AT_ONCE: u32 = 32;
 /// The share of the backlog that may be cached when a turn begins; a start reads a little of the log.
 const CACHED_PERCENT_MAX: u64 = 25;
 
-/// The data of a broker that is stopped between turns.
+/// A store with a backlog. Its broker is stopped between measurements, so that the store can be evicted from the page
+/// cache.
 pub(super) struct ColdStore {
     folder: Arc<DataFolder>,
     messages: u64,
@@ -49,7 +50,7 @@ impl ColdStore {
         neighbour: Neighbour,
         control: Option<&PrivateBroker>,
     ) -> Result<Turn> {
-        // Only now: the kernel keeps the pages that a running broker has mapped.
+        // Evict while the broker is stopped: the kernel keeps the pages that a running broker has mapped.
         self.folder.evict()?;
         let broker = PrivateBroker::start_in(&scene.ground, &self.folder, &[])?;
         let backlog = broker.target(&scene.bench.clock, TOPICS[0])?;
@@ -99,7 +100,7 @@ impl ColdStore {
     }
 }
 
-/// Reads all queues from their beginning, and nothing twice: that would come from memory.
+/// Reads each queue once from its beginning. A second pass would be served from the page cache.
 fn consume(scene: &Scene<'_>, target: &Target) -> Result<(u64, Duration)> {
     let pull = Template::pull(&target.topic, &target.broker, GROUP, AT_ONCE, false);
     let queues = target.queues as usize;

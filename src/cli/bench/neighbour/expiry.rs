@@ -14,15 +14,15 @@ use crate::env::real::process::files;
 use crate::proto::remoting::{request, response, Command};
 
 const TOPIC: &str = "metaq_expiring";
-/// Older than any retention time.
+/// How far the segment's modification time is set back: more than any retention time.
 const AGE: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
 /// How long a deletion may take.
 const LIMIT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(5);
-/// The measurement goes on so much longer for each GiB of the segment. The kernel frees pages and blocks after a file has
-/// left the process's tables, and does not show when it is done.
+/// The extra measuring time per GiB of the segment. The kernel frees a deleted file's pages and blocks after it is
+/// closed, and does not show when it is done.
 const AFTERMATH: Duration = Duration::from_secs(1);
-/// Bodies in one batch of the filling, at most.
+/// The maximum total size of the bodies in one batch while the segment is filled.
 const BATCH_BYTES: usize = 32 << 10;
 
 /// A broker whose oldest segment is full. It was just written, so deleting it also has to free its cached pages.
@@ -45,7 +45,7 @@ impl FullSegment {
         Ok(FullSegment { broker, path: scene.ground.env.disk.resolve(&path)?, bytes })
     }
 
-    /// Has the segment deleted beside the producer.
+    /// Makes the broker delete the segment while the producer is measured.
     pub(super) fn turn(&self, scene: &Scene<'_>, control: Option<&PrivateBroker>) -> Result<Turn> {
         let producer = scene.warm_up(control.unwrap_or(&self.broker))?;
         let clock = &scene.bench.clock;

@@ -30,9 +30,9 @@ use crate::env::real;
 
 /// The producer's own topic.
 const TOPIC: &str = "metaq_producer";
-/// Its messages per second.
+/// The producer's messages per second.
 const RATE: f64 = 2_000.0;
-/// How often it looks whether the neighbour has finished.
+/// The interval at which the producer checks whether the neighbour has finished.
 const STEP: Duration = Duration::from_millis(10);
 
 /// Arguments of `metaq bench neighbour`.
@@ -80,23 +80,23 @@ enum Neighbour {
     Expiry,
 }
 
-/// What a neighbour got done in one turn.
+/// The neighbour's throughput during one measurement.
 struct Done {
     /// Messages, queries or deleted megabytes per second.
     rate: f64,
-    /// What the broker read from the device meanwhile.
+    /// The broker's disk reads during the measurement.
     read_bytes_per_second: f64,
 }
 
-/// The producer's sends, and the neighbour's work beside them.
+/// One measurement of the producer's sends while a neighbour works.
 struct Turn {
     sends: Measured,
-    /// Its sends just before the neighbour began.
+    /// The producer's sends just before the neighbour began.
     alone: Measured,
     neighbour: Done,
 }
 
-/// What all turns share.
+/// The parameters that all measurements share.
 struct Scene<'a> {
     bench: &'a Bench,
     ground: Ground,
@@ -141,7 +141,7 @@ impl Scene<'_> {
         let second = PrivateBroker::start(&self.ground, &[])?;
         let mut rounds = Vec::new();
         for round in 1..=self.rounds {
-            // They take turns to go first.
+            // Alternate whether the shared broker or the control goes first.
             let (shared, control) = if round % 2 == 1 {
                 (turn(None)?, turn(Some(&second))?)
             } else {
@@ -159,7 +159,7 @@ impl Scene<'_> {
         Sends { connections: 1, in_flight: 1, size: self.size, batch: 1, rate: Some(RATE) }
     }
 
-    /// Runs the producer alone, so that what a start leaves to the first sends is not blamed on the neighbour.
+    /// Runs the producer alone first, so that the slow first sends after a start are not blamed on the neighbour.
     fn warm_up(&self, broker: &PrivateBroker) -> Result<Target> {
         let target = broker.target(&self.bench.clock, TOPIC)?;
         let extent = Extent { warmup: Duration::ZERO, span: self.warmup, messages: None };

@@ -7,13 +7,13 @@ use crate::cli::bench::frames::{Answer, Numbers, Template};
 use crate::cli::bench::produce::Produce;
 use crate::proto::remoting::response;
 
-/// A prime: its multiples visit each message once, far from the one before.
+/// The step between queried messages. It is prime, so each message is visited once, far from the previous one.
 const STRIDE: u128 = 2_654_435_761;
 
-/// Asks for each message of the first of several topics that one [`Produce`] has filled with single sends.
+/// Queries by key each message of the first of several topics that one [`Produce`] has filled with single sends.
 pub(super) struct Queries {
     template: Template,
-    /// Of that topic.
+    /// The number of messages in the queried topic.
     messages: u64,
     topics: u64,
     asked: u64,

@@ -7,9 +7,9 @@ use crate::cli::bench::markdown::TableRow;
 use crate::cli::bench::measured::{grouped, median, span};
 use crate::cli::support::output::say;
 
-/// The target: a p99 within so many times the control's,
+/// The target is met if the p99 is at most this multiple of the control's.
 const RATIO_MAX: f64 = 2.0;
-/// or below this.
+/// The target is also met if the p99 is below this.
 const HARMLESS_MICROS: f64 = 10_000.0;
 
 impl Neighbour {
@@ -38,7 +38,8 @@ impl Neighbour {
     }
 }
 
-/// Each pair is with the producer on the neighbour's broker, and on the second one.
+/// The medians for one neighbour. In each pair, the first value is with the producer on the neighbour's broker, and the
+/// second is the control.
 pub(super) struct Report {
     neighbour: Neighbour,
     p99_micros: [f64; 2],

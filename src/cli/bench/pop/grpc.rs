@@ -23,9 +23,9 @@ pub(super) struct Grpc {
     topic: Option<Resource>,
     producer: Channel,
     consumer: Channel,
-    /// Apache's proxy serves a consumer only while it has its settings.
+    /// The open telemetry stream. Apache's proxy serves a consumer only while it has the settings from that stream.
     _telemetry: Telemetry,
-    /// One for each master.
+    /// A receive request for each master.
     receives: Vec<ReceiveMessageRequest>,
     turn: Cell<usize>,
 }

@@ -23,16 +23,16 @@ use crate::env::real::process;
 use crate::env::{Env, Retry};
 
 const GROUP: &str = "metaq_bench_pop";
-/// Messages that are sent and not acknowledged. The bound makes sends and acks equally many.
+/// The maximum number of messages that are sent and not yet acknowledged. It keeps the rates of sends and acks equal.
 const WINDOW: usize = 1024;
-/// A body begins with the run's number and the time of its send.
+/// The length of the prefix of each body: the run's id and the send time.
 const MARK_BYTES: usize = 16;
 /// The shortest long poll that Apache's proxy takes.
 const POLL: Duration = Duration::from_secs(5);
 const INVISIBLE: Duration = Duration::from_secs(30);
 /// A cold JVM needs seconds for its first responses.
 const RESPONSE_LIMIT: Duration = Duration::from_secs(15);
-/// How long the last messages may take. Those that are left are acknowledged by the next run, and not counted.
+/// How long to wait for the last messages. Any that are left are acknowledged by the next run, and not counted.
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
 
 /// Send, receive and acknowledge messages at the same time, by POP
@@ -66,7 +66,7 @@ pub(super) struct PopArgs {
     grpc: Option<String>,
 }
 
-/// The three requests in one protocol.
+/// Send, receive and ack, implemented once for remoting and once for gRPC.
 trait Protocol {
     type Message;
 
@@ -150,7 +150,7 @@ impl<'a, P: Protocol> Load<'a, P> {
         }
     }
 
-    /// Lets the warm-up pass, counts, and waits for the last messages.
+    /// Waits for the warm-up, measures, and then waits for the last messages.
     async fn watch(&self, servers: &BTreeSet<u32>, extent: Extent) -> Result<Measured> {
         let clock = &self.env.clock;
         let own = BTreeSet::from([std::process::id()]);

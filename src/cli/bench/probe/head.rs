@@ -1,23 +1,23 @@
 //! The few fields of a JSON header that the probe needs, in one pass, trusting that the bench wrote it.
 
-/// What the probe looks at. Strings are as on the wire, escapes included.
+/// The fields of a request header that the probe needs. Strings are as on the wire, escapes included.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Head<'a> {
     /// The request code.
     pub code: i64,
-    /// The request's number.
+    /// The request id, which the response repeats.
     pub opaque: i64,
-    /// `b` or `topic`.
+    /// The topic: `b` in a send, `topic` in a pull.
     pub topic: &'a [u8],
-    /// `e` or `queueId`.
+    /// The queue id: `e` in a send, `queueId` in a pull.
     pub queue: i64,
-    /// `i`, with its separators escaped.
+    /// The message properties (`i`), with their separators escaped.
     pub properties: &'a [u8],
-    /// `g`.
+    /// The born timestamp (`g`).
     pub born: i64,
-    /// `queueOffset`.
+    /// A pull's `queueOffset`.
     pub offset: i64,
-    /// `maxMsgNums`.
+    /// A pull's `maxMsgNums`.
     pub wanted: i64,
 }
 
@@ -27,7 +27,7 @@ impl<'a> Head<'a> {
         let mut head = Head::default();
         let mut at = 0;
         while let Some(name) = string(text, &mut at) {
-            // `:` and whatever opens the value
+            // Skip the `:`.
             at += 1;
             let value = match text.get(at) {
                 Some(b'"') => string(text, &mut at).unwrap_or_default(),
@@ -54,7 +54,7 @@ impl<'a> Head<'a> {
     }
 }
 
-/// The next string from `at` on; `at` is behind it afterwards.
+/// Returns the next JSON string at or after `at`, and moves `at` past it.
 fn string<'a>(text: &'a [u8], at: &mut usize) -> Option<&'a [u8]> {
     let start = *at + text.get(*at..)?.iter().position(|byte| *byte == b'"')? + 1;
     let mut end = start;

@@ -15,34 +15,34 @@ use crate::proto::message::record::{MAGIC_V1, OVERHEAD_V1};
 
 /// Bytes of the fields before the body, with IPv4 addresses.
 const BEFORE_BODY: usize = 88;
-/// Pages are made, and handed to the device, so many bytes at a time: a page fault for each would cost more.
+/// Pages are allocated and written back in steps of this size. A page fault for each page would cost more.
 const STEP_BYTES: usize = 512 << 10;
-/// A broker's default `flushIntervalCommitLog`.
+/// The interval between fsyncs: a broker's default `flushIntervalCommitLog`.
 const SYNC_EVERY: Duration = Duration::from_millis(500);
 
-/// Where a record is.
+/// A consume queue entry: where a record is in the log.
 #[derive(Clone, Copy)]
 struct Entry {
     at: u64,
     size: u32,
-    /// Part of what a queue entry holds; nobody filters by it here.
+    /// Unused. A real consume queue entry has it, but the probe does not filter.
     _tags_code: i64,
 }
 
-/// The log. When it is full it begins anew, with empty queues.
+/// The probe's commit log and queues. When the log is full, it starts over with empty queues.
 pub struct Log {
     file: Arc<dyn File>,
     mapping: Arc<dyn Mapping>,
     position: usize,
-    /// Up to here pages are present.
+    /// The position up to which pages are allocated.
     prepared: usize,
-    /// Up to here they were handed to the device.
+    /// The position up to which write-back has been started.
     written: usize,
     topics: HashMap<Vec<u8>, usize>,
     queues: Vec<Vec<Entry>>,
 }
 
-/// Queues of one topic.
+/// The number of queues per topic.
 const QUEUES: usize = 16;
 
 /// A message to be stored.
@@ -51,18 +51,18 @@ pub struct Message<'a> {
     pub topic: &'a [u8],
     /// The queue's number within the topic.
     pub queue: i64,
-    /// When it was made.
+    /// The born timestamp, set by the producer.
     pub born: i64,
     /// Its body.
     pub body: &'a [u8],
     /// Its properties.
     pub properties: &'a [u8],
-    /// The time.
+    /// The store timestamp.
     pub stored: Millis,
 }
 
 impl Log {
-    /// Makes the file, which takes space only as it is written.
+    /// Creates the log as a sparse file, and maps it.
     pub fn create(disk: &dyn Disk, path: &Path, bytes: u64) -> Result<Log> {
         let file = disk.open(path, OpenMode::Truncate).with_context(|| format!("cannot create {}", path.display()))?;
         let mapping = file.set_len(bytes).and_then(|()| file.map(bytes));
@@ -70,7 +70,8 @@ impl Log {
         Ok(Log { file, mapping, position: 0, prepared: 0, written: 0, topics: HashMap::new(), queues: Vec::new() })
     }
 
-    /// From now on another thread fsyncs the file. A failure ends the process: a probe that loses bytes is no reference.
+    /// Starts a thread that fsyncs the file periodically. A failure ends the process, since a probe that loses data is
+    /// no valid reference.
     pub(crate) fn keep_synced(&self) -> Result<()> {
         let file = Arc::clone(&self.file);
         let runtime = tokio::runtime::Builder::new_current_thread().build()?;
@@ -83,7 +84,7 @@ impl Log {
         Ok(())
     }
 
-    /// Hands the steps that are full to the device, and makes the pages up to `end`.
+    /// Starts the write-back of the completed steps, and allocates the pages up to `end`.
     fn advance(&mut self, end: usize) -> io::Result<()> {
         let full = self.position / STEP_BYTES * STEP_BYTES;
         if full > self.written {
@@ -97,7 +98,7 @@ impl Log {
         Ok(())
     }
 
-    /// The handle of a topic's first queue; the others follow it.
+    /// The index of a topic's first queue, which its other queues follow. Adds the topic if it is new.
     pub fn topic(&mut self, topic: &[u8]) -> usize {
         if let Some(first) = self.topics.get(topic) {
             return *first;
@@ -108,7 +109,8 @@ impl Log {
         first
     }
 
-    /// Stores a message in the queues that begin with handle `first`; returns where, and its number in the queue.
+    /// Appends a message of the topic whose first queue has the index `first`. Returns its log position and its queue
+    /// offset.
     pub fn append(&mut self, first: usize, message: &Message<'_>) -> io::Result<(u64, u64)> {
         let Message { topic, body, properties, .. } = *message;
         let size = BEFORE_BODY + body.len() + 1 + topic.len() + 2 + properties.len();
@@ -138,7 +140,7 @@ impl Log {
         Ok((at as u64, number))
     }
 
-    /// Messages in a queue.
+    /// The number of messages in a queue.
     pub fn len(&self, queue: usize) -> u64 {
         self.queues[queue].len() as u64
     }
@@ -155,7 +157,7 @@ impl Log {
     }
 }
 
-/// The fields before the body.
+/// Encodes a record's fields before the body.
 fn head(message: &Message<'_>, size: u32, at: u64, number: u64) -> [u8; BEFORE_BODY] {
     let host = [127, 0, 0, 1, 0, 0, 0x2A, 0x9F];
     let mut head = [0; BEFORE_BODY];

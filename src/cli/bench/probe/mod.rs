@@ -33,7 +33,7 @@ pub struct ProbeArgs {
     pub bytes: u64,
 }
 
-/// Bytes asked for in one read.
+/// The size of the read buffer.
 const READ_BYTES: usize = 64 * 1024;
 const SERVE: u64 = u64::MAX;
 const ECHO: u64 = u64::MAX - 1;
@@ -80,7 +80,7 @@ struct Connection {
     partial: Vec<u8>,
     out: Vec<u8>,
     written: usize,
-    /// The topic last used and the handle of its first queue.
+    /// The last topic that was used, and the index of its first queue.
     topic: (Vec<u8>, usize),
 }
 
@@ -89,7 +89,7 @@ impl Connection {
         Connection { socket, echoes, partial: Vec::new(), out: Vec::new(), written: 0, topic: (Vec::new(), usize::MAX) }
     }
 
-    /// Takes what has come and answers it. An error ends the connection.
+    /// Reads the available requests and responds to them. An error closes the connection.
     fn turn(&mut self, probe: &mut Probe, buffer: &mut [u8]) -> Result<()> {
         self.flush()?;
         while let Some(read) = self.socket.read(buffer)? {
@@ -239,7 +239,7 @@ impl<'a> Iterator for Items<'a> {
     }
 }
 
-/// The first property, which is the key in what the bench sends.
+/// The `UNIQ_KEY`, which is the first property in the benchmark's messages.
 fn unique_key(properties: &[u8]) -> &[u8] {
     let key = properties.strip_prefix(b"UNIQ_KEY\x01").unwrap_or_default();
     &key[..key.iter().position(|byte| *byte == 2).unwrap_or(0)]
@@ -283,7 +283,7 @@ fn write_frame(
     out[start + 4..start + 8].copy_from_slice(&header.to_be_bytes());
 }
 
-/// Address and position in hexadecimal.
+/// Appends an offset message id: the store host and the log position `at`, in hexadecimal.
 fn push_id(out: &mut Vec<u8>, at: u64) {
     const HEX: [u8; 16] = *b"0123456789ABCDEF";
     out.extend_from_slice(b"7F00000100002A9F");
