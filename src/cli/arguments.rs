@@ -17,7 +17,8 @@ const NO_PURGE: &str =
     "a group drops its backlog with `metaq group reset GROUP TOPIC --to end`; to empty the topic for all \
      readers, use `metaq topic delete TOPIC`, then `metaq topic create TOPIC`";
 
-/// Words of Kafka's and other tools: the command they follow (empty: none), the word, and what to type instead.
+/// Subcommands and options of Kafka's and other tools. Each entry has the metaq command that the word follows (empty:
+/// none), the word, and a hint on what to type instead.
 const OTHER_WORDS: &[(&str, &str, &str)] = &[
     ("", "produce", "send messages with `metaq send TOPIC [BODY]...`"),
     ("", "consume", "read messages with `metaq tail TOPIC`; add `--group GROUP` to consume as a group"),
@@ -76,7 +77,7 @@ const NO_CONTROLLER: &str = "controllers run in the NameServers: start three wit
 const PROXY_OPTIONS: [(&str, &str); 3] =
     [("-pc", "--proxyConfigPath"), ("-pm", "--proxyMode"), ("-bc", "--brokerConfigPath")];
 
-/// Parses `words`, of which the first is the program's name. A server's `--log-format` counts from here on.
+/// Parses `words`, of which the first is the program's name. A server's `--log-format` takes effect here.
 pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, Error> {
     let mut root = Cli::command();
     let mut words = words.into_iter().collect::<Vec<OsString>>();
@@ -98,7 +99,7 @@ fn move_options_behind_command(root: &Command, words: &mut [OsString]) {
     let mut at = 1;
     while let (Some(parent), Some(word)) = (command.filter(|command| command.has_subcommands()), words.get(at)) {
         if !word.as_encoded_bytes().starts_with(b"-") {
-            // An unknown word ends the path but belongs to it, so that the error is about that word.
+            // An unknown subcommand ends the command path but stays in it, so that clap's error names that word.
             command = parent.find_subcommand(word);
             words[path_end..=at].rotate_right(1);
             path_end += 1;
@@ -115,7 +116,7 @@ fn move_options_behind_command(root: &Command, words: &mut [OsString]) {
     }
 }
 
-/// Behind `--enable-proxy`, `-pc FILE` names the proxy's file. Clap would read it as `-p -c FILE`.
+/// With `--enable-proxy`, `-pc FILE` names the proxy's file. Clap would read it as `-p -c FILE`.
 fn spell_out_proxy_options(words: &mut [OsString]) {
     if words.iter().any(|word| word == "--enable-proxy") {
         for (short, long) in PROXY_OPTIONS {
@@ -124,7 +125,7 @@ fn spell_out_proxy_options(words: &mut [OsString]) {
     }
 }
 
-/// RocketMQ's tool ignores the case of a command's name.
+/// Corrects the case of an `mqadmin` command's name, since RocketMQ's tool ignores case.
 fn correct_mqadmin_case(root: &Command, words: &mut [OsString]) {
     if let Some(command) = mqadmin_command(root, words) {
         words[2] = command.get_name().into();
@@ -137,7 +138,7 @@ fn mqadmin_command<'a>(root: &'a Command, words: &[OsString]) -> Option<&'a Comm
     mqadmin.get_subcommands().find(|command| name.eq_ignore_ascii_case(command.get_name()))
 }
 
-/// The number of words of the option of `command` that begins with `word`, if it has one.
+/// If `word` starts an option of `command`, the number of words that the option takes: 1, or 2 with a separate value.
 fn option_len(command: &Command, word: &str) -> Option<usize> {
     let (option, has_value) = match word.strip_prefix("--") {
         Some(long) => {
@@ -152,7 +153,8 @@ fn option_len(command: &Command, word: &str) -> Option<usize> {
     Some(1 + usize::from(option.get_action().takes_values() && !has_value))
 }
 
-/// Replaces clap's guess from the spelling if the unknown word is one of [`OTHER_WORDS`], or a command of Apache's `mqadmin`.
+/// Replaces clap's spelling suggestion by a specific hint if the unknown word is one of [`OTHER_WORDS`], or a command
+/// of Apache's `mqadmin`.
 fn with_our_word(mut error: Error, words: &[OsString]) -> Error {
     let unknown = error.get(ContextKind::InvalidSubcommand).or(error.get(ContextKind::InvalidArg));
     let (Some(ContextValue::String(unknown)), Some(first)) = (unknown, words.get(1)) else { return error };

@@ -1,4 +1,4 @@
-//! The command line of the one binary: parses it, and runs the command. No folder below imports this file.
+//! Parses the `metaq` command line and runs the command. No submodule imports from this file.
 
 mod arguments;
 mod bench;
@@ -33,7 +33,7 @@ pub use crate::admin::failure::UsageError;
 use crate::env::real::process::end_at_stop_signals_as_init;
 use crate::http::HttpArgs;
 
-/// `build.rs` finds the commit.
+/// The text of `--version`. `build.rs` supplies the commit.
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("METAQ_COMMIT"), ")");
 
 /// A RocketMQ-compatible message broker and its command line
@@ -241,7 +241,8 @@ mod tests {
 
     use super::*;
 
-    /// Clap wraps a paragraph that is one line. Lines that were broken before it breaks once more, wherever the terminal ends.
+    /// Clap wraps a one-line paragraph cleanly. It wraps text with manual line breaks again at the terminal's width, so
+    /// those lines must fit.
     #[test]
     fn help_fits_a_terminal_of_80_columns() {
         fn too_long(command: &clap::Command) -> Vec<String> {
@@ -253,7 +254,7 @@ mod tests {
         assert_eq!(too_long(&Cli::command()), [""; 0]);
     }
 
-    /// DOC-37: `metaq --help` left out four subcommands.
+    /// The lists of subcommands in `metaq --help` are written by hand, so they can miss a new one.
     #[test]
     fn the_help_lists_the_subcommands_of_each_noun() {
         let cli = Cli::command();

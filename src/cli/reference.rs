@@ -39,7 +39,8 @@ fn check(name: &str, committed: &str, generated: &str) {
     assert!(committed == page, "docs/reference/{name} is stale; run `{REGENERATE}`\nfirst difference: {difference:#?}");
 }
 
-/// Built from the parts of the help, because clap's own rendering depends on the terminal and the environment.
+/// Builds commands.md from the parts of the help, because clap's own rendering depends on the terminal and the
+/// environment.
 fn commands_page() -> String {
     let mut root = Cli::command();
     root.build();

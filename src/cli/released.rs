@@ -1,6 +1,6 @@
 //! Tests that the commands and flags of every release still parse. tests/released/README.md says how to add a release.
 //!
-//! A line of a list is a command with what it requires, then after each ` | ` more arguments that it took.
+//! Each line of a release's list is a command with its required arguments, followed by optional ones, each after ` | `.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,8 @@ use crate::env::{real, OpenMode};
 /// The folders in tests/released that have a list. Each list has only what is new in its release.
 const RELEASES: [&str; 6] = ["1", "5", "6", "7", "8", "9"];
 const LIST_BYTES_MAX: usize = 1 << 20;
-/// An argument without a list of values gets each of these that it takes, or only the first if it takes any text.
+/// Sample values for arguments without a list of values. An argument is tested with each sample that it accepts, or
+/// only with the first if it accepts any text.
 const SAMPLES: [&str; 18] = [
     "x",
     "4",
@@ -35,7 +36,7 @@ const SAMPLES: [&str; 18] = [
     r#"{"type":"CUSTOMIZED","customizedRetryPolicy":{"next":[1000]}}"#,
 ];
 
-/// `--help` ends as an error too, but on standard output.
+/// Checks that `line` parses. Clap reports `--help` as an error for standard output, which counts as success.
 fn check(root: &mut Command, line: &str) -> Result<(), clap::Error> {
     match root.try_get_matches_from_mut(line.split_whitespace()) {
         Err(error) if error.use_stderr() => Err(error),
@@ -84,7 +85,7 @@ fn every_released_command_and_flag_parses() {
     assert!(broken.is_empty(), "{}", broken.join("\n"));
 }
 
-/// `METAQ_WRITE_RELEASED=DIR` writes what the earlier releases lack into that folder.
+/// `METAQ_WRITE_RELEASED=DIR` writes the commands and flags that no earlier release has into that folder.
 #[test]
 fn every_present_flag_can_be_listed_for_a_release() {
     let mut list = List { root: Cli::command(), text: String::new(), unlisted: Vec::new() };

@@ -25,7 +25,7 @@ use crate::cli::support::output::tell;
 use crate::cli::support::show::ListArgs;
 use crate::env::Retry;
 
-/// Between two rounds of `remaining --wait`, at most.
+/// The usual maximum pause between two rounds of `remaining --wait`. A slow round is followed by a longer one.
 const ROUND_PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Subcommand)]
@@ -62,7 +62,7 @@ pub enum BrokerCommand {
     ///
     /// Groups get the first offsets of the new queues before those take sends, so none skips a message.
     Init(Confirm<InitWithSecrets>),
-    /// Move the traffic of a broker, also of one of Apache's, to another one, and wait until it is empty
+    /// Move a metaq or Apache broker's traffic to another broker, and wait until it is empty
     ///
     /// Clients stay as they are. No message is copied, and nothing is deleted. After an interruption the same line resumes.
     Replace(Confirm<ReplaceWithFile>),
@@ -88,7 +88,7 @@ pub struct InitWithSecrets {
 pub struct AwaitedRemaining {
     #[command(flatten)]
     args: RemainingArgs,
-    /// Go on until nothing is left
+    /// Wait until nothing is left
     #[arg(long)]
     wait: bool,
 }

@@ -97,7 +97,7 @@ async fn show(cluster: Cluster, args: ShowDeadLetters, list: ListArgs) -> Result
     list.print(table(letters, body, &list))
 }
 
-/// Where they failed is what tells them apart.
+/// Lays out dead letters as a table, with the original topic, which tells them apart.
 fn table(letters: Vec<Message>, body: BodyArg, list: &ListArgs) -> Listing {
     let has_marked = letters.iter().any(|letter| letter.state != Some("open"));
     let table = message_table(letters, body, list).titled("topic", "TOPIC");

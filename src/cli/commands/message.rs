@@ -29,7 +29,7 @@ pub struct MessageArgs {
 enum MessageCommand {
     /// Show a message by its id, with all its properties
     Show(Show<ShowMessage>),
-    /// Find messages by key, also those that wait for their time or their transaction
+    /// Find messages by key, including scheduled ones and those of open transactions
     Find(List<FindMessages>),
     /// Say where a message is, and how far each group is with it
     ///

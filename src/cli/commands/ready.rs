@@ -41,7 +41,7 @@ pub fn run(ReadyArgs { address }: &ReadyArgs) -> Result<ExitCode> {
             Either::Right(_) => Err(io::ErrorKind::TimedOut.into()),
         }
     });
-    // A look-up of the name may still run.
+    // Do not wait for a DNS lookup that may still be running.
     runtime.shutdown_background();
     let response = response.map_err(|error| {
         Failure::refused(format!("{address} does not respond: {error}"))

@@ -28,8 +28,8 @@ enum TierCommand {
     Check(List<CheckTier>),
     /// Put a shorter retention in force in the bucket now
     ///
-    /// Without this command, one that was set by request takes effect after a day. A lower tieredStoreFileReservedTime that a broker
-    /// was only started with never does.
+    /// Without this command, a run-time change takes effect after a day. A lower tieredStoreFileReservedTime that a
+    /// broker was only started with never does.
     Shorten(Confirm<ShortenArgs>),
     /// Let a restored copy, or a store that has lost its bucket to one, write to the bucket. Only if the other store is gone for good
     TakeOver(Confirm<NoArgs>),

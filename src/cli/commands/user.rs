@@ -72,7 +72,8 @@ struct NewSecret {
 }
 
 impl NewSecret {
-    /// A generated one goes to `print`.
+    /// Reads the new secret from the prompt, the file or METAQ_NEW_SECRET. Otherwise one is generated and passed to
+    /// `print`.
     fn read<'a>(&self, print: &'a mut dyn FnMut(&str)) -> Result<Secret<'a>> {
         if self.prompt {
             let secret = ask_secret("New secret: ")?;

@@ -96,7 +96,8 @@ pub struct Entries {
 }
 
 impl AccessCommand {
-    /// The brokers of a change, which RocketMQ's tool makes only with `-c` or `-b`.
+    /// The `-c` and `-b` options of a command that changes something; `None` for the others. RocketMQ's tool requires
+    /// one of the two.
     pub fn changed_brokers(&self) -> Option<&Brokers> {
         match self {
             AccessCommand::CreateUser { user, .. }
@@ -118,7 +119,7 @@ impl AccessCommand {
         }
     }
 
-    /// The new secret. It is not among the words, because those are printed.
+    /// The new secret. It is kept out of the translated command line, which is printed.
     pub fn secret(&self) -> Option<&str> {
         match self {
             AccessCommand::CreateUser { password, .. } => Some(password.trim()),
@@ -147,7 +148,8 @@ impl AccessCommand {
                 args.resources.split(',').fold(words, Words::trimmed_name)
             }
             AccessCommand::DeleteAcl { subject, resources } => {
-                // An empty `-r` stays an empty resource and is refused: without any, all entries would go.
+                // An empty `-r` is passed on as an empty resource and refused. Without a resource, all entries would be
+                // deleted.
                 let resources = resources.iter().flat_map(|list| list.split(','));
                 resources.fold(subject.words("acl delete --yes"), Words::trimmed_name)
             }

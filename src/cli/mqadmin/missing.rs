@@ -1,6 +1,6 @@
 //! The commands of RocketMQ's tool that have no equivalent, and why.
 
-/// Names, separated by spaces, and what to say of them.
+/// Command names, separated by spaces, and the hint for them.
 const MISSING: &[(&str, &str)] = &[
     ("updateStaticTopic remappingStaticTopic", "metaq has no static topics"),
     ("exportPopRecord", "metaq keeps the state of POP consumers in its commit log, not in RocksDB"),
@@ -33,7 +33,7 @@ const MISSING: &[(&str, &str)] = &[
     ),
 ];
 
-/// What to tell somebody who typed this command of RocketMQ's tool; `None` for any other word.
+/// The hint for an `mqadmin` command that metaq lacks; `None` for any other word.
 pub fn why_missing(name: &str) -> Option<String> {
     let (_, why) =
         MISSING.iter().find(|(names, _)| names.split(' ').any(|listed| listed.eq_ignore_ascii_case(name)))?;

@@ -1,6 +1,6 @@
 //! `metaq mqadmin`: accepts the commands and options of RocketMQ's `mqadmin`. Each is translated to a `metaq` command
-//! line, so every operation has one implementation, and a hint shows the translation. Those whose output scripts
-//! parse print RocketMQ's ([`lines`]).
+//! line, so every operation has one implementation, and a hint shows the translation. Commands whose output scripts
+//! parse print it in RocketMQ's format ([`lines`]).
 
 mod access;
 mod lines;
@@ -119,7 +119,7 @@ enum Mqadmin {
     Access(AccessCommand),
 }
 
-/// `run_words` runs one of our own command lines.
+/// Runs `metaq mqadmin`. `run_words` runs a translated `metaq` command line.
 pub fn run(args: MqadminArgs, run_words: impl FnOnce(Vec<String>) -> Result<ExitCode>) -> Result<ExitCode> {
     let nameservers = args.nameservers.clone();
     let lines = Lines::of(&args.command).filter(|_| !args.json);
@@ -131,15 +131,16 @@ pub fn run(args: MqadminArgs, run_words: impl FnOnce(Vec<String>) -> Result<Exit
     lines.print(nameservers, &words)
 }
 
-/// Our own words for a command of Apache's.
+/// Translates an `mqadmin` command to a `metaq` command line.
 ///
 /// # Errors
-/// A usage error for what cannot be said so.
+/// A usage error if the options have no translation.
 fn translate(args: MqadminArgs) -> Result<Vec<String>> {
     let mut environment = "";
     if let Mqadmin::Access(command) = &args.command {
         if let Some(secret) = command.secret() {
-            // Our commands take no secret as an argument. The process has no other thread yet.
+            // metaq's commands take no secret as an argument. Setting a variable is safe, since there is no other
+            // thread yet.
             std::env::set_var("METAQ_NEW_SECRET", secret);
             environment = "METAQ_NEW_SECRET=… ";
         }
@@ -157,7 +158,7 @@ fn translate(args: MqadminArgs) -> Result<Vec<String>> {
 }
 
 impl Mqadmin {
-    /// Whether RocketMQ's tool would change nothing, because neither `-c` nor `-b` says where.
+    /// Whether the command is a change with neither `-c` nor `-b`, which RocketMQ's tool would not make.
     fn lacks_cluster(&self) -> bool {
         let is_open = |brokers: &Brokers| brokers.cluster.is_none() && brokers.broker.is_none();
         match self {
@@ -263,7 +264,7 @@ fn words(command: Mqadmin) -> Result<Words> {
             Words::new("group show").name(args.group).option("--broker", args.broker)
         }
         Mqadmin::UpdateSubGroup(args) => {
-            // A setting that is not named there gets its default, but an attribute stays.
+            // As in RocketMQ's tool, an omitted setting gets its default, but an omitted attribute is kept.
             let words = Words::new("group create --replace --keep-lite").name(args.group).brokers(args.brokers);
             let words = words.option("--attribute", args.attributes.filter(|list| !list.trim().is_empty()));
             let words = words.option("--retry-policy", args.retry_policy);
@@ -326,7 +327,7 @@ fn words(command: Mqadmin) -> Result<Words> {
             let queue = queue_name(args.broker, args.queue);
             let from = args.offset.map(offset).or(args.begin.map(time)).unwrap_or_else(|| "begin".to_owned());
             let words = Words::new("tail").name(args.topic).option("--queue", queue).option("--from", Some(from));
-            // There 0 means no end.
+            // In RocketMQ's tool, an end time of 0 means no end.
             let to = args.end.filter(|end| end != "0").map(time);
             words.option("--to", to).option("--max", args.max.or(Some(128)))
         }
@@ -335,7 +336,7 @@ fn words(command: Mqadmin) -> Result<Words> {
     })
 }
 
-/// As our options name a queue.
+/// Formats a queue for `--queue`: `BROKER/ID`, or `ID` alone.
 fn queue_name(broker: Option<String>, queue: Option<i32>) -> Option<String> {
     queue.map(|queue| match broker {
         Some(broker) => format!("{broker}/{queue}"),
@@ -353,17 +354,17 @@ fn listed(command: &str, args: Listed) -> Words {
     Words::new(command).brokers(Brokers { cluster: args.cluster.flatten(), broker: args.broker })
 }
 
-/// As Java's `trim`, which RocketMQ's tool applies to every value.
+/// Trims like Java's `trim`, which RocketMQ's tool applies to every value.
 fn trimmed(text: String) -> String {
     text.trim_matches(|letter| letter <= ' ').to_owned()
 }
 
-/// To RocketMQ's tool every number is milliseconds since 1970, however many digits it has.
+/// Translates a time. RocketMQ's tool reads every number as milliseconds since 1970, however many digits it has.
 fn time(text: String) -> String {
     text.trim().parse::<i64>().map_or(text, |millis| format!("@{}ms", millis.max(0)))
 }
 
-/// An offset in a form that is not taken for a time.
+/// Formats an offset so that metaq does not parse it as a time.
 fn offset(offset: i64) -> String {
     let digits = offset.to_string();
     if digits.len() < TIME_DIGITS_MIN {
@@ -373,7 +374,7 @@ fn offset(offset: i64) -> String {
     }
 }
 
-/// As Java's `parseBoolean`: whatever is not `true` is false.
+/// Parses the force option, which defaults to true. As in Java's `parseBoolean`, any value but `true` is false.
 fn is_forced(force: Option<String>) -> bool {
     force.is_none_or(|force| force.trim().eq_ignore_ascii_case("true"))
 }

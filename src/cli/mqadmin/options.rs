@@ -1,10 +1,10 @@
-//! The options of RocketMQ's tools: short and long names as there.
+//! The options of RocketMQ's `mqadmin` commands, with the same short and long names.
 //!
 //! A field whose name starts with `_` is accepted and ignored. It may only concern the layout of what is printed.
 
 use clap::Args;
 
-/// Which brokers.
+/// The `-c` and `-b` options, which select brokers.
 #[derive(Debug, Args)]
 pub struct Brokers {
     /// Only this cluster
@@ -15,7 +15,7 @@ pub struct Brokers {
     pub broker: Option<String>,
 }
 
-/// As [`Brokers`], but `-c` may stand alone: for `topicList` it chooses a layout.
+/// Like [`Brokers`], but `-c` may have no value: for `topicList` it chooses a layout.
 #[derive(Debug, Args)]
 pub struct Listed {
     /// Only this cluster
@@ -259,7 +259,7 @@ impl QueryMsg {
     }
 }
 
-/// How messages are shown there, and of which cluster.
+/// The display options and the cluster option of the `queryMsg…` commands.
 #[derive(Debug, Args)]
 pub struct Shown {
     #[arg(short = 'f', long = "bodyFormat", hide = true)]

@@ -128,7 +128,8 @@ pub struct Imported {
 }
 
 impl ServerCommand {
-    /// The brokers of a change that RocketMQ's tool makes only with `-c` or `-b`.
+    /// The `-c` and `-b` options of a change for which RocketMQ's tool requires one of the two; `None` for other
+    /// commands.
     pub fn changed_brokers(&self) -> Option<&Brokers> {
         match self {
             ServerCommand::UpdateBrokerConfig { brokers, .. }
@@ -167,7 +168,8 @@ impl ServerCommand {
                 Words::new("cluster kv delete --yes").trimmed_name(&namespace).trimmed_name(&key)
             }
             ServerCommand::CleanExpiredCq(args) => args.words("expired-queues", true),
-            // A slave refuses: it may have messages of topics that it has not heard of yet.
+            // Not on slaves: a slave refuses, because it may have messages of topics whose config it has not replicated
+            // yet.
             ServerCommand::CleanUnusedTopic(args) => args.words("unused-topics", false),
             ServerCommand::DeleteExpiredCommitLog(args) => args.words("expired-log", true),
             ServerCommand::HaStatus { brokers, .. } => Words::new("cluster list").brokers(brokers),
@@ -195,7 +197,8 @@ impl Pair {
 }
 
 impl Cleaned {
-    /// Without `-b`, RocketMQ's tool asks every process of the cluster, or of all clusters.
+    /// Translates a clean-up command. Without `-b`, RocketMQ's tool sends it to every broker process of the cluster, or
+    /// of all clusters.
     fn words(self, what: &str, on_slaves: bool) -> Words {
         let words = Words::new("broker clean --yes").flag("--slaves", on_slaves && self.broker.is_none());
         words.cluster(self.cluster).name(broker_or_all(self.broker)).name(what.to_owned())

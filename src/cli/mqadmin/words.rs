@@ -3,7 +3,7 @@
 use super::options::Brokers;
 use crate::admin::text;
 
-/// A command line: options first, so that names may look like options.
+/// A `metaq` command line that is being built. Options come first, so that a positional argument may begin with `-`.
 pub struct Words {
     options: Vec<String>,
     names: Vec<String>,
@@ -19,7 +19,7 @@ impl Words {
         self
     }
 
-    /// RocketMQ's tool trims every value.
+    /// Adds a positional argument, trimmed as RocketMQ's tool trims every value.
     pub fn trimmed_name(self, name: &str) -> Words {
         self.name(name.trim().to_owned())
     }

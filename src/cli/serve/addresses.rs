@@ -32,7 +32,7 @@ pub struct OutsidePortArgs {
 }
 
 impl OutsidePortArgs {
-    /// As [`AddressArgs::add_to`].
+    /// Puts the flag's setting before those of `--set`, which override it.
     pub fn add_to(&self, sets: &mut Vec<String>) {
         sets.splice(..0, self.outside_port.map(|port| format!("outsidePort={port}")));
     }

@@ -13,7 +13,7 @@ use crate::cli::support::output::tell;
 use crate::env::{Env, Retry};
 use crate::server::BrokerHandle;
 
-/// How long a change may be refused, as it is during an election.
+/// How long a refused change is retried. Changes are refused during an election, for example.
 const REFUSED_LIMIT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
@@ -28,13 +28,13 @@ pub struct ApplyAtStart {
 }
 
 impl ApplyAtStart {
-    /// Call it before anything starts.
+    /// Reads the `--apply` file. Call it before any server starts.
     pub fn read(&self, env: &Env) -> Result<Option<Definition>> {
         self.apply.as_ref().map(|file| Definition::read(&*env.disk, file)).transpose()
     }
 
-    /// Acts with the broker's inner credentials. With peers it waits for them, and for a master of the broker's group and of the
-    /// `others` of this process.
+    /// Applies the definition with the broker's inner credentials. With peers, it waits for them, and for a master in
+    /// the broker's replica group and in each of the `others` that this process runs.
     pub async fn run(
         &self,
         env: &Env,

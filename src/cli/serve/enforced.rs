@@ -3,7 +3,7 @@
 use crate::cli::support::output::say;
 use crate::config::security::{AccessConfig, SecurityConfig};
 
-/// `security` includes its `tls.config.file`. A NameServer has no `access`.
+/// Prints the `enforced` line. `security` must include the keys of its `tls.config.file`. A NameServer has no `access`.
 pub fn announce(security: &SecurityConfig, access: Option<&AccessConfig>) {
     let is_tls = security.mode() == "enforcing";
     let mut guards = match access {

@@ -1,4 +1,4 @@
-//! Why a running broker cannot go on, and the exit code for that.
+//! Why a running broker has to stop, and the resulting exit code.
 
 use std::process::ExitCode;
 
@@ -8,13 +8,13 @@ use crate::server::BrokerHandle;
 
 #[derive(Debug, thiserror::Error)]
 pub enum BrokerFailure {
-    /// Its replica group was retired. Other groups in the process go on.
+    /// The broker's replica group was retired. Other groups in the process keep running.
     #[error("{0}")]
     Retired(String),
-    /// The controllers refuse it because of a wrong set-up.
+    /// The controllers refuse the broker because it is set up wrongly.
     #[error("{0}")]
     Refused(String),
-    /// A part that it depends on has failed.
+    /// A component that the broker depends on has failed.
     #[error("{0}")]
     Internal(String),
 }

@@ -26,7 +26,7 @@ use crate::config::properties;
 use crate::env::{Env, Executor, Retry};
 use crate::server::{BrokerHandle, Watched};
 
-/// From the ports of one group to those of the next.
+/// The port offset from one replica group to the next.
 const PORTS_BETWEEN: u16 = 100;
 
 #[derive(Clone, Debug, Args)]
@@ -38,7 +38,7 @@ pub struct GroupsArgs {
     pub groups: u16,
 }
 
-/// What a further group does not take from `--set`, as `key=value`.
+/// The settings that each replica group after the first has of its own, as `key=value`. They override `--set`.
 pub fn own_settings(first: &BrokerSettings, data: &Path, group: u16) -> Vec<String> {
     let pairs = [
         ("brokerName", name(&first.config.broker_name, group)),
@@ -55,7 +55,7 @@ pub fn own_settings(first: &BrokerSettings, data: &Path, group: u16) -> Vec<Stri
     pairs.map(line).into()
 }
 
-/// Gives a further group the addresses of the first, with ports of its own.
+/// Gives a later replica group the hosts of the first one, with shifted ports.
 pub fn place(settings: &mut BrokerSettings, first: &BrokerSettings, group: u16) -> Result<()> {
     let shifted = |port: u16| match port {
         0 => Ok(0),
@@ -78,7 +78,7 @@ pub fn place(settings: &mut BrokerSettings, first: &BrokerSettings, group: u16) 
     Ok(())
 }
 
-/// The groups beyond `--groups` that have a store here.
+/// The numbers of the replica groups beyond `--groups` that have a store in `data`.
 pub fn left_out(data: &Path, groups: u16) -> Vec<u16> {
     (groups + 1..=GROUPS_MAX).filter(|group| super::settings::holds_store(&folder(data, *group), "")).collect()
 }
@@ -86,7 +86,7 @@ pub fn left_out(data: &Path, groups: u16) -> Vec<u16> {
 /// The address of the gRPC port. The member that holds the lock serves it, and another takes over when that one is retired.
 pub type GrpcTurn = Arc<Mutex<Option<SocketAddr>>>;
 
-/// Waits for this member's turn, and serves the port. `held` has to outlive the member.
+/// Waits for the gRPC port's lock, and then serves the port. `held` receives the lock, and has to outlive the member.
 async fn inherit_grpc(
     env: &Env,
     broker: &BrokerHandle,
@@ -105,21 +105,21 @@ async fn inherit_grpc(
     tell!("note: {} serves the gRPC port now", broker.node().settings().config.broker_name);
 }
 
-/// A member that runs on a thread of its own.
+/// A replica group's member that runs on its own thread.
 pub struct GroupThread {
     pub node: Arc<Node>,
     pub address: SocketAddr,
     pub watched: Watched,
     /// The member stops when this is dropped.
     stop: Option<oneshot::Sender<()>>,
-    /// Why it cannot go on; `None` if it is retired, and just ends.
+    /// Receives the reason when the member fails; `None` if it is retired, which is not an error.
     failure: oneshot::Receiver<Option<BrokerFailure>>,
     stopped: oneshot::Receiver<Result<()>>,
     thread: Box<dyn Executor>,
 }
 
 impl GroupThread {
-    /// With `registers`, it returns once the NameServers know the broker.
+    /// Starts the member. With `registers`, returns only after it has registered with the NameServers.
     pub async fn start(
         env: &Env,
         settings: BrokerSettings,
@@ -135,7 +135,7 @@ impl GroupThread {
         let own_env = env.clone();
         let label = name.clone();
         let serve = async move {
-            // It stays entered, so that the lines of all tasks of this thread name their group.
+            // The span stays entered, so that the log lines of all tasks on this thread name their replica group.
             std::mem::forget(tracing::error_span!("group", name = %label).entered());
             let broker = match BrokerHandle::start_with(&own_env, settings, address).await {
                 Ok(broker) => broker,
@@ -168,7 +168,7 @@ impl GroupThread {
         Ok(GroupThread { node, address, watched, stop: Some(stop), failure, stopped, thread })
     }
 
-    /// Completes with the reason if the member cannot go on.
+    /// Completes with the reason when the member fails. A retired member stops without completing this.
     pub async fn failed(&mut self, news: LateNews) -> BrokerFailure {
         let name = self.node.settings().config.broker_name.clone();
         let Either::Left((failure, _)) = select(&mut self.failure, pin!(news.of(&name))).await else {
@@ -183,7 +183,7 @@ impl GroupThread {
         }
     }
 
-    /// Stops all side by side. The error is the first.
+    /// Stops all members concurrently, and returns the first error.
     pub async fn stop_all(all: Vec<GroupThread>) -> Result<()> {
         join_all(all.into_iter().map(GroupThread::stop)).await.into_iter().collect()
     }

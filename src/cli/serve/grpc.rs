@@ -11,7 +11,7 @@ use crate::config::broker::ExtraConfig;
 use crate::env::{Env, Listener};
 use crate::server::BrokerHandle;
 
-/// RocketMQ's proxy has this port.
+/// The default gRPC port of RocketMQ's proxy.
 const DEFAULT_PORT: u16 = 8081;
 
 /// The gRPC option of a broker.
@@ -21,13 +21,13 @@ pub struct GrpcArgs {
     /// the broker's host for `up`, otherwise off)
     #[arg(long, value_name = "HOST:PORT")]
     grpc: Option<String>,
-    /// A broker must have the port, also if neither flag nor setting names one.
+    /// Whether the broker opens the default gRPC port if neither `--grpc` nor `grpcServerPort` names one.
     #[arg(skip)]
     is_on_by_default: bool,
 }
 
 impl GrpcArgs {
-    /// With `--enable-proxy`, or without.
+    /// Sets whether the gRPC port is on by default, as it is with `--enable-proxy`.
     pub fn on_by_default(self, is_on_by_default: bool) -> GrpcArgs {
         GrpcArgs { is_on_by_default, ..self }
     }
@@ -43,7 +43,8 @@ impl GrpcArgs {
         Ok(address)
     }
 
-    /// Listens where the flag says. Without flag and setting it tries the default port beside `default_for`, which may be taken.
+    /// Listens at the address of `--grpc`. Without that flag and `grpcServerPort`, tries the default port on the host
+    /// of `default_for`, and only warns if that fails.
     pub async fn listen(
         &self,
         env: &Env,
@@ -58,7 +59,7 @@ impl GrpcArgs {
         let Some(broker) = default_for.filter(|_| self.grpc.is_none() && extra.grpc_server_port == 0) else {
             return Ok(None);
         };
-        // The broker's start reports a `bindAddress` that is wrong.
+        // An invalid `bindAddress` is reported when the broker starts.
         let Ok(address) = extra.clone().bind(SocketAddr::new(broker.ip(), DEFAULT_PORT)) else { return Ok(None) };
         let listener = env.net.listen(address).await.inspect_err(|error| {
             tell!("warning: no gRPC port: cannot listen on {address}: {error}; choose an address with --grpc");
@@ -67,7 +68,7 @@ impl GrpcArgs {
     }
 }
 
-/// Prints the port's line, if the broker has one.
+/// Prints the `grpc` line, if the broker has a gRPC port.
 pub fn announce(broker: &BrokerHandle) {
     if let Some(address) = broker.grpc_address() {
         say!("grpc        {address}");

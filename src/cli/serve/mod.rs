@@ -74,7 +74,7 @@ async fn stop_members(members: Vec<BrokerHandle>) -> Result<()> {
     stopped
 }
 
-/// `metaq nameserver`
+/// Runs `metaq nameserver`.
 pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs) -> Result<ExitCode> {
     let (OfNameServer { mut settings, security, controller }, data) =
         settings::nameserver(&args, peers.peers.as_deref())?;
@@ -94,7 +94,7 @@ pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs
     }
     let address = listen.map_or_else(|| resolve_bind_address(&settings.bind_address, settings.listen_port), Ok)?;
     run(async move {
-        // From here on: one that comes while the store is opened must end it in order, too.
+        // Catch signals from here on, so that one during start-up also leads to a clean shutdown.
         let stop = stop_needed();
         let env = real::env();
         let enforced = with_tls_file(&env, &security)?;
@@ -123,7 +123,7 @@ pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs
     })
 }
 
-/// `metaq broker`
+/// Runs `metaq broker`.
 pub fn broker(
     mut args: BrokerArgs,
     failover: bool,
@@ -156,7 +156,7 @@ pub fn broker(
         config.broker_ip1 = address.ip().to_string();
     }
     run(async move {
-        // From here on: one that comes while the store is opened must end it in order, too.
+        // Catch signals from here on, so that one that arrives while the store opens also leads to a clean shutdown.
         let mut stop = pin!(stop_needed());
         let env = real::env();
         if own_name::wait(&env, &settings.config, &mut stop).await? == Waited::Stopped {
@@ -199,7 +199,7 @@ pub fn broker(
     })
 }
 
-/// `-p`
+/// Prints the settings and their warnings, for `-p`.
 fn print_settings(properties: &str, warnings: &[String]) {
     for warning in warnings {
         tell!("warning: {warning}");
@@ -207,7 +207,7 @@ fn print_settings(properties: &str, warnings: &[String]) {
     properties.lines().for_each(|line| say!("{line}"));
 }
 
-/// Completes with the reason when one of these brokers can go on no longer.
+/// Completes with the reason when one of these brokers fails.
 async fn first_failure(members: &[BrokerHandle]) -> BrokerFailure {
     select_all(members.iter().map(|member| Box::pin(BrokerFailure::of(member)))).await.0
 }
@@ -230,7 +230,8 @@ async fn exit_code(
     }
 }
 
-/// The cluster of the broker with these settings, as far as it runs: a node must start while another replica group is down.
+/// Connects to the cluster of the broker with these settings. Partial results are accepted, because a node must start
+/// while another replica group is down.
 fn own_cluster(env: &Env, settings: &BrokerSettings, credentials: Option<Credentials>) -> Result<Cluster> {
     let security = with_tls_file(env, &settings.security)?;
     let tls = own_client_tls(env, &security, Path::new(&settings.config.store_path_root_dir));
@@ -254,7 +255,7 @@ fn announce_ready(to_try: Option<String>) {
     notify_systemd();
 }
 
-/// Ends the start of a unit of `Type=notify`.
+/// Tells systemd that a unit of `Type=notify` is ready.
 fn notify_systemd() {
     if let Err(error) = real::process::notify_ready() {
         tell!("warning: cannot tell systemd that the server is ready: {error}");
@@ -285,9 +286,9 @@ fn print_broker(broker: &BrokerHandle) {
 }
 
 pub fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
-    // Boxed, so that the runtime's code is there once.
+    // Boxed, so that the runtime's generic code is compiled only once.
     let serving: LocalBoxFuture<'_, _> = Box::pin(serving);
-    // The console reads messages with the client library, whose progress is no event of a server.
+    // The console reads messages with the client library, whose info events do not belong in a server's log.
     start_logging("info,metaq::client=warn");
     if cfg!(debug_assertions) {
         tracing::info!("this is a debug build, about ten times slower than one with `--release`");
@@ -297,14 +298,14 @@ pub fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> 
     if let Err(error) = real::process::raise_open_files() {
         tracing::warn!(%error, "cannot raise the open file limit");
     }
-    // One thread for sessions and log writer is the fastest on few cores: an actor message to another thread costs
-    // more than the work it asks for. Syncs run on tokio's blocking threads.
+    // One thread for sessions and log writer is the fastest on few cores: an actor message to another thread costs more
+    // than the work it requests. Fsyncs run on tokio's blocking threads.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let outcome = runtime.block_on(supervise(Box::pin(async move {
         spawn(real::process::keep_trimming_heap());
         serving.await
     })));
-    // Whatever still waits on the disk may not keep a stopped process alive.
+    // A task that is still blocked on the disk must not keep a stopped process alive.
     runtime.shutdown_timeout(Duration::from_secs(1));
     outcome
 }

@@ -1,4 +1,4 @@
-//! Keeps connections to this process's own brokers on this machine: those of `--apply`, the console, and other brokers.
+//! Makes `--apply`, the console and other brokers of this process connect locally to the process's own brokers.
 
 use std::net::SocketAddr;
 
@@ -6,10 +6,10 @@ use crate::admin::address::reachable;
 use crate::env::Env;
 use crate::server::BrokerHandle;
 
-/// From now on, the process reaches this broker without the addresses that it advertises.
+/// Registers `broker`, so that this process connects to its listen addresses instead of its advertised ones.
 pub fn add(env: &Env, broker: &BrokerHandle) {
     let listens_on = broker.address();
-    // Rights may name the machine's address, so a connection that works with it does not move to loopback.
+    // An ACL may name the machine's address as the source, so that address is kept instead of loopback where it works.
     let ip = match broker.advertised().ip() {
         own if own == env.net.own_address() && listens_on.ip().is_unspecified() => own,
         _ => reachable(listens_on).ip(),

@@ -14,7 +14,8 @@ use crate::config::broker::BrokerConfig;
 use crate::config::values;
 use crate::env::{Env, Retry};
 
-/// Caches keep "no such name" for up to some minutes. A name that takes longer is probably misspelt.
+/// How long to wait. DNS caches keep a negative response for up to some minutes. A name that takes longer is probably
+/// misspelt.
 const LIMIT: Duration = Duration::from_secs(300);
 
 /// How the wait has ended.
@@ -42,7 +43,7 @@ pub async fn wait(
 }
 
 async fn until_resolved(env: &Env, key: &str, host: &str) -> Result<()> {
-    // What cannot be a name is refused by the start.
+    // An IP address needs no lookup, and an invalid host is refused when the broker starts.
     if values::ip(host).is_some() || !values::is_host(host) {
         return Ok(());
     }

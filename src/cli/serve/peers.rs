@@ -31,7 +31,7 @@ pub struct PeersArgs {
     pub peers: Option<String>,
 }
 
-/// An unset shell variable must not start a node without failover.
+/// Refuses an empty `--peers`, so that an unset shell variable does not start a node without failover.
 fn listed(text: &str) -> Result<String, &'static str> {
     values::addresses(text).next().map(|_| text.to_owned()).ok_or("it lists no address")
 }
@@ -76,8 +76,9 @@ pub fn check_secrets(settings: &BrokerSettings, security: &SecurityConfig) -> Re
     Err(Failure::usage(format!("with --peers, {missing}")).hint(SHARED_SECRETS).into())
 }
 
-/// If the other nodes would refuse the broker's certificate at its address, has it advertise the one host of the peers that the
-/// certificate names. Where that is no cure, it warns. `security` includes the TLS file's keys.
+/// Makes the broker advertise a host that its certificate names, so that the other nodes accept it. If the current
+/// address is not named and was not chosen explicitly, takes the one peer host that is named. Warns if that is not
+/// possible. `security` includes the TLS file's keys.
 pub fn advertise_certified(
     env: &Env,
     config: &mut BrokerConfig,

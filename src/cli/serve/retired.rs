@@ -1,7 +1,7 @@
-//! Which replica groups of `metaq up --groups` do not run, because they are retired.
+//! Decides which replica groups of `metaq up --groups` do not run because they are retired.
 //!
-//! A retired name starts anew only where the operator has deleted its folder. A node that has lost all of its files leaves it
-//! out, and makes an empty folder for it, so that its next start does the same.
+//! A retired name starts as a new group only if the operator has deleted its folder. A node that has lost all its files
+//! skips the group, and creates an empty folder for it, so that the next start skips it too.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -20,12 +20,13 @@ use crate::config::broker::BrokerSettings;
 use crate::config::group_layout::{folder, name};
 use crate::env::{Env, Retry};
 
-/// How long a start waits to hear which groups are retired.
+/// How long a starting node waits to learn which groups are retired.
 const START_LIMIT: Duration = Duration::from_secs(1);
-/// The same if it cannot go on without that.
+/// How long a node with stores beyond `--groups` waits to learn which groups are retired. It starts only if theirs are.
 const LEFT_OUT_LIMIT: Duration = Duration::from_secs(8);
 
-/// The retired names that a node hears of only after its start. The controllers do not refuse their new stores.
+/// The retired broker names that a node learns only after its start. The node has to stop their members itself, because
+/// the controllers do not refuse new stores.
 #[derive(Clone)]
 pub struct LateNews(Shared<LocalBoxFuture<'static, BTreeSet<String>>>);
 
@@ -34,7 +35,7 @@ impl LateNews {
         LateNews(std::future::pending().boxed_local().shared())
     }
 
-    /// Asks until the controllers' leader responds.
+    /// Polls for the retired names until the controllers' leader responds.
     fn ask(cluster: Cluster, reused: BTreeSet<String>) -> LateNews {
         let asking = async move {
             let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(500));
@@ -72,7 +73,8 @@ impl Heard {
     }
 }
 
-/// The groups that start even if their names are retired. Ask before anything is written to the stores.
+/// The broker names that start even if they are retired, because their folders were deleted. Call it before anything is
+/// written to the stores.
 pub fn reused(env: &Env, data: &Path, first: &BrokerSettings, groups: u16) -> BTreeSet<String> {
     let (kept, deleted): (Vec<u16>, Vec<u16>) = (2..=groups).partition(|group| env.disk.exists(&folder(data, *group)));
     let (_, is_first_new) = store_of(&first.config);
@@ -116,7 +118,8 @@ pub async fn leave_out(
     Ok(if heard.is_current { LateNews::none() } else { LateNews::ask(own_cluster(env, &first, None)?, reused) })
 }
 
-/// Fails unless the groups that are left out are retired: their messages would be out of reach.
+/// Queries which groups are retired. Fails unless all groups in `left_out` are, because their messages would be
+/// unreachable.
 async fn hear(cluster: &Cluster, first: &str, left_out: &[u16]) -> Result<Heard> {
     let missed = |heard: &Heard| left_out.iter().copied().rfind(|group| !heard.retired.contains(&name(first, *group)));
     let mut heard = Heard::default();

@@ -18,11 +18,11 @@ use crate::server::BrokerHandle;
 /// How long `up` waits for its slaves.
 const SYNC_LIMIT: Duration = Duration::from_secs(60);
 
-/// Ports between one member of a group in one process and the next: each has three, its own, the one above for slaves and
-/// the one two below for old clients.
+/// The port offset from one member to the next. Each uses three ports: its own, the next one for replication, and the
+/// one two below for the VIP channel.
 const PORTS_BETWEEN: u16 = 10;
 
-/// The id of member 0 once another one is the master; each of the others has its own number.
+/// The broker id of member 0 after another member was promoted. The other slaves use their member numbers.
 const FIRST_MASTER_AS_SLAVE: u64 = 99;
 
 fn member_data(args: &UpArgs, member: u16) -> PathBuf {
@@ -37,7 +37,7 @@ fn member_data(args: &UpArgs, member: u16) -> PathBuf {
 pub fn master_member(env: &Env, args: &UpArgs) -> Result<u16> {
     let folders = (0..=u16::MAX).map(|member| member_data(args, member));
     let stores: Vec<PathBuf> = folders.take_while(|folder| env.disk.exists(&folder.join("config"))).collect();
-    // A store alone may have been promoted in any other group.
+    // The promotion recorded in a single store may be from another replica group, so it is ignored.
     if stores.len() < 2 {
         return Ok(0);
     }
@@ -49,7 +49,7 @@ pub fn master_member(env: &Env, args: &UpArgs) -> Result<u16> {
     }
 }
 
-/// The settings of a member. A slave stays one whatever `--set brokerRole` asks of its master.
+/// The settings of a member. `--set brokerRole` applies only to the master: a slave stays a slave.
 pub fn member_config(
     args: &UpArgs,
     sets: &[String],
@@ -83,7 +83,7 @@ pub fn member_config(
     Ok(settings)
 }
 
-/// The port of a member, from that of member 0. Port 0 names none, and stays.
+/// The port of member `id`, from that of member 0. Port 0 stays 0.
 fn member_port(first: u16, id: u16) -> Result<u16> {
     let above = |port: u16| port.checked_add(PORTS_BETWEEN * id);
     match first {
@@ -104,7 +104,8 @@ pub async fn start_members(
         let address = SocketAddr::new(address.ip(), settings.config.listen_port);
         let member = BrokerHandle::start_with_grpc(env, settings, address, grpc.take()).await?;
         own_brokers::add(env, &member);
-        // The next one asks for its master at once, and who is told that all is ready for a route. Peers may not run yet.
+        // Wait for the registration: the next member looks up its master at once, and clients look up routes after
+        // `ready`. With peers do not wait, since they may not run yet.
         if !has_peers {
             member.registered().await;
         }
@@ -113,7 +114,7 @@ pub async fn start_members(
     Ok(())
 }
 
-/// Waits until all slaves have the master's log, but not for ever: a large one takes its time.
+/// Waits until all slaves are in sync; `false` after [`SYNC_LIMIT`], which a large log can exceed.
 pub async fn until_in_sync(env: &Env, master: &BrokerHandle, slaves: usize) -> bool {
     let are_in_sync = || slaves == 0 || master.ha_status().in_sync > slaves;
     Retry::every(&env.clock, Duration::from_millis(20)).within(SYNC_LIMIT).until(are_in_sync).await

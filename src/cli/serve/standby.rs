@@ -29,9 +29,9 @@ use crate::http::{Host, Http, HttpArgs, Protection};
 use crate::server::share_with_nameserver;
 use crate::server::standby::{Standby, StandbyFailure, StandbySetup};
 
-/// How long the start waits to hear whether the cluster refuses this standby, in ms.
+/// How long a starting standby waits to learn whether the cluster refuses it, in ms.
 const FIRST_CONTACT_MS: u64 = 5_000;
-/// The flags of `up` that are about clients, or about which brokers to run.
+/// The flags of `up` that conflict with `--standby`: those about clients, or about which brokers to run.
 const OF_NODES: [&str; 10] = [
     "slaves",
     "groups",
@@ -83,7 +83,8 @@ pub(super) fn standby(
             settings.security = security.clone();
             Ok(settings)
         });
-        // It has no data to protect: its port refuses all but the standby's lag, which the controllers tell anybody too.
+        // The HTTP port needs no protection. It serves only the standby's lag, which the controllers also give to any
+        // client.
         let host = Host { protection: Protection::Off, ..Host::of_broker(&settings, listens_on)? };
         let address = up_nameserver_address(&args, listens_on)?;
         let data = args.data.clone();

@@ -11,7 +11,8 @@ use crate::cli::support::output::tell;
 use crate::cli::support::{signals, EXIT_BUG};
 use crate::env::{real, TaskScope};
 
-/// Runs all servers of the process in one scope. A failure there sets the exit code, however their stop then goes.
+/// Runs all servers of the process in one task scope. A failed task sets the exit code, whatever the result of the
+/// shutdown.
 pub(super) async fn supervise(serving: LocalBoxFuture<'_, Result<ExitCode>>) -> Result<ExitCode> {
     let tasks = TaskScope::nested();
     let outcome = tasks.run(&*real::env().clock, serving).await;

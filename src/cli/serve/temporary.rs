@@ -12,7 +12,7 @@ use crate::cli::support::layers::{Layers, STORE};
 use crate::cli::support::output::{say, tell};
 use crate::env::real;
 
-/// Other sources of settings override these.
+/// The defaults of a temporary broker. Other sources of settings override them.
 const DEFAULTS: [(&str, u64); 5] = [
     ("mappedFileSizeCommitLog", 16 << 20),
     ("mappedFileSizeConsumeQueue", 200_000),
@@ -29,7 +29,7 @@ pub struct TemporaryArgs {
     temporary: bool,
 }
 
-/// Dropping it removes the folder.
+/// The data directory of `--temporary`. Dropping it removes the folder.
 pub struct TemporaryFolder(PathBuf);
 
 impl TemporaryArgs {

@@ -40,7 +40,7 @@ use crate::http::{Host, Http, HttpArgs};
 use crate::server::node::start_nameserver;
 use crate::server::{check_history, share_with_nameserver, BrokerHandle};
 
-/// The options of `up` beside its released [`UpArgs`].
+/// The options of `up` that were added after [`UpArgs`] was released.
 pub struct MoreUpArgs {
     pub temporary: TemporaryArgs,
     pub peers: PeersArgs,
@@ -52,7 +52,7 @@ pub struct MoreUpArgs {
     pub http: HttpArgs,
 }
 
-/// `metaq up`
+/// Runs `metaq up`.
 pub fn up(
     mut args: Given<UpArgs>,
     MoreUpArgs { temporary, peers, standby, groups, secure, apply, grpc, http }: MoreUpArgs,
@@ -62,7 +62,7 @@ pub fn up(
             tell!("warning: `up` takes `{key}` from {flag}, not from --set");
         }
     }
-    // It outlives the servers and their threads.
+    // The temporary folder has to outlive the servers and their threads.
     let temporary = &temporary.apply(&mut args)?;
     let of_nameserver = settings::nameserver_in(&args.data, peers.peers.as_deref(), &args.set)?;
     if let Some(name) = standby.standby {
@@ -72,7 +72,7 @@ pub fn up(
     peers::check_flags(&args, secure.secure, &controller)?;
     let has_peers = !controller.peers().is_empty();
     run(async move {
-        // From here on: one that comes while the store is opened must end it in order, too.
+        // Catch signals from here on, so that one that arrives while the store opens also leads to a clean shutdown.
         let mut stop = pin!(stop_needed());
         let env = real::env();
         let broker_address = resolve(&args.broker)?;
@@ -144,7 +144,7 @@ pub fn up(
         let news = match started.await {
             Ok(news) => news,
             Err(error) => {
-                // What is not stopped in order is recovered at the next start.
+                // If this stop fails, the next start recovers the store.
                 let _ = brokers.stop().await;
                 nameserver.stop().await;
                 return Err(error);
@@ -171,7 +171,8 @@ pub fn up(
         grpc::announce(broker);
         let watched =
             brokers.first.iter().map(BrokerHandle::watched).chain(brokers.others.iter().map(|it| it.watched.clone()));
-        // With peers, the file may wait for the next node of a rolling update, which waits for this one to be ready.
+        // With peers, report readiness before `--apply` ends. Applying may wait for the next node of a rolling update,
+        // which waits for this one to be ready.
         http.set_applying(definition.is_some() && !has_peers);
         if definition.is_some() && has_peers {
             notify_systemd();
@@ -199,7 +200,8 @@ pub fn up(
             Some(Err(error)) => Err(error.context("the file was not applied")),
             None => Ok(ExitCode::SUCCESS),
         };
-        // A master hands over through the controllers, and so does their leader, whatever became of the store.
+        // Stop the brokers first, because a master hands over through the controllers. Stop the NameServer even if that
+        // failed, so that a controller leader hands over too.
         let stopped = brokers.stop().await;
         nameserver.stop().await;
         stopped.and(code)
@@ -217,7 +219,8 @@ struct Brokers {
 }
 
 impl Brokers {
-    /// The first group comes first, so that new ones find its users. The others recover their stores side by side.
+    /// Starts the first replica group before the others, so that new groups find its users. The others recover their
+    /// stores concurrently.
     async fn start(
         &mut self,
         env: &Env,
@@ -243,7 +246,8 @@ impl Brokers {
         outcome
     }
 
-    /// Waits until the process is asked to stop, or a broker can go on no longer. The others outlast a retired one.
+    /// Waits until the process is asked to stop, or a broker fails. If a replica group is retired, the others keep
+    /// running.
     async fn serve_until_stopped(
         &mut self,
         stop: impl Future<Output = io::Result<()>>,
@@ -286,7 +290,8 @@ fn print_group(GroupThread { node, address, .. }: &GroupThread) {
     say!("group       {} on {address}, clients are told {told}", settings.config.broker_name);
 }
 
-/// Anybody who reaches a NameServer can change its routes, so by default it is as local as its broker.
+/// The NameServer's listen address. Any client that reaches a NameServer can change its routes, so it defaults to
+/// loopback if the broker is on loopback.
 pub(super) fn up_nameserver_address(args: &Given<UpArgs>, broker: SocketAddr) -> Result<SocketAddr> {
     let mut address = resolve(&args.nameserver)?;
     if !args.has("nameserver") && broker.ip().is_loopback() {
@@ -302,7 +307,7 @@ fn default_outside_port(nameserver: SocketAddr) -> Result<u16, UsageError> {
     })
 }
 
-/// ` -n …`, where tools would look elsewhere for the NameServer.
+/// The ` -n …` option for a hint; empty if the NameServer is at the default address.
 fn named(nameserver: SocketAddr) -> String {
     if nameserver == SocketAddr::from(([127, 0, 0, 1], 9876)) {
         String::new()

@@ -12,7 +12,7 @@ use super::show::{ConfirmArgs, JsonArg, ListArgs};
 use crate::admin::record::{Listing, Record};
 use crate::admin::{Cluster, Plan};
 
-/// It changes something, and prints only notes.
+/// A command that changes something, and prints only notes.
 #[derive(Debug, Args)]
 pub struct Change<A: Args> {
     #[command(flatten)]
@@ -27,7 +27,7 @@ impl<A: Args> Change<A> {
     }
 }
 
-/// It prints one record.
+/// A command that prints one record.
 #[derive(Debug, Args)]
 pub struct Show<A: Args> {
     #[command(flatten)]
@@ -58,7 +58,7 @@ impl<A: Args> Show<A> {
     }
 }
 
-/// It prints a table.
+/// A command that prints a table.
 #[derive(Debug, Args)]
 pub struct List<A: Args> {
     #[command(flatten)]
@@ -89,7 +89,7 @@ impl<A: Args> List<A> {
     }
 }
 
-/// It destroys or moves something, so it shows a plan and asks first.
+/// A destructive command, which shows its plan and asks for confirmation first.
 #[derive(Debug, Args)]
 pub struct Confirm<A: Args> {
     #[command(flatten)]

@@ -14,7 +14,7 @@ use crate::admin::cluster::{Caller, Limits, ScopeArgs, Session};
 use crate::admin::Cluster;
 use crate::env::Env;
 
-/// Which cluster.
+/// The options that select a cluster and connect to it.
 #[derive(Clone, Debug, Args)]
 pub struct ClusterArgs {
     #[command(flatten)]
@@ -27,7 +27,8 @@ pub struct ClusterArgs {
 }
 
 impl ClusterArgs {
-    /// All brokers of these NameServers, or of the assumed ones.
+    /// Selects all brokers of these NameServers. With `None`, the NameServers come from the environment, the context or
+    /// the default.
     pub fn all_at(nameservers: Option<String>) -> Result<ClusterArgs> {
         Ok(ClusterArgs {
             login: LoginArgs::of_environment(nameservers)?,
@@ -40,7 +41,7 @@ impl ClusterArgs {
         ClusterArgs { scope, ..self }
     }
 
-    /// `work` returns nothing, or its exit code.
+    /// Connects and runs `work`, which returns `()` or an exit code.
     pub fn run<T: Termination, F: Future<Output = Result<T>>>(
         &self,
         work: impl FnOnce(Cluster) -> F,

@@ -15,7 +15,7 @@ use crate::store::private_file;
 
 const FILE_BYTES_MAX: usize = 1 << 20;
 
-/// The file's content.
+/// The content of the contexts file.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Contexts {
@@ -30,7 +30,8 @@ impl Contexts {
         variable("METAQ_CONFIG").or_else(|| Some(folder()?.join("metaq/contexts.json")))
     }
 
-    /// A service account often has a home that it cannot enter. It has no contexts then.
+    /// Reads the contexts file. A missing or inaccessible file means no contexts: a service account often cannot enter
+    /// its home directory.
     pub fn load() -> Result<Contexts> {
         let disk = real::env().disk;
         let Some(path) = Contexts::path().filter(|path| disk.exists(path)) else { return Ok(Contexts::default()) };
@@ -50,8 +51,8 @@ impl Contexts {
         Ok(runtime.block_on(private_file::save(&*disk, &disk.resolve(&path)?, json.as_bytes()))?)
     }
 
-    /// The command that saves `login` and overwrites no other context. The name is `usual` unless another cluster has
-    /// that, and then comes from `folder`.
+    /// The `metaq context create` command that saves `login` without overwriting another context. The name is `usual`,
+    /// or is derived from `folder` if another cluster has that name.
     pub fn create_command(login: &Login, usual: &str, folder: &Path) -> String {
         let saved = Contexts::load().unwrap_or_default().contexts;
         let own = login.clone().absolute().ok();

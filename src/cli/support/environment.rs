@@ -32,7 +32,8 @@ pub(crate) fn nameserver_keys() -> Vec<(String, String)> {
     [keys::list(&NameServerSettings::default()), keys::list(&ControllerConfig::default())].concat()
 }
 
-/// Warns of each variable that is named like a key, as a line of broker.conf in node.env would be.
+/// Warns of each variable that is named like a setting but lacks the prefix, as when a line of broker.conf is copied to
+/// node.env.
 pub(crate) fn warn_of_missing_prefixes() {
     let keys = keys::list(&BrokerSettings::default()).into_iter().chain(nameserver_keys()).map(|(key, _)| key);
     for key in BTreeSet::from_iter(keys.filter(|key| std::env::var_os(key).is_some())) {
@@ -55,7 +56,7 @@ fn layers(
     for (variable, value) in ours {
         let key = key_of(&variable[PREFIX.len()..]);
         let Some(value) = value.to_str() else { return Err(UsageError(format!("{variable} is not UTF-8"))) };
-        // The environment has no order that could decide.
+        // Environment variables have no order, so neither value can override the other.
         if layers.last(&key).is_some_and(|other| other != value.trim()) {
             return Err(UsageError(format!("{variable} and another variable give `{key}` different values")));
         }
@@ -64,8 +65,8 @@ fn layers(
     Ok(layers)
 }
 
-/// The key that differs from `name` only in case, `_` and `.`. Without one, `name` in camel case, for the warning.
-/// `set` tries a key: its error leads to the refused keys, which no list of served ones has.
+/// Finds the key that differs from `name` only in case, `_` and `.`. Without one, returns `name` in camel case, for the
+/// warning. `set` tries a key: its error can name a refused Apache key, which `served` does not list.
 fn key_of(name: &str, served: &[(String, String)], set: impl Fn(&str) -> Result<(), SetError>) -> String {
     let letters = |text: &str| text.replace(['_', '.'], "").to_ascii_lowercase();
     let is_meant = |key: &str| letters(key) == letters(name);

@@ -14,7 +14,8 @@ use crate::env::real;
 
 pub(crate) const STORE: &str = "storePathRootDir";
 
-/// Only the last value of a key counts, so a flag can override a value that a file may not have.
+/// Settings from several sources. Only the last value of a key is applied, so a flag can override an invalid value in a
+/// file.
 #[derive(Default)]
 pub(crate) struct Layers {
     entries: Vec<Entry>,
@@ -27,7 +28,7 @@ struct Entry {
 }
 
 enum Origin {
-    /// `is_saved`: only requests write this file.
+    /// A line of a settings file. `is_saved` marks a file that holds only run-time changes.
     File {
         path: PathBuf,
         line: usize,
@@ -80,8 +81,8 @@ impl Layers {
         Ok(())
     }
 
-    /// Adds the file in which requests saved their changes, if it exists. Earlier releases checked fewer values before they
-    /// saved them, and their folders must open: such a value is skipped with a warning.
+    /// Adds the file of saved run-time changes, if it exists. Earlier releases saved values that are now invalid. Their
+    /// stores must still open, so such a value is skipped with a warning.
     pub(crate) fn saved(&mut self, path: &Path) -> Result<()> {
         for entry in entries(path, SettingsFile::read_if_there(&*real::env().disk, path), true)? {
             match values::check(&entry.key, &entry.value) {
@@ -92,8 +93,8 @@ impl Layers {
         Ok(())
     }
 
-    /// Adds the changes that the settings file could not take, and names them. They do not say where the store is, which may
-    /// have been moved with them.
+    /// Adds the run-time changes that could not be saved to the settings file, and lists them in a warning. Their store
+    /// path is ignored, since the store may have been moved together with them.
     pub(crate) fn overrides(&mut self, overrides: &Overrides) -> Result<()> {
         let mut added = Layers::default();
         added.saved(overrides.path())?;
@@ -117,34 +118,34 @@ impl Layers {
         });
     }
 
-    /// Adds layers that win over these.
+    /// Adds layers that override the present ones.
     pub(crate) fn extend(&mut self, later: Layers) {
         self.entries.extend(later.entries);
     }
 
-    /// Forgets the values that a key has so far.
+    /// Removes all values of a key.
     pub(crate) fn remove(&mut self, key: &str) {
         self.entries.retain(|entry| entry.key != key);
     }
 
-    /// Forgets the keys that are not `wanted`.
+    /// Removes the keys that are not `wanted`.
     pub(crate) fn retain(&mut self, wanted: impl Fn(&str) -> bool) {
         self.entries.retain(|entry| wanted(&entry.key));
     }
 
-    /// The value of a key that counts so far.
+    /// The last value of a key, which is the effective one.
     pub(crate) fn last(&self, key: &str) -> Option<&str> {
         self.entries.iter().rfind(|entry| entry.key == key).map(|entry| entry.value.trim())
     }
 
-    /// The keys and values that count so far.
+    /// The effective keys and values.
     pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         let entries = keys::that_count(Vec::from_iter(&self.entries), |entry| (&entry.key, &entry.value));
         entries.into_iter().map(|entry| (entry.key.as_str(), entry.value.as_str()))
     }
 
-    /// Forgets the first value of these keys that counts and was saved by a request, with a warning. Returns whether
-    /// there was one.
+    /// Among the effective values of `keys`, removes the first that was saved by a request, with a warning. Returns
+    /// whether there was one.
     pub(crate) fn ignore_saved(&mut self, keys: &[&str], reason: &str) -> bool {
         let is_saved = |at: &usize| matches!(self.entries[*at].origin, Origin::File { is_saved: true, .. });
         let Some(at) = self.positions(keys).into_iter().find(is_saved) else { return false };
@@ -152,21 +153,21 @@ impl Layers {
         true
     }
 
-    /// `message` with the file and line of the first value of these keys that counts and is from a file.
+    /// Adds a file and line to `message`: those of the first effective value of `keys` that comes from a file.
     pub(crate) fn located_in_file(&self, keys: &[&str], message: &str) -> Option<String> {
         let mut entries = self.positions(keys).into_iter().map(|at| &self.entries[at]);
         entries.find(|entry| matches!(entry.origin, Origin::File { .. })).map(|entry| entry.located(message))
     }
 
-    /// Where the last values of these keys are.
+    /// The indexes in `entries` of the last values of these keys.
     fn positions(&self, keys: &[&str]) -> Vec<usize> {
         keys.iter().filter_map(|key| self.entries.iter().rposition(|entry| entry.key == *key)).collect()
     }
 
     /// Passes the last value of each key to `set`, and prints the warnings.
     ///
-    /// # Errors
-    /// Lists every value that was refused. Missing features come first: they explain why other values do not fit.
+    /// # Errors Lists every value that was refused. Missing features come first: they explain why other values are
+    /// invalid.
     pub(crate) fn apply(self, mut set: impl FnMut(&str, &str) -> Result<(), SetError>) -> Result<()> {
         let mut failed = Vec::new();
         for entry in keys::that_count(self.entries, |entry| (&entry.key, &entry.value)) {

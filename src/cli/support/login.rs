@@ -1,4 +1,4 @@
-//! Where a command connects and as whom: from flags, the environment or a context.
+//! The addresses and credentials with which a command connects: from flags, the environment or a context.
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -13,11 +13,11 @@ use crate::admin::Failure;
 use crate::client::{ClientOptions, Credentials, TlsOptions};
 use crate::env::real;
 
-/// Where the NameServer is if nothing says otherwise.
+/// The default NameServer address.
 pub const DEFAULT_NAMESERVER: &str = "127.0.0.1:9876";
 const HEADING: &str = "Connection";
 
-/// All that a context can hold. It has no secret, only the path of one.
+/// The connection options that a context can hold. They have no secret, only the path of one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct Login {
@@ -65,7 +65,7 @@ impl LoginArgs {
         (contexts.get(&name).ok()?.nameservers() == self.resolve().ok()?.nameservers()).then_some(name)
     }
 
-    /// Those of the environment alone, with these NameServers if there are any.
+    /// The connection options from the environment alone. `nameservers` overrides NAMESRV_ADDR.
     pub fn of_environment(nameservers: Option<String>) -> Result<LoginArgs> {
         let matches = LoginArgs::augment_args(clap::Command::new("metaq")).try_get_matches_from(["metaq"])?;
         let mut args = LoginArgs::from_arg_matches(&matches)?;
@@ -84,7 +84,7 @@ impl LoginArgs {
             let current = contexts.current()?.filter(fits).cloned();
             return Ok(given.or(current.unwrap_or_default()));
         };
-        // NAMESRV_ADDR is often set for other programs, and does not override a context that is asked for.
+        // NAMESRV_ADDR is often set for other programs, and does not override a context that is selected explicitly.
         given.nameservers.take_if(|given| std::env::var("NAMESRV_ADDR").is_ok_and(|set| set == *given));
         Ok(given.or(contexts.get(name)?.clone()))
     }
@@ -112,7 +112,8 @@ impl Login {
         self.tls || self.tls_insecure || self.tls_ca.is_some() || self.tls_cert.is_some()
     }
 
-    /// These options, and those of `context` where they have none. A secret stays with its user, and a key with its certificate.
+    /// Fills the missing options from `context`. The context's secret is used only with its user, and its key only with
+    /// its certificate.
     fn or(self, context: Login) -> Login {
         let keeps_secret = self.user.is_none() || self.user == context.user;
         Login {
@@ -129,7 +130,7 @@ impl Login {
         }
     }
 
-    /// The same for any working directory.
+    /// Makes the file paths absolute, so that they work from any directory.
     pub fn absolute(mut self) -> Result<Login> {
         for path in
             [&mut self.secret_file, &mut self.tls_ca, &mut self.tls_cert, &mut self.tls_key].into_iter().flatten()
@@ -139,7 +140,7 @@ impl Login {
         Ok(self)
     }
 
-    /// As flags, each with a space before it.
+    /// The options as command-line flags, each with a space before it.
     pub fn flags(&self) -> String {
         let mut text = self.nameservers.as_ref().map_or_else(String::new, |nameservers| format!(" -n '{nameservers}'"));
         text.extend(self.user.as_ref().map(|user| words!(" --user {}", user)));
@@ -160,7 +161,7 @@ impl Login {
         text
     }
 
-    /// Reads the secret, or asks for it.
+    /// Builds the client's credentials and TLS options. Reads the secret, or prompts for it.
     pub fn client_options(&self) -> Result<ClientOptions> {
         let mut options = ClientOptions::new();
         match (&self.user, &self.secret_file) {
@@ -194,12 +195,12 @@ impl Login {
     }
 }
 
-/// The first line of a file or pipe.
+/// Reads a secret from the first line of a file or pipe.
 pub fn read_secret(path: &Path) -> Result<String> {
     crate::admin::users::read_secret(&*real::env().disk, path)
 }
 
-/// Asks at the terminal, without echo.
+/// Prompts for a secret at the terminal, without echo.
 pub fn ask_secret(prompt: &str) -> Result<String> {
     rpassword::prompt_password(prompt).context("cannot ask for the secret at the terminal")
 }

@@ -12,13 +12,13 @@ pub mod signals;
 
 use crate::admin::failure::{self, Kind};
 
-/// Something was refused or not found.
+/// The exit code if a request was refused, or its object was not found.
 pub const EXIT_REFUSED: u8 = 1;
-/// The command line is wrong (clap uses the same number).
+/// The exit code if the command line is wrong. Clap uses the same number.
 pub const EXIT_USAGE: u8 = 2;
-/// A server is unreachable or did not answer in time.
+/// The exit code if a server is unreachable or did not respond in time.
 pub const EXIT_UNREACHABLE: u8 = 3;
-/// A bug of ours.
+/// The exit code of an internal error.
 pub const EXIT_BUG: u8 = 70;
 
 pub fn exit_code(error: &anyhow::Error) -> u8 {

@@ -9,8 +9,8 @@ use tokio::signal::unix::{signal, SignalKind};
 use crate::env::real::process::{is_ignored, leave_stop_signals_to_command};
 
 /// Completes when the process is asked to stop. The signals are caught from this call on, not from the first poll: one
-/// that came in between would end the process where it stands. A signal that was ignored at the start, as
-/// SIGHUP is under `nohup`, stays ignored.
+/// that came in between would kill the process. A signal that was ignored at the start, as SIGHUP is under `nohup`,
+/// stays ignored.
 pub fn stop_requested() -> impl Future<Output = io::Result<()>> {
     let kinds = [SignalKind::terminate(), SignalKind::interrupt(), SignalKind::hangup()];
     let caught: io::Result<Vec<_>> =

@@ -13,28 +13,28 @@ use crate::env::Env;
 
 /// The pause of a producer whose send failed.
 const AFTER_FAILURE: Duration = Duration::from_millis(50);
-/// Of 1,000 sends so many are batches, and so many go to the queue of a key.
+/// The number of sends in 1,000 that are batches. `ORDERED` is the number that go to the queue of a key.
 const BATCHES: u64 = 100;
 const ORDERED: u64 = 300;
-/// The most messages of a batch.
+/// The maximum number of messages in a batch.
 const BATCH_MAX: u64 = 8;
 
-/// What is wanted, and how far it is.
+/// The parameters and progress of the workload, shared by its producers and consumers.
 pub struct Load {
     pub topic: String,
     pub group: String,
-    /// The longest body.
+    /// The maximum body size, in bytes.
     pub size: usize,
-    /// Between two sends of one producer at least.
+    /// The minimum interval between two sends of one producer.
     pub pace: Option<Duration>,
     pub orderly: bool,
-    /// Of 1,000 messages so many fail at first.
+    /// The number of messages in 1,000 whose first delivery fails.
     pub fail: u32,
     pub retries: u32,
-    /// The topic's queues: those that it had at the beginning, and those that took messages.
+    /// The topic's queues: those that it had at the start, and those that have accepted messages since.
     pub queues: Mutex<BTreeSet<MessageQueue>>,
     pub stop: AtomicBool,
-    /// Messages answered with SEND_OK.
+    /// The number of messages acknowledged with SEND_OK.
     pub stored: AtomicU64,
     /// Sends that got an error, or a status other than SEND_OK.
     pub failed: AtomicU64,
@@ -42,17 +42,17 @@ pub struct Load {
     pub last_failure: Mutex<Option<String>>,
     /// When an attempt of a send last failed, on the monotonic clock.
     pub troubled_at: Mutex<Option<Duration>>,
-    /// Messages that failed and have not come again.
+    /// The ids of the messages whose delivery failed and that have not been redelivered yet.
     pub waiting: Mutex<BTreeSet<String>>,
 }
 
 impl Load {
-    /// Producers end after their present send.
+    /// Tells the producers to stop after their current send.
     pub fn stop(&self) {
         self.stop.store(true, Ordering::Relaxed);
     }
 
-    /// In words for people.
+    /// A one-line summary of the sends.
     pub fn story(&self) -> String {
         let failed = self.failed.load(Ordering::Relaxed);
         let last = self.last_failure.lock().expect("no holder panics").clone();
@@ -60,7 +60,7 @@ impl Load {
         format!("{} messages acknowledged, {failed} sends failed{last}", self.stored.load(Ordering::Relaxed))
     }
 
-    /// Whether everything that failed has come again.
+    /// Whether every message whose delivery failed has been redelivered.
     pub fn came_again(&self) -> bool {
         self.waiting.lock().expect("no holder panics").is_empty()
     }
@@ -84,7 +84,7 @@ impl Load {
         *self.last_failure.lock().expect("no holder panics") = Some(why);
     }
 
-    /// Whether a message fails now: never twice.
+    /// Decides whether this delivery fails. A redelivery never does.
     fn fails(&self, env: &Env, message: &Received) -> bool {
         let mut waiting = self.waiting.lock().expect("no holder panics");
         if message.reconsume_times > 0 {
@@ -95,7 +95,7 @@ impl Load {
     }
 }
 
-/// Sends one message after the other until it is told to stop: alone, in order of a key, in batches.
+/// Runs one producer until the load is stopped. It mixes single sends, sends ordered by key, and batches.
 ///
 /// # Errors
 /// If the producer cannot start.
@@ -118,7 +118,7 @@ pub async fn produce(client: Client, load: Arc<Load>) -> Result<(), Error> {
             }
         }
         if let Some(pace) = load.pace {
-            // Behind the time it does not hurry: the rate is an upper bound.
+            // A producer that is behind schedule does not catch up: the rate is an upper bound.
             let now = env.clock.monotonic();
             due = (due + pace).max(now);
             env.clock.sleep(due - now).await;
@@ -128,7 +128,7 @@ pub async fn produce(client: Client, load: Arc<Load>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Sends once.
+/// Makes one send of a random kind.
 async fn send(env: &Env, producer: &Producer, load: &Load) -> Result<Vec<Sent>, SendError> {
     let message = || {
         let body: Vec<u8> = (0..=env.rng.below(load.size as u64)).map(|_| env.rng.next_u64() as u8).collect();

@@ -1,6 +1,6 @@
 //! `metaq audit`: checks a real cluster against the delivery guarantees.
 //!
-//! [`run`] makes histories under load, [`verdict`] reads histories and judges them.
+//! [`run`] records histories under load, and [`verdict`] reads and checks them.
 
 mod load;
 mod pauses;

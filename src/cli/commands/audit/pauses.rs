@@ -8,13 +8,13 @@ use crate::audit::history::Event;
 /// A shorter time between two acknowledgements is a pause only if a send failed in it.
 const PAUSE_MIN_US: i64 = 100_000;
 
-/// A time between two acknowledgements, over all producers.
+/// An interval in which no producer got an acknowledgement.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct Pause {
-    /// When it began, in milliseconds since 1970.
+    /// The start of the pause, in milliseconds since 1970.
     pub from: i64,
     pub millis: i64,
-    /// Messages whose send was refused in it, or ended with an unknown outcome.
+    /// The number of messages whose send was refused during the pause, or ended with an unknown outcome.
     pub failed: usize,
 }
 

@@ -16,10 +16,12 @@ use crate::client::{ConsumeFrom, MessageQueue, Received, Recorder};
 /// How long one poll waits.
 const POLL: Duration = Duration::from_millis(500);
 
-/// What failed here comes again within a second, but maybe to a member in another process: after so long without lag it has.
+/// After this time without lag, all failed messages count as redelivered. A redelivery takes under a second, but may go
+/// to a member in another process, where this one cannot see it.
 const QUIET: Duration = Duration::from_secs(10);
 
-/// A master that is cut off from its peers reports no lag while its successor takes sends. It sends clients on within this time.
+/// A deposed master that is cut off from its peers reports no lag while its successor accepts sends. It redirects
+/// clients within this time.
 const DEPOSED_ANSWERS: Duration = Duration::from_secs(10);
 
 /// Whether a group that has shown no lag since `quiet_since` has consumed everything.
@@ -33,7 +35,7 @@ pub async fn settle(cluster: &Cluster, load: &Load, limit: Duration) -> bool {
     let mut quiet_since = None;
     let done = async || {
         let Ok(lag) = cluster.admin.lag(&load.group, None).await else { return false };
-        // A broker that is in no route at the moment tells no lag.
+        // A broker that is currently missing from the route reports no lag.
         let missing = load.queues.lock().expect("no holder panics").iter().any(|queue| !lag.queues.contains_key(queue));
         if missing || lag.total() > 0 {
             quiet_since = None;
@@ -46,7 +48,7 @@ pub async fn settle(cluster: &Cluster, load: &Load, limit: Duration) -> bool {
     cluster.until(limit, done).await || (quiet_since.is_some() && load.came_again())
 }
 
-/// Queues of a topic that took messages, as histories say: broker and number.
+/// The queues of `topic` that acknowledged a send in these histories, as broker name and queue id.
 pub fn queues_used(histories: &[Recorded], topic: &str) -> BTreeSet<(String, i32)> {
     let entries = histories.iter().flat_map(|history| &history.entries);
     let used = entries.filter_map(|entry| match entry {
@@ -58,8 +60,8 @@ pub fn queues_used(histories: &[Recorded], topic: &str) -> BTreeSet<(String, i32
     used.collect()
 }
 
-/// Reads every queue of a topic from its first message to where it ends now, and tells the recorder; how many messages
-/// there are. Brokers that do not answer, and those of `used` that are in no route yet, are waited for.
+/// Reads every queue of a topic up to its current end into `recorder`, and returns the number of messages. Waits for
+/// brokers that do not respond, and for queues in `used` that are not in the route yet.
 ///
 /// # Errors
 /// If not everything could be read within `limit`.

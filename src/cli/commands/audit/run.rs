@@ -22,7 +22,7 @@ use crate::cli::support::show::JsonArg;
 use crate::cli::support::signals::stop_requested;
 use crate::client::{Client, Error, MessageQueue, Recorder};
 
-/// How long calls of the listener that run are waited for at the end.
+/// How long a stopping consumer waits for running listener calls.
 const GRACE: Duration = Duration::from_secs(5);
 
 /// Arguments of `metaq audit run`.
@@ -114,7 +114,7 @@ async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
         client.record(&recorder)?;
         Ok(client)
     };
-    // Each is a client of its own, as it would be in a process of its own.
+    // Each consumer and producer has its own client, as if it ran in a separate process.
     let mut consumers = Vec::new();
     for _ in 0..args.consumers {
         let client = client()?;
@@ -152,13 +152,13 @@ async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
     verdict(env, &[args.history], args.terms, args.json)
 }
 
-/// Makes the topic unless it is there, and gives its queues. Servers that do not answer are waited for.
+/// Creates the topic if it is missing, and returns its queues. Waits for servers that do not respond.
 async fn make_topic(cluster: &Cluster, args: &RunArgs, limit: Duration) -> Result<BTreeSet<MessageQueue>> {
     let mut outcome = Err(Error::NoRoute { topic: args.topic.clone() });
     let known = async || {
         outcome = cluster.admin.queues(&args.topic).await;
         if let Err(Error::NoRoute { .. }) = &outcome {
-            // Known to the NameServers in a moment.
+            // The route reaches the NameServers shortly, so the next attempt finds the queues.
             outcome = cluster.admin.create_topic(&args.topic, args.queues).await.map(|()| Vec::new());
         }
         match &outcome {

@@ -18,7 +18,7 @@ use crate::cli::support::show::JsonArg;
 use crate::cli::support::EXIT_REFUSED;
 use crate::env::{real, Env, OpenMode};
 
-/// Which histories.
+/// Arguments of `metaq audit FILE…`.
 #[derive(Debug, Args)]
 pub struct FilesArgs {
     /// History files, or directories that contain them
@@ -30,7 +30,7 @@ pub struct FilesArgs {
     json: JsonArg,
 }
 
-/// What histories do not say of themselves.
+/// Options that relax the checks, for conditions that a history does not record.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct TermsArgs {
     /// Allow the loss of acknowledged messages, as after a power failure under ASYNC_FLUSH
@@ -46,10 +46,10 @@ pub fn run(args: &FilesArgs) -> Result<ExitCode> {
     verdict(&real::env(), &args.files, args.terms, args.json)
 }
 
-/// Judges the histories of these files and folders, and tells.
+/// Checks the histories in these files and folders, and prints the verdict.
 ///
 /// # Errors
-/// If a file cannot be read, or is none.
+/// If a file cannot be read, or is not a history.
 pub fn verdict(env: &Env, paths: &[PathBuf], terms: TermsArgs, json: JsonArg) -> Result<ExitCode> {
     let histories = read_all(env, paths)?;
     for history in histories.iter().filter(|history| history.cut_bytes > 0) {
@@ -67,8 +67,7 @@ pub fn verdict(env: &Env, paths: &[PathBuf], terms: TermsArgs, json: JsonArg) ->
 
 /// Reads the histories of these files and folders.
 ///
-/// # Errors
-/// If a file cannot be read, or is none.
+/// # Errors If a file cannot be read, or is not a history.
 pub fn read_all(env: &Env, paths: &[PathBuf]) -> Result<Vec<Recorded>> {
     let read = |path: &PathBuf| read(env, path).with_context(|| format!("history {} cannot be read", path.display()));
     all_files(env, paths)?.iter().map(read).collect()
@@ -102,7 +101,7 @@ fn read(env: &Env, path: &Path) -> Result<Recorded> {
     Ok(decode(&bytes[..read])?)
 }
 
-/// Numbers that tell what was looked at.
+/// The numbers of events and messages that were checked.
 struct Counts {
     events: usize,
     messages: usize,

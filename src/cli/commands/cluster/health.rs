@@ -69,7 +69,8 @@ async fn watch(cluster: Cluster, args: WatchedHealth, list: ListArgs) -> Result<
     }
 }
 
-/// Sets off the rows that a lost host explains. A broker that the user may not ask has not failed.
+/// Lays out the checks as a table. Rows that a lost host explains are indented. A check that the user has no right to
+/// make shows as `unknown`, not as failed.
 fn table(checks: &[HealthCheck]) -> Listing {
     let row = |check: &HealthCheck| match check.host {
         Some(_) => HealthCheck { what: format!("  - {}", check.what), ..check.clone() },

@@ -162,7 +162,7 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
         ClusterCommand::Forget(it) => it.run(forget),
         ClusterCommand::Import(it) => it.run_with(async |cluster, args, confirm| {
             let replaced = confirm.apply(import(cluster, args).await?, Listing::from).await?;
-            // Who was asked has seen them.
+            // Without `--yes`, the confirmation prompt has already listed the changes.
             replaced.filter(|_| confirm.yes).into_iter().flatten().for_each(|line| tell!("changed {line}"));
             Ok(())
         }),
@@ -186,7 +186,7 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
     }
 }
 
-/// Parses the files, unless they are too large together. That is known before any is parsed.
+/// Parses the definition files. Their total size is checked before any is parsed.
 fn parse_definitions(files: impl Iterator<Item = Result<(String, Vec<u8>)>>) -> Result<Vec<Definition>> {
     const TOTAL_BYTES_MAX: usize = 4 * FILE_BYTES_MAX;
     let mut texts = Vec::new();
@@ -203,7 +203,7 @@ fn parse_definitions(files: impl Iterator<Item = Result<(String, Vec<u8>)>>) -> 
     texts.into_iter().map(|(name, bytes)| Definition::parse(&name, &bytes)).collect()
 }
 
-/// What errors call the file, and its content.
+/// Reads a file, or standard input for `-`. Returns its name for error messages, and its content.
 fn read_definition(cluster: &Cluster, file: &Path) -> Result<(String, Vec<u8>)> {
     if file != Path::new("-") {
         let name = file.display().to_string();

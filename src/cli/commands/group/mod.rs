@@ -121,7 +121,7 @@ struct DeletedGroups {
     /// Consumer group
     #[arg(required_unless_present = "idle")]
     group: Option<String>,
-    /// Delete all groups that no master has seen a consumer of for this long, such as `30d`
+    /// Delete all groups that have had no consumer at any master for this long, as in `30d`
     #[arg(long, value_name = "DURATION", conflicts_with_all = ["group", "only_broker"], value_parser = idle::idle_time)]
     idle: Option<i64>,
     #[command(flatten)]
@@ -170,7 +170,7 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
         }),
         GroupCommand::Reset(it) => it.run_with(async |cluster, args, confirm| {
             let done = confirm.apply(reset::reset(cluster, args).await?, Listing::from).await?;
-            // Who was asked has seen it.
+            // Without `--yes`, the confirmation prompt has already shown the queues.
             done.filter(|queues| confirm.yes || queues.is_empty()).map_or(Ok(()), |queues| confirm.list.print(queues))
         }),
         GroupCommand::Skip(it) => it.run_with(async |cluster, args, confirm| {
@@ -178,7 +178,7 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
             let list = &confirm.list;
             let table = |messages| message_table(messages, body, list);
             let done = confirm.apply(skip::skip(cluster, args).await?, table).await?;
-            // Who was asked has seen the message.
+            // Without `--yes`, the confirmation prompt has already shown the message.
             let unseen = done.filter(|messages| list.json.json || confirm.yes && !messages.is_empty());
             unseen.map_or(Ok(()), |messages| list.print(table(messages)))
         }),
@@ -251,7 +251,7 @@ fn tell_expired(expired: i64) {
     }
 }
 
-/// Without the columns that only a few groups need.
+/// Lays out the lag as a table, without the optional columns that are empty for this group.
 fn lag_table(queues: Vec<QueueLag>) -> Listing {
     let none = |has: fn(&QueueLag) -> bool| !queues.iter().any(has);
     let rare = [

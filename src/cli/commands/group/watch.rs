@@ -1,4 +1,4 @@
-//! `metaq group lag --watch`: whether a group catches up.
+//! `metaq group lag --watch`: shows whether a group is catching up.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -14,10 +14,10 @@ use crate::cli::support::output::{say, write_data};
 use crate::cli::support::show::{print_json, ListArgs, Screen, Template};
 use crate::env::{Millis, Retry};
 
-/// Rates are those of so many samples: members commit every 5 s.
+/// The number of samples that rates are averaged over. Members commit only every 5 s.
 const SAMPLES: usize = 11;
 
-/// All queues together, at one moment.
+/// The end offsets and committed offsets at one moment, summed over all queues.
 #[derive(Clone, Copy, Debug)]
 struct Sample {
     at: Duration,
@@ -29,17 +29,17 @@ fn sum(lag: &Lag, of: fn(&QueueLag) -> i64) -> i64 {
     lag.queues.iter().map(of).sum()
 }
 
-/// Messages a second that come and that are consumed; `None` after the first sample.
+/// The messages produced and consumed per second; `None` until there are two samples.
 fn rates(samples: &VecDeque<Sample>) -> Option<(f64, f64)> {
     let first = samples.front()?;
     let last = samples.back()?;
     let seconds = last.at.saturating_sub(first.at).as_secs_f64();
-    // A reset takes offsets back, and a deleted topic takes its queues along.
+    // The sums can fall: a reset moves offsets back, and a deleted topic removes its queues.
     let rate = |from: i64, to: i64| (to - from).max(0) as f64 / seconds;
     (seconds > 0.0).then(|| (rate(first.end, last.end), rate(first.committed, last.committed)))
 }
 
-/// Messages that wait on brokers on which the group has no offset yet. Those answer only when the topic is named.
+/// Counts the backlog on brokers where the group has no offset yet. They report it only if the request names the topic.
 async fn not_begun(cluster: &Cluster, args: &LagArgs, lag: &Lag) -> Result<i64> {
     let mut waiting = 0;
     for topic in lag.queues.iter().map(|queue| queue.topic.as_str()).collect::<BTreeSet<_>>() {
@@ -57,7 +57,7 @@ record! {
     done_in_ms: Option<i64>, "DONE IN";
 }
 
-/// Prints a line a second.
+/// Prints the group's total lag and rates every second.
 pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs) -> Result<()> {
     let args = &watched.of;
     let screen = Screen::new();
@@ -89,7 +89,7 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
         if total == 0 && args.topic.is_none() {
             total = not_begun(&cluster, args, &lag).await?;
         }
-        // A broker that has left the routes was not asked, so what waits on it is unknown.
+        // A broker that has left the routes was not queried, so its lag is unknown.
         let registered = cluster.admin.clusters().await?.broker_addr_table;
         brokers_seen.extend(lag.queues.iter().map(|queue| queue.broker.clone()));
         let gone = brokers_seen.iter().find(|broker| !registered.contains_key(*broker));
@@ -107,7 +107,7 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
                 write_data(format!("{at:<23}  {lag:>10}  {come:>9}  {go:>9}  {done_in}").as_bytes())
             }
         };
-        // A group that has consumed nothing yet waits for everything, though no broker can say how much that is.
+        // A group that has consumed nothing yet is not done, although no broker reports a lag for it.
         let is_done = total == 0 && !lag.queues.is_empty() && gone.is_none();
         if !is_heard || is_done && watched.exit_when_done {
             tell_expired(sum(&lag, |it| it.expired));

@@ -10,23 +10,23 @@ use crate::admin::messages::send::BODY_MAX;
 use crate::admin::{Cluster, Failure};
 use crate::env::OpenMode;
 
-/// The longest line: a body, and before it a key.
+/// The maximum length of an input line: a body, plus room for a key.
 const LINE_MAX: u64 = BODY_MAX as u64 + 64 * 1024;
-/// JSON takes up to six bytes for one.
+/// The maximum length of a JSON line. An escape takes up to six bytes for one byte of text.
 const JSON_LINE_MAX: u64 = 6 * LINE_MAX;
 const UTF_8_BOM: &[u8] = b"\xEF\xBB\xBF";
 const UTF_16_BOMS: [&[u8]; 2] = [b"\xFF\xFE", b"\xFE\xFF"];
 const AS_IT_IS: &str = "`-f FILE` sends a file as one message, byte for byte";
 
-/// A line that is not empty.
+/// A non-empty line of the input.
 pub struct Line {
-    /// Counted from 1.
+    /// The line number, counted from 1.
     pub number: u64,
-    /// Without LF, CRLF and a byte order mark.
+    /// The content, without LF, CRLF or a byte order mark.
     pub text: Vec<u8>,
 }
 
-/// The lines that are not empty.
+/// Streams the non-empty lines of `input`.
 pub fn lines(input: impl AsyncBufRead + Unpin, is_json: bool) -> impl stream::Stream<Item = Result<Line>> {
     let line_max = if is_json { JSON_LINE_MAX } else { LINE_MAX };
     stream::try_unfold((input, 0), move |(mut input, mut number)| async move {
@@ -60,11 +60,11 @@ fn text_of(raw: &[u8], number: u64, line_max: u64) -> Result<&[u8], Failure> {
     if ended.is_none() && raw.len() as u64 == line_max {
         return Err(Failure::usage(format!("line {number} has more than {BODY_MAX} bytes, the maximum message size")));
     }
-    // Files that were joined with `cat` have one each.
+    // Files that were joined with `cat` can each have a byte order mark, so any line may start with one.
     Ok(text.strip_prefix(UTF_8_BOM).unwrap_or(text))
 }
 
-/// All of a file; `-` is standard input.
+/// Reads a whole file as a message body; `-` is standard input.
 pub async fn read_file(cluster: &Cluster, path: &Path) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     if path == Path::new("-") {

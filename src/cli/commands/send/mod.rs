@@ -23,9 +23,9 @@ use crate::cli::support::output::{say, tell};
 use crate::cli::support::show::{print_json, JsonArg, Progress};
 use crate::client::{CompressionType, SendError};
 
-/// Sends under way at once when lines come from standard input.
+/// The maximum number of sends in flight when lines come from standard input.
 const IN_FLIGHT: usize = 64;
-/// Results of so many messages are listed one by one.
+/// The number of send results that are printed individually. After that, only progress is shown.
 const LISTED_MAX: u64 = 10;
 
 /// Send messages
@@ -57,7 +57,7 @@ pub struct SendArgs {
     /// Split each input line at this separator into key and body
     #[arg(long, value_name = "SEPARATOR", conflicts_with_all = ["bodies", "file"])]
     pub split: Option<String>,
-    /// What a line of standard input is
+    /// Format of the input lines
     #[arg(long, value_name = "FORM", default_value = "text", conflicts_with_all = ["bodies", "file", "split"])]
     input: Input,
     /// Timeout of one send, including retries
@@ -81,7 +81,7 @@ enum Input {
     Json,
 }
 
-/// What may be said of compression.
+/// The values of `--compress`.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub enum Compress {
     /// Every RocketMQ client reads it
@@ -115,7 +115,7 @@ async fn send(cluster: Cluster, args: &SendArgs) -> Result<()> {
     drop(results);
     if let Err(error) = outcome {
         if sent > 0 {
-            // Sends that were under way beside a failed one may have succeeded.
+            // Sends that were in flight together with the failed one may have succeeded.
             let at_least = if error.is::<SendError>() { "at least " } else { "" };
             tell!("note: {at_least}{} had been sent before this error", count(sent as i64, "message"));
         }
@@ -139,7 +139,7 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
     if !args.send.bodies.is_empty() {
         return sender.send_bodies(|sent| results.print(sent)).await;
     }
-    // Only as a body is a line of white space one like any other.
+    // A line of only white space is a valid plain body, but is skipped with `--split` or JSON input.
     let is_json = args.input == Input::Json;
     let counts = |line: &Line| ready(args.split.is_none() && !is_json || !line.text.trim_ascii().is_empty());
     let lines = lines(BufReader::new(tokio::io::stdin()), is_json).try_filter(counts);
@@ -152,13 +152,13 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
         }
         sender.prepare(content).checked().map_err(|reason| Failure::usage(format!("line {number}: {reason}")).into())
     };
-    // No line behind a bad one is sent.
+    // No line after an invalid one is sent.
     let until_error = |has_failed: &mut bool, message: Result<Prepared>| {
         ready((!std::mem::replace(has_failed, message.is_err())).then_some(message))
     };
     let mut lines = Box::pin(lines.and_then(|line| ready(prepare(line))).scan(false, until_error));
     let send_line = async |message: Result<Prepared>| sender.send_prepared(message?).await;
-    // The first may have to make the topic, and the others would overtake it.
+    // Send the first line alone: it may have to create the topic, and the others would overtake it.
     let Some(first) = lines.next().await else { return Ok(()) };
     results.print(send_line(first).await?);
     let mut sends = Box::pin(lines.map(&send_line).buffered(IN_FLIGHT));

@@ -153,7 +153,8 @@ fn check(args: CheckArgs) -> Result<ExitCode> {
     Ok(if report.is_sound() && refused.is_none() { ExitCode::SUCCESS } else { ExitCode::from(EXIT_REFUSED) })
 }
 
-/// Keeps a broker from starting meanwhile. A folder that cannot be written to, or that never was a broker's, needs none.
+/// Takes the store's lock, so that no broker starts during the check. A folder that is read-only or has no lock file
+/// needs no lock.
 fn lock(disk: &dyn Disk, directory: &Path) -> Result<Option<Box<dyn crate::env::FileLock>>> {
     let path = directory.join("lock");
     if !disk.exists(&path) {
@@ -167,7 +168,8 @@ fn lock(disk: &dyn Disk, directory: &Path) -> Result<Option<Box<dyn crate::env::
     }
 }
 
-/// After `sudo`, the files belong to root, and their folder or the one above it to the broker's user.
+/// Warns if the store's files belong to root, as after `sudo`, while their folder or its parent belongs to another
+/// user.
 fn warn_of_owner(directory: &Path) {
     let around = directory.ancestors().take(2).filter_map(owner).find(|uid| *uid != 0);
     if let Some(uid) =

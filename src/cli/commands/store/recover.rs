@@ -1,4 +1,4 @@
-//! `metaq store recover`: turns a stopped node's folder into the beginning of a cluster.
+//! `metaq store recover`: seeds a new cluster from a stopped node's folder.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -20,7 +20,7 @@ use crate::server::recovery::{FoundStore, Recovery};
 pub(super) const WHAT_NOW: &str =
     "the folder is ready: start this node with --peers, and the others on empty folders, in any order";
 
-/// Turn a stopped node's folder into the beginning of a cluster, after the other nodes are lost
+/// Seed a new cluster from a stopped node's folder, after the other nodes are lost
 ///
 /// The folder is that of a surviving node, a standby, a machine's snapshot, or an unpacked archive. Afterwards, start the node with its
 /// usual line, also with other --peers, and the others on empty folders, in any order. Nodes from before the recovery cannot
@@ -45,12 +45,12 @@ pub(super) struct RecoverArgs {
 
 record! {
     StoreRow, "there is no store";
-    /// Counted from 1, as `--groups` counts; absent for a store that `metaq broker` has to run.
+    /// The replica group's number, from 1, as in `--groups`; absent for a store that `metaq broker` has to run.
     group: Option<u64>, "REPLICA GROUP";
-    /// Absent if the folder does not say.
+    /// The broker name; absent if the folder does not record it.
     broker: Option<String>, "BROKER";
     folder: String, "FOLDER";
-    /// Absent if the log is empty.
+    /// The store time of the last message; absent if the log is empty.
     last_message: Option<Millis>, "LAST MESSAGE";
     log_end: u64, "";
     log: String, "LOG END";
@@ -84,7 +84,7 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
         directory.display()
     );
     let plan = Plan::new(what, rows(), async move { recovery.apply(alone).await.map(|()| rows()) });
-    // A dry run shows the plan all the same, so that folders can be compared.
+    // A dry run shows the plan even for a refused folder, so that folders can be compared.
     if !is_refused || confirm.dry_run {
         confirm.apply_and_list(plan).await?;
     }
@@ -99,7 +99,8 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
     Ok(())
 }
 
-/// A standby's line has neither the new peers nor the number of groups.
+/// The next steps after recovering a standby's folder. The standby's command line has neither the new peers nor the
+/// number of groups.
 fn after_take_over(stores: &[StoreRow]) -> Vec<String> {
     let groups = stores.iter().filter_map(|store| store.group).max().unwrap_or(1);
     let mut steps = vec![format!(
@@ -116,7 +117,8 @@ fn after_take_over(stores: &[StoreRow]) -> Vec<String> {
     steps
 }
 
-/// The other stores of that node would stay as they were, and so would its controller.
+/// Refuses the folder of a single replica group of a node. The node's other stores and its controller would not be
+/// recovered.
 fn refuse_part_of_node(env: &Env, directory: &Path) -> Result<()> {
     let directory = std::path::absolute(directory)?;
     let Some(node) = directory.parent().filter(|node| env.disk.exists(&node.join("config"))) else { return Ok(()) };
@@ -125,7 +127,7 @@ fn refuse_part_of_node(env: &Env, directory: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Where the first replica group has its log, by the settings in the environment and in its store.
+/// The commit log directory of the first replica group, from the environment or the settings saved in its store.
 fn first_log(env: &Env, directory: &Path) -> Result<PathBuf> {
     let mut saved = StoreSettings::default();
     saved.add_saved(env, directory, false)?;

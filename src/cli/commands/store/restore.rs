@@ -46,7 +46,7 @@ pub(super) struct RestoreArgs {
     /// Take the newest backup whose name begins with this: a store's ID, or a whole name; once for each replica group
     #[arg(long)]
     id: Vec<String>,
-    /// Restore so many replica groups, into the folders of `metaq up --groups`; fails if the bucket has more
+    /// Restore N replica groups, into the folders of `metaq up --groups`; fails if the bucket has more
     #[arg(long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(GROUPS_MAX)))]
     groups: Option<u16>,
@@ -70,7 +70,7 @@ record! {
     log_start: u64, "";
     log_end: u64, "LOG END";
     log: String, "LOCAL LOG";
-    /// Of the master that made it; absent before 0.4.0.
+    /// The address of the master that made the backup; absent before 0.4.0.
     address: Option<String>, "MADE BY";
     broker: String, "BROKER";
 }
@@ -83,7 +83,7 @@ struct Group {
 }
 
 impl Group {
-    /// Groups are counted from 1.
+    /// Finds the backups of the replica group with this `number`, counted from 1.
     async fn find(env: &Env, mut settings: BrokerSettings, number: u16) -> Result<Group> {
         let config = &mut settings.config;
         if number > 1 {
@@ -137,7 +137,8 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Fails if `--groups` leaves backups out. Without that flag it only warns: the others may be brokers of their own.
+/// Fails if the bucket has backups of replica groups beyond `--groups`. Without that flag it only warns, since they may
+/// be independent brokers.
 async fn check_other_groups(env: &Env, args: &RestoreArgs, settings: &BrokerSettings) -> Result<()> {
     let wanted = args.groups.unwrap_or(1);
     let only_warns = args.list || args.groups.is_none();
@@ -175,7 +176,7 @@ fn list(args: &RestoreArgs, groups: &[Group]) -> Result<()> {
     args.output.print(Vec::from_iter(rows))
 }
 
-/// Writes nothing unless each group has a backup.
+/// Restores the replica groups. Writes nothing unless each has a backup.
 async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> {
     if let Some(id) = args.id.iter().find(|id| !groups.iter().any(|group| group.has_backup(id))) {
         bail!("the bucket has no backup that fits --id {id}; --list shows all");
@@ -241,7 +242,7 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
 fn settings(args: &RestoreArgs) -> Result<BrokerSettings> {
     let mut settings = BrokerSettings::default();
     let mut layers = Layers::default();
-    // As with `metaq up`.
+    // The default broker name of `metaq up`.
     "broker-a".clone_into(&mut settings.config.broker_name);
     args.config.as_deref().map_or(Ok(()), |path| layers.file(path))?;
     layers.extend(environment::of_broker()?);

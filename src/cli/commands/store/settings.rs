@@ -1,4 +1,5 @@
-//! What `metaq store check` takes from a broker's settings file. Other keys are not judged: the file may be Apache's.
+//! The settings that `metaq store check` reads from a broker's file. Other keys are not validated, since the file may
+//! be Apache's.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,7 +12,7 @@ use crate::config::properties;
 use crate::env::{Disk, Env};
 use crate::maps::CollectMap;
 
-/// Where a store lies and how it was written.
+/// The settings that give a store's location and format.
 #[derive(Default)]
 pub(super) struct StoreSettings(BTreeMap<String, String>);
 
@@ -24,8 +25,8 @@ impl StoreSettings {
         Ok(StoreSettings(properties::parse(&text).collect_map()))
     }
 
-    /// Adds what the broker would read from its store at `root`: its own saved settings unless it `has_file`, and those of
-    /// its replica group.
+    /// Adds the settings saved in the store at `root`, as the broker would: those of its replica group, and its own
+    /// unless it has a settings file (`has_file`).
     pub(super) fn add_saved(&mut self, env: &Env, root: &Path, has_file: bool) -> Result<()> {
         if !has_file {
             let path = root.join("config").join("broker.properties");

@@ -1,5 +1,5 @@
-//! Marks a data directory while `metaq store restore --groups` fills it. No broker starts there meanwhile, so no replica group
-//! starts empty, and a repeated command can keep the stores that are whole.
+//! Marks a data directory while `metaq store restore --groups` fills it. No broker starts there meanwhile, so no
+//! replica group starts empty, and a repeated command can keep the stores that are complete.
 
 use std::path::{Path, PathBuf};
 
@@ -18,7 +18,7 @@ pub(super) struct UnfinishedGroups<'a> {
 }
 
 impl<'a> UnfinishedGroups<'a> {
-    /// Begins in an empty directory, or goes on with a restore that had the same `flags`.
+    /// Marks an empty directory, or resumes an interrupted restore that had the same `flags`.
     pub(super) async fn begin(env: &'a Env, directory: &'a Path, flags: &str) -> Result<UnfinishedGroups<'a>> {
         let unfinished = UnfinishedGroups { env, directory };
         let shown = directory.display();

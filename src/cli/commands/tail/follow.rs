@@ -11,16 +11,17 @@ use crate::admin::{Cluster, Failure};
 use crate::cli::support::output::tell;
 use crate::client::{ConsumeFrom, Error, MessageQueue, Position, PullConsumer, Received};
 
-/// How long one poll for messages waits; others follow.
+/// How long one poll waits for messages.
 const POLL: Duration = Duration::from_secs(1);
-/// How often a topic is looked at for new queues.
+/// The interval between checks of the topic for new queues.
 const NEW_QUEUES: Duration = Duration::from_secs(5);
-/// A member that was given no messages for so long, while none wait in its queues, has them all.
+/// After this time without a message, the consumer checks whether it has reached the end of its queues.
 const IDLE: Duration = Duration::from_secs(2);
-/// How long a member may go without a message or a new queue while it lacks queues of its share.
+/// How long the consumer waits for the rebalance to assign its queues. A message or a new queue restarts the wait.
 const SHARE_LIMIT: Duration = Duration::from_secs(60);
 
-/// Prints what comes after the ranges, until `print` wants no more. New queues are read from their beginning.
+/// Prints the messages after the ends of `ranges`, until `print` says to stop. New queues are read from their
+/// beginning.
 pub async fn follow(
     cluster: &Cluster,
     args: &TailArgs,
@@ -55,7 +56,7 @@ pub async fn follow(
     }
 }
 
-/// Consumes until `print` wants no more or, unless it is to go on, nothing waits any more.
+/// Consumes until `print` says to stop or, without `--follow`, until the assigned queues have no more messages.
 pub async fn consume(
     cluster: &Cluster,
     args: &TailArgs,

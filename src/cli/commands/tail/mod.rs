@@ -79,7 +79,7 @@ pub fn run(args: TailArgs) -> Result<ExitCode> {
     })
 }
 
-/// Does some work; `None` if Ctrl-C came before it was done.
+/// Runs `work`; `None` if a stop signal such as Ctrl-C interrupts it.
 async fn until_stopped<T>(work: impl Future<Output = Result<T>>) -> Result<Option<T>> {
     let stopped = signals::stop_requested();
     futures::pin_mut!(work, stopped);
@@ -93,13 +93,13 @@ async fn read_without_group(cluster: &Cluster, args: &TailArgs, printer: &mut Pr
     let print = |excerpt, another_follows| Ok(printer.add(excerpt, another_follows)? == Printed::Fine);
     match read(cluster, &args.read, args.follow, print).await?.filter(|_| args.follow) {
         Some(ranges) => follow(cluster, args, &ranges, |message| printer.print_if_wanted(&args.read, message)).await,
-        // What was printed stands. A script that saves it has to know that it is not all.
+        // The printed messages are valid, but a script that saves them has to learn if queues were missing.
         None if args.read.from.is_some() && !args.follow => require_all_queues(cluster, &args.read.topic).await,
         None => Ok(()),
     }
 }
 
-/// As a member of a group: until nothing waits, or on and on.
+/// Consumes as a member of `group` until no message is left or, with `--follow`, until interrupted.
 async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut Printer) -> Result<()> {
     if cluster.is_narrowed() {
         // With another list of queues this member would compute shares that overlap those of the others.
@@ -115,7 +115,7 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
     }
     let from = match args.read.from {
         None => ConsumeFrom::Last,
-        // `Last` gives all of a young queue.
+        // `Last` would read a young queue from its beginning.
         Some(From::End) => ConsumeFrom::Time(cluster.now()),
         Some(From::Begin) => ConsumeFrom::First,
         Some(From::Time(when)) => ConsumeFrom::Time(cluster.start_time(when)?),
@@ -125,7 +125,7 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
             return Err(failure.hint(format!("set the group's offsets with {reset}")).into());
         }
     };
-    // One at a time: what was polled counts as consumed, so nothing may be polled that is not printed.
+    // Poll one message at a time: a polled message counts as consumed, so it has to be printed.
     let builder = args.subscribe(cluster.client.pull_consumer(group)).consume_from(from).poll_max(1);
     let mut consumer = builder.start().await?;
     let work = follow::consume(cluster, args, &mut consumer, |message| printer.print_if_wanted(&args.read, message));

@@ -13,17 +13,17 @@ use crate::cli::support::output::write_data;
 use crate::cli::support::show::{escaped, message_listing, Screen, Template};
 use crate::client::Received;
 
-/// Lines are written once they have this many bytes together.
+/// Buffered lines are written once they reach this size.
 const PENDING_BYTES_MAX: usize = 64 << 10;
 
-/// What came of printing a message.
+/// The outcome of printing a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Printed {
-    /// There may be more.
+    /// More messages can be printed.
     Fine,
-    /// It was the last one wanted.
+    /// The limit of `--max` is reached.
     Enough,
-    /// Nobody reads any more.
+    /// The write failed, as when the reader has closed the pipe.
     Unheard,
 }
 
@@ -53,7 +53,7 @@ impl Printer {
         })
     }
 
-    /// Prints a message at once.
+    /// Prints a message without buffering, if it passes the filters in `args`.
     pub fn print_if_wanted(&mut self, args: &ReadMessages, message: &Received) -> Result<Printed> {
         if !args.wants(message) {
             return Ok(Printed::Fine);
@@ -61,7 +61,7 @@ impl Printer {
         self.add(self.body.excerpt(&self.cluster, message.clone()), false)
     }
 
-    /// Prints a message. If another follows at once, they may share a write.
+    /// Prints a message. With `another_follows`, the line may be buffered and written together with the next.
     pub fn add(&mut self, mut excerpt: Excerpt, another_follows: bool) -> Result<Printed> {
         excerpt.message = unpacked(&self.cluster, excerpt.message)?;
         warn_if_packed(&self.cluster, &excerpt.message);

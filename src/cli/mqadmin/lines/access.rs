@@ -1,4 +1,4 @@
-//! The lines of the commands that list users and their rights.
+//! The output of the `mqadmin` commands that list users and their rights.
 
 use anyhow::Result;
 

@@ -1,4 +1,4 @@
-//! The lines of the commands on brokers and NameServers.
+//! The output of the `mqadmin` commands for brokers and NameServers.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ struct Member {
     master: Option<String>,
 }
 
-/// The process that the value of `-b` names, or else all.
+/// The broker process that the value of `-b` names, or all of them without it.
 async fn members(cluster: &Cluster, broker: Option<&str>) -> Result<Vec<Member>> {
     let brokers = cluster.admin.brokers().await?;
     let mut all = Vec::new();
@@ -114,7 +114,7 @@ fn first_number(state: &BTreeMap<String, String>, key: &str) -> f64 {
     state.get(key).and_then(|value| value.split(' ').next()?.parse().ok()).unwrap_or(0.0)
 }
 
-/// `clusterList -m`
+/// Prints the output of `clusterList -m`.
 pub(super) async fn totals(cluster: &Cluster) -> Result<()> {
     let brokers = cluster.admin.clusters().await?.broker_addr_table;
     cluster.name_lost_brokers().await;
@@ -181,7 +181,7 @@ fn print_settings(title: &str, settings: &str) {
     properties::parse(settings).iter().for_each(|(key, value)| say!("{key:<50}=  {value}"));
 }
 
-/// `haStatus`
+/// Prints the output of `haStatus`.
 pub(super) async fn replication(cluster: &Cluster, broker: Option<&str>) -> Result<()> {
     let speed = |bytes: i64| format!("{:.2}", bytes as f64 / 1024.0);
     let is_shown = |member: &Member| broker.is_some() || member.id == 0 || member.master.is_none();
@@ -222,7 +222,7 @@ pub(super) async fn replication(cluster: &Cluster, broker: Option<&str>) -> Resu
     Ok(())
 }
 
-/// `brokerConsumeStats`
+/// Prints the output of `brokerConsumeStats`.
 pub(super) async fn lag(cluster: Cluster, args: BrokerLagArgs) -> Result<()> {
     let queues = inspect::all_lags(&cluster, &args).await?;
     let table = Table::begin(
@@ -247,7 +247,7 @@ pub(super) async fn lag(cluster: Cluster, args: BrokerLagArgs) -> Result<()> {
     Ok(())
 }
 
-/// `producer`
+/// Prints the output of `producer`.
 pub(super) async fn producers(cluster: Cluster, args: InspectArgs) -> Result<()> {
     for (_, group, it) in inspect::connected_producers(&cluster, &args).await? {
         say!(

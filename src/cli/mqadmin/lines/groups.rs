@@ -1,4 +1,4 @@
-//! The lines of the commands on consumer and producer groups.
+//! The output of the `mqadmin` commands for consumer and producer groups.
 
 use anyhow::Result;
 use serde::Serialize;
@@ -72,7 +72,7 @@ pub(super) async fn progress(cluster: &Cluster, group: &str, topic: Option<&str>
     Ok(())
 }
 
-/// `consumerConnection`
+/// Prints the output of `consumerConnection`.
 pub(super) async fn connections(cluster: &Cluster, group: &str) -> Result<()> {
     let members = cluster.admin.consumers(group).await?;
     cluster.name_lost_brokers().await;
@@ -101,7 +101,8 @@ fn constant_name(constant: impl Serialize) -> String {
     serde_json::json!(constant).as_str().unwrap_or_default().to_owned()
 }
 
-/// `consumerStatus`. RocketMQ's tool writes a file for each member, and has its path in the last column.
+/// Prints the output of `consumerStatus`. RocketMQ's tool writes a file for each member and has its path in the last
+/// column, which is `N/A` here.
 pub(super) async fn status(cluster: &Cluster, group: String) -> Result<()> {
     let details = groups::show(cluster.clone(), ShowGroup { group }).await?;
     if details.members.is_empty() {
@@ -123,7 +124,7 @@ pub(super) async fn status(cluster: &Cluster, group: String) -> Result<()> {
     Ok(())
 }
 
-/// `producerConnection`, whose table has no header.
+/// Prints the output of `producerConnection`, whose table has no header.
 pub(super) async fn producers(cluster: Cluster, args: ProducersArgs) -> Result<()> {
     let members = groups::producers(cluster.clone(), args).await?;
     if members.is_empty() {
@@ -165,7 +166,7 @@ pub(super) async fn reset(cluster: Cluster, args: ResetArgs, lines: ResetLines) 
     Ok(())
 }
 
-/// `getConsumerConfig`
+/// Prints the output of `getConsumerConfig`.
 pub(super) async fn config(cluster: &Cluster, group: &str) -> Result<()> {
     groups::settings(cluster, group).await?;
     let configs = cluster.admin.group_configs(group).await?;

@@ -1,4 +1,4 @@
-//! The lines of the commands that send and look up messages.
+//! The output of the `mqadmin` commands that send and look up messages.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -52,7 +52,7 @@ fn print_with_offset_id(cluster: &Cluster, message: Received) -> Result<()> {
     print_message(cluster, message)
 }
 
-/// RocketMQ's tool writes the body to a file. This prints it, as that tool does with `-f`.
+/// Prints a message with its body, as RocketMQ's tool does with `-f`. By default that tool writes the body to a file.
 fn print_message(cluster: &Cluster, message: Received) -> Result<()> {
     let it = unpacked(cluster, message)?;
     warn_if_packed(cluster, &it);
@@ -80,7 +80,7 @@ pub(super) async fn by_key(mut cluster: Cluster, args: FindMessages) -> Result<(
     let find = words!("message find {} --key {}", args.topic, args.key);
     let Partial { data: found, outcome } = messages::find(cluster.clone(), args).await?;
     outcome?;
-    // A waiting message has no queue and offset in its topic yet.
+    // A scheduled or half message has no queue and offset in its topic yet.
     let (waiting, stored): (Vec<_>, Vec<_>) = found.iter().partition(|message| message.state.is_some());
     let table = Table::begin(" ", [("#Message ID", -50), ("#QID", 4), ("#Offset", 40)]);
     stored.iter().for_each(|it| table.row([&it.id, &it.queue, &it.offset]));
@@ -90,7 +90,7 @@ pub(super) async fn by_key(mut cluster: Cluster, args: FindMessages) -> Result<(
     Ok(())
 }
 
-/// A table for each send, and then one for each consumer group with its finished deliveries.
+/// Prints a message's trace: a table for each send, then one for each consumer group with its finished deliveries.
 pub(super) async fn trace(cluster: Cluster, args: TraceMessage) -> Result<()> {
     let events = trace::trace(cluster, args).await?;
     let mut deliveries = BTreeMap::<_, Vec<&TraceEvent>>::new();

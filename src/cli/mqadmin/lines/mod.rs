@@ -24,11 +24,11 @@ use crate::admin::Cluster;
 use crate::cli::support::command::{Change, Confirm};
 use crate::cli::support::connect::ClusterArgs;
 
-/// How a command gets RocketMQ's lines.
+/// How a command produces the output of RocketMQ's tool.
 pub(super) enum Lines {
-    /// It reads them from the brokers that `-c` and `-b` choose.
+    /// Query the brokers that `-c` and `-b` select.
     Read(Brokers, Reading),
-    /// It runs the operation of its `metaq` command line, and prints the result.
+    /// Run the operation of the translated `metaq` command line, and print its result.
     Result(Operation),
 }
 
@@ -73,7 +73,7 @@ pub(super) enum Operation {
 }
 
 impl Lines {
-    /// `None` for a command that prints metaq's format.
+    /// The output of `command`; `None` if it prints in metaq's format.
     pub(super) fn of(command: &Mqadmin) -> Option<Lines> {
         Operation::of(command).map(Lines::Result).or_else(|| Lines::read_by(command))
     }
@@ -125,12 +125,12 @@ impl Lines {
         Some(Lines::Read(Brokers { cluster: cluster.map(trimmed), broker: broker.map(trimmed) }, reading))
     }
 
-    /// Whether they report a change, which has to be made first.
+    /// Whether the output reports a change, which has to be made first.
     pub(super) fn follow_a_change(&self) -> bool {
         matches!(self, Lines::Read(_, Reading::TopicUpdated(_) | Reading::TopicDeleted(_) | Reading::GroupUpdated(_)))
     }
 
-    /// `words` is the command's `metaq` command line.
+    /// Prints the output. `words` is the translated `metaq` command line.
     pub(super) fn print(self, nameservers: Option<String>, words: &[String]) -> Result<ExitCode> {
         match self {
             Lines::Read(Brokers { cluster, broker }, reading) => {
@@ -226,7 +226,7 @@ impl Operation {
     }
 }
 
-/// Reads the arguments of a `metaq` command. A wrong value ends the process with a usage error, as it does there.
+/// Parses the arguments of a `metaq` command. An invalid value exits with a usage error, as in that command.
 fn parse<A: Args>(arguments: &[String]) -> A {
     let command = A::augment_args(clap::Command::new("metaq").no_binary_name(true));
     A::from_arg_matches(&command.get_matches_from(arguments)).unwrap_or_else(|error| error.exit())
@@ -236,7 +236,7 @@ async fn masters(cluster: &Cluster) -> Result<Vec<String>> {
     Ok(cluster.admin.brokers().await?.into_iter().filter_map(|mut broker| broker.broker_addrs.remove(&0)).collect())
 }
 
-/// As the tool repeats the attributes of a change.
+/// Formats attributes as RocketMQ's tool echoes them after a change: `{+key=value}`.
 fn changed_attributes(attributes: &BTreeMap<String, String>) -> String {
     map_text(attributes.iter().map(|(key, value)| (format!("+{key}"), value)))
 }

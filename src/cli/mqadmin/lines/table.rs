@@ -9,7 +9,7 @@ use crate::env::Millis;
 /// Stands for a missing value, so that a line keeps its number of columns.
 pub(super) const UNKNOWN: &str = "N/A";
 
-/// A table whose header is printed.
+/// A fixed-width table whose header has been printed.
 pub(super) struct Table<const N: usize> {
     gap: &'static str,
     widths: [isize; N],
@@ -36,23 +36,23 @@ impl<const N: usize> Table<N> {
     }
 }
 
-/// Such as `2026-11-30 12:30:05,123`.
+/// Formats a local time such as `2026-11-30 12:30:05,123`.
 pub(super) fn time_with_millis(time: Millis) -> String {
     time_text(time, Zone::LOCAL).replace('.', ",")
 }
 
-/// Such as `2026-11-30 12:30:05`.
+/// Formats a local time such as `2026-11-30 12:30:05`.
 pub(super) fn time_in_seconds(time: Option<Millis>) -> String {
     let text = time.map(|time| time_text(time, Zone::LOCAL));
     text.as_deref().and_then(|text| text.split('.').next()).unwrap_or(UNKNOWN).to_owned()
 }
 
-/// As Java prints a map.
+/// Formats pairs as Java prints a map: `{a=1, b=2}`.
 pub(super) fn map_text(pairs: impl IntoIterator<Item = (impl Display, impl Display)>) -> String {
     format!("{{{}}}", Vec::from_iter(pairs.into_iter().map(|(key, value)| format!("{key}={value}"))).join(", "))
 }
 
-/// As Java prints a list.
+/// Formats items as Java prints a list: `[a, b]`.
 pub(super) fn list_text(items: &[String]) -> String {
     format!("[{}]", items.join(", "))
 }

@@ -1,4 +1,4 @@
-//! The lines of the commands on topics.
+//! The output of the `mqadmin` commands for topics.
 
 use std::collections::BTreeSet;
 
@@ -42,7 +42,7 @@ async fn brokers_and_groups(cluster: &Cluster, topic: &str) -> Result<Option<(Ve
     }
 }
 
-/// `topicList -c`
+/// Prints the output of `topicList -c`.
 pub(super) async fn groups(cluster: &Cluster) -> Result<()> {
     let topics = listed_topics(cluster).await?;
     let table = Table::begin("  ", [("#Cluster Name", -20), ("#Topic", -64), ("#Consumer Group", 0)]);
@@ -63,7 +63,7 @@ pub(super) async fn route(cluster: &Cluster, topic: &str) -> Result<()> {
     Ok(())
 }
 
-/// `topicRoute -l`
+/// Prints the output of `topicRoute -l`.
 pub(super) async fn queues(cluster: &Cluster, topic: &str) -> Result<()> {
     let mut route = cluster.route(topic).await?;
     route.queue_datas.sort_by(|one, other| one.broker_name.cmp(&other.broker_name));
@@ -118,11 +118,11 @@ pub(super) async fn status(cluster: &Cluster, topic: &str) -> Result<()> {
     Ok(())
 }
 
-/// `statsAll`
+/// Prints the output of `statsAll`.
 pub(super) async fn traffic(cluster: &Cluster, only: Option<String>) -> Result<()> {
     let topics = match only {
         Some(topic) => {
-            // A named topic must not be passed over in silence.
+            // Fail if the named topic is missing or forbidden. The loop below would skip it silently.
             cluster.route(&topic).await?;
             cluster.admin.groups_of_topic(&topic).await?;
             cluster.name_lost_brokers().await;
@@ -176,7 +176,7 @@ async fn counted(cluster: &Cluster, brokers: &[BrokerData], name: &str, key: &st
     Ok((format!("{rate:.2}"), sum))
 }
 
-/// `updateOrderConf -m get`
+/// Prints the output of `updateOrderConf -m get`.
 pub(super) async fn key_queues(cluster: Cluster, args: OrderTopic) -> Result<()> {
     let topic = args.topic.clone();
     let queues = order(cluster, args).await?.unwrap_or_default();

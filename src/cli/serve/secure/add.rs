@@ -27,7 +27,7 @@ pub struct AddArgs {
     host: Node,
     /// The folder of `metaq secure init`
     dir: PathBuf,
-    /// Print the line of a member of this replica group, in place of that of a node with a NameServer
+    /// Print the start line of a member of this replica group, without a NameServer
     #[arg(long, value_name = "NAME")]
     broker_name: Option<String>,
     /// Print the line of a standby at a second site. Its certificate also serves after a take-over
@@ -48,7 +48,7 @@ pub struct AddArgs {
     json: bool,
 }
 
-/// The folder gets no admin.secret: a further host copies the cluster's users.
+/// Runs `metaq secure add`. The folder gets no admin.secret, because an added host replicates the cluster's users.
 pub fn add(args: &AddArgs) -> Result<ExitCode> {
     let env = real::env();
     let folder = args.dir.join(args.host.label());
@@ -137,7 +137,7 @@ impl AddArgs {
                     if is_listed { peers.to_owned() } else { format!("{peers};{}", self.host.address()) },
                 ));
                 if self.standby {
-                    // An IPv6 address is no name for a standby.
+                    // A standby's name cannot have the colons of an IPv6 address.
                     flags.push(("--standby", self.host.host.replace(':', "-")));
                 }
             }
@@ -153,8 +153,8 @@ fn read(env: &Env, file: &Path) -> Result<String> {
     String::from_utf8(env.disk.read_to_end(file, FILE_BYTES_MAX).with_context(unreadable)?).with_context(unreadable)
 }
 
-/// The flag's, or else that of `secure init`, which is only for the replica groups of `metaq up`. Up to 0.5.0, `secure init`
-/// did not record it.
+/// The service address: that of the flag, or else that of `secure init`, which applies only to the replica groups of
+/// `metaq up`. Up to 0.5.0, `secure init` did not record it.
 fn service_address(env: &Env, args: &AddArgs) -> Result<Option<Node>> {
     if args.service_address.is_some() {
         return Ok(args.service_address.clone());
@@ -197,7 +197,7 @@ fn shared_names(env: &Env, args: &AddArgs) -> Result<Vec<String>> {
     names.map(|it| name(it).map_err(|why| anyhow!("{}: `{it}`: {why}", file.display()))).collect()
 }
 
-/// Those in the folders of the other hosts, which have to agree.
+/// Reads the inner credentials from the other hosts' folders. Fails unless they are all the same.
 fn inner_credentials(env: &Env, dir: &Path) -> Result<String> {
     let files = env.disk.read_dir(dir)?.into_iter().map(|entry| dir.join(entry.name).join(INNER_CREDENTIALS));
     let mut all =

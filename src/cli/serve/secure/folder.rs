@@ -27,15 +27,15 @@ const NEEDED: [(&str, &str); 4] = [
 const REMEMBERED: &str = "secrets/secure-dir";
 const PATH_BYTES_MAX: usize = 4096;
 
-/// A node only reads it.
+/// The folder of `--secure-dir`, with a node's certificates and secrets. The node only reads it.
 pub(super) struct NodeFolder {
     path: PathBuf,
-    /// The file that has yet to hold the path.
+    /// The file in the data directory to save `path` in; `None` if it is saved already.
     note: Option<PathBuf>,
 }
 
 impl NodeFolder {
-    /// The one that is `given`, or else the one that the data directory was last started with.
+    /// Opens the `given` folder, or else the one that the data directory was last started with.
     pub(super) fn of(env: &Env, data: &Path, given: Option<&Path>) -> Result<Option<NodeFolder>> {
         let note = data.join(REMEMBERED);
         let read = env.disk.exists(&note).then(|| env.disk.read_to_end(&note, PATH_BYTES_MAX)).transpose();
@@ -50,7 +50,7 @@ impl NodeFolder {
         Ok(Some(NodeFolder { note: (remembered.as_ref() != Some(&path)).then_some(note), path }))
     }
 
-    /// From now on the data directory starts with this folder.
+    /// Saves the folder's path in the data directory, so that later starts need no `--secure-dir`.
     pub(super) async fn remember(&self, env: &Env) -> Result<()> {
         if let Some(note) = &self.note {
             private_file::save(&*env.disk, note, format!("{}\n", self.path.display()).as_bytes()).await?;
@@ -58,12 +58,12 @@ impl NodeFolder {
         Ok(())
     }
 
-    /// Only the first start needs it.
+    /// The file with the administrator's secret. Only the first start needs it.
     pub(super) fn admin_file(&self) -> PathBuf {
         self.path.join(ADMIN_SECRET)
     }
 
-    /// The settings that name its files, as `key=value`.
+    /// The settings that name the folder's files, as `key=value`.
     pub(super) fn settings(&self) -> Vec<String> {
         let pair = |(file, key): (&str, &str)| {
             let mut line = String::new();

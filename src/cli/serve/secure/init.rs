@@ -1,4 +1,4 @@
-//! `metaq secure init`: makes what the nodes of a secure cluster share, and prints their start lines.
+//! `metaq secure init`: creates the certificates and secrets of a secure cluster, and prints each node's start line.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -26,15 +26,15 @@ use crate::server::{new_inner_credentials, new_secret};
 /// The name of the context in the `connect` line.
 pub(super) const CONTEXT: &str = "cluster";
 pub(super) const AUTHORITY_KEY: &str = "ca.key";
-/// Holds the list of NameServers, for the lines of later hosts.
+/// The file with the list of NameServers, for the start lines of hosts that are added later.
 pub(super) const PEERS: &str = "peers";
-/// Holds the names that all certificates have, such as the balancer's, one on each line.
+/// The file with the names that all certificates have, such as the load balancer's, one per line.
 pub(super) const SHARED_NAMES: &str = "names";
-/// Holds the service address, or nothing.
+/// The file with the service address; empty if there is none.
 pub(super) const SERVICE_ADDRESS: &str = "service-address";
 const NAMESERVER_PORT: u16 = 9876;
 pub(super) const BROKER_PORT: usize = 10911;
-/// From the broker's port of one node to that of the next on the same host.
+/// The offset between the broker ports of nodes on the same host.
 const PORTS_BETWEEN: usize = 10;
 
 /// Prepare a cluster with TLS and users: init, add
@@ -77,7 +77,7 @@ struct InitArgs {
 
 #[derive(Clone, Debug)]
 pub(super) struct Node {
-    /// An IPv6 address has no brackets.
+    /// The host name or IP address. An IPv6 address has no brackets.
     pub host: String,
     pub port: Option<u16>,
 }
@@ -121,7 +121,7 @@ impl Node {
         with_port(&self.host, self.port())
     }
 
-    /// The name of its folder.
+    /// The name of the node's folder.
     pub(super) fn label(&self) -> String {
         self.host.replace(':', "_") + &self.port.map_or_else(String::new, |port| format!("-{port}"))
     }
@@ -144,7 +144,7 @@ impl NewFile {
     }
 }
 
-/// A new certificate for these names, and the files that all nodes have.
+/// The files of one node: a new certificate for `names`, its key, and the `shared` files.
 pub(super) fn node_files(
     authority: &Authority,
     folder: &Path,
@@ -188,7 +188,7 @@ impl InitArgs {
         Ok(files)
     }
 
-    /// The words that start the node at this place of the list.
+    /// The command line that starts the node at index `at` of `--hosts`.
     fn start_line(&self, at: usize) -> Vec<String> {
         let node = &self.hosts[at];
         let on_its_host = |nodes: &[Node]| nodes.iter().filter(|other| other.host == node.host).count();
@@ -285,7 +285,7 @@ pub(super) fn create_all(env: &Env, files: &[NewFile]) -> Result<()> {
     Ok(())
 }
 
-/// Fails if the file exists.
+/// Creates and syncs a file. Fails if it exists.
 async fn create(disk: &dyn Disk, NewFile { path, content, is_private }: &NewFile) -> std::io::Result<()> {
     path.parent().map_or(Ok(()), |folder| disk.create_dir_all(folder))?;
     let file = if *is_private { disk.create_private(path)? } else { disk.open(path, OpenMode::CreateNew)? };

@@ -40,29 +40,31 @@ pub struct SecureArgs {
 
 /// Where a secure data directory has its secrets.
 pub struct Secrets {
-    /// Without one, the node makes its own.
+    /// The folder of `--secure-dir`. Without one, the node creates its own secrets.
     folder: Option<NodeFolder>,
     admin_file: PathBuf,
 }
 
 impl Secrets {
-    /// `None` unless they are asked for now or were before: a forgotten flag must not open the data to everybody.
+    /// The secrets of `metaq up`; `None` unless this start or an earlier one was secure. A forgotten flag must not turn
+    /// security off.
     pub fn of(env: &Env, data: &Path, args: &SecureArgs) -> Result<Option<Secrets>> {
         let folder = NodeFolder::of(env, data, args.secure_dir.as_deref())?;
         let own = data.join("secrets").join(ADMIN);
-        // A node that was secure by itself has its administrator already.
+        // A node that has run with `--secure` already has its administrator.
         let has_own = env.disk.exists(&own);
         let admin_file = folder.as_ref().filter(|_| !has_own).map_or(own, NodeFolder::admin_file);
         Ok((args.secure || has_own || folder.is_some()).then_some(Secrets { folder, admin_file }))
     }
 
-    /// Those of the folder that is `given`, or that the store was last started with.
+    /// The secrets in the `given` folder, or else in the one that the store was last started with.
     pub fn in_folder(env: &Env, store: &Path, given: Option<&Path>) -> Result<Option<Secrets>> {
         let folder = NodeFolder::of(env, store, given)?;
         Ok(folder.map(|folder| Secrets { admin_file: folder.admin_file(), folder: Some(folder) }))
     }
 
-    /// Call it once the store is known to be usable: one that is refused stays as it is.
+    /// Saves the folder's path in the data directory. Call it once the store is known to be usable, so that a refused
+    /// store stays unchanged.
     pub async fn remember(&self, env: &Env) -> Result<()> {
         match &self.folder {
             Some(folder) => folder.remember(env).await,
@@ -70,7 +72,7 @@ impl Secrets {
         }
     }
 
-    /// What they set, as `key=value`. `--set` overrides it.
+    /// The settings that turn security on, as `key=value`. `--set` overrides them.
     pub fn settings(&self) -> Vec<String> {
         SETTINGS.map(str::to_owned).into_iter().chain(self.folder.iter().flat_map(NodeFolder::settings)).collect()
     }

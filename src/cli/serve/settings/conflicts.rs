@@ -1,12 +1,12 @@
-//! Traces values that do not go together back to the files that hold them.
+//! Traces conflicting settings back to the files that hold them.
 
 use anyhow::{bail, Result};
 
 use crate::cli::support::layers::Layers;
 use crate::config::broker::{BrokerSettings, Conflict};
 
-/// Gives `settings` the values of `layers`. Earlier releases saved some values with which no broker starts, and their
-/// folders must open: such a value is skipped with a warning.
+/// Applies `layers` to `settings`. Earlier releases saved some values with which a broker cannot start. Their stores
+/// must still open, so such a value is skipped with a warning.
 pub(super) fn apply(mut layers: Layers, settings: &mut BrokerSettings) -> Result<()> {
     let mut located = None;
     while let Some(Conflict { keys, reason }) = conflict_of(&layers, settings) {
@@ -16,7 +16,7 @@ pub(super) fn apply(mut layers: Layers, settings: &mut BrokerSettings) -> Result
         }
     }
     layers.apply(|key, value| settings.set(key, value))?;
-    // A conflict among flags is left to the start.
+    // A conflict that involves no file is reported later, when the broker starts.
     if let Some(located) = located {
         bail!("{located}");
     }

@@ -1,4 +1,4 @@
-//! Tells a flag that was given from its default value.
+//! Distinguishes a flag on the command line from its default value.
 
 use std::ops::{Deref, DerefMut};
 

@@ -29,7 +29,7 @@ pub use self::places::{announce_store, holds_store};
 
 const FAILOVER: &str = "enableFailover";
 
-/// All that a NameServer is started with.
+/// All settings of a NameServer.
 #[derive(Default)]
 pub struct OfNameServer {
     pub settings: NameServerSettings,
@@ -49,7 +49,8 @@ impl OfNameServer {
     }
 }
 
-/// Whether only the NameServer of `up` has this key. Of the keys that both servers have, it gets those of failover.
+/// Whether `key` is a NameServer setting that brokers lack. Of the keys that both have, the NameServer of `up` gets
+/// those of failover.
 fn is_only_nameservers(key: &str) -> bool {
     let has = |listed: Vec<(String, String)>| listed.iter().any(|(known, _)| known == key);
     has(nameserver_keys()) && !has(keys::list(&BrokerSettings::default()))
@@ -111,7 +112,8 @@ pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
     Ok(settings)
 }
 
-/// The settings of a broker of `metaq up`: `defaults`, what requests saved in its store, the environment, and `--set`.
+/// The settings of a broker of `metaq up`. In rising precedence: `defaults`, the run-time changes saved in its store,
+/// the environment, and `--set`.
 pub fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_peers: bool) -> Result<BrokerSettings> {
     let sets = Layers::sets(sets)?;
     let mut variables = environment::of_broker()?;
@@ -138,14 +140,15 @@ pub fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_peers: b
     Ok(settings)
 }
 
-/// Apache's servers read this file without being told to.
+/// Defaults `tls.config.file` to the file that Apache's servers read, if it exists.
 fn default_tls_file(layers: &mut Layers) {
     if layers.last("tls.config.file").is_none() && real::env().disk.exists(Path::new(APACHE_TLS_FILE)) {
         layers.flag("the default", "tls.config.file", APACHE_TLS_FILE);
     }
 }
 
-/// Where Apache looks for `plain_acl.yml`; without an installation of Apache's, beside the settings file.
+/// Defaults `aclFile` to where Apache looks for `plain_acl.yml`. Without a RocketMQ home, it is beside the settings
+/// file.
 fn default_acl_file(layers: &mut Layers, settings_file: Option<&Path>) {
     let is_on = |key| layers.last(key).is_some_and(|value| value.eq_ignore_ascii_case("true"));
     if !layers.last("aclFile").unwrap_or_default().is_empty()
@@ -170,7 +173,7 @@ fn in_store(config: BrokerConfig, root: &Path) -> BrokerSettings {
     BrokerConfig { store_path_root_dir: root.display().to_string(), ..config }.into()
 }
 
-/// Where requests saved their changes while a broker without `-c` last ran on this store.
+/// The file in which a broker without `-c` saves its run-time changes.
 fn saved_path(settings: &BrokerSettings, sets: &Layers, variables: &Layers) -> PathBuf {
     match sets.last("brokerConfigPath").or(variables.last("brokerConfigPath")) {
         None | Some("") => settings.config.settings_path(),
@@ -209,7 +212,7 @@ pub fn nameserver(args: &Given<NameserverArgs>, peers: Option<&str>) -> Result<(
     Ok((all, data))
 }
 
-/// What a NameServer is told at its start: the environment, `--peers`, and `--set`.
+/// Adds `--peers` and `--set` to a NameServer's settings from the environment.
 fn given(mut layers: Layers, peers: Option<&str>, sets: &[String]) -> Result<Layers> {
     if let Some(peers) = peers {
         layers.flag("--peers", "controllerPeers", peers);
@@ -218,8 +221,8 @@ fn given(mut layers: Layers, peers: Option<&str>, sets: &[String]) -> Result<Lay
     Ok(layers)
 }
 
-/// The settings of the NameServer of `metaq up`: what requests saved in its data folder, and its keys among those given. The
-/// caller adds its broker's security settings.
+/// The settings of the NameServer of `metaq up`: the run-time changes saved in its data folder, then its keys in the
+/// environment and the flags. The caller adds the broker's security settings.
 pub fn nameserver_in(data: &Path, peers: Option<&str>, sets: &[String]) -> Result<OfNameServer> {
     let mut sets = given(environment::of_nameserver()?, peers, sets)?;
     sets.retain(|key| ControllerConfig::has(key) || is_only_nameservers(key));
@@ -233,7 +236,7 @@ pub fn nameserver_in(data: &Path, peers: Option<&str>, sets: &[String]) -> Resul
     Ok(all)
 }
 
-/// Replaces `bindAddress` by the address that `flag` names. A `bindAddress` that loses is never dropped silently.
+/// Replaces `bindAddress` by the address that `flag` names, with a warning if it had another explicit value.
 pub fn override_bind_address(bind_address: &mut String, flag: &str, address: SocketAddr) {
     let ip = address.ip().to_string();
     if ![ip.as_str(), "0.0.0.0"].contains(&bind_address.as_str()) {

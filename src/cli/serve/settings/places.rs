@@ -51,7 +51,7 @@ pub fn announce_store(root: &Path, is_new: bool) {
     }
 }
 
-/// The path as seen from any working folder; unchanged if that folder is unknown.
+/// Makes a path absolute. It stays unchanged if the working directory is unknown.
 pub(super) fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
 }

@@ -35,7 +35,7 @@ pub fn with_log_format(command: Command) -> Command {
     command.arg(format.help("Format of the log on standard error"))
 }
 
-/// Takes the format from a parsed command line, if that starts a server.
+/// Sets the log format from `--log-format`, if the command line starts a server.
 pub fn choose_log_format(matches: &ArgMatches) {
     let server = matches.subcommand().filter(|(name, args)| SERVERS.contains(name) && args.subcommand().is_none());
     if server.and_then(|(_, args)| args.get_one::<String>(FORMAT)).is_some_and(|format| format == "json") {
@@ -43,7 +43,7 @@ pub fn choose_log_format(matches: &ArgMatches) {
     }
 }
 
-/// A line of talk as standard error gets it.
+/// Formats an error, warning or hint for standard error, as text or JSON.
 pub fn talk_line(text: &str) -> String {
     if IS_JSON.load(Ordering::Relaxed) {
         json::talk(text)
@@ -55,7 +55,8 @@ pub fn talk_line(text: &str) -> String {
 /// Logs events of `level` and above, unless `METAQ_LOG` chooses others. Only the first call of a process counts.
 pub fn start_logging(level: &str) {
     let filter = EnvFilter::try_from_env("METAQ_LOG").unwrap_or_else(|_| EnvFilter::new(level));
-    // openraft logs every failed heartbeat. The controller says once what matters.
+    // openraft logs every failed heartbeat, so its log is off by default. The controller logs the important events
+    // once.
     let is_asked_for = std::env::var("METAQ_LOG").is_ok_and(|chosen| chosen.contains("openraft"));
     let filter = "openraft=off".parse().into_iter().filter(|_| !is_asked_for).fold(filter, EnvFilter::add_directive);
     let log = tracing_subscriber::fmt()
@@ -63,7 +64,7 @@ pub fn start_logging(level: &str) {
         .with_ansi(std::env::var_os("NO_COLOR").is_none() && io::stderr().is_terminal())
         .fmt_fields(EscapedFields)
         .with_writer(io::stderr)
-        // The report of a closed standard error would go there, and panic.
+        // The report of a failed write to standard error would itself go there, and panic.
         .log_internal_errors(false);
     let without_actors = filter_fn(|metadata| !is_actor_span(metadata));
     let _ = if IS_JSON.load(Ordering::Relaxed) {

@@ -14,10 +14,10 @@ use std::sync::OnceLock;
 use self::log::talk_line;
 pub use self::log::{choose_log_format, start_logging, with_log_format};
 
-/// The first such reason. Global, as standard output is.
+/// The first error in writing to standard output, other than a closed pipe. Global, as standard output is.
 static UNWRITTEN: OnceLock<io::Error> = OnceLock::new();
 
-/// Whether a write of data has succeeded.
+/// Whether a write to standard output succeeded. Records an error other than a closed pipe for [`all_written`].
 pub fn written(result: io::Result<()>) -> bool {
     let Err(error) = result else { return true };
     if error.kind() != io::ErrorKind::BrokenPipe {
@@ -26,12 +26,12 @@ pub fn written(result: io::Result<()>) -> bool {
     false
 }
 
-/// An error if data is missing from standard output that somebody wanted.
+/// Fails if a write to standard output has failed, other than on a closed pipe.
 pub fn all_written() -> anyhow::Result<()> {
     UNWRITTEN.get().map_or(Ok(()), |error| Err(anyhow::anyhow!("cannot write to standard output: {error}")))
 }
 
-/// Writes a line of data as it is; `false` if nobody reads any more.
+/// Writes a line to standard output without escaping; `false` if the write failed, as on a closed pipe.
 pub fn write_data(line: &[u8]) -> bool {
     let mut out = io::stdout().lock();
     written(out.write_all(line).and_then(|()| out.write_all(b"\n")))
@@ -42,7 +42,7 @@ pub fn write_talk(text: &str) {
     let _ = writeln!(io::stderr(), "{}", talk_line(text));
 }
 
-/// Prints a line of data.
+/// Prints a line of data to standard output.
 macro_rules! say {
     ($($text:tt)*) => {{
         let line = $crate::admin::text::data_line(&std::fmt::format(format_args!($($text)*)));
@@ -50,7 +50,7 @@ macro_rules! say {
     }};
 }
 
-/// Prints a line of talk: errors, hints, warnings.
+/// Prints an error, warning or hint to standard error.
 macro_rules! tell {
     ($($text:tt)*) => {{
         $crate::cli::support::output::write_talk(&std::fmt::format(format_args!($($text)*)));

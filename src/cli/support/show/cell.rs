@@ -3,13 +3,13 @@
 use crate::admin::record::{Body, Cell, Listing, Pairs};
 use crate::admin::text::{self, time_text, Zone};
 
-/// The most characters of a body that a table shows.
+/// The maximum number of characters of a body that a table shows.
 const SHORT_BODY_CHARS: usize = 60;
-/// Enough for one more: a character has at most four bytes.
+/// The bytes needed to tell whether a body exceeds [`SHORT_BODY_CHARS`]. A character has at most four bytes.
 pub(super) const SHORT_BODY_BYTES: usize = 4 * (SHORT_BODY_CHARS + 1);
 
 impl Cell {
-    /// For eyes, with times in `zone`.
+    /// Formats the value for a human reader, with times in `zone`.
     pub fn human(&self, zone: Zone) -> String {
         match self {
             Cell::None => "-".to_owned(),
@@ -31,7 +31,8 @@ impl Cell {
         }
     }
 
-    /// For templates: as for eyes, but nothing for what is missing, and on a pipe bodies as they are.
+    /// Formats the value for a template. Unlike in a table, a missing value is empty, and texts and bodies are escaped
+    /// only on a terminal.
     pub fn plain(&self, zone: Zone, terminal: bool) -> Vec<u8> {
         match self {
             Cell::None => Vec::new(),
@@ -42,13 +43,13 @@ impl Cell {
         }
     }
 
-    /// Whether it stands at the right of its column.
+    /// Whether the value is a number, which a table aligns right.
     pub fn is_number(&self) -> bool {
         matches!(self, Cell::Number(_) | Cell::Rate(_))
     }
 }
 
-/// Bytes as text on a terminal: nothing in it moves the cursor.
+/// Converts bytes to text that is safe on a terminal, with control characters escaped.
 pub fn escaped(bytes: &[u8]) -> String {
     text::escaped(&String::from_utf8_lossy(bytes))
 }

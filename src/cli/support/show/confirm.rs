@@ -12,9 +12,9 @@ use crate::admin::text::bounded_line;
 use crate::admin::{Failure, Plan};
 use crate::cli::support::output::tell;
 
-/// The most messages that a question lists.
+/// The maximum number of messages that a confirmation prompt lists.
 const ASKED_ROWS_MAX: usize = 20;
-/// The same of a dry run's table. Its JSON has all.
+/// The maximum number of messages in a dry run's table. Its JSON has all.
 const SHOWN_ROWS_MAX: usize = 100;
 
 /// Options of every command that destroys or moves something.
@@ -31,7 +31,7 @@ pub struct ConfirmArgs {
 }
 
 impl ConfirmArgs {
-    /// Lets an operation drop what will not be printed.
+    /// Sets `limits`, so that the operation can drop rows that will not be printed.
     pub fn limit(&self, limits: &mut Limits) {
         self.list.limit(limits);
         if !self.dry_run {
@@ -41,11 +41,11 @@ impl ConfirmArgs {
         }
     }
 
-    /// Shows a plan's changes as `table` lays them out, asks, and applies it. With `--dry-run` the changes are the command's
-    /// data, and the result is `None`.
+    /// Shows a plan's changes as `table` lays them out, asks for confirmation, and applies the plan. With `--dry-run`
+    /// it only prints the changes to standard output, and returns `None`.
     ///
     /// # Errors
-    /// Also if nobody can be asked, or the answer is no.
+    /// If the plan fails, the user declines, or there is no terminal to prompt at.
     pub async fn apply<C, D>(&self, plan: Plan<C, D>, table: impl FnOnce(C) -> Listing) -> Result<Option<D>> {
         match plan.question {
             Some((what, changes)) if self.dry_run => {
@@ -59,7 +59,8 @@ impl ConfirmArgs {
         plan.apply.await.map(Some)
     }
 
-    /// The same for a plan whose result is its changes. They are printed unless the question has shown them.
+    /// [`ConfirmArgs::apply`] for a plan whose result is its changes. They are printed unless the prompt has shown
+    /// them.
     pub async fn apply_and_list<R: Record>(&self, plan: Plan<Vec<R>, Vec<R>>) -> Result<()> {
         let done = self.apply(plan, Listing::from).await?;
         done.filter(|rows| if rows.is_empty() { self.list.json.json } else { self.yes })

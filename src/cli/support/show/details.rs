@@ -3,7 +3,7 @@
 use super::{bold, escaped, table, Screen};
 use crate::admin::record::{Cell, Listing};
 
-/// Of the one row of `record`.
+/// Formats `record`, a listing with one row, as lines.
 pub fn lines(record: &Listing, screen: Screen) -> Vec<String> {
     let fields =
         || record.columns.iter().map(|column| column.title).zip(&record.rows[0]).filter(|(title, _)| !title.is_empty());

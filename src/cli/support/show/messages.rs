@@ -6,7 +6,7 @@ use crate::admin::messages::bodies::BodyArg;
 use crate::admin::messages::records::Message;
 use crate::admin::record::Listing;
 
-/// With the columns that `body` asks for, and those of dead letters if they have them.
+/// Lists messages, without the optional columns that neither `body` nor any message needs.
 pub fn message_listing(messages: Vec<Message>, body: BodyArg) -> Listing {
     let has = |field: fn(&Message) -> bool| messages.iter().any(field);
     let optional = [
@@ -21,7 +21,7 @@ pub fn message_listing(messages: Vec<Message>, body: BodyArg) -> Listing {
         .fold(messages.into(), |listing: Listing, (key, _)| listing.without(key))
 }
 
-/// The same with long bodies cut, if it is for eyes.
+/// [`message_listing`], with long bodies truncated if the output is a table.
 pub fn message_table(messages: Vec<Message>, body: BodyArg, list: &ListArgs) -> Listing {
     let mut listing = message_listing(messages, body);
     if list.is_table() {

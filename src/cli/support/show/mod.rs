@@ -25,7 +25,7 @@ use crate::admin::cluster::Limits;
 use crate::admin::record::{Listing, Record};
 use crate::admin::text::{append_json, Zone};
 
-/// How a list is to be printed.
+/// The output options of a command that prints a list.
 #[derive(Clone, Debug, Default, Args)]
 pub struct ListArgs {
     #[command(flatten)]
@@ -36,20 +36,22 @@ pub struct ListArgs {
 }
 
 impl ListArgs {
-    /// Whether it is for eyes.
+    /// Whether the output is a table, and not JSON or a template.
     pub fn is_table(&self) -> bool {
         !self.json.json && self.format.is_none()
     }
 
-    /// Lets an operation drop what will not be printed.
+    /// Sets `limits`, so that the operation can drop the part of a body that will not be printed.
     pub fn limit(&self, limits: &mut Limits) {
         if self.is_table() {
             limits.listed_body_bytes = cell::SHORT_BODY_BYTES;
         }
     }
 
+    /// Prints the records in the chosen format.
+    ///
     /// # Errors
-    /// If the template names a column that is not there.
+    /// If the template names an unknown column.
     pub fn print(&self, records: impl Into<Listing>) -> Result<()> {
         self.print_listing(&records.into())
     }
@@ -70,7 +72,7 @@ impl ListArgs {
     }
 }
 
-/// How one thing is to be printed.
+/// The `--json` option.
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub struct JsonArg {
     /// Print JSON; times are milliseconds since 1970
@@ -79,7 +81,7 @@ pub struct JsonArg {
 }
 
 impl JsonArg {
-    /// For eyes, the fields with the `hidden` keys are left out.
+    /// Prints one record. Without `--json`, the fields with the `hidden` keys are left out.
     pub fn print(self, record: impl Record, hidden: &[&str]) {
         if self.json {
             print_json(&record);
@@ -90,7 +92,7 @@ impl JsonArg {
     }
 }
 
-/// Prints a value as one line; `false` if nobody reads any more.
+/// Prints a value as one line of JSON; `false` if the write failed, as on a closed pipe.
 pub fn print_json(value: &impl Serialize) -> bool {
     let mut line = Vec::new();
     append_json(&mut line, value, usize::MAX);
@@ -103,10 +105,10 @@ fn print_lines(lines: Vec<String>) {
     }
 }
 
-/// Who reads standard output.
+/// The properties of standard output that affect formatting.
 #[derive(Clone, Copy, Debug)]
 pub struct Screen {
-    /// The zone of times that people type and read.
+    /// The time zone in which times are shown.
     pub zone: Zone,
     /// Standard output is a terminal that shows bold and colours.
     styled: bool,

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use crate::env::Clock;
 
-/// How often the line changes.
+/// The interval between redraws of the line.
 const PERIOD: Duration = Duration::from_millis(100);
-/// Work that takes less than this is not worth a line.
+/// The line first appears after this time, so that short tasks show none.
 const QUIET: Duration = Duration::from_millis(500);
 const BAR: usize = 24;
 
-/// How far some work is. Its line goes away when it is dropped.
+/// A progress line. Dropping it erases the line.
 pub struct Progress {
     clock: Arc<dyn Clock>,
     what: &'static str,
@@ -23,13 +23,13 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Work on `total` things, if it is known how many.
+    /// Starts tracking `what`. With a `total`, the line has a bar.
     pub fn new(clock: &Arc<dyn Clock>, what: &'static str, total: Option<u64>) -> Progress {
         let shown = io::stderr().is_terminal();
         Progress { clock: Arc::clone(clock), what, total, started: clock.monotonic(), drawn: None, shown }
     }
 
-    /// So much is done.
+    /// Reports that `done` items are finished, and redraws the line if that is due.
     pub fn at(&mut self, done: u64) {
         if !self.shown {
             return;

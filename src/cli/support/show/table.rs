@@ -5,7 +5,7 @@ use crate::admin::record::{Cell, Listing};
 
 /// Blanks between columns.
 const GAP: &str = "  ";
-/// No column but the last is made wider for one long value.
+/// The maximum width that a column is padded to. A longer value overflows its column.
 const WIDTH_MAX: usize = 60;
 
 pub fn lines(listing: &Listing, Screen { zone, styled, .. }: Screen) -> Vec<String> {

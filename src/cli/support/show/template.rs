@@ -6,7 +6,7 @@ use super::Screen;
 use crate::admin::record::{Cell, Listing};
 use crate::admin::Failure;
 
-/// A line with names in it that stand for values.
+/// A parsed `--format` template: text with `{name}` placeholders.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Template {
     pieces: Vec<Piece>,
@@ -15,12 +15,13 @@ pub struct Template {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Piece {
     Text(String),
-    /// The number of a column.
+    /// The index of a column.
     Field(usize),
 }
 
 impl Template {
-    /// Reads one for the rows of `listing`. `{{` is a brace; `\t`, `\n`, `\0` and `\\` are what they are in most languages.
+    /// Parses a template for the rows of `listing`. `{{` is a literal brace; `\t`, `\n`, `\0` and `\\` are the usual
+    /// escapes.
     ///
     /// # Errors
     /// A usage error for a brace that is not closed, and for a name that is no column.
@@ -54,7 +55,7 @@ impl Template {
         Ok(Template { pieces })
     }
 
-    /// A line.
+    /// Renders one row as a line.
     pub fn fill(&self, row: &[Cell], screen: &Screen) -> Vec<u8> {
         let mut line = Vec::new();
         for piece in &self.pieces {

@@ -15,7 +15,7 @@ use crate::admin::text::data_line;
 /// The most bytes of text in a line before escaping, for the message and the fields together.
 const TEXT_BYTES_MAX: usize = 4096;
 
-/// Formats events.
+/// Formats each log event as a line of JSON.
 pub(super) struct JsonLines;
 
 impl<S, N> FormatEvent<S, N> for JsonLines
@@ -35,7 +35,7 @@ where
     }
 }
 
-/// A line that a server writes to standard error beside its log, such as `warning: …`, in the form of the log.
+/// Formats a diagnostic such as `warning: …` as a JSON log line.
 pub(super) fn talk(text: &str) -> String {
     let levels = [("error: ", "ERROR"), ("warning: ", "WARN")];
     let marked = levels.iter().find_map(|(prefix, level)| Some((text.strip_prefix(prefix)?, *level)));
