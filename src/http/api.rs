@@ -26,14 +26,14 @@ use crate::client::{ClientOptions, Credentials};
 use crate::env::real::process::on_blocking_thread;
 
 pub(super) const PREFIX: &str = "/api/v1/";
-/// Operations that run at one time. Each has a thread.
+/// Maximum number of operations that run concurrently. Each has a thread.
 pub(super) const OPERATIONS_MAX: usize = 4;
-/// Those of [`SURVEYS`] that run at one time, beside the others.
+/// Maximum number of concurrent [`SURVEYS`], in addition to the other operations.
 pub(super) const SURVEYS_MAX: usize = 16;
-/// Reads that ask every server, and so wait for a silent one. Their results are small.
+/// Reads that query every server, and so wait for an unresponsive one. Their results are small.
 const SURVEYS: [&str; 4] = ["/health", "/brokers", "/stats", "/replica-groups"];
 const BODY_BYTES_MAX: usize = 1 << 20;
-/// Of a login, which anybody may send.
+/// Maximum body size of a login request, which needs no authentication.
 const LOGIN_BYTES_MAX: usize = 32 << 10;
 /// How long a body may take to arrive, and an operation may wait for its turn.
 const WAIT_LIMIT: Duration = Duration::from_secs(10);
@@ -43,7 +43,7 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     let method = head.method.as_str();
     let path = &head.uri.path()[PREFIX.len() - 1..];
     if (method, path) == ("GET", "/openapi.json") {
-        // Anybody may ask, so it is made only once.
+        // This path needs no login, so the document is generated only once.
         static DOCUMENT: LazyLock<String> = LazyLock::new(|| format!("{}\n", openapi::document()));
         return Ok(reply(StatusCode::OK, "application/json", DOCUMENT.as_str()));
     }
@@ -154,7 +154,7 @@ pub(super) struct SessionState {
     user: Option<String>,
     login_required: bool,
     may_change: bool,
-    /// Of the server.
+    /// The server's version.
     version: &'static str,
 }
 

@@ -15,10 +15,10 @@ pub(super) const LIMITS: Limits =
 
 /// What a route can return.
 pub(super) trait Data {
-    /// The type whose schema describes it.
+    /// The type whose JSON schema describes the result.
     type Described: JsonSchema;
 
-    /// It ends soon after it has passed the limit.
+    /// Serializes the result. The output is truncated soon after it exceeds the size limit.
     fn into_json(self) -> Vec<u8>;
 }
 

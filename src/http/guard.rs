@@ -12,7 +12,7 @@ use super::reply::Problem;
 pub(super) struct Peer {
     pub remote: SocketAddr,
     pub local: SocketAddr,
-    /// `false` for plain text although TLS is enforced, which only the exporter's port lets in.
+    /// `false` for a plain-text connection while TLS is enforced. Such a connection can reach only the probes.
     pub meets_tls_mode: bool,
 }
 
@@ -24,7 +24,7 @@ impl Peer {
     }
 }
 
-/// A header's value; empty if it is no text.
+/// A header's value, or an empty string if it is not visible ASCII.
 pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name).map(|value| value.to_str().unwrap_or_default())
 }

@@ -24,7 +24,7 @@ use crate::env::{isolate_connection, spawn, Listener, Stream};
 
 /// Bytes of responses that clients have not read, over all connections.
 pub(super) const UNREAD_BYTES_MAX: usize = 64 << 20;
-/// Responses up to this size need no room, so health checks pass whatever others hold.
+/// Responses up to this size do not count against [`UNREAD_BYTES_MAX`], so health checks pass even if it is used up.
 const SMALL_BYTES: usize = 64 << 10;
 const CONNECTIONS_MAX: usize = 256;
 const HEAD_BYTES_MAX: usize = 64 << 10;
@@ -60,7 +60,7 @@ async fn serve(site: Arc<Site>, stream: Box<dyn Stream>, purpose: Purpose) -> an
         async move { Ok::<_, Infallible>(with_room(&site, routes::respond(&site, purpose, peer, request).await)) }
     });
     let mut builder = http1::Builder::new();
-    // With `writev`, hyper keeps a body instead of a copy of it, so its room is held until it is written.
+    // With `writev`, hyper keeps the body and not a copy, so the body counts as unread until it is written.
     builder.timer(TokioTimer::new()).header_read_timeout(HEAD_LIMIT).max_buf_size(HEAD_BYTES_MAX).writev(true);
     let mut connection = pin!(builder.half_close(true).serve_connection(TokioIo::new(Io(stream)), service));
     for _ in 0..2 {
@@ -72,7 +72,8 @@ async fn serve(site: Arc<Site>, stream: Box<dyn Stream>, purpose: Purpose) -> an
     Ok(())
 }
 
-/// Counts a large body until it is written. One that is larger than all room goes out alone.
+/// Counts a large body against [`UNREAD_BYTES_MAX`] until it is written, or responds with 429 if it does not fit. A
+/// body larger than the limit takes the whole budget.
 fn with_room(site: &Site, reply: Reply) -> Response<Full<Bytes>> {
     let len = reply.body().len();
     let kib = if len <= SMALL_BYTES { 0 } else { len.min(UNREAD_BYTES_MAX) >> 10 };

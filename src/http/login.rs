@@ -22,7 +22,7 @@ use crate::server::new_secret;
 
 pub(super) const COOKIE: &str = "metaq_session";
 const SESSION_LIFETIME: Duration = Duration::from_secs(12 * 3600);
-/// How long the brokers' word on credentials, or on needing none, is believed.
+/// How long the brokers' verdict is cached: that credentials are valid, or that none are needed.
 const VERDICT_LIFETIME: Duration = Duration::from_secs(30);
 /// How often refused logins from one address are logged.
 const LOG_EVERY: Duration = Duration::from_secs(1);
@@ -36,7 +36,7 @@ pub(crate) enum Protection {
     On {
         has_exceptions: bool,
     },
-    /// It has no broker, and asks one, with these options if they differ from its own TLS settings.
+    /// This process has no broker, so it queries one. It uses these options if they differ from its own TLS settings.
     Unknown(Option<Box<ClientOptions>>),
 }
 
@@ -65,7 +65,7 @@ pub(super) struct Logins {
     protection: Protection,
     /// Whether brokers refused an anonymous request, and when.
     needs_login: Mutex<Option<(bool, Duration)>>,
-    /// By cookie, or by `Authorization` header and address.
+    /// The sessions, keyed by cookie, or by `Authorization` header and address.
     sessions: Mutex<BTreeMap<String, Session>>,
     refusals: Mutex<LogLimit<IpAddr>>,
 }
@@ -138,7 +138,7 @@ pub(super) async fn identify(
     Ok(Some(credentials))
 }
 
-/// Returns the new session's token.
+/// Verifies the credentials and starts a session. Returns its token.
 pub(super) async fn begin(site: &Site, visitor: SocketAddr, credentials: Credentials) -> Result<String, Problem> {
     let credentials = log_in(site, visitor, credentials).await?;
     let token = new_secret(&site.env);
@@ -191,7 +191,7 @@ async fn verify(site: &Site, visitor: SocketAddr, credentials: &Credentials) -> 
     if is_too_long || !is_accepted(site, site.client_for(visitor, Some(credentials.clone()))).await? {
         return Err(wrong_credentials());
     }
-    // If the brokers trust this process's address, their yes says nothing about the visitor.
+    // If the brokers trust this process's address, they accept any secret. A random secret detects that.
     let decoy = Credentials::new(&credentials.user, new_secret(&site.env));
     let decoy = ClientOptions { credentials: Some(decoy), ..site.client.clone() };
     if !site.logins.protection.is_strict() && is_accepted(site, decoy).await? {
@@ -201,8 +201,8 @@ async fn verify(site: &Site, visitor: SocketAddr, credentials: &Credentials) -> 
     Ok(())
 }
 
-/// Refuses a user whom every master knows to have no right at all. Brokers say that only of a large request, so this sends them
-/// one that has no effect.
+/// Refuses a user who has no rights at any master. Brokers report that only for a large request, so this sends them one
+/// that has no effect.
 pub(super) async fn require_any_right(
     site: &Site,
     visitor: SocketAddr,
@@ -219,7 +219,7 @@ pub(super) async fn require_any_right(
 async fn ask_for_any_right(client: &Client) -> Result<(), Problem> {
     let admin = client.admin();
     let mut verdict = Ok(());
-    // If a server is missing, the operation will say so.
+    // If a server is unreachable, the operation itself reports that.
     for broker in admin.brokers().await.unwrap_or_default() {
         let Some(master) = broker.broker_addrs.get(&0) else { continue };
         match admin.change_with(master, request::UNREGISTER_CLIENT, vec![0; SMALL_BODY_BYTES + 1]).await {

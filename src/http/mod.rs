@@ -68,7 +68,7 @@ pub(crate) struct Host {
     /// The names for that certificate.
     pub names: Vec<String>,
     pub protection: Protection,
-    /// Where `metricsExporterType` wants a port, and `metricsPlainText`.
+    /// The address of the metrics port that `metricsExporterType` enables, and the value of `metricsPlainText`.
     pub exporter: Option<(SocketAddr, bool)>,
 }
 
@@ -105,14 +105,14 @@ enum Purpose {
 
 /// The servers of this process, once they have started.
 struct Servers {
-    /// The NameServers that the API asks.
+    /// The NameServers that the API connects to.
     nameservers: String,
     own_nameserver: Option<SocketAddr>,
     nameserver_security: Option<Security>,
     controller: Option<ControllerHandle>,
     standby: Option<StandbySource>,
     brokers: Vec<Watched>,
-    /// Their broker names, each once.
+    /// The distinct broker names of `brokers`.
     groups: Vec<String>,
 }
 
@@ -123,8 +123,8 @@ struct Site {
     entrance: Arc<Entrance>,
     /// How the API connects to the cluster, without credentials.
     client: ClientOptions,
-    /// Names visitors to the brokers. It has the inner credentials only if there is no whitelist: one that holds a reverse
-    /// proxy's address would give every visitor all rights.
+    /// The environment with which the API reports a visitor's address to the brokers. It has the inner credentials only
+    /// if there is no whitelist: one that lists a reverse proxy's address would give every visitor all rights.
     voucher: Env,
     logins: login::Logins,
     servers: OnceLock<Servers>,
@@ -137,7 +137,7 @@ struct Site {
     surveys: Arc<Semaphore>,
     large_definitions: Arc<Semaphore>,
     scrapes: Arc<Semaphore>,
-    /// Room for responses that clients have not read, in KiB.
+    /// The memory budget for responses that clients have not read, in KiB.
     unread: Arc<Semaphore>,
 }
 
@@ -152,13 +152,13 @@ impl Site {
 #[derive(Default)]
 pub(crate) struct Http {
     running: Option<(Box<dyn Executor>, Arc<Site>)>,
-    /// The lines that name them, for standard output.
+    /// Lines for standard output that announce the ports.
     pub lines: Vec<String>,
 }
 
 impl Http {
-    /// Listens at once, so that health checks are answered while a store recovers. With `by_default` it tries the default
-    /// address if `args` names none. `note` gets what the operator should know.
+    /// Opens the ports at once, so that health checks get responses while a store recovers. With `by_default`, it tries
+    /// the default address if `args` names none. `note` receives warnings for the operator.
     pub(crate) async fn start(env: &Env, args: HttpArgs, by_default: bool, host: Host, note: fn(&str)) -> Result<Http> {
         let console =
             args.http.as_deref().or(by_default.then_some(DEFAULT_ADDRESS)).filter(|address| *address != "off");
@@ -209,7 +209,7 @@ impl Http {
     }
 }
 
-/// Runs on the HTTP thread, which then owns the sockets.
+/// Binds the ports and starts serving. Runs on the HTTP thread, which then owns the sockets.
 async fn open(
     env: Env,
     runtime: Handle,

@@ -23,7 +23,7 @@ const NOTES_MAX: usize = 100;
 /// The most messages that one request reads.
 const MESSAGES_MAX: u64 = 1000;
 
-/// Gives the result as JSON.
+/// Runs an operation and returns its result as JSON.
 type Run = Box<dyn Fn(Cluster, ArgMatches) -> LocalBoxFuture<'static, Result<Vec<u8>>> + Send + Sync>;
 
 pub(super) struct Operation {
@@ -32,7 +32,8 @@ pub(super) struct Operation {
     pub command: &'static str,
     pub summary: &'static str,
     pub schema: fn(&mut SchemaGenerator) -> Schema,
-    /// Its arguments, and no others. Parameters are text, so the parser that checks a command's flags checks them too.
+    /// A clap command with only this operation's arguments. Parameters are text, so the parser of the command line
+    /// validates them too.
     arguments: Command,
     run: Run,
 }
@@ -50,7 +51,7 @@ struct WithDryRun<A: Args> {
 #[serde(untagged)]
 #[schemars(inline)]
 enum PlanOrDone<Changes, Done> {
-    /// With `dryRun`.
+    /// The planned changes, returned with `dryRun`.
     Plan(Changes),
     Done(Done),
 }
@@ -86,7 +87,7 @@ impl Operation {
         }
     }
 
-    /// A destructive one. It does not ask: with `dryRun` it returns its plan instead.
+    /// Creates a destructive operation. It needs no confirmation; with `dryRun` it only returns its plan.
     pub(super) fn planned<A, C, D, F>(
         request: &'static str,
         command: &'static str,
@@ -116,7 +117,7 @@ impl Operation {
         )
     }
 
-    /// `Some` if it has this path, with the segment in braces.
+    /// Returns `Some` if `path` matches this route. The inner value is the segment that matches the route's `{…}`.
     pub(super) fn matches<'a>(&self, path: &'a str) -> Option<Option<&'a str>> {
         let mut segments = path.split('/');
         let mut subject = None;
@@ -130,7 +131,7 @@ impl Operation {
         segments.next().is_none().then_some(subject)
     }
 
-    /// Its arguments by the names of their parameters, without the one that is in the path.
+    /// The operation's arguments with their parameter names, except the one that is in the path.
     pub(super) fn parameters(&self) -> Vec<(String, &Arg)> {
         let subject = self.arguments.get_positionals().next().filter(|_| self.path.contains('{')).map(Arg::get_id);
         let name = |arg: &Arg| {
@@ -144,7 +145,7 @@ impl Operation {
         arg.get_action().takes_values() && arg.get_value_names().is_some_and(|names| names[0] == JSON)
     }
 
-    /// Runs on this thread, which must be free to block.
+    /// Runs the operation on this thread, which must be free to block.
     pub(super) fn run(
         &self,
         subject: Option<String>,
@@ -162,7 +163,8 @@ impl Operation {
         Ok(success(&data, notes.0.take()))
     }
 
-    /// No value can pass for a flag: each is joined to its own, or follows `--`.
+    /// Parses the parameters as a command line. No value can be mistaken for a flag: each is joined to its flag with
+    /// `=`, or follows `--`.
     fn parse(&self, subject: Option<String>, mut given: Parameters) -> Result<ArgMatches, Problem> {
         let mut counts = ["max", "last"].into_iter().filter_map(|name| given.get(name)).flatten();
         if self.method == "GET" && counts.any(|count| count.parse::<u64>().is_ok_and(|count| count > MESSAGES_MAX)) {

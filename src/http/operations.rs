@@ -23,10 +23,10 @@ use crate::admin::{
     changes, dead_letters, groups, last_hour, moving, rights, topics, transactions, usage, Cluster, Failure, Partial,
 };
 
-/// Messages that a read of a topic returns at most, unless it says how many.
+/// The default for the maximum number of messages that a read of a topic returns.
 const MESSAGES_DEFAULT: u64 = 100;
 
-/// Names the one operation that no command has. Only the console's charts need it.
+/// Stands in for the command name of the only operation that has no command. Only the console's charts use it.
 pub(super) const LAST_HOUR: &str = "last hour";
 
 #[rustfmt::skip]
@@ -114,7 +114,7 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("POST /users/{name}/revoke", "acl revoke", "Take actions out of a user's entries", rights::revoke),
 ]);
 
-/// A released parameter of a route that changes nothing.
+/// Keeps the `dryRun` parameter, which earlier releases accept, on a route that changes nothing.
 #[derive(Args)]
 struct IdleDryRun {
     /// Has no effect
@@ -178,7 +178,7 @@ async fn send_messages(
     // Only the message that is being sent has a copy of the properties.
     let contents = bodies.into_iter().map(|body| Content { properties: properties.clone(), ..Content::of_body(body) });
     let mut results = JsonArray::new();
-    // All are sent, also if the results do not fit.
+    // All messages are sent, even if their results exceed the size limit.
     send::send(&cluster, &args, contents, |sent| drop(results.push(&sent))).await?;
     Ok(results)
 }

@@ -8,18 +8,19 @@ use serde_json::value::RawValue;
 
 use super::reply::Problem;
 
-/// By name, each with its values.
+/// The values of each parameter, by its name.
 pub(super) type Parameters = BTreeMap<String, Vec<String>>;
 
 /// The value name of an argument whose parameter may be any JSON, or text.
 pub(super) const JSON: &str = "JSON";
 
-/// Values of one request, such as the bodies of a send. Each takes about 400 bytes until its operation ends.
+/// Maximum number of values in one request, such as the bodies of a send. Each takes about 400 bytes until its
+/// operation ends.
 const VALUES_MAX: usize = 100_000;
 /// Longer than the name of any parameter.
 const NAME_BYTES_MAX: usize = 64;
 
-/// A body as reads return it if it is not UTF-8.
+/// A message body that is not UTF-8, in the form in which reads return it.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Binary {

@@ -28,14 +28,15 @@ const STALLED: &str = "the server's thread does not respond";
 const READY: (&str, &str) = ("metaq_ready", "1 if /readyz responds with 200.");
 const BROKERS: (&str, &str) = ("metaq_registered_brokers", "Masters and slaves that this NameServer knows.");
 
-/// Fails only if the servers' thread hangs, which a restart cures. Recovering a store may keep it busy.
+/// `/healthz`: fails only if the servers' thread hangs, which a restart cures. It passes during startup, because
+/// recovering a store may keep that thread busy.
 pub(super) async fn liveness(site: &Site) -> Reply {
     let is_alive = site.servers.get().is_none()
         || matches!(select(site.runtime.spawn(async {}), site.env.clock.sleep(STALL_LIMIT)).await, Either::Left(_));
     verdict((!is_alive).then(|| STALLED.to_owned()))
 }
 
-/// With `?relay`, it also fails where a slave would not relay to its master.
+/// `/readyz`. With `?relay`, it also fails if a broker has no automatic failover, and so would not relay to its master.
 pub(super) async fn readiness(site: &Arc<Site>, query: Option<&str>) -> Result<Reply, Problem> {
     if query == Some("relay") && !brokers(site).all(|broker| broker.node.member().is_some()) {
         return Ok(verdict(Some("a broker here has no automatic failover, so it does not relay".to_owned())));
@@ -49,8 +50,8 @@ pub(super) fn is_balancers(query: Option<&str>, headers: &HeaderMap) -> bool {
     headers.is_empty() || query.is_some_and(|query| query.split('&').any(|word| word == "balancer"))
 }
 
-/// Passes only where the master of `?broker=NAME` serves, with `?any` of any replica group, and otherwise of the first. It asks
-/// on the servers' thread, so a master that hangs fails it.
+/// `/masterz`: passes only if this process serves as the master of `?broker=NAME`, of any replica group with `?any`, or
+/// by default of its first group. The check runs on the servers' thread, so a hung master fails it.
 pub(super) async fn mastership(site: &Site, balancer: Option<IpAddr>, query: Option<&str>) -> Reply {
     let parameters = || query.into_iter().flat_map(|query| query.split('&'));
     let named = parameters().find_map(|pair| pair.strip_prefix("broker="));
@@ -129,17 +130,19 @@ fn failure(site: &Site) -> Option<String> {
     let of_controller = servers.controller.as_ref().and_then(|controller| controller_failure(&controller.status()));
     of_controller.or_else(|| {
         servers.brokers.iter().find_map(|broker| {
-            // One of several groups is stopped when it is retired.
+            // In a process with several replica groups, a stopped broker may only have been retired.
             let is_stopping = || servers.groups.len() == 1 || brokers(site).next().is_none();
             let Some(broker) = broker.upgrade() else { return is_stopping().then(|| "stopping".to_owned()) };
             let standing = broker.node.failover.as_ref().map(|failover| failover.standing());
-            // A further group is formed only when a rolling update has brought it to a second node.
+            // An added replica group forms only once a rolling update reaches a second node, so it must not block that
+            // update.
             let is_further = servers.groups.first() != Some(&broker.node.settings().config.broker_name);
             if is_further && standing.as_ref().is_some_and(|standing| standing.id.is_none()) {
                 return None;
             }
             let of_member = standing.and_then(|standing| standing.why_not_ready()).map(str::to_owned);
-            // Replicas fill their disks together, and consumers have no other address. A master that others can relieve hands over.
+            // Behind a service address, the broker's own failures do not count: replicas fill their disks together, and
+            // consumers have no other address. A master hands over if another member can relieve it.
             let has_one_address =
                 broker.node.failover.is_some() && !broker.node.settings().extra.service_address.is_empty();
             of_member.or_else(|| (!has_one_address).then(|| own_failure(broker.status().runtime_info()))?)
@@ -154,7 +157,7 @@ async fn registered_brokers(site: &Site, nameserver: SocketAddr) -> Option<usize
     Some(clusters.ok()?.broker_addr_table.values().map(|broker| broker.broker_addrs.len()).sum())
 }
 
-/// The certificates and refusals of the NameServer, or those of `metaq console`.
+/// Adds the certificate and refusal metrics of the NameServer, or of `metaq console`.
 fn add_other_guards(report: &mut Report, site: &Site) {
     let Some(servers) = site.servers.get() else { return };
     let (kind, entrance, audit) = match &servers.nameserver_security {
@@ -167,7 +170,7 @@ fn add_other_guards(report: &mut Report, site: &Site) {
     report.set_common_labels(&[]);
 }
 
-/// Figures that the system does not have are left out.
+/// Adds the process metrics, except those that the operating system does not provide.
 fn add_process(report: &mut Report, site: &Site) {
     let id = std::process::id();
     if let Ok(time) = process::cpu_time(id) {

@@ -15,7 +15,7 @@ const POLICY: &str = "default-src 'self'; frame-ancestors 'none'; base-uri 'none
 
 pub(super) type Reply = Response<Vec<u8>>;
 
-/// A response with the headers that all have.
+/// Builds a response with the standard security and cache headers.
 pub(super) fn reply(status: StatusCode, content_type: &'static str, body: impl Into<Vec<u8>>) -> Reply {
     let mut reply = Response::new(body.into());
     *reply.status_mut() = status;
@@ -63,7 +63,7 @@ impl Problem {
         Problem::new(StatusCode::FORBIDDEN, error)
     }
 
-    /// For work that has panicked.
+    /// The error for a task that has panicked.
     pub(super) fn internal() -> Problem {
         Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "internal error; see the server's log")
     }
@@ -82,7 +82,7 @@ impl Problem {
     }
 }
 
-/// An operation's failure.
+/// Maps an operation's error to an HTTP status.
 impl From<anyhow::Error> for Problem {
     fn from(error: anyhow::Error) -> Problem {
         let cause = error.chain().find_map(|cause| cause.downcast_ref::<Error>());

@@ -9,7 +9,8 @@ use super::guard::{self, Peer};
 use super::reply::{reply, Problem, Reply};
 use super::{api, login, pages, probes, Purpose, Site};
 
-/// A response repeats this header of its request. So a load balancer's check can move large packets both ways.
+/// A request header that the response echoes, so that a load balancer's check can test large packets in both
+/// directions.
 const PADDING: &str = "metaq-padding";
 
 pub(super) async fn respond(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<Incoming>) -> Reply {

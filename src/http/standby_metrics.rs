@@ -1,4 +1,4 @@
-//! How far standbys are behind. The leading controller exports that for all of them, and each standby for itself.
+//! Metrics of standby lag. The leading controller exports them for all standbys, and each standby for itself.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use super::Site;
 use crate::frontend::metrics::Report;
 use crate::proto::standby::StandbyLag;
 
-/// A scrape does not wait longer for the servers' thread.
+/// How long a scrape waits for the servers' thread.
 const LIMIT: Duration = Duration::from_secs(1);
 
 const LAG: (&str, &str) = (
