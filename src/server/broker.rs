@@ -1,4 +1,4 @@
-//! A running broker: how it starts and stops.
+//! [`BrokerHandle`]: starts, inspects and stops a broker.
 
 use std::net::SocketAddr;
 use std::pin::pin;
@@ -32,10 +32,11 @@ pub struct BrokerHandle {
 }
 
 impl BrokerHandle {
-    /// Opens the store, recovers it, and serves on `address`. Returns once it has listened and begun to register.
+    /// Opens and recovers the store, and serves on `address`. Returns once the broker listens and has begun to
+    /// register.
     ///
     /// # Errors
-    /// Whatever keeps it from serving, named.
+    /// If the broker cannot start. The error names the cause.
     pub async fn start(env: &Env, config: BrokerConfig, address: SocketAddr) -> Result<Self> {
         BrokerHandle::start_with(env, config.into(), address).await
     }
@@ -43,15 +44,15 @@ impl BrokerHandle {
     /// [`BrokerHandle::start`] with all settings. A wildcard `address` is narrowed to `bindAddress`.
     ///
     /// # Errors
-    /// Whatever keeps it from serving, named.
+    /// If the broker cannot start. The error names the cause.
     pub async fn start_with(env: &Env, settings: BrokerSettings, address: SocketAddr) -> Result<Self> {
         BrokerHandle::start_with_grpc(env, settings, address, None).await
     }
 
-    /// [`BrokerHandle::start_with`] that serves gRPC clients on `grpc`, if that is given, in place of `grpcServerPort`.
+    /// Like [`BrokerHandle::start_with`], but serves gRPC clients on `grpc`, if given, in place of `grpcServerPort`.
     ///
     /// # Errors
-    /// Whatever keeps it from serving, named.
+    /// If the broker cannot start. The error names the cause.
     #[doc(hidden)]
     pub async fn start_with_grpc(
         env: &Env,
@@ -95,8 +96,8 @@ impl BrokerHandle {
         let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let hosts = OwnHosts::resolve(env, config).await?;
         env.look_up_servers(config.name_servers().collect()).await;
-        // First of all: a port that is taken is said before anything is touched, and port 0 becomes the one that clients
-        // are told. What connects meanwhile waits to be accepted.
+        // Bind first: a port conflict is reported before any file is touched, and port 0 resolves to the port to
+        // advertise. Clients that connect meanwhile wait in the backlog.
         let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
         let address = listener.local_addr()?;
         let grpc = match (grpc, SocketAddr::new(address.ip(), extra.grpc_server_port)) {
@@ -143,12 +144,12 @@ impl BrokerHandle {
         self.runs.front.address()
     }
 
-    /// The address clients are told, with a host name resolved.
+    /// The address advertised to clients, with a host name resolved.
     pub fn advertised(&self) -> SocketAddr {
         self.runs.setup.advertised
     }
 
-    /// Where old clients, which use the port two below, are served; `None` if that port was taken.
+    /// The address for clients before RocketMQ 4.5, two ports below the main one; `None` if that port was taken.
     pub fn old_clients_address(&self) -> Option<SocketAddr> {
         self.runs.front.old_clients_address()
     }
@@ -164,7 +165,7 @@ impl BrokerHandle {
         self.tasks.run(&*self.runs.setup.env.clock, Box::pin(self.runs.take_grpc(address))).await?
     }
 
-    /// Completes once its NameServers have been told of it, as it is now.
+    /// Completes once the broker has sent its current state to its NameServers.
     pub async fn registered(&self) {
         let _ = self.runs.present().children.owner.registrar.registered().await;
     }
@@ -174,7 +175,7 @@ impl BrokerHandle {
         self.runs.present().replication.master.as_ref().map(HaMasterHandle::address)
     }
 
-    /// How replication stands.
+    /// The current state of replication.
     pub fn ha_status(&self) -> HaStatus {
         self.runs.present().replication.ha.status()
     }
@@ -186,12 +187,12 @@ impl BrokerHandle {
         report.into_text()
     }
 
-    /// For those that must not keep a stopped broker's files open.
+    /// A weak reference to the broker, which does not keep its files open after it has stopped.
     pub(crate) fn watched(&self) -> Watched {
         Watched(Arc::downgrade(&self.runs))
     }
 
-    /// How it stands in its group; `None` without failover.
+    /// The broker's state in its replica group; `None` without failover.
     #[doc(hidden)]
     pub fn failover_status(&self) -> Option<FailoverStatus> {
         let standing = self.runs.setup.failover.as_ref()?.standing();
@@ -203,19 +204,19 @@ impl BrokerHandle {
         Some(FailoverStatus { standing, counted: ha.quorum().counted(), epochs: ha.epochs(), end, confirmed })
     }
 
-    /// All of its state behind one facade. With failover, that is the state until the broker next opens its store,
-    /// and it stays in memory for as long as this handle.
+    /// The broker's whole state behind one facade. With failover, the facade is current until the broker reopens its
+    /// store, and stays in memory as long as this handle.
     pub fn shared(&self) -> &Arc<Shared> {
         self.facades.of(&self.runs.present())
     }
 
-    /// Why the controllers refuse it, if that is why it has [failed](BrokerHandle::failed).
+    /// The controllers' refusal of this broker, if that is why it has [failed](BrokerHandle::failed).
     #[cfg(feature = "operations")]
     pub(crate) fn start_refusal(&self) -> Option<crate::ha::member::messages::StartRefusal> {
         self.runs.setup.failover.as_ref()?.start_refusal()
     }
 
-    /// Its addresses, settings and role.
+    /// The broker's addresses, settings and role.
     #[cfg(feature = "operations")]
     pub(crate) fn node(&self) -> Arc<crate::actors::state::Node> {
         Arc::clone(&self.backend().node)
@@ -233,11 +234,11 @@ impl BrokerHandle {
         }
     }
 
-    /// Stops from front to back: says goodbye to the NameServers, lets sessions take their last answers, saves the
-    /// config files, flushes and closes the store.
+    /// Stops the broker: unregisters from the NameServers, sends the outstanding responses, saves the config files,
+    /// then flushes and closes the store.
     ///
     /// # Errors
-    /// What could not be saved; the next start recovers it.
+    /// If something could not be saved. The next start recovers it.
     pub async fn stop(self, limit: Duration) -> Result<()> {
         self.tasks.run(&*self.runs.setup.env.clock, Box::pin(self.runs.stop(limit))).await?
     }
@@ -249,7 +250,7 @@ impl BrokerHandle {
     }
 }
 
-/// The facades that were handed out by reference, one for each run in which somebody asked.
+/// The facades that [`BrokerHandle::shared`] has lent out: a linked list with one for each run in which it was called.
 #[derive(Default)]
 struct Facades(OnceLock<Box<(u64, Arc<Shared>, Facades)>>);
 

@@ -65,13 +65,14 @@ impl Children {
         tables.flusher.spawn(MetadataFlusher, arguments, self.supervisor.clone()).await
     }
 
-    /// Starts the actors that write to the log by themselves, and those of a slave.
+    /// Starts the actors that append to the log on their own, and those that a slave needs.
     pub(super) async fn start_writers(&self, delay_file: Saved) -> Result<(), StartError> {
         let Backend { node, log, tables, replication, transactions, role, .. } = &*self.backend;
         let supervisor = || self.supervisor.clone();
         spawn_actor(LogRepair, (node.clone(), log.clone()), Some(supervisor())).await?;
 
-        // The first writer: it looks for a commit that a crash cut in two at the log's end.
+        // This writer starts first, because it checks the log's end for a transaction commit that a crash left half
+        // written.
         let arguments = TransactionArguments {
             node: node.clone(),
             log: log.clone(),
@@ -119,22 +120,22 @@ impl Children {
         self.owner.promotion.spawn(PromotionActor, arguments, supervisor()).await
     }
 
-    /// The last writer. A store that has nothing to do with a bucket needs none.
+    /// Starts the object storage actor, the last writer. A store without a bucket does not need it.
     pub(super) async fn start_tier(&self, follower: Follower) -> Result<(), StartError> {
         let arguments = (self.backend.tier_parts(), follower, self.backend.maintenance.clone());
         self.backend.tier.spawn(TierActor, arguments, self.supervisor.clone()).await
     }
 
-    /// Stops the writers, saves the tables and completes the index. The error is the first thing that was not saved.
+    /// Stops the writers, saves the tables and completes the index. Returns the first error in saving.
     pub(super) async fn stop(&self) -> Result<(), NotApplied> {
         let _ = self.backend.tier.stop().await;
-        // What it could not save is read from the log at the next start.
+        // State that these fail to save is rebuilt from the log at the next start.
         let _ = self.backend.transactions.stop().await;
         let _ = self.backend.tables.ledgers.stop().await;
         let delays = self.owner.delay.stop().await;
         let timer = self.owner.timer.stop().await;
         let tables = self.backend.tables.flusher.flush().await;
-        // What is not indexed now is at the next start.
+        // Records that are not indexed now are indexed at the next start.
         let _ = self.backend.maintenance.drain().await;
         delays.and(timer).and(tables)
     }

@@ -13,7 +13,7 @@ use crate::config::broker::BrokerSettings;
 use crate::config::nameserver::NameServerSettings;
 use crate::env::{Env, TaskScope};
 
-/// Small files: a test needs no gigabyte.
+/// Settings for small files, since a test does not need segments of a gigabyte.
 pub(super) const SMALL: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=16777216\n\
                      mappedFileSizeConsumeQueue=20000\nmaxHashSlotNum=1000\nmaxIndexNum=4000\n";
 const STOP_LIMIT: Duration = Duration::from_secs(30);
@@ -46,12 +46,13 @@ pub struct Embedded {
 }
 
 impl Embedded {
-    /// Starts both on `data`, a folder that is there. `settings` are further lines of broker.conf; files are small unless
-    /// they say otherwise. Unless they set a disk ratio, a disk with 16 GiB free never counts as full; `diskSpaceEnoughBytes`
-    /// sets another amount. When this returns, clients find the broker.
+    /// Starts both servers in the existing folder `data`. When this returns, clients can find the broker.
+    ///
+    /// `settings` are additional lines of broker.conf. Files are small unless they say otherwise. Unless they set a
+    /// disk ratio, a disk with 16 GiB free never counts as full; `diskSpaceEnoughBytes` sets another amount.
     ///
     /// # Errors
-    /// For settings that cannot be, or whatever keeps one of the servers from serving.
+    /// If the settings are invalid, or one of the servers cannot start.
     pub async fn start(env: &Env, data: &Path, settings: &str) -> Result<Embedded> {
         TaskScope::nested().run(&*env.clock, Box::pin(Embedded::start_in_scope(env, data, settings))).await?
     }
@@ -82,7 +83,7 @@ impl Embedded {
         Ok(Embedded { nameserver, address, broker, tasks: TaskScope::current() })
     }
 
-    /// Where clients find it, `HOST:PORT`.
+    /// The NameServer's address for clients, as `HOST:PORT`.
     pub fn nameserver(&self) -> &str {
         &self.address
     }

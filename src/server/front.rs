@@ -23,13 +23,13 @@ pub(super) struct Front {
     listener: ListenerHandle,
     old_clients: Option<ListenerHandle>,
     grpc_address: Option<SocketAddr>,
-    /// Of the present run.
+    /// The gRPC port of the current run.
     grpc: Mutex<Option<GrpcPort>>,
-    /// With failover.
+    /// `None` without failover.
     member: Option<Member>,
 }
 
-/// What the next run is served with.
+/// The parts that outlive a run with failover, and serve the next one.
 struct Member {
     service: Arc<MemberService>,
     threads: Arc<SessionThreads>,
@@ -84,8 +84,8 @@ impl Front {
         }
     }
 
-    /// Lets go of the present run of a broker with failover. Remoting connections stay, and gRPC connections end with
-    /// GOAWAY. Sends that are under way keep the run until its log writer has responded or stopped.
+    /// Detaches the ports from the current run of a broker with failover. Remoting connections stay open, and gRPC
+    /// connections end with GOAWAY. Sends in flight keep the run alive until its log writer has responded or stopped.
     pub(super) async fn detach(&self) {
         if let Some(member) = &self.member {
             member.service.detach().await;
@@ -93,7 +93,7 @@ impl Front {
         }
     }
 
-    /// Serves with the next run.
+    /// Attaches the ports to the next run.
     pub(super) async fn attach(&self, backend: &Arc<Backend>) {
         if let Some(member) = &self.member {
             self.drain_grpc(DETACH_LIMIT).await;
@@ -102,7 +102,7 @@ impl Front {
         }
     }
 
-    /// Accepts no more connections, and ends each after the answers that it is owed. Each port gets at most `limit`.
+    /// Stops accepting, and closes each connection after its outstanding responses. Each port gets at most `limit`.
     pub(super) async fn drain(&self, limit: Duration) {
         if let Some(member) = &self.member {
             lock(&member.grpc).take();
@@ -161,7 +161,7 @@ async fn listen<S: Service>(
     Ok((listener, old_clients))
 }
 
-/// A socket that one run after the other accepts from. What connects between two runs waits in its backlog.
+/// A listening socket that successive runs share. Connections made between two runs wait in its backlog.
 #[derive(Clone)]
 struct KeptListener(Arc<tokio::sync::Mutex<Box<dyn Listener>>>, SocketAddr);
 

@@ -33,7 +33,8 @@ impl OwnHosts {
         })
     }
 
-    /// Where a broker listens that is given no address: on `[::]`, which serves both families, if it advertises IPv6.
+    /// The wildcard address for a broker that is given none: `[::]`, which serves both families, if it advertises IPv6,
+    /// and otherwise `0.0.0.0`.
     #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only the command line chooses an address"))]
     pub(crate) fn wildcard(&self, env: &Env) -> IpAddr {
         let for_clients = self.for_clients.unwrap_or_else(|| env.net.own_address());
@@ -43,7 +44,8 @@ impl OwnHosts {
         }
     }
 
-    /// The address clients dial of a broker that listens on `address`: `brokerIP1` or this machine's own, never a wildcard.
+    /// The address to advertise for a broker that listens on `address`: `brokerIP1` or this machine's own, never a
+    /// wildcard.
     pub(super) fn advertised(&self, env: &Env, address: SocketAddr) -> SocketAddr {
         let mut hosts = [self.for_clients, self.for_slaves].into_iter().flatten();
         if let Some(ip) = hosts.find(|ip| ip.is_ipv6() && address.is_ipv4()) {
@@ -64,7 +66,8 @@ impl OwnHosts {
         SocketAddr::new(ip, address.port())
     }
 
-    /// The address slaves dial: `brokerIP2`, else the one clients dial, and the port for slaves, which is `taken` if it is open.
+    /// The replication address for slaves: `brokerIP2`, or else the advertised IP address. `taken` is the replication
+    /// port if that is already open.
     pub(super) fn ha_address(&self, config: &BrokerConfig, advertised: SocketAddr, taken: Option<u16>) -> SocketAddr {
         SocketAddr::new(
             self.for_slaves.unwrap_or(advertised.ip()),
@@ -73,7 +76,7 @@ impl OwnHosts {
     }
 }
 
-/// `None` if the setting is empty. Of a name's addresses, IPv4 goes first.
+/// Resolves `host`, the value of the setting `key`, preferring IPv4. `None` if it is empty.
 async fn resolve(env: &Env, key: &str, host: &str, who: &str) -> Result<Option<IpAddr>> {
     if host.is_empty() {
         return Ok(None);

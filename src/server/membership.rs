@@ -31,7 +31,8 @@ pub(super) fn has_past(file: Option<&MemberFile>, stage: Option<Stage>) -> bool 
     stage == Some(Stage::MovingIn) || is_member(stage) && has_group
 }
 
-/// Refuses a store of another history as the broker's start would. `up` asks before its controller writes to the same folder.
+/// Refuses a store whose log is unrelated to its replica group's, as the broker's start would. `up` calls this before
+/// its controller writes to the same folder.
 #[cfg(feature = "tokio")]
 pub(crate) async fn check_history(env: &Env, settings: &BrokerSettings) -> Result<()> {
     let config = &settings.config;
@@ -43,7 +44,8 @@ pub(crate) async fn check_history(env: &Env, settings: &BrokerSettings) -> Resul
     Ok(())
 }
 
-/// Gives `settings` the role that the store opens in, and writes nothing. The stage is `None` without failover.
+/// Sets the role in `settings` in which the store opens, and returns its member file and stage. Writes nothing. The
+/// stage is `None` without failover.
 pub(super) async fn settle(env: &Env, settings: &mut BrokerSettings) -> Result<(Option<MemberFile>, Option<Stage>)> {
     let config = &settings.config;
     let has_flag = settings.extra.enable_failover;
@@ -59,7 +61,7 @@ pub(super) async fn settle(env: &Env, settings: &mut BrokerSettings) -> Result<(
         );
     }
     let Some(stage) = opening.stage(|| has_run(env, config)) else { return Ok((None, None)) };
-    // A store that comes late must not serve beside the elected master.
+    // A store whose group was already adopted must not serve beside the elected master.
     let is_late = has_flag && stage == Stage::MovingIn && comes_late(env, settings, file.as_ref()).await?;
     let stage = if is_late { Stage::Member } else { stage };
     if let Some(id) = opening.slave_id(stage, PromotionRecord::of(env, config).read().is_some()) {
@@ -69,7 +71,7 @@ pub(super) async fn settle(env: &Env, settings: &mut BrokerSettings) -> Result<(
     Ok((file, has_flag.then_some(stage)))
 }
 
-/// Once the store is locked: makes the file, or removes it from a store that runs without failover.
+/// Creates or updates `member.json`, or removes it from a store that runs without failover. The store must be locked.
 pub(super) async fn keep(
     env: &Env,
     root: &Path,
@@ -97,7 +99,7 @@ pub(super) fn has_run(env: &Env, config: &BrokerConfig) -> bool {
     files.iter().any(|path| env.disk.exists(path)) || has_records(env, config)
 }
 
-/// A record begins with its size, so a segment without one begins with zeros.
+/// Whether the commit log has a record. A record begins with its size, so an empty segment begins with zeros.
 fn has_records(env: &Env, config: &BrokerConfig) -> bool {
     let folder = crate::actors::state::options::store_options(config, env).commit_log_dir;
     let segments = env.disk.read_dir(&folder).unwrap_or_default();
@@ -108,7 +110,8 @@ fn has_records(env: &Env, config: &BrokerConfig) -> bool {
     })
 }
 
-/// Whether the controllers have adopted the group of a store that moves in. It is refused if they did so with another history.
+/// For a store that switches to failover: whether the controllers have already adopted its group. Fails if they adopted
+/// it with an unrelated log.
 async fn comes_late(env: &Env, settings: &BrokerSettings, file: Option<&MemberFile>) -> Result<bool> {
     let Some(group) = adopted_group(env, settings).await else { return Ok(false) };
     let config = &settings.config;

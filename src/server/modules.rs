@@ -7,10 +7,10 @@ use anyhow::{Context, Result};
 use crate::broker::modules::{Modules, MODULE_BYTES_MAX};
 use crate::env::{Disk, OpenMode};
 
-/// Every `NAME.wasm` of a folder; none if no folder is named.
+/// Loads every `NAME.wasm` in `folder`; none if `folder` is empty.
 ///
 /// # Errors
-/// If one cannot be read or is no filter: its groups would stand still, and the start is where somebody looks.
+/// If a module cannot be read or is not a filter. Its groups would stall, and an operator notices a failed start.
 pub(super) fn load(disk: &dyn Disk, folder: &str) -> Result<Modules> {
     let mut modules = Modules::default();
     if folder.is_empty() {

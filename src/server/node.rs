@@ -22,7 +22,8 @@ use crate::env::{spawn, Canary, Env};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Keeps the controllers from forming a replica group for which this node has a store. By broker name.
+/// Announcements, by broker name, that keep the controllers from forming a new replica group while this node opens its
+/// store of that group.
 pub struct StoresOpening(BTreeMap<String, Announcement>);
 
 impl StoresOpening {

@@ -30,7 +30,7 @@ use crate::store::recovery::{self, LogOwner};
 use crate::store::tier::Origin;
 use crate::store::{paths, segment_size, Opened};
 
-/// The config files, each with what it holds.
+/// The config files, each with its content.
 pub(super) struct ConfigFiles {
     pub topics: (Saved, TopicConfigSerializeWrapper),
     pub groups: (Saved, StoredGroups),
@@ -44,17 +44,17 @@ pub(super) struct ConfigFiles {
 /// What kind of start this is.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Start {
-    /// In the role of its settings.
+    /// Without failover, in the role that the settings give.
     Manual,
-    /// With failover. It cuts an unconfirmed tail once it follows.
+    /// With failover. An unconfirmed tail of the log is truncated once the broker follows a master.
     Member,
-    /// The same, after the last run has found that the master lacks confirmed records from this position on.
+    /// With failover, after the previous run found that the master lacks confirmed records from this position on.
     LeftBehind(PhysicalOffset),
 }
 
-/// Such a store lacks a part of its log or its tables.
+/// Fails if a restore into `root` was interrupted, since the store then lacks a part of its log or its tables.
 pub(super) fn refuse_unfinished_restore(env: &Env, root: &Path) -> Result<()> {
-    // The stores of further replica groups lie in that of the first.
+    // The stores of additional replica groups are subfolders of the first group's store.
     let of_groups = root.ancestors().take(2).map(|folder| folder.join(paths::RESTORING_GROUPS));
     let is_unfinished = of_groups.chain([paths::restoring(root)]).any(|marker| env.disk.exists(&marker));
     anyhow::ensure!(
@@ -65,7 +65,7 @@ pub(super) fn refuse_unfinished_restore(env: &Env, root: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Such a node may have stores from before and from after the recovery.
+/// Fails if `metaq store recover` was interrupted, since the node may then mix recovered and unrecovered stores.
 pub(super) fn refuse_unfinished_recovery(env: &Env, root: &Path) -> Result<()> {
     match root.ancestors().take(2).find(|folder| env.disk.exists(&folder.join(paths::RECOVERING))) {
         Some(data) => {
@@ -75,7 +75,8 @@ pub(super) fn refuse_unfinished_recovery(env: &Env, root: &Path) -> Result<()> {
     }
 }
 
-/// A backup has no users, so its store would serve everybody.
+/// Fails if a store restored from a broker with access control starts without it. A backup has no users, so the store
+/// would be open to all.
 pub(super) fn refuse_open_copy(env: &Env, settings: &BrokerSettings) -> Result<()> {
     let root = Path::new(&settings.config.store_path_root_dir);
     anyhow::ensure!(
@@ -87,7 +88,7 @@ pub(super) fn refuse_open_copy(env: &Env, settings: &BrokerSettings) -> Result<(
     Ok(())
 }
 
-/// Fills in the segment size of a store that decides it. Reads only.
+/// Sets the segment size in `settings` to the one that suits the store. Writes no file.
 pub(super) fn find_segment_size(env: &Env, settings: &mut BrokerSettings) -> Result<()> {
     let options = store_options(&settings.config, env);
     let found =
@@ -135,7 +136,7 @@ pub(super) async fn open(
     let parents = tables.topics.1.topic_config_table.values().filter(|topic| is_lite_parent(topic));
     let parents = Vec::from_iter(parents.map(|topic| topic.topic_name.as_str()));
     store.expect_lite_records_in(&parents).await.context("cannot rebuild the index of lite topics")?;
-    // Retention begins before it is known what waits for its time, here or at the master.
+    // Hold retention back until it is known which records still wait for timed delivery, here or at the master.
     store.pin(Some(PhysicalOffset(0)));
     if env.canary(Canary::SlaveDeletesFirst) && is_slave(config) {
         store.pin(None);
@@ -174,8 +175,8 @@ impl ConfigFiles {
         Ok(ConfigFiles { topics, groups, offsets, delays, locks: (locks_file, locks), modes, replica_group })
     }
 
-    /// No group's offset stays above the end of its queue. Saved before anybody sends or pulls, so that a crash does not
-    /// bring the old ones back.
+    /// Lowers each committed offset that is beyond the end of its queue. The result is saved before any send or pull,
+    /// so that a crash does not bring the old offsets back.
     pub(super) async fn lower_offsets(&mut self, end_of: impl Fn(&str, i32) -> i64) -> Result<()> {
         let (file, offsets) = &mut self.offsets;
         let lowered = lower_to_ends(&mut offsets.offsets, end_of);
@@ -190,7 +191,8 @@ impl ConfigFiles {
     }
 }
 
-/// A former master's timer log may tell of records that it cuts off as a slave. A promotion makes one from the commit log.
+/// Removes a former master's timer log, which may refer to records that it truncates as a slave. A promotion rebuilds
+/// it from the commit log.
 async fn remove_timer_log(env: &Env, root: &Path) -> Result<()> {
     let folder = paths::timer_log_dir(root);
     if env.disk.exists(&folder) {
@@ -201,8 +203,9 @@ async fn remove_timer_log(env: &Env, root: &Path) -> Result<()> {
     Ok(())
 }
 
-/// A slave that has what a promotion left behind parks it, confirmed or not: a person has decided which log goes on. Only a
-/// start can do that, for readers and index rely on what is confirmed. `true` if it did; the store has to be opened anew.
+/// Quarantines the records of a slave that a promoted master lacks, confirmed or not: an operator has decided which log
+/// continues. This is safe only at startup, because readers and the index rely on confirmed records. Returns `true` if
+/// it truncated the log; the store must then be reopened.
 async fn park_surplus(
     env: &Env,
     config: &BrokerConfig,
@@ -218,14 +221,14 @@ async fn park_surplus(
     let Some(master) = members::lineage_of_master(env, config).await else { return Ok(false) };
     let own = EpochFile::open(&env.disk, root)?.epochs().up_to(store.end());
     let Some(at) = own.left_behind_by(&master).filter(|at| *at >= store.min()) else { return Ok(false) };
-    // Another master may have answered, for which nobody has decided that the whole log is to go.
+    // A different master may have responded, and no operator has decided to discard the whole log for that one.
     if at.0 == 0 && matches!(start, Start::LeftBehind(from) if from.0 > 0) {
         return Ok(false);
     }
     crate::sometimes!("a start parked what a promotion left behind");
     opened.writer.unconfirm(at)?;
-    // Before the log is cut, so that a crash leaves nothing that counts on the surplus. The master tells the progress of
-    // delays and of transactions again.
+    // Fix the offsets before truncating, so that after a crash nothing refers to the removed records. The progress of
+    // delays and of transactions is copied from the master again.
     tables.lower_offsets(|topic, id| store.queue(topic, id as u32).map_or(0, |queue| queue.max().0 as i64)).await?;
     let (file, offsets) = &mut tables.offsets;
     let split = ConsumerOffsetSerializeWrapper::split_key;

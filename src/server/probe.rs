@@ -1,4 +1,4 @@
-//! Lets the simulator's checkers look at a broker's POP state, at what it has heard, and at what it tells load balancers.
+//! Lets the simulator's checkers inspect a broker's POP state, its view of its replica group, and its health checks.
 
 use super::runs::Watched;
 use super::BrokerHandle;
@@ -24,14 +24,14 @@ impl BrokerHandle {
         async move { check_master(&broker.node, &broker.tables, &broker.replication).await.is_ok() }
     }
 
-    /// The newest version of its replica group that a controller has sent it, also if it has yet to act on that.
+    /// The newest version of its replica group that the broker has received from a controller, even if not yet applied.
     #[cfg(feature = "sim")]
     pub fn heard_version(&self) -> Option<u64> {
         let group = self.backend().node.failover.as_ref()?.group();
         group.map(|group| group.version)
     }
 
-    /// What its health checks would say, also in later runs.
+    /// A probe of the broker's health checks, which stays valid in later runs.
     #[cfg(feature = "sim")]
     pub fn health_probe(&self) -> HealthProbe {
         HealthProbe(self.watched())
@@ -45,7 +45,7 @@ pub struct HealthProbe(Watched);
 
 #[cfg(feature = "sim")]
 impl HealthProbe {
-    /// As `/masterz` for this broker's group, or with `is_for_any` as its part of `/masterz?any`.
+    /// Whether `/masterz` would pass for this broker's group, or with `is_for_any`, its part of `/masterz?any`.
     pub async fn is_master(&self, from: std::net::IpAddr, is_for_any: bool) -> bool {
         use crate::actors::broker::role::serving::check_master;
         let Some(broker) = self.0.upgrade() else { return false };
@@ -53,7 +53,7 @@ impl HealthProbe {
         check_master(&broker.node, &broker.tables, &broker.replication).await.is_ok()
     }
 
-    /// As a member's part of `/readyz`.
+    /// Whether this member's part of `/readyz` would pass.
     pub fn is_ready(&self) -> bool {
         let standing = self.0.upgrade().and_then(|broker| Some(broker.node.failover.as_ref()?.standing()));
         standing.is_some_and(|standing| standing.why_not_ready().is_none())

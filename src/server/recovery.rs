@@ -23,25 +23,25 @@ const SEGMENT_UNIT: u64 = 1_024;
 /// One store of a node.
 #[derive(Clone, Debug)]
 pub struct FoundStore {
-    /// Its folder.
+    /// The store's folder.
     pub root: PathBuf,
-    /// Its broker name, if the node's controller knew that.
+    /// The store's broker name, if the node's controller knew it.
     pub broker: Option<String>,
-    /// When its last record was stored; `None` if its log is empty.
+    /// When the last record was stored; `None` if the log is empty.
     pub last_stored: Option<Millis>,
-    /// Where its log ends.
+    /// The end position of the commit log.
     pub log_end: u64,
 }
 
-/// A stopped node's folder. No server can start on it while this exists.
+/// The plan to recover a stopped node's folder. It holds the locks, so no server can start there while it exists.
 pub struct Recovery {
     env: Env,
     data: PathBuf,
     /// The stores that will be recovered. Those of retired replica groups stay as they are.
     pub stores: Vec<FoundStore>,
-    /// What the folder lacks. A cluster that begins from it loses that.
+    /// Descriptions of the data that the folder lacks, and that a cluster recovered from it loses.
     pub gaps: Vec<String>,
-    /// What else the operator should know.
+    /// Other warnings for the operator.
     pub warnings: Vec<String>,
     locks: Vec<Box<dyn FileLock>>,
     take_over: Option<TakeOver>,
@@ -50,8 +50,8 @@ pub struct Recovery {
 }
 
 impl Recovery {
-    /// Reads the node in `data`, and changes nothing. `stores` are the folders that may hold a store, each with that of
-    /// its log.
+    /// Inspects the node in `data` without changing it. `stores` are the folders that may hold a store, each with the
+    /// folder of its log.
     ///
     /// # Errors
     /// If a server runs there, or there is nothing to recover.
@@ -148,10 +148,10 @@ impl Recovery {
         }
     }
 
-    /// Carries the plan out. After an interruption no server starts on the folder until this has run again.
+    /// Carries out the plan. After an interruption, no server starts on the folder until this has run again.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If a disk operation fails.
     pub async fn apply(self, serves_alone: bool) -> Result<()> {
         let Recovery { env, data, stores, take_over, .. } = &self;
         let disk = &env.disk;
@@ -174,7 +174,8 @@ impl Recovery {
     }
 }
 
-/// The replica groups as they were before a recovery: by the node's controller, or else by the standby that it was.
+/// The replica groups as they were before a recovery, from the state of the node's controller, or else of its former
+/// standby.
 pub(super) fn groups_set_aside(env: &Env, data: &Path) -> Groups {
     let of_controller = controller::former_groups(&*env.disk, data, true);
     if of_controller.iter().next().is_some() {

@@ -18,19 +18,19 @@ use crate::proto::PhysicalOffset;
 use crate::store::epoch::EpochFile;
 use crate::store::{LogWriter, Store};
 
-/// What there is of replication before the log writer starts.
+/// The replication state that exists before the log writer starts.
 pub struct OpenedReplication {
-    /// What slaves have said.
+    /// Tracks the slaves' acknowledgements.
     pub quorum: Quorum,
-    /// Tells that the log has grown.
+    /// Signals that the log has grown.
     pub signal: LogSignal,
-    /// What is known of it.
+    /// The shared state of replication.
     pub ha: HaState,
 }
 
 /// Replication of a running broker.
 pub struct RunningReplication {
-    /// What is known of it.
+    /// The shared state of replication.
     pub ha: HaState,
     /// Serves slaves; `None` if the port for them was taken.
     pub master: Option<HaMasterHandle>,
@@ -39,7 +39,7 @@ pub struct RunningReplication {
 }
 
 impl OpenedReplication {
-    /// Reads the epochs, and holds back what nobody has confirmed.
+    /// Reads the epochs, and keeps unconfirmed records hidden from consumers.
     ///
     /// # Errors
     /// If epochs or queues cannot be read.
@@ -53,7 +53,8 @@ impl OpenedReplication {
         let file = EpochFile::open(&env.disk, root).with_context(|| "cannot read the epochs")?;
         let slave = is_slave(config);
         if slave || config.replicas_needed() > 1 {
-            // Without epochs nothing here was ever replicated: what is there is the truth, and only what comes waits.
+            // A store without epochs was never replicated: its records count as confirmed, and only new ones wait for
+            // slaves.
             match file.epochs().last() {
                 Some(_) => writer.hold_back()?,
                 None => writer.set_confirm_limit(Some(writer.end())),
@@ -66,10 +67,10 @@ impl OpenedReplication {
         Ok(OpenedReplication { quorum, signal, ha })
     }
 
-    /// Begins an epoch if this is a master, and serves and follows.
+    /// Begins an epoch if this is a master, opens the port for slaves, and starts the replica actor.
     ///
     /// # Errors
-    /// If the epoch cannot be saved, or the port for slaves is taken where somebody needs it.
+    /// If the epoch cannot be saved, or the port for slaves is required but taken.
     pub async fn start<M: ractor::Message>(
         self,
         config: &BrokerConfig,
@@ -78,10 +79,10 @@ impl OpenedReplication {
         root: &ActorRef<M>,
     ) -> Result<RunningReplication> {
         let ha = self.ha;
-        // What an earlier epoch had above the log's end is lost, and its place is another's from now on.
+        // Records of earlier epochs beyond the log's end are lost, and a later epoch reuses their positions.
         if is_slave(config) {
             let mut epochs = ha.epochs().as_ref().clone();
-            // An empty log keeps its first epoch, from which a promotion counts on.
+            // An empty log keeps its first epoch, so that a promotion continues from that number.
             epochs.cut(ha.store().end().max(PhysicalOffset(1)));
             ha.save_epochs(epochs).await?;
         } else if ha.env().canary(Canary::NoNewEpoch) && ha.epochs().last().is_some() {
@@ -100,12 +101,12 @@ impl OpenedReplication {
 }
 
 impl RunningReplication {
-    /// The port at which slaves are served, if they are.
+    /// The port for slaves, if it is open.
     pub fn port(&self) -> Option<u16> {
         self.master.as_ref().map(|master| master.address().port())
     }
 
-    /// Ends all connections; when this returns nothing of a master's log is under way, and the port is free.
+    /// Closes all replication connections. When this returns, no data from a master is in flight, and the port is free.
     pub async fn stop(&self) {
         self.replica.stop().await;
         if let Some(master) = &self.master {
@@ -114,7 +115,8 @@ impl RunningReplication {
     }
 }
 
-/// The port for slaves. A broker that nobody replicates does without if another has it.
+/// Opens the port for slaves. If it is taken, a broker that does not require slaves runs without it, and this returns
+/// `None`.
 async fn listen<M: ractor::Message>(
     ha: &HaState,
     config: &BrokerConfig,
@@ -124,7 +126,7 @@ async fn listen<M: ractor::Message>(
     let address = SocketAddr::new(address.ip(), ha_port(config, address));
     let net = &ha.env().net;
     let listener = match net.listen(address).await {
-        // Clients come to whatever port was free, and so may slaves: NameServers tell them which.
+        // If the client port is ephemeral, the port for slaves can be too: they learn it from the NameServers.
         Err(error) if error.kind() == ErrorKind::AddrInUse && config.listen_port == 0 && config.ha_listen_port == 0 => {
             net.listen(SocketAddr::new(address.ip(), 0)).await
         }

@@ -21,7 +21,7 @@ use crate::store::epoch::{Epochs, Parting};
 use crate::store::tier::restore::Restore;
 use crate::store::tier::{Backup, Objects, Origin, TierError};
 
-/// How long each call outlasts a bucket that is unavailable.
+/// How long each call to an unavailable bucket is retried.
 const BUCKET_RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// A backup in the bucket.
@@ -29,25 +29,26 @@ const BUCKET_RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 pub struct FoundBackup {
     id: u64,
     object: Object,
-    /// When it was taken.
+    /// When the backup was taken.
     pub time: Millis,
-    /// Where its log begins.
+    /// The start position of the backup's log.
     pub start: u64,
-    /// Where its log ends.
+    /// The end position of the backup's log.
     pub end: u64,
-    /// The default in a backup of 0.3.0.
+    /// The broker from which the backup was taken. A backup of 0.3.0 has the default value.
     #[cfg_attr(not(feature = "tokio"), expect(dead_code))]
     pub(crate) origin: Origin,
     epochs: Epochs,
 }
 
 impl FoundBackup {
-    /// `ID/EPOCH-SERIAL-RUN`
+    /// The backup's name, in the form `ID/EPOCH-SERIAL-RUN`.
     pub fn name(&self) -> String {
         format!("{:016x}/{}", self.id, self.object.name.to_string().trim_start_matches("backup/"))
     }
 
-    /// A backup whose PUT seemed to fail shares its serial with the next one.
+    /// The sort key, oldest first. The serial is not enough: a backup whose PUT seemed to fail shares it with the next
+    /// one.
     fn order(&self) -> (i32, u64, u64, Millis, Name) {
         let (epoch, serial) = match self.object.name {
             Name::Backup { epoch, serial, .. } => (epoch, serial),
@@ -77,9 +78,9 @@ pub struct Backups {
     env: Env,
     settings: BrokerSettings,
     objects: Objects,
-    /// Oldest first within each ID.
+    /// The usable backups, oldest first within each ID.
     pub all: Vec<FoundBackup>,
-    /// Why others cannot be used, each with its name.
+    /// The name of each unusable backup, and the reason.
     pub unusable: Vec<(String, String)>,
 }
 
@@ -103,7 +104,7 @@ impl Backups {
                 Err(TierError::Flawed { flaw, .. }) => {
                     unusable.push((listed.name.replace("backup/", ""), flaw.to_string()))
                 }
-                // Its broker has just deleted it.
+                // The broker has deleted this backup since the listing.
                 Err(error) if error.is_missing_or_corrupt() => {}
                 Err(error) => return Err(error.into()),
             }
@@ -115,7 +116,7 @@ impl Backups {
     /// The newest backup whose name begins with `id`, and that was taken at or before `at`.
     ///
     /// # Errors
-    /// Unless all others of those lead up to it.
+    /// If there is no such usable backup, or the matching ones belong to logs that have diverged.
     pub fn choose(&self, id: Option<&str>, at: Option<Millis>) -> Result<&FoundBackup> {
         let is_named = |name: &str| name.starts_with(id.unwrap_or_default());
         let meant: Vec<_> =
@@ -145,7 +146,8 @@ impl Backups {
         Ok(newest)
     }
 
-    /// Writes a backup into the settings' store folder, which has to be empty, or to hold an unfinished restore. `progress` hears how many bytes of the log are done.
+    /// Writes a backup into the settings' store folder, which must be empty or hold an unfinished restore. `progress`
+    /// is called with the number of log bytes restored.
     #[cfg(feature = "sim")]
     pub async fn restore(
         &self,
@@ -156,7 +158,7 @@ impl Backups {
         self.restore_as(found, if takes_over { Purpose::TakeOver } else { Purpose::Copy }, progress).await.map(drop)
     }
 
-    /// Returns what was skipped, in words.
+    /// Restores a backup for `purpose`, and returns descriptions of what was skipped.
     pub(crate) async fn restore_as(
         &self,
         found: &FoundBackup,

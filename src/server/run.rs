@@ -43,11 +43,11 @@ use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::PhysicalOffset;
 use crate::store::{paths, Opened};
 
-/// What all runs of a broker start from.
+/// The configuration that all runs of a broker share.
 pub(super) struct Setup {
     pub env: Env,
     pub hosts: OwnHosts,
-    /// Where it listens, and what clients are told.
+    /// The listening address, and the one advertised to clients.
     pub address: SocketAddr,
     pub advertised: SocketAddr,
     pub protection: Protection,
@@ -68,7 +68,7 @@ pub(super) struct Run {
 }
 
 impl Run {
-    /// Opens the store and starts the actors. Nobody is told of the broker yet.
+    /// Opens the store and starts the actors. The broker does not register yet.
     pub(super) async fn start(
         setup: &Setup,
         mut settings: BrokerSettings,
@@ -92,7 +92,8 @@ impl Run {
         let (file, stage) = membership::settle(env, &mut settings).await?;
         let is_member = membership::is_member(stage);
         let is_new_store = !membership::has_run(env, &settings.config);
-        // Until it has heard its group, it cannot know which secrets were revoked meanwhile.
+        // Until the member gets its group's state from the controllers, it cannot know which secrets were revoked
+        // meanwhile.
         let is_unheard = is_member && setup.failover.as_ref().is_some_and(|failover| failover.group().is_none());
         if is_unheard || !is_member {
             protection.access.withhold(Withheld { until_heard: is_unheard, ..Withheld::default() });
@@ -116,7 +117,8 @@ impl Run {
         };
         let is_first_run = |failover: &&Failover| failover.standing().start == 0;
         let opened = match setup.failover.as_ref().filter(is_first_run) {
-            // Empty members must not found the group meanwhile. Recovery would block the thread that sends the heartbeats.
+            // Announce the opening, so that empty members do not found the group meanwhile. Recovery runs on another
+            // thread, since it would block the heartbeats.
             Some(failover) if membership::has_past(file.as_ref(), stage) => {
                 failover.announce_opening(advertised.to_string(), env.rng.next_u64() >> 11);
                 let own = env.clone();
@@ -128,8 +130,9 @@ impl Run {
         };
         let (mut files, Opened { store, mut writer, dispatcher, report }) = opened;
         let follower = tier::open_catalog(env, &settings, &mut writer, !role.is_slave()).await?;
-        // The catalog has given their lengths to queues that are only in the bucket. A slave's queues lag behind its master's
-        // offsets all the time. After a clean stop too: it may have been that of a slave.
+        // Do this after the catalog has restored the lengths of queues that are only in the bucket. Skip it on a slave,
+        // whose queues always lag behind its master's offsets. It is needed after a clean stop too, since the broker
+        // may have stopped as a slave.
         if !role.is_slave() && !env.canary(Canary::OffsetsAboveEnd) {
             files.lower_offsets(|topic, id| store.stored_end(topic, id)).await?;
         }
@@ -189,7 +192,7 @@ impl Run {
             locks: files.locks.1,
             modes: files.modes.1,
         };
-        // Left by a crash in a deletion, or by Apache's broker.
+        // Drop modes of missing topics or groups, left by a crash during a deletion or by Apache's broker.
         let exist = |topic: &str, group: &str| loaded.topics.get(topic).is_some() && loaded.groups.get(group).is_some();
         loaded.modes.retain(exist, &mut effects);
         let ha_address = hosts.ha_address(config, advertised, replication.port());
@@ -223,10 +226,10 @@ impl Run {
         let offsets = files.offsets.0;
         let locks = files.locks.0;
         children.start_metadata(TableFiles { topics, groups, offsets, locks, modes: files.modes.0 }).await?;
-        // Clients are sent here once it listens, not before.
+        // Register only once the broker listens.
         effects.retain(|effect| *effect != Effect::Register);
         backend.tables.apply(effects).await?;
-        // Before anything is written.
+        // Before any write, check that this master was not replaced and has lost no data.
         if backend.node.role.takes_writes() {
             let Backend { node, log, tables, replication, role, .. } = &*backend;
             startup::check_master(node, log, tables, replication, role).await?;
@@ -244,12 +247,13 @@ impl Run {
         }
 
         let run = Run { backend, children, replication, agent: AgentHandle::default(), root };
-        // Whoever has started a master expects it to serve its first request. The `NeighboursActor` retries a failure.
+        // Settle the users now, so that a started master can serve its first request. The `NeighboursActor` retries a
+        // failure.
         let _ = neighbours::settle_users(&run.neighbours_parts()).await;
         Ok((run, file))
     }
 
-    /// Tells NameServers and controllers of the broker, once it listens.
+    /// Registers the broker with the NameServers and controllers. Call it once the broker listens.
     pub(super) async fn announce(&self, file: Option<MemberFile>) -> Result<()> {
         let owner = &self.children.owner;
         let Backend { node, log, tables, replication, role, .. } = &*self.backend;
@@ -281,10 +285,11 @@ impl Run {
         }
     }
 
-    /// Saves the config files, flushes and closes the store. `file` is what the agent has given back.
+    /// Saves the config files, then flushes and closes the store. `file` is the member file that the failover agent has
+    /// returned.
     ///
     /// # Errors
-    /// What could not be saved; the next start recovers it.
+    /// If something could not be saved. The next start recovers it.
     pub(super) async fn stop(&self, limit: Duration, file: Option<MemberFile>) -> Result<()> {
         let Backend { node, log, .. } = &*self.backend;
         self.backend.tables.neighbours.stop();
@@ -293,7 +298,7 @@ impl Run {
             let _ = self.children.owner.slave_sync.stop().await;
             if node.member().is_some() {
                 failover.end_run();
-                // No slave reports any more: what waits for the set would only wait for its time-out.
+                // Slaves send no more acknowledgements, so writes that wait for the in-sync set would only time out.
                 self.backend.replication.ha.quorum().resign();
                 log.writer.set_following(true);
             }
@@ -303,7 +308,7 @@ impl Run {
         node.nameservers.disconnect();
         let closed = log.writer.close(limit).await;
         match &node.failover {
-            // The next run writes the same files.
+            // Wait for the actors to stop, since the next run writes the same files.
             Some(_) => drop(self.root.stop_and_wait(None, Some(limit)).await),
             None => self.root.stop(None),
         }

@@ -16,11 +16,11 @@ use crate::env::spawn;
 use crate::frontend::Backend;
 use crate::ha::member::messages::StartRefusal;
 
-/// How long sessions get to take their last answers.
+/// How long sessions get to write their last responses.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
-/// How long the NameServers get to hear the goodbye of a run that another follows.
+/// How long unregistering from the NameServers may take when the store is reopened.
 const GOODBYE_LIMIT: Duration = Duration::from_millis(200);
-/// How long such a run gets to close its store.
+/// How long closing the store may take when it is reopened.
 const CLOSE_LIMIT: Duration = Duration::from_secs(60);
 
 pub(super) struct Runs {
@@ -53,7 +53,7 @@ impl Runs {
         if let Err(error) = run.stop(CLOSE_LIMIT, file).await {
             tracing::warn!("the store was not closed cleanly: {error:#}");
         }
-        // What requests have saved for the next start waits for that of the process, unless it is a promise.
+        // Saved settings that need a restart wait for that of the process. Only promised settings take effect now.
         let node = &run.backend.node;
         let Settings { running, stored, .. } = (*node.settings()).clone();
         let mut settings = promises::put_in_effect(&running, &stored);
@@ -70,7 +70,7 @@ impl Runs {
         next.announce(file).await
     }
 
-    /// Stops from front to back, after a master with failover has handed over.
+    /// Stops the broker, ports first and store last. A master with failover hands over before that.
     pub(super) async fn stop(&self, limit: Duration) -> Result<()> {
         let mut is_over = self.is_over.lock().await;
         let run = self.present();

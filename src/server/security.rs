@@ -15,7 +15,8 @@ use crate::env::Env;
 use crate::net::tls::self_signed;
 use crate::store::private_file;
 
-/// The `Env` for the broker's own connections, and what guards its ports.
+/// Returns the `Env` for the broker's outgoing connections, the protection of its ports, and the authentication of its
+/// slaves.
 pub(super) async fn open(env: &Env, settings: &BrokerSettings) -> Result<(Env, Protection, SlaveAuthentication)> {
     let BrokerSettings { config, security, access, .. } = settings;
     let folder = Path::new(&config.store_path_root_dir);
@@ -27,8 +28,9 @@ pub(super) async fn open(env: &Env, settings: &BrokerSettings) -> Result<(Env, P
     Ok((opened.env, Protection { access: control, entrance }, authentication))
 }
 
-/// Completes the settings of a broker whose NameServer runs in the same process, and returns those of the NameServer. The
-/// servers share one certificate. With access control they share inner credentials, so that no port stays open (SEC-1).
+/// Completes the settings of a broker whose NameServer runs in the same process, and returns those of the NameServer.
+/// The servers share one certificate. With access control they share inner credentials, so that the NameServer's port
+/// is protected too.
 pub(crate) async fn share_with_nameserver(
     env: &Env,
     settings: &mut BrokerSettings,

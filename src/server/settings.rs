@@ -6,8 +6,8 @@ use crate::actors::failover::GroupSettings;
 use crate::config::broker::{BrokerSettings, InEffect};
 use crate::env::Env;
 
-/// The settings in effect with the broker's name filled in. With failover they have the replica group's values, whose copy
-/// comes with them.
+/// The settings in effect, with the broker's name filled in. With failover they include the replica group's values,
+/// whose stored copy is returned too.
 pub(super) fn at_start(env: &Env, given: &BrokerSettings) -> Result<(InEffect, Option<GroupSettings>)> {
     let mut in_effect = given.in_effect().map_err(|conflict| anyhow!("settings: {conflict}"))?;
     let config = &mut in_effect.settings.config;

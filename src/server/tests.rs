@@ -172,7 +172,7 @@ async fn a_recall_fails_if_the_second_begins_while_its_marker_is_stored() {
     let request = Recall { topic: "Orders", handle: &handle, producer_group: "pg", peer: peer() };
     let timer = TimerStatus::default();
 
-    // The log writer may answer within the first poll. Such a recall was in time, so try another.
+    // The log writer may respond within the first poll. Such a recall was in time, so try another.
     let overtaken = loop {
         let mut recalling = Box::pin(recall(node, log, tables, &timer, &request));
         match futures::poll!(recalling.as_mut()) {

@@ -143,7 +143,7 @@ fn source_of(settings: &BrokerSettings) -> Result<crate::net::s3::Source> {
     })
 }
 
-/// AWS's regions in China have a domain of their own.
+/// The URL of AWS STS in a region. The regions in China have a domain of their own.
 #[cfg(feature = "tokio")]
 fn sts_url(region: &str) -> String {
     let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
@@ -155,7 +155,7 @@ fn server(_: &Env, _: &BrokerSettings, _: bool, _: String, _: &str) -> Result<Ar
     bail!("tieredStoreUrl: a server needs the crate's default features; this build has only file:///")
 }
 
-/// Before retention begins and anybody reads. `None` if the store has nothing to do with a bucket.
+/// Loads the catalog from the log. Must run before retention and reads begin. `None` if the store uses no bucket.
 pub(super) async fn open_catalog(
     env: &Env,
     settings: &BrokerSettings,

@@ -19,7 +19,8 @@ use crate::proto::standby::{Completeness, CopyReport};
 use crate::server::BrokerHandle;
 
 const STOP_LIMIT: Duration = Duration::from_secs(30);
-/// A failure is reported while it is younger than this and the copy is older, in ms. Each election causes short ones.
+/// How long a failure is reported, in ms. It is reported only if the copy lags by more than this, since each election
+/// causes short failures.
 const TROUBLE_MS: u64 = 15_000;
 const TROUBLE_CHARS_MAX: usize = 400;
 
@@ -36,9 +37,9 @@ pub(super) struct Copy {
     name: String,
     broker: BrokerHandle,
     shared: Arc<StandbyCopy>,
-    /// It fills the folder `new/NAME`.
+    /// Whether this copy fills `new/NAME`, to replace the current store.
     is_replacement: bool,
-    /// The group that the broker was last given, and the version that it was given as.
+    /// The group state last passed to the broker, and the version number that it was given.
     given: (Group, u64),
 }
 
@@ -52,7 +53,7 @@ impl Copy {
         let config = &mut settings.config;
         name.clone_into(&mut config.broker_name);
         config.store_path_root_dir = root.display().to_string();
-        // Nobody connects to it.
+        // No client or slave connects to this broker.
         config.broker_ip1.clear();
         config.broker_ip2.clear();
         config.listen_port = 0;
@@ -73,7 +74,7 @@ impl Copy {
         self.broker.stop(STOP_LIMIT).await.with_context(|| format!("cannot close the copy of {}", self.name))
     }
 
-    /// Why the broker cannot go on.
+    /// The reason, if the copy's broker has failed.
     pub(super) fn failure(&self) -> Option<StandbyFailure> {
         let why = format!("{}: {}", self.name, self.broker.failed().now_or_never()?);
         Some(match self.broker.start_refusal() {
@@ -82,7 +83,8 @@ impl Copy {
         })
     }
 
-    /// Tells the broker of an election. It takes only rising versions, which the controllers' need not be.
+    /// Passes a changed group state, such as an election, to the broker. It accepts only rising versions, which the
+    /// controllers do not guarantee, so they are renumbered.
     pub(super) fn follow(&mut self, group: &Group) {
         let (given, version) = &mut self.given;
         if given != group {
@@ -94,7 +96,7 @@ impl Copy {
         }
     }
 
-    /// Of the store that the broker fills, since its start.
+    /// How far the store that the broker fills has caught up since the broker started.
     fn completeness(&self) -> Completeness {
         let backend = self.broker.backend();
         let mut freshness = lock(&self.shared.freshness);
@@ -153,8 +155,8 @@ impl Copy {
         }
     }
 
-    /// Once the master has deleted what this store lacks: how many more free bytes a new store would need. It must not
-    /// fill the disk that the other replica groups' copies share.
+    /// The additional free bytes that a replacement store would need; `None` unless the master has deleted records that
+    /// this store lacks. A replacement must not fill the disk that the other groups' copies share.
     fn missing_room(&self, site: &Site) -> Option<u64> {
         let log_bytes = (*lock(&self.shared.outrun_by))?;
         if self.is_replacement {
@@ -175,8 +177,8 @@ impl Copy {
         self.is_replacement && whole_at.is_some() && offsets_at.is_some()
     }
 
-    /// Stops the broker, and prepares the folders so that the next start begins a new store, or goes on with one that has
-    /// become whole.
+    /// Stops the broker and prepares the folders, so that the next start begins a replacement store, or switches to one
+    /// that has caught up.
     pub(super) async fn change_stores(self, site: &Site, known: &mut KnownGroup) -> Result<()> {
         let Site { env, folder, .. } = site;
         let name = &self.name.clone();

@@ -74,7 +74,7 @@ impl Folder {
         candidates.into_iter().flatten().find(|store| self.disk.exists(store))
     }
 
-    /// Nothing is known before the first save.
+    /// Reads `groups.json`. Returns an empty cluster if it was never saved.
     pub(crate) fn read(&self) -> Result<KnownCluster> {
         let path = self.root.join("groups.json");
         let bytes = match self.disk.read_to_end(&path, GROUPS_BYTES_MAX) {
@@ -93,7 +93,7 @@ impl Folder {
         offload(&*self.disk, async move { private_file::save(&*disk, &root.join("groups.json"), &bytes).await }).await
     }
 
-    /// Puts the new store of this name, which is closed and whole, in the place of the present one.
+    /// Replaces the current store of this name with the new one, which must be closed and have caught up.
     pub(super) async fn replace(&self, name: &str) -> io::Result<()> {
         move_path(&*self.disk, &self.store(name), &self.old_store(name)).await?;
         self.finish_replacing(name).await
@@ -110,12 +110,12 @@ impl Folder {
         if !disk.exists(&store) {
             move_path(disk, &self.new_store(name), &store).await?;
         }
-        // Quarantined messages are nowhere else.
+        // Keep the quarantined messages, which exist nowhere else.
         move_entries(disk, &parked::directory(&old), &parked::directory(&store)).await?;
         self.remove(&old).await
     }
 
-    /// An interruption leaves no part of the store under its name.
+    /// Deletes a store. It is moved to the trash first, so an interruption leaves no partial store under its name.
     pub(super) async fn remove(&self, store: &Path) -> io::Result<()> {
         self.empty_trash().await?;
         move_path(&*self.disk, store, &self.root.join("trash")).await?;
@@ -142,7 +142,7 @@ pub(super) async fn move_entries(disk: &dyn Disk, from: &Path, to: &Path) -> io:
     Ok(())
 }
 
-/// A rename that outlasts a power cut.
+/// Renames a path durably, with an fsync of both folders.
 pub(super) async fn move_path(disk: &dyn Disk, from: &Path, to: &Path) -> io::Result<()> {
     disk.create_dir_all(parent(to))?;
     sync_names(disk, parent(to)).await?;

@@ -37,7 +37,8 @@ pub(super) async fn keep_copying(links: Arc<Links>, file: PathBuf) {
         let answers =
             join_all(remotes.values().map(async |remote| Some((remote, digests_at(remote).await.ok()?)))).await;
         let answers = Vec::from_iter(answers.into_iter().flatten());
-        // NameServers do not copy from each other. One on a new disk has nothing, so it loses a tie.
+        // NameServers do not copy from each other, so take the most common config. One on a new disk is empty, and
+        // loses a tie.
         let rank =
             |digests: &KvTable| (answers.iter().filter(|(_, other)| other == digests).count(), digests.table.len());
         let best = answers.iter().max_by_key(|(_, digests)| rank(digests));

@@ -14,12 +14,13 @@ use crate::proto::standby::{CopyReport, StandbyAnswer, StandbyHeartbeat, Standby
 
 const PAUSE: Duration = Duration::from_millis(250);
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
-/// For a connection, and for a response. A distant link may lose a packet several times over.
+/// The timeout for connecting, and for a response. A distant link may lose a packet several times.
 pub(super) const LIMIT: Duration = Duration::from_secs(8);
 const CONTROLLERS_MAX: usize = 32;
 /// The leader counts as out of reach after this long, in ms.
 const UNHEARD_MS: u64 = 10_000;
-/// A former process of this standby is forgotten well within this time, in ms.
+/// How long another standby with the same name is tolerated, in ms. The controllers forget a former process of this one
+/// well within that time.
 const RIVAL_MS: u64 = 10_000;
 
 pub(super) struct Links {
@@ -33,9 +34,9 @@ pub(super) struct Links {
 
 #[derive(Default)]
 struct State {
-    /// What the next heartbeats say.
+    /// The reports for the next heartbeats, by broker name.
     copies: BTreeMap<String, CopyReport>,
-    /// By address.
+    /// The controllers, by address.
     controllers: BTreeMap<String, Controller>,
     leader_heard: Option<Millis>,
     rival_since: Option<Millis>,
@@ -43,12 +44,12 @@ struct State {
 
 #[derive(Default)]
 struct Controller {
-    /// What it has sent since [`Links::take_groups`].
+    /// The replica groups that the controller has sent since the last [`Links::take_groups`].
     groups: Option<BTreeMap<String, Group>>,
     /// Why the last heartbeat has failed.
     trouble: Option<String>,
     knows_no_standbys: bool,
-    /// The groups that it sent last were accepted, and there were some.
+    /// Whether the controller's last list of groups was accepted and not empty.
     is_of_cluster: bool,
 }
 
@@ -112,7 +113,7 @@ impl Links {
         self.state().leader_heard.is_some()
     }
 
-    /// Why this standby cannot go on.
+    /// The reason, if the cluster refuses this standby.
     pub(super) fn refusal(&self) -> Option<String> {
         let state = self.state();
         if state.leader_heard.is_none() && state.controllers.values().all(|controller| controller.knows_no_standbys) {
@@ -201,7 +202,7 @@ impl Links {
     }
 }
 
-/// The error has the response's code, if one came.
+/// Sends one heartbeat. The error has the response code, if there was a response.
 async fn send(remote: &Remote, heartbeat: &StandbyHeartbeat) -> Result<StandbyAnswer, (Option<i32>, String)> {
     let request = Command::request(own_request::STANDBY_HEARTBEAT).with_body(crate::proto::body::to_vec(heartbeat));
     let answer = remote.call(request, LIMIT).await.map_err(|why| (None, why))?;

@@ -38,29 +38,29 @@ pub type SettingsOf = Box<dyn Fn(&str, &Path) -> Result<BrokerSettings> + Send +
 
 /// What a standby starts from.
 pub struct StandbySetup {
-    /// What the cluster calls it.
+    /// The standby's name in the cluster.
     pub name: String,
-    /// Its data directory.
+    /// The standby's data directory.
     pub data: PathBuf,
     /// The NameServers of the cluster.
     pub peers: Vec<String>,
-    /// Where it responds to `metaq cluster health`.
+    /// The address at which the standby responds to `metaq cluster health`.
     pub address: SocketAddr,
-    /// For that port.
+    /// The settings of the NameServer that listens on `address`.
     pub nameserver: NameServerSettings,
-    /// Those of a node's first broker. Their `brokerName` and their security settings count.
+    /// The settings of a node's first broker. Their `brokerName` and security settings are used.
     pub settings: BrokerSettings,
-    /// For each of its brokers. The standby sets their names, folders and addresses.
+    /// Provides the settings of each broker. The standby overrides their names, folders and addresses.
     pub settings_of: SettingsOf,
 }
 
 /// Why a standby cannot go on.
 #[derive(Debug, thiserror::Error)]
 pub enum StandbyFailure {
-    /// Its folder or its settings do not fit the cluster.
+    /// The standby's folder or settings do not match the cluster.
     #[error("{0}")]
     Refused(String),
-    /// A part that it depends on has failed.
+    /// A component of the standby has failed.
     #[error("{0}")]
     Internal(String),
 }
@@ -78,9 +78,10 @@ pub struct Standby {
     nameserver: NameServerHandle,
     known: KnownCluster,
     copies: BTreeMap<String, Copy>,
-    /// What `groups.json` has.
+    /// The content of `groups.json`.
     saved: KnownCluster,
-    /// What was known at the last periodic save, and when that was. By the next one, the stores have it on disk.
+    /// The state at the last periodic save, and its time. It is saved one period later, when the stores have that data
+    /// on disk.
     settling: (KnownCluster, Millis),
     saving: Trouble,
     _lock: Box<dyn FileLock>,
@@ -130,12 +131,12 @@ impl Standby {
         })
     }
 
-    /// The port that tells of this standby, and refuses all else.
+    /// The standby's NameServer, which reports the standby's status and refuses all other requests.
     pub fn nameserver(&self) -> &NameServerHandle {
         &self.nameserver
     }
 
-    /// Whether the controllers and all masters have responded, and found nothing to refuse.
+    /// Whether the controllers and all masters have responded and accepted this standby.
     pub fn has_begun(&self) -> bool {
         self.links.has_heard_leader() && !self.copies.is_empty() && self.copies.values().all(Copy::has_begun)
     }
@@ -215,7 +216,7 @@ impl Standby {
         })
     }
 
-    /// Saves at once which groups there are, and the rest from time to time.
+    /// Saves a changed set of groups at once, and their progress periodically.
     async fn save(&mut self) -> Result<()> {
         let has_new_groups = !self.known.has_same_groups(&self.saved);
         let now = self.site.env.clock.monotonic_ms();
@@ -244,7 +245,7 @@ impl Standby {
     /// Closes the stores and the port.
     ///
     /// # Errors
-    /// What could not be saved; the next start recovers it.
+    /// If something could not be saved. The next start recovers it.
     pub async fn stop(mut self) -> Result<()> {
         self.links.stop();
         let mut stopped = Ok(());

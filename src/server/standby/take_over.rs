@@ -12,7 +12,7 @@ use crate::ha::standby::known::KnownCluster;
 use crate::store::config_file::sync_names;
 use crate::store::paths;
 
-/// The folder of a data directory that gets the stores whose names `metaq up --groups` does not give.
+/// The subfolder of a data directory for stores whose broker names do not follow the naming of `metaq up --groups`.
 pub(crate) const OTHER_BROKERS: &str = "brokers";
 
 pub(crate) struct TakeOver {
@@ -36,7 +36,7 @@ pub(crate) struct StandbyStore {
 }
 
 impl TakeOver {
-    /// `None` unless `data` is a standby's. It changes nothing.
+    /// Locks and reads the standby's folder in `data`, without changing it. `None` if there is none.
     pub(crate) fn of(env: &Env, data: &Path) -> Result<Option<TakeOver>> {
         let folder = Folder::in_data(&env.disk, data);
         if !folder.exists() {
@@ -86,7 +86,7 @@ impl TakeOver {
         let disk = &*self.env.disk;
         for name in self.known.groups.keys() {
             self.folder.finish_replacing(name).await?;
-            // Without its folder, a retired name would start anew.
+            // Create the folder even without a store: otherwise a retired broker name would start anew.
             let place = self.place_of(name);
             disk.create_dir_all(&place)?;
             sync_names(disk, &place).await?;
@@ -95,7 +95,7 @@ impl TakeOver {
         Ok(())
     }
 
-    /// From now on the data directory is a node's.
+    /// Renames the standby's folder, which makes the data directory a node's.
     pub(crate) async fn finish(&self) -> Result<()> {
         let former = Folder::after_take_over(&self.env.disk, &self.data);
         Ok(move_path(&*self.env.disk, self.folder.root(), former.root()).await?)
@@ -109,7 +109,7 @@ pub(crate) fn groups_of_standby(env: &Env, data: &Path) -> Groups {
     known.unwrap_or_default().groups.into_iter().map(|(name, known)| (name, known.group)).collect()
 }
 
-/// A node would not find the stores there, and would begin an empty cluster.
+/// Fails if `data` is a standby's folder. A node would not find the stores there, and would begin an empty cluster.
 pub(crate) fn refuse_standby_folder(env: &Env, data: &Path) -> Result<()> {
     anyhow::ensure!(
         !Folder::in_data(&env.disk, data).exists(),
@@ -119,7 +119,8 @@ pub(crate) fn refuse_standby_folder(env: &Env, data: &Path) -> Result<()> {
     Ok(())
 }
 
-/// A standby would leave the node's stores unused, and a later take-over would find their places taken.
+/// Fails if `data` is a node's folder. A standby would leave the node's stores unused, and a later take-over would find
+/// their folders occupied.
 pub(super) fn refuse_node_folder(env: &Env, data: &Path) -> Result<()> {
     let former = Folder::after_take_over(&env.disk, data);
     let of_node = [paths::config_dir(data), data.join("commitlog"), former.root().to_owned()];
