@@ -11,18 +11,18 @@ use super::Effect;
 /// The id of a master within its broker name; slaves have larger ids.
 pub const MASTER_ID: i64 = 0;
 
-/// The smallest id of a broker name is another one now (NOTIFY_MIN_BROKER_ID_CHANGE).
+/// A change of the smallest broker id within a broker name, as sent in NOTIFY_MIN_BROKER_ID_CHANGE.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MinBrokerChange {
     /// The broker name.
     pub broker_name: String,
     /// The smallest id now.
     pub min_broker_id: i64,
-    /// Its `ip:port`.
+    /// The `ip:port` of the broker with that id.
     pub min_broker_address: String,
     /// The `ip:port` of the broker that is gone, if that is the reason.
     pub offline_address: Option<String>,
-    /// The replication `ip:port` of the new smallest id, if it has just come.
+    /// The replication `ip:port` of the broker with the smallest id, if it has just registered.
     pub ha_address: Option<String>,
 }
 
@@ -39,11 +39,11 @@ pub(super) struct Member {
     pub outside_address: Option<String>,
     /// The cluster it registered under.
     pub cluster: String,
-    /// The connection it was heard on last.
+    /// The connection of the broker's last request.
     pub connection: ConnectionId,
-    /// When it was heard last.
+    /// The time of the broker's last request.
     pub last_seen: Millis,
-    /// How long it may be silent, in milliseconds.
+    /// The heartbeat timeout, in milliseconds.
     pub timeout_ms: i64,
     /// Version of the topic table it registered last.
     pub version: DataVersion,
@@ -52,14 +52,14 @@ pub(super) struct Member {
 }
 
 impl Member {
-    /// Notes that the broker spoke on `connection`. It then lives on that connection, so the late end of an older one
-    /// does not concern it.
+    /// Records a request from the broker on `connection`. The broker is tied to its newest connection, so the late
+    /// close of an older one does not remove it.
     pub fn heard(&mut self, now: Millis, connection: ConnectionId) {
         self.last_seen = now;
         self.connection = self.connection.max(connection);
     }
 
-    /// True if the broker was silent for longer than it may be.
+    /// Whether the broker's heartbeat has timed out.
     pub fn expired(&self, now: Millis) -> bool {
         self.last_seen.plus(self.timeout_ms) < now
     }
@@ -70,7 +70,7 @@ impl Member {
 pub(super) struct Group {
     /// Processes by broker id.
     pub members: BTreeMap<i64, Member>,
-    /// Zone for routes by nearness.
+    /// The zone, for zone-aware routes.
     pub zone: Option<String>,
     /// True if a slave stands in for a missing master.
     pub acting_master: bool,
@@ -78,7 +78,7 @@ pub(super) struct Group {
     pub epoch: Option<i64>,
     /// With automatic failover: when its last master unregistered.
     pub master_left: Option<Millis>,
-    /// Who has registered a whole topic table, if the routes have followed only its changes since.
+    /// The member whose full topic table the routes reflect, if only its own updates were applied since.
     pub table_of: Option<TableSource>,
 }
 
@@ -107,7 +107,7 @@ impl Group {
         self.members.values().find_map(|member| member.service_address.as_deref())
     }
 
-    /// The processes are told that the one with the smallest id is gone.
+    /// Notifies the remaining members that the one with the smallest id is gone.
     pub fn tell_offline(&self, broker: &str, offline_address: &str, effects: &mut Vec<Effect>) {
         let Some(change) = self.min_change(broker) else { return };
         let change = MinBrokerChange { offline_address: Some(offline_address.to_owned()), ..change };
@@ -116,7 +116,7 @@ impl Group {
         }
     }
 
-    /// The other processes are told that one with a smaller id has come.
+    /// Notifies the other members that one with a smaller id has registered.
     pub fn tell_new_minimum(&self, broker: &str, effects: &mut Vec<Effect>) {
         let Some(change) = self.min_change(broker) else { return };
         let ha_address = self.members.get(&change.min_broker_id).map(|member| member.ha_address.clone());

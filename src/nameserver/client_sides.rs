@@ -1,5 +1,5 @@
-//! Remembers at which port clients ask for routes. Clients inside and outside reach the same port of a broker, so only a
-//! NameServer knows which of the broker's addresses a client has got.
+//! Remembers at which port clients request routes. Clients inside and outside reach the same port of a broker, so only
+//! a NameServer knows which of the broker's addresses a client was given.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -8,18 +8,18 @@ use super::Side;
 use crate::env::Millis;
 use crate::proto::message::names::is_retry_topic;
 
-/// Clients ask for their routes every 30 s.
+/// How long a route request is remembered. Clients repeat theirs every 30 s.
 const KEPT_MS: u64 = 120_000;
 /// The most pairs of a topic and a client that are remembered.
 const ENTRIES_MAX: usize = 100_000;
 /// Above the longest name of a retry topic.
 const TOPIC_BYTES_MAX: usize = 512;
 
-/// What a NameServer knows of a client. Of several NameServers' answers, the greatest counts.
+/// The port at which a NameServer has seen a client. If NameServers disagree, the greatest value wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Sighting {
-    /// Nobody has asked from this IP address, but a member of its group has asked outside. Behind address translation,
-    /// a NameServer and a broker may see different addresses of one client.
+    /// No request came from this IP address, but a member of its consumer group has used the outside port. Behind
+    /// address translation, a NameServer and a broker may see different addresses of one client.
     GroupOutside,
     Inside,
     Outside,
@@ -70,7 +70,7 @@ impl ClientSides {
             self.sweep(now);
         }
         let is_new = !self.topics.get(topic).is_some_and(|clients| clients.contains_key(&client));
-        // Only a retry topic's inside requests can decide against an outside one.
+        // Inside requests are recorded only for retry topics, where they can override `GroupOutside`.
         let matters = side == Side::Outside || is_retry_topic(topic);
         if !matters || is_new && (self.entries == ENTRIES_MAX || topic.len() > TOPIC_BYTES_MAX) {
             return;

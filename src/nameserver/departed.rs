@@ -10,19 +10,20 @@ use crate::proto::remoting::{ExtFields, Response};
 
 const NAMES_MAX: usize = 64;
 
-/// By broker name.
+/// The topics of each departed broker name.
 #[derive(Default)]
 pub(super) struct Departed(BTreeMap<String, Left>);
 
 struct Left {
-    /// The last registered ones.
+    /// The topics of its last registration.
     topics: BTreeSet<String>,
-    /// One of them has key queues, and no other broker.
+    /// Whether one of these topics has key queues and is on no other broker.
     has_keys: bool,
 }
 
 impl Departed {
-    /// Without topics, only slaves were registered, and the master's topics are unknown.
+    /// Records a departed broker name. If `topics` is empty, only slaves were registered, and the master's topics stay
+    /// unknown.
     pub(super) fn note(&mut self, broker: &str, topics: BTreeSet<String>, has_keys: bool, entries_max: usize) {
         self.0.remove(broker);
         let entries = self.0.values().map(|left| left.topics.len()).sum::<usize>() + topics.len();

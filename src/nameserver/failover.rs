@@ -15,7 +15,7 @@ use crate::proto::message::names;
 const SWITCH_OVER_MS: u64 = 2_000;
 
 impl RouteTable {
-    /// The broker at `address` is about to unregister.
+    /// Notes the time if the broker at `address`, which is about to unregister, is a master with failover.
     pub(super) fn note_if_master_leaves(&mut self, now: Millis, broker: &str, address: &str) {
         let Some(group) = self.brokers.get_mut(broker).filter(|group| group.epoch.is_some()) else { return };
         if group.members.get(&MASTER_ID).is_some_and(|master| master.address == address) {
@@ -40,16 +40,16 @@ impl RouteTable {
         }
     }
 
-    /// The newest epoch that is known here of each such group in `route`.
+    /// The newest known epoch of each replica group with failover in `route`.
     pub(super) fn epochs<'a>(&self, route: &'a TopicRouteData) -> BTreeMap<&'a str, i64> {
         let names = route.broker_datas.iter().map(|broker| broker.broker_name.as_str());
         names.filter_map(|name| Some((name, self.brokers.get(name)?.epoch?))).collect_map()
     }
 
-    /// Adds the write-only name `NAME@standby` for each such group. It leads to a slave, which relays. A producer whose
-    /// master has died retries there, without a new route.
+    /// Adds the write-only broker name `NAME@standby` for each group with failover. It points to a slave, which relays.
+    /// A producer whose master has died retries there, without a new route.
     pub(super) fn add_standbys(&self, topic: &str, route: &mut TopicRouteData) {
-        // No application sends to these, and tools sum up over their brokers.
+        // No application sends to a retry topic, and tools sum over its brokers.
         if names::is_retry_topic(topic) {
             return;
         }

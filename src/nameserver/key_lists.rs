@@ -8,7 +8,8 @@ use crate::proto::key_queues::parse;
 use crate::proto::roster::KNOWN_NAMES;
 
 impl NameServer {
-    /// The topic's own list wins, because brokers register it again, and nothing repairs an entry that missed a change.
+    /// The key queues to show in a topic's route. On a conflict the topic's own list wins, because brokers register it
+    /// again, while nothing repairs a KV entry that missed a change.
     pub(super) fn key_queues(&self, topic: &str) -> Option<&str> {
         let own = self.routes.key_queues(topic);
         let entry = self.kv.get(ORDER_TOPIC_CONFIG, topic).filter(|_| self.settings().order_message_enable);

@@ -28,8 +28,8 @@ pub enum KvError {
 /// The pairs of one namespace.
 pub type KvTable = BTreeMap<String, String>;
 
-/// All namespaces. A namespace stays when its last key is deleted, as in RocketMQ, where "empty" and "never existed" are
-/// answered differently.
+/// The KV config, by namespace. A namespace stays when its last key is deleted, as in RocketMQ, whose responses
+/// distinguish an empty namespace from a missing one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KvConfig {
     #[serde(rename = "configTable", default)]

@@ -43,10 +43,10 @@ pub(crate) use template::ManagedGroup;
 pub use topics::{Queues, PERM_READ, PERM_WRITE};
 pub use views::UnitList;
 
-/// Something to be done outside. Effects are carried out before the answer they came with is sent.
+/// I/O that the caller must perform, before it sends the response to the request that caused it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Write this to `kvConfigPath`, atomically. It counts once [`NameServer::kv_saved`] is told.
+    /// Write this config to `kvConfigPath`, atomically. It takes effect when [`NameServer::kv_saved`] is called.
     SaveKvConfig(KvConfig),
     /// Write these keys with their values to `configStorePath`, atomically.
     SaveSettings(Vec<(String, String)>),
@@ -54,9 +54,9 @@ pub enum Effect {
     Close(ConnectionId),
     /// Send NOTIFY_MIN_BROKER_ID_CHANGE, one-way, to the broker on this connection.
     NotifyMinBroker {
-        /// Where to.
+        /// The broker's connection.
         connection: ConnectionId,
-        /// What.
+        /// The change to announce.
         change: MinBrokerChange,
     },
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::{Effect, NameServer};
 use crate::proto::roster::{KNOWN_NAMES, RETIRED_NAMES};
 
-/// By name: its cluster, or `None` for one that the controllers list now.
+/// The cluster of each broker name to save, or `None` to remove a name that the controllers now list.
 pub(super) type UnsavedNames = BTreeMap<String, Option<String>>;
 
 impl NameServer {
@@ -16,14 +16,14 @@ impl NameServer {
         Some(format!("{name} was retired; `metaq broker retire {name} --undo` lets it register again"))
     }
 
-    /// Notes a registration that was taken. `cluster` is `None` with failover.
+    /// Records the broker name of an accepted registration. `cluster` is `None` with failover.
     pub(super) fn note_name(&mut self, name: &str, cluster: Option<&str>) {
         if self.kv.get(KNOWN_NAMES, name) != cluster && self.unsaved_names.len() < self.settings().max_brokers {
             self.unsaved_names.insert(name.to_owned(), cluster.map(str::to_owned));
         }
     }
 
-    /// The save of the names that are new. If it fails, their next registrations bring them up again.
+    /// Returns the effect that saves the changed names. If the save fails, their next registrations queue them again.
     pub(crate) fn save_names(&mut self) -> Option<Effect> {
         if self.unsaved_names.is_empty() {
             return None;

@@ -53,7 +53,7 @@ impl RouteTable {
         self.brokers.values().find_map(|group| group.outside_address_of(inside))
     }
 
-    /// Why clients of the outside port cannot use all brokers.
+    /// Warnings about brokers that clients of the outside port cannot use.
     pub(crate) fn outside_warnings(&self) -> Vec<String> {
         let lacks_address = |group: &Group| group.members.values().any(|member| member.outside_address.is_none());
         let lacking = self.brokers.iter().filter(|(_, group)| lacks_address(group));
@@ -81,8 +81,9 @@ impl RouteTable {
         claims
     }
 
-    /// The group, if it has outside addresses that no other one claims. A shared one would lead its messages to the other.
-    /// Any other group stays in the routes as it is: without its queues, producers would move their keys.
+    /// Returns the group if it has outside addresses, and no other group claims one of them: a shared address would
+    /// send its messages to the other group. Any other group keeps its inside addresses in the route, since producers
+    /// would move their keys if its queues were left out.
     fn open_to_outside(&self, name: &str, claims: &Claims<'_>) -> Option<&Group> {
         let group = self.brokers.get(name).filter(|group| group.outside_addresses().next().is_some())?;
         group.outside_addresses().all(|address| claims[address].len() == 1).then_some(group)

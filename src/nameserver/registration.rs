@@ -11,7 +11,7 @@ use super::brokers::{Group, Member, TableSource, MASTER_ID};
 use super::topics::{Queues, PERM_WRITE};
 use super::{Effect, RouteTable};
 
-/// How long a broker that names no time of its own may be silent, in milliseconds.
+/// The heartbeat timeout of a broker that specifies none, in milliseconds.
 pub const BROKER_TIMEOUT_MS: i64 = 120_000;
 
 /// Longest broker name, cluster name, address, zone or topic name in bytes.
@@ -20,7 +20,7 @@ pub const NAME_BYTES_MAX: usize = 1024;
 /// Most filter servers of one broker.
 pub const FILTER_SERVERS_MAX: usize = 64;
 
-/// What a broker says about itself in REGISTER_BROKER.
+/// The content of a REGISTER_BROKER request.
 #[derive(Clone, Debug)]
 pub struct Registration<'a> {
     /// Cluster name.
@@ -35,33 +35,33 @@ pub struct Registration<'a> {
     pub ha_address: &'a str,
     /// Zone name.
     pub zone: Option<&'a str>,
-    /// How long it may be silent in milliseconds; 120 s if absent or not positive.
+    /// The heartbeat timeout in milliseconds; 120 s if absent or not positive.
     pub timeout_ms: Option<i64>,
     /// Whether a slave stands in for a missing master; absent from brokers before 5.0.
     pub acting_master: Option<bool>,
-    /// Version of its topic table.
+    /// The version of the broker's topic table.
     pub version: DataVersion,
-    /// Its topics.
+    /// The broker's topics, with their queues.
     pub topics: &'a [(&'a str, Queues)],
     /// True if the broker states that `topics` are all it has, so that others are gone. RocketMQ's brokers never do: they
     /// send single changed topics in the same form.
     pub complete: bool,
-    /// Addresses of its filter servers.
+    /// The addresses of the broker's filter servers.
     pub filter_servers: &'a [String],
 }
 
-/// What metaq's brokers say beside a [`Registration`].
+/// The fields that metaq's brokers add to a [`Registration`].
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Traits<'a> {
-    /// Controllers elect the master of its name.
+    /// Whether controllers elect the master of this broker name.
     pub has_failover: bool,
-    /// Its `serviceAddress`.
+    /// The broker's `serviceAddress`.
     pub service_address: Option<&'a str>,
-    /// Its `outsideAddress`.
+    /// The broker's `outsideAddress`.
     pub outside_address: Option<&'a str>,
     /// The attribute `key.queues` of those topics that have it.
     pub key_queues: Option<&'a BTreeMap<&'a str, &'a str>>,
-    /// If it tells only what has changed: the topics that it no longer has.
+    /// In an incremental registration: the topics that the broker no longer has.
     pub removed: Option<&'a [String]>,
 }
 
@@ -74,13 +74,13 @@ pub struct Master {
     pub ha_address: String,
 }
 
-/// What a registration that was taken leads to.
+/// The result of a registration that was not refused.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Registered {
     /// The master to follow, if the registrant is a slave with a known master.
     pub master: Option<Master>,
-    /// The `ip:port` that the registrant's broker name and id led to until now, if it is another one: a broker that has
-    /// moved, or two brokers that were given one name and take each other's place.
+    /// The previous `ip:port` of this broker name and id, if it differs. Either the broker has moved, or two brokers
+    /// have the same name and keep replacing each other.
     pub displaced: Option<String>,
     /// The `ip:port` of the broker that holds the registrant's name and id with a newer epoch: the registration was ignored.
     pub outranked_by: Option<String>,
@@ -90,7 +90,7 @@ pub struct Registered {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RegisterError {
-    /// A broker that is not known sent an update, such as a single topic, that overtook the full table.
+    /// An unknown broker sent a partial update, such as a single topic, before its full table.
     #[error("register broker failed")]
     SingleTopicFirst,
     /// A name or address is empty or too long.
@@ -108,7 +108,7 @@ pub enum RegisterError {
 }
 
 impl RouteTable {
-    /// Takes a registration.
+    /// Applies a broker's registration to the routes.
     pub fn register(
         &mut self,
         now: Millis,
@@ -119,8 +119,8 @@ impl RouteTable {
         self.register_member(now, connection, new, Traits::default(), effects)
     }
 
-    /// [`RouteTable::register`]. With failover, an address moves between id 0 and its member id, and a master of an
-    /// older epoch is no rival: it has been deposed and will come back as a slave.
+    /// [`RouteTable::register`] with metaq's additional fields. With failover, an address moves between id 0 and its
+    /// member id. A master of an older epoch is no conflict: it was deposed, and will return as a slave.
     pub(super) fn register_member(
         &mut self,
         now: Millis,
@@ -130,7 +130,8 @@ impl RouteTable {
         effects: &mut Vec<Effect>,
     ) -> Result<Registered, RegisterError> {
         if let Err(refusal) = self.admit(new, traits) {
-            // One topic too many must not cost a living broker all the others.
+            // A refused registration still counts as a heartbeat, so that one topic too many does not expire the
+            // broker.
             self.heard(now, connection, new.broker, new.address);
             return Err(refusal);
         }
@@ -189,7 +190,7 @@ impl RouteTable {
             }
         }
         group.acting_master = new.acting_master == Some(true);
-        // While a group moves in or out its members differ, and the master counts.
+        // While a group switches to or from failover, its members disagree, and the master decides.
         if new.broker_id == MASTER_ID {
             group.epoch = has_failover.then_some(new.version.state_version);
         } else if has_failover && !group.members.contains_key(&MASTER_ID) {
@@ -229,7 +230,7 @@ impl RouteTable {
         is_member && (group.min_id() != Some(new.broker_id) || group.table_of.is_some_and(is_source))
     }
 
-    /// Refuses what is illegal or too much, before anything is changed.
+    /// Refuses illegal names and registrations beyond the limits, before anything is changed.
     fn admit(&self, new: &Registration<'_>, traits: Traits<'_>) -> Result<(), RegisterError> {
         check_names(new)?;
         if traits.service_address.is_some_and(|address| !legal_name(address)) {
@@ -239,7 +240,8 @@ impl RouteTable {
             return Err(RegisterError::IllegalName("outsideAddress"));
         }
         let known = self.brokers.get(new.broker).is_some_and(|group| group.members.contains_key(&new.broker_id));
-        // An elected master says whether its table is whole. With a part, the route would show it with read-only queues.
+        // An elected master states whether its table is complete. After a partial one, the route would show it with
+        // read-only queues.
         let is_update = new.topics.len() == 1 || traits.has_failover && new.broker_id == MASTER_ID && !new.complete;
         if !known && is_update {
             return Err(RegisterError::SingleTopicFirst);
@@ -265,7 +267,7 @@ impl RouteTable {
     ) {
         let is_master = new.broker_id == MASTER_ID;
         for (topic, queues) in new.topics {
-            // One odd topic is no reason to lose the broker's routes.
+            // One illegal topic name must not cost the broker its other routes.
             if !legal_name(topic) {
                 tracing::warn!(broker = new.broker, topic, "ignored a topic with an illegal name");
                 continue;
@@ -291,7 +293,7 @@ impl RouteTable {
     }
 }
 
-/// The process at `address`, which claims the name and id of this registration and is not routed to.
+/// Describes the process at `address` as an unrouted broker that claims this registration's name and id.
 fn rival(new: &Registration<'_>, address: &str) -> UnroutedBroker {
     let address = address.to_owned();
     let broker_name = new.broker.to_owned();
@@ -299,7 +301,7 @@ fn rival(new: &Registration<'_>, address: &str) -> UnroutedBroker {
     UnroutedBroker { address, broker_id: new.broker_id, broker_name, cluster, lost: false }
 }
 
-/// True if a name may enter the tables.
+/// Whether a name has a legal length.
 pub(super) fn legal_name(name: &str) -> bool {
     (1..=NAME_BYTES_MAX).contains(&name.len())
 }
@@ -322,9 +324,9 @@ fn check_names(new: &Registration<'_>) -> Result<(), RegisterError> {
     Ok(())
 }
 
-/// True if the same process has already sent something newer: on a newer connection, or (two of a broker's threads take
-/// their snapshots in one order and send them in the other) a newer table on this one. A process's version never falls
-/// while it is a master, and a restarted process has a new connection.
+/// Whether a registration is stale, because the same process has already sent a newer one: on a newer connection, or
+/// with a newer table on this one. The latter happens when two of a broker's threads send their snapshots out of order.
+/// A master's version never decreases, and a restarted process has a new connection.
 fn is_late(member: &Member, connection: ConnectionId, new: &Registration<'_>) -> bool {
     if member.address != new.address || connection > member.connection {
         return false;
@@ -338,7 +340,8 @@ fn is_late(member: &Member, connection: ConnectionId, new: &Registration<'_>) ->
     not_newer && (connection < member.connection || reordered)
 }
 
-/// Two processes claim one id: the larger state version (the epoch of controller mode) wins, else the later one.
+/// Whether another process holds the id with a larger state version (the epoch of controller mode). With equal
+/// versions, the later registration wins.
 fn is_outranked(group: &Group, new: &Registration<'_>) -> bool {
     group
         .members

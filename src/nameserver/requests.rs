@@ -20,11 +20,11 @@ use super::{Effect, NameServer};
 /// topic of the broker, so that others of it are gone.
 pub const COMPLETE_TOPIC_TABLE: &str = "completeTopicTable";
 
-/// Ext field of the answer to REGISTER_BROKER, unknown to RocketMQ: the `ip:port` whose place the registrant took.
+/// Ext field of the response to REGISTER_BROKER, unknown to RocketMQ: the `ip:port` that the registrant has replaced.
 pub const DISPLACED_ADDRESS: &str = "displacedBrokerAddr";
 
-/// Ext field of the answer to REGISTER_BROKER, unknown to RocketMQ: the `ip:port` of the broker that holds the registrant's
-/// name and id with a newer epoch, for which the registration was ignored.
+/// Ext field of the response to REGISTER_BROKER, unknown to RocketMQ: the `ip:port` of the broker that holds the
+/// registrant's name and id with a newer epoch. The registration was ignored.
 pub const OUTRANKED_BY: &str = "outrankingBrokerAddr";
 
 /// Ext field of REGISTER_BROKER, unknown to RocketMQ: `true` states that controllers elect the master of this name.
@@ -39,8 +39,8 @@ pub(crate) const OUTSIDE_ADDRESS: &str = "outsideAddress";
 /// Ext field of REGISTER_BROKER, unknown to RocketMQ: the id that the controllers gave this broker's group.
 pub(crate) const GROUP_ID: &str = "groupId";
 
-/// Ext field of the answer to REGISTER_BROKER, unknown to RocketMQ: `true` states that the registrant's whole table would change
-/// no route. This NameServer also reads [`REMOVED_TOPICS`].
+/// Ext field of the response to REGISTER_BROKER, unknown to RocketMQ: `true` states that the registrant's whole table
+/// would change no route. This NameServer also reads [`REMOVED_TOPICS`].
 pub(crate) const HAS_TOPIC_TABLE: &str = "hasTopicTable";
 
 /// Ext field of REGISTER_BROKER, unknown to RocketMQ: the body has only the topics that have changed, and this JSON array

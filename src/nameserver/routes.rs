@@ -24,14 +24,14 @@ pub struct RouteTable {
     pub(super) settings: NameServerSettings,
     pub(super) brokers: BrokerTable,
     pub(super) topics: TopicTable,
-    /// What was said about brokers that share one name and id.
+    /// Rate-limits the warnings about brokers that share one name and id.
     pub(super) said: LogLimit<(Arc<str>, i64)>,
     pub(super) unrouted: Unrouted,
     pub(super) departed: Departed,
     pub(super) canaries: Canaries,
 }
 
-/// How often it is said that a broker takes another's place: two that share a name do so every few seconds.
+/// How often it is logged that a broker replaces another. Two that share a name do so every few seconds.
 const SAY_EVERY: Duration = Duration::from_secs(60);
 
 impl RouteTable {
@@ -52,8 +52,8 @@ impl RouteTable {
         }
     }
 
-    /// A broker says goodbye. Late goodbyes change nothing: of another address or id than is registered now, or on an
-    /// older connection than the broker was heard on last.
+    /// Unregisters a broker. A stale request is ignored: one for an address or id that is not the registered one, or on
+    /// a connection older than the broker's latest.
     pub fn unregister(
         &mut self,
         connection: ConnectionId,
@@ -82,7 +82,7 @@ impl RouteTable {
         }
     }
 
-    /// A connection is closed: the brokers last heard on it are gone.
+    /// Removes the brokers whose latest connection was `connection`, which has closed.
     pub fn connection_closed(&mut self, connection: ConnectionId, effects: &mut Vec<Effect>) {
         for (name, id) in self.members_where(|member| member.connection == connection) {
             self.lose(&name, id, "its connection closed", effects);
@@ -112,19 +112,21 @@ impl RouteTable {
         }
     }
 
-    /// A registered broker was heard; anybody else is not added by this. Answers the version it registered last.
+    /// Records a heartbeat, and returns the version of the broker's last registration. `None` for an unknown broker,
+    /// which is not added.
     pub fn heard(&mut self, now: Millis, connection: ConnectionId, broker: &str, address: &str) -> Option<DataVersion> {
         let member = self.brokers.get_mut(broker)?.at_mut(address)?;
         member.heard(now, connection);
         Some(member.version)
     }
 
-    /// Takes the write permission from all topics of `broker`, for this NameServer's clients; answers their number.
+    /// Removes the write permission from all topics of `broker` in this NameServer's routes. Returns the number of
+    /// topics.
     pub fn wipe_write_permission(&mut self, broker: &str) -> usize {
         self.topics.change_perm(broker, |perm| perm & !PERM_WRITE)
     }
 
-    /// Gives read and write permission to all topics of `broker`; answers their number.
+    /// Gives read and write permission to all topics of `broker`. Returns the number of topics.
     pub fn add_write_permission(&mut self, broker: &str) -> usize {
         self.topics.change_perm(broker, |perm| perm | PERM_READ | PERM_WRITE)
     }
@@ -137,7 +139,7 @@ impl RouteTable {
         }
     }
 
-    /// A tool has changed the routes of this broker name. Its next whole table sets them right.
+    /// Requests the full topic table with this broker name's next registration, because a tool has changed its routes.
     fn want_whole_table(&mut self, broker: &str) {
         if let Some(group) = self.brokers.get_mut(broker) {
             group.table_of = None;
@@ -228,7 +230,7 @@ impl RouteTable {
         found
     }
 
-    /// The shared form of a broker name.
+    /// The interned form of a broker name.
     pub(super) fn name_of(&self, broker: &str) -> Arc<str> {
         self.brokers.get_key_value(broker).map_or_else(|| broker.into(), |(name, _)| name.clone())
     }

@@ -24,25 +24,25 @@ use super::{Effect, ManagedGroup, RouteTable, Side};
 /// What RocketMQ adds to remarks that users search for.
 const FAQ: &str = "\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details.";
 
-/// One NameServer: it answers requests and never waits.
+/// The state of one NameServer. It handles requests without blocking or I/O.
 pub struct NameServer {
     pub(super) routes: RouteTable,
     pub(super) kv: KvConfig,
     pub(super) unsaved_names: UnsavedNames,
     pub(super) managed_groups: Vec<ManagedGroup>,
     started: Millis,
-    /// The keys that need a restart still have these values.
+    /// The settings at startup. Those that need a restart still have these values.
     started_with: NameServerSettings,
     has_standby_routes: bool,
-    /// 0: none.
+    /// The outside port, or 0 if there is none.
     outside_port: u16,
 }
 
 impl NameServer {
-    /// A NameServer that has just started, with the kv config read from its file.
+    /// Creates a NameServer with the KV config read from its file.
     ///
-    /// `now`, here and everywhere: milliseconds of a clock that does not jump (the monotonic one of the node), because a
-    /// step of the wall clock would expire every broker at once.
+    /// In all methods, `now` is in milliseconds of the node's monotonic clock, because a step of the wall clock would
+    /// expire every broker at once.
     pub fn new(settings: NameServerSettings, kv: KvConfig, now: Millis) -> Self {
         let unsaved_names = UnsavedNames::new();
         NameServer {
@@ -57,7 +57,7 @@ impl NameServer {
         }
     }
 
-    /// The same rules with planted bugs.
+    /// Enables planted bugs, for testing the simulator's checkers.
     pub fn with_canaries(mut self, canaries: Canaries) -> Self {
         self.routes.canaries = canaries;
         self
@@ -88,27 +88,27 @@ impl NameServer {
         &self.routes
     }
 
-    /// Whether requests with this code may change a file. The next such one must wait until that is saved, or has failed.
+    /// Whether requests with this code may change a file. The next such request must wait until that save has ended.
     pub fn saves(code: i32) -> bool {
         matches!(code, request::PUT_KV_CONFIG | request::DELETE_KV_CONFIG | request::UPDATE_NAMESRV_CONFIG)
     }
 
-    /// What an [`Effect::SaveKvConfig`] held is safe: answers go by it from now on.
+    /// Puts the config of an [`Effect::SaveKvConfig`] into effect, once it is saved.
     pub fn kv_saved(&mut self, kv: KvConfig) {
         self.kv = kv;
     }
 
-    /// A connection is closed: the brokers last heard on it are gone.
+    /// Removes the brokers whose latest connection was `connection`, which has closed.
     pub fn connection_closed(&mut self, connection: ConnectionId, effects: &mut Vec<Effect>) {
         self.routes.connection_closed(connection, effects);
     }
 
-    /// Looks for silent brokers; due every `scanNotActiveBrokerInterval` milliseconds.
+    /// Expires brokers whose heartbeat has timed out. Call it every `scanNotActiveBrokerInterval` milliseconds.
     pub fn tick(&mut self, now: Millis, effects: &mut Vec<Effect>) {
         self.routes.expire(now, effects);
     }
 
-    /// Answers a request. The caller carries out the effects before it sends the answer, and sends none to a one-way
+    /// Handles a request. The caller applies `effects` before it sends the response, and sends none for a one-way
     /// request.
     pub fn handle(
         &mut self,
@@ -150,7 +150,8 @@ impl NameServer {
         answer.unwrap_or_else(Response::from)
     }
 
-    /// Answers a request at the outside port, if its response names brokers. All others go to [`NameServer::handle`].
+    /// Handles a request at the outside port if its response has broker addresses. All others get `None`, and go to
+    /// [`NameServer::handle`].
     pub(crate) fn handle_outside(&self, now: Millis, head: &Head<'_>) -> Option<Response> {
         match head.code {
             request::GET_ROUTEINFO_BY_TOPIC => {
@@ -168,8 +169,8 @@ impl NameServer {
 
     fn route(&self, now: Millis, ext: &ExtFields<'_>, side: Side) -> Result<Response, FieldError> {
         let topic = GetRouteInfoByTopic::decode(ext)?.topic;
-        // A NameServer that has just started knows only some of the brokers: better no answer than one that makes
-        // clients forget good routes.
+        // A NameServer that has just started knows only some of the brokers. An error is better than a partial route,
+        // which would make clients drop their good one.
         let settings = self.settings();
         if settings.need_wait_for_service
             && now.since(self.started) < settings.wait_seconds_for_service.saturating_mul(1000)

@@ -16,13 +16,17 @@ use crate::proto::controller::{GroupReport, Overview};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, Head, Language, Response};
 
-/// Longer than the election of a leader. A client that is sent on during one may go to the node that has just died.
+/// How long the controllers may lack a leader before routes count as stale. Longer than an election, during which a
+/// client could switch to the node that has just died.
 const LEADERLESS_MS: u64 = 3_000;
-/// Longer than the election of a leader and then of a master.
+/// How long a master may be silent before routes count as stale. Longer than the election of a leader and then of a
+/// master.
 const MASTER_UNHEARD_MS: u64 = 8_000;
-/// A request that crosses the close is lost, so a connection is closed between two bursts of requests.
+/// How long a connection must be idle before it is closed. A request that crosses the close is lost, so it is closed
+/// between two bursts.
 const QUIET_MS: u64 = 600;
-/// A producer whose route has no master asks again at each send, and is never quiet.
+/// How long a close waits for a connection to idle. A producer whose route has no master requests it at each send, and
+/// never idles.
 const BUSY_MS_MAX: u64 = 3_000;
 
 /// How far the routes here can be trusted.
@@ -30,9 +34,10 @@ const BUSY_MS_MAX: u64 = 3_000;
 pub(crate) enum Freshness {
     #[default]
     Fresh,
-    /// Other NameServers may know better.
+    /// Other NameServers may have newer routes.
     MayBeStale,
-    /// Also, no group is heard here with its whole in-sync set. Its routes are out of date or lead to no working master.
+    /// In addition, no replica group's whole in-sync set reaches this NameServer. Its routes are stale, or lead to no
+    /// working master.
     CutOff,
 }
 
@@ -53,7 +58,7 @@ impl Freshness {
 struct Client {
     is_java: bool,
     last_request: Millis,
-    /// Since when it has been here although the routes may be stale.
+    /// Since when the client has stayed connected although the routes may be stale.
     overdue_since: Option<Millis>,
 }
 
@@ -110,7 +115,7 @@ impl Shedding {
         self.masters_beside.remove(&connection);
     }
 
-    /// Takes what this NameServer's controller knows. Call it several times a second.
+    /// Updates the freshness from the view of this NameServer's controller. Call it several times a second.
     pub(crate) fn on_overview(&mut self, overview: &Overview, now: Millis) {
         let lasted = |since: &mut Option<Millis>, is_so: bool| {
             *since = since.or(Some(now)).filter(|_| is_so);
@@ -129,7 +134,7 @@ impl Shedding {
             _ if leaderless_ms < LEADERLESS_MS && unheard_ms < MASTER_UNHEARD_MS => Freshness::Fresh,
             (0, _) => Freshness::MayBeStale,
             (_, 0) => Freshness::CutOff,
-            // Only controllers are lost: whoever could be elected registers here, and the other NameServers may be dead.
+            // Only controllers are lost: every electable broker registers here, and the other NameServers may be dead.
             _ if whole == groups => Freshness::Fresh,
             _ => Freshness::MayBeStale,
         };
@@ -153,14 +158,15 @@ impl Shedding {
     }
 }
 
-/// The library and the brokers of every release call themselves Java and set this field, which Java's client never does.
-/// A close would only make them connect again.
+/// Whether a route request comes from metaq's library or broker. In every release they report the language Java and set
+/// `acceptStandardJsonOnly`, which Java's client never does. A close would only make them reconnect.
 fn is_from_metaq(head: &Head<'_>) -> bool {
     let asked = GetRouteInfoByTopic::decode(&head.ext);
     head.language == Language::Java && asked.is_ok_and(|asked| asked.accept_standard_json_only == Some(true))
 }
 
-/// Its registrations do not arrive either: they take the way of its heartbeats.
+/// Whether the group's master sends no heartbeats to this controller. Then its registrations, which take the same path,
+/// do not arrive either.
 fn has_unheard_master(report: &GroupReport) -> bool {
     report.group.as_ref().and_then(|group| group.master).is_some_and(|id| !report.living.contains_key(&id))
 }

@@ -14,12 +14,13 @@ pub(crate) struct ManagedGroup {
 }
 
 impl NameServer {
-    /// To be called before a request for the template's route.
+    /// Updates the controllers' list of replica groups. Call it before a request for the template's route.
     pub(crate) fn set_managed_groups(&mut self, groups: Vec<ManagedGroup>) {
         self.managed_groups = groups;
     }
 
-    /// Takes such clusters out of the template's route. The error is the remark if no broker is left.
+    /// Removes the clusters with a missing replica group from the template's route. If no broker is left, the error is
+    /// the remark for the response.
     pub(super) fn narrow_template(&self, route: &mut TopicRouteData) -> Result<(), String> {
         for (name, cluster) in self.missing_groups() {
             let TopicRouteData { broker_datas, queue_datas, .. } = route;
@@ -36,8 +37,9 @@ impl NameServer {
         Ok(())
     }
 
-    /// Name and cluster of each group whose topics are unknown here. Without failover, one that has unregistered counts only
-    /// if it took key queues with it. That is how RocketMQ's operators remove a broker, but every restart begins so too.
+    /// The name and cluster of each replica group whose topics are unknown here. A group without failover that has
+    /// unregistered counts only if it had key queues: RocketMQ's operators remove a broker that way, but every restart
+    /// unregisters too.
     fn missing_groups(&self) -> impl Iterator<Item = (&str, &str)> {
         let is_listed = |name: &str| self.kv.get(KNOWN_NAMES, name).is_some();
         let lost = self.routes.unrouted.list().into_iter().filter(move |it| it.lost && is_listed(&it.broker_name));

@@ -26,13 +26,13 @@ pub struct Queues {
 /// What is known of one topic on one broker name.
 #[derive(Clone, Debug)]
 struct Entry {
-    /// As the broker registered it last: what later registrations are compared with.
+    /// The queues as the broker last registered them. Later registrations are compared with this.
     registered: Queues,
-    /// As clients see it: an operator may have taken or given the write permission.
+    /// The queues as clients see them. An operator may have changed the write permission.
     shown: Queues,
     /// The topic's attribute `key.queues` there.
     key_queues: Option<Box<str>>,
-    /// A slave has registered the topic as writable, and it is shown as read-only for want of a master.
+    /// Whether a slave has registered the topic as writable, but it is shown as read-only because there is no master.
     awaits_master: bool,
 }
 
@@ -41,15 +41,16 @@ struct Entry {
 #[derive(Default)]
 pub(super) struct TopicTable {
     topics: BTreeMap<String, BTreeMap<Arc<str>, Entry>>,
-    /// Number of topics of each broker name, so that bounds and absences are noticed without a walk.
+    /// The number of topics of each broker name, so that limits and missing topics are detected without a scan.
     counts: BTreeMap<Arc<str>, usize>,
 }
 
 impl TopicTable {
-    /// Takes what `broker` registered for `topic`. What the broker says counts when it is news: when `fresh` (the broker
-    /// has just come), when the topic is new here, or when it differs from what the broker said before. RocketMQ asks
-    /// whether the data version differs instead; so a lost registration between two others leaves it with stale queues
-    /// for good, and any topic change gives a wiped write permission back to all topics.
+    /// Applies the queues that `broker` registered for `topic`, if the broker is `fresh` (newly registered), the topic
+    /// is new here, or the queues differ from its previous registration.
+    ///
+    /// RocketMQ compares data versions instead. There, a lost registration can leave stale queues for good, and any
+    /// topic change restores a wiped write permission on all topics.
     pub fn accept(&mut self, topic: &str, broker: &Arc<str>, queues: Queues, fresh: bool) {
         let news = Entry { registered: queues, shown: queues, key_queues: None, awaits_master: false };
         let Some(brokers) = self.topics.get_mut(topic) else {
@@ -67,21 +68,21 @@ impl TopicTable {
         }
     }
 
-    /// Takes the list of queues that came with a topic which was just accepted.
+    /// Sets the key queues of a topic that was just accepted.
     pub fn set_key_queues(&mut self, topic: &str, broker: &str, list: Option<&str>) {
         if let Some(entry) = self.topics.get_mut(topic).and_then(|brokers| brokers.get_mut(broker)) {
             entry.key_queues = list.map(Into::into);
         }
     }
 
-    /// Notes whether a topic which was just accepted is read-only only for want of a master.
+    /// Records whether a topic that was just accepted is read-only only because there is no master.
     pub fn set_awaits_master(&mut self, topic: &str, broker: &str, awaits_master: bool) {
         if let Some(entry) = self.topics.get_mut(topic).and_then(|brokers| brokers.get_mut(broker)) {
             entry.awaits_master = awaits_master;
         }
     }
 
-    /// Whether the topic is read-only at `broker` only for want of a master.
+    /// Whether the topic is read-only at `broker` only because there is no master.
     pub fn awaits_master(&self, topic: &str, broker: &str) -> bool {
         self.topics.get(topic).and_then(|brokers| brokers.get(broker)).is_some_and(|entry| entry.awaits_master)
     }
@@ -92,7 +93,8 @@ impl TopicTable {
         alone.any(|brokers| brokers.get(broker).is_some_and(|entry| entry.key_queues.is_some()))
     }
 
-    /// The list of the first broker that has one. All have the same, except while a command changes it.
+    /// The topic's key queues, from the first broker that has them. All have the same list, except while a command
+    /// changes it.
     pub fn key_queues(&self, topic: &str) -> Option<&str> {
         self.topics.get(topic)?.values().find_map(|entry| entry.key_queues.as_deref())
     }
@@ -154,7 +156,7 @@ impl TopicTable {
         }
     }
 
-    /// Changes the permission that clients see of every topic of `broker` and answers their number.
+    /// Changes the permission that clients see for every topic of `broker`. Returns the number of topics.
     pub fn change_perm(&mut self, broker: &str, change: impl Fn(i32) -> i32) -> usize {
         let mut changed = 0;
         for entry in self.topics.values_mut().filter_map(|brokers| brokers.get_mut(broker)) {

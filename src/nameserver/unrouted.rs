@@ -26,7 +26,8 @@ impl Unrouted {
         }
     }
 
-    /// A broker is in the routes. A lost one of its name and id has moved to this address, or was replaced by it.
+    /// Forgets the entry for a newly registered address, and any lost broker of that name and id, which has moved or
+    /// was replaced.
     pub fn on_registered(&mut self, name: &str, id: i64, address: &str) {
         self.0.retain(|_, (broker, _)| {
             broker.address != address && !(broker.lost && broker.broker_name == name && broker.broker_id == id)
@@ -37,7 +38,7 @@ impl Unrouted {
         self.0.remove(address);
     }
 
-    /// Lost brokers never expire: their messages stay out of reach.
+    /// Expires displaced and fenced brokers. Lost ones never expire, since their messages stay out of reach.
     pub fn on_tick(&mut self, now: Millis) {
         self.0.retain(|_, (broker, noted)| broker.lost || now.since(*noted) < SILENT_MS_MAX);
     }

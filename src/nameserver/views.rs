@@ -15,17 +15,17 @@ const UNIT: i32 = 1;
 /// Unit flag of a topic: units subscribe to it.
 const UNIT_SUBSCRIPTION: i32 = 2;
 
-/// Topics with this prefix show a group as it is, because its own members look at it to learn who is there.
+/// Routes of topics with this prefix show no acting master, because a group's members read them to discover each other.
 const MEMBER_TOPIC_PREFIX: &str = "rmq_sys_SYNC_BROKER_MEMBER_";
 
-/// Which topics a list is of (requests 311 to 313).
+/// Selects the topics of a unit topic list (requests 311 to 313).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UnitList {
-    /// Those with the unit flag.
+    /// Topics with the unit flag.
     Unit,
-    /// Those that units subscribe to.
+    /// Topics that units subscribe to.
     UnitSubscription,
-    /// Those that units subscribe to and that are not in a unit.
+    /// Topics that units subscribe to and that are not in a unit.
     UnitSubscriptionOnly,
 }
 
@@ -152,13 +152,15 @@ fn queue_data(broker: &str, queues: Queues) -> QueueData {
     }
 }
 
-/// A client near one zone does not see the brokers of others, except where a master is missing: then it may read from any.
+/// Whether a group is hidden from clients of `zone`. Groups of other zones are, unless they lack a master: then any
+/// client may read there.
 fn hidden_from_zone(group: &Group, zone: &str) -> bool {
     let same = group.zone.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(zone));
     !same && group.members.contains_key(&MASTER_ID)
 }
 
-/// Shows the smallest slave as the master, so that consumers can read and lock there. Only for queues nobody may write.
+/// Shows the slave with the smallest id as the master, so that consumers can read and lock there. Only for read-only
+/// queues.
 fn show_acting_master(data: &mut BrokerData, queues: Queues) {
     if !data.enable_acting_master || data.broker_addrs.contains_key(&MASTER_ID) || queues.perm & PERM_WRITE != 0 {
         return;
