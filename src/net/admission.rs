@@ -11,7 +11,7 @@ use std::time::Duration;
 use super::Budget;
 use crate::env::{BoxFuture, ConnectionSlot, Env, Listener, LogLimit, Party, Pass, SocketUse, Stream};
 
-/// Connections that a listener gets even if the other listeners of the process have used up the share.
+/// Connections that a listener may always accept, even if the process's other listeners have used up the share.
 const GUARANTEED: usize = 4;
 /// How often a refusal is logged.
 const LOG_EVERY: Duration = Duration::from_secs(10);
@@ -21,7 +21,8 @@ pub(crate) fn for_replication(env: &Env, listener: Box<dyn Listener>) -> Box<dyn
     Admission::boxed(env, listener, SocketUse::Replication, None)
 }
 
-/// The same for clients, each of whose connections gets a [`ConnectionSlot`]. The listeners of one `budget` have `max` together.
+/// Wraps a listener for clients, so that each connection takes a [`ConnectionSlot`]. The listeners of one `budget`
+/// share `max` slots.
 pub(crate) fn for_clients(env: &Env, listener: Box<dyn Listener>, budget: &Budget, max: usize) -> Box<dyn Listener> {
     let server = *budget.server.get_or_init(|| env.descriptors().slots.add_server(max));
     Admission::boxed(env, listener, SocketUse::Client, Some(server))
@@ -63,7 +64,7 @@ impl Admission {
         Box::new(Admission { env: env.clone(), listener, usage, server, own: Arc::default(), logged })
     }
 
-    /// Also says whether it is provisional.
+    /// Takes a slot for a new connection, and returns whether it is provisional.
     fn slot(&mut self, server: usize, peer: SocketAddr) -> (ConnectionSlot, bool) {
         let descriptors = self.env.descriptors();
         let bounds = descriptors.slot_bounds(server);
@@ -114,7 +115,7 @@ impl Listener for Admission {
                 let (slot, is_provisional) = self.server.map(|server| self.slot(server, peer)).unzip();
                 counted.place.slot = slot;
                 if is_provisional == Some(true) {
-                    // The provisional connection that has made room closes meanwhile.
+                    // Yield, so that the evicted provisional connection can close.
                     self.env.clock.yield_now().await;
                 }
                 return Ok((Box::new(counted) as _, peer));
@@ -135,7 +136,7 @@ struct Place {
 }
 
 impl Counted {
-    /// Makes a read or a write fail once the slot has gone to somebody else.
+    /// Fails a read or a write once the connection has been evicted from its slot.
     #[inline]
     fn unless_evicted(&self, cx: &Context<'_>, poll: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
         let Some(slot) = &self.place.slot else { return poll };

@@ -19,13 +19,14 @@ use crate::proto::remoting::frame;
 
 /// Unwritten bytes above which a session takes no more requests: the peer does not read its responses.
 pub(super) const UNWRITTEN_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The same while the server's budget is short.
+/// The same limit while over half of the server's budget is used.
 const UNWRITTEN_BYTES_MAX_WHEN_SHORT: usize = 4 * 1024;
-/// A connection with less of an incomplete frame needs no timer until room is short: nearly every read leaves some.
+/// A smaller incomplete frame gets no stall timer until memory is short, since nearly every read leaves a partial
+/// frame.
 const WATCHED_FRAME_BYTES: usize = 64 * 1024;
-/// A connection is stalled if it moves less than one part in so many of its frame or its responses in a period.
+/// A connection is stalled if it transfers less than 1/`STALL_PARTS` of its frame or its responses in a period.
 const STALL_PARTS: usize = 10;
-/// How often the same is logged.
+/// How often the same warning is logged.
 const LOG_EVERY: Duration = Duration::from_secs(10);
 
 /// The bounds of a [`Budget`].
@@ -40,7 +41,7 @@ pub(crate) struct BudgetOptions {
 }
 
 impl BudgetOptions {
-    /// For a connection that this process opened: it has one peer, and the bounds of one session.
+    /// No shared limits, for an outgoing connection: the limits of its one session suffice.
     pub(super) const NONE: BudgetOptions =
         BudgetOptions { unwritten_bytes_max: usize::MAX, frame_bytes_max: usize::MAX, stall_period: None };
 }
@@ -52,19 +53,19 @@ impl Default for BudgetOptions {
     }
 }
 
-/// Shared by all listeners of one server.
+/// The memory budget that all listeners of one server share.
 pub struct Budget {
     unwritten: Arc<Gauge>,
     room: Room,
     sessions: AtomicUsize,
-    /// Its number among the process's [`ConnectionSlots`](crate::env::ConnectionSlots).
+    /// The server's index in the process's [`ConnectionSlots`](crate::env::ConnectionSlots).
     pub(super) server: OnceLock<usize>,
     stall_period: Option<Duration>,
     clock: Arc<dyn Clock>,
     logged: Mutex<LogLimit<&'static str>>,
 }
 
-/// One session's part of it.
+/// One session's share of a [`Budget`].
 pub(crate) struct SessionBudget {
     server: Arc<Budget>,
     unwritten: Charge,
@@ -94,7 +95,7 @@ impl Budget {
         })
     }
 
-    /// For responses that are computed before their session takes them.
+    /// The gauge of unwritten responses, for charging those that are computed before their session takes them.
     pub(crate) fn unwritten(&self) -> &Arc<Gauge> {
         &self.unwritten
     }
@@ -160,14 +161,14 @@ impl SessionBudget {
         self.unwritten.gauge().is_full()
     }
 
-    /// [`SessionBudget::is_full`]; if so, the task is woken once that has passed.
+    /// Like [`SessionBudget::is_full`]. If the budget is full, the task is woken once it no longer is.
     pub fn poll_full(&mut self, cx: &mut Context<'_>) -> bool {
         self.unwritten.poll_full(cx)
     }
 
     pub fn on_written(&mut self, bytes: usize) {
         self.writing.on_moved(bytes);
-        // A session does not read while its responses are on their way.
+        // Writes count as read progress too, since a session does not read while its responses are backed up.
         self.reading.on_moved(bytes);
     }
 
@@ -175,13 +176,14 @@ impl SessionBudget {
         self.reading.on_moved(bytes);
     }
 
-    /// The frame that the session kept between reads has been handed over.
+    /// Releases the reservation of the frame that the session kept between reads, once it is complete and dispatched.
     pub fn on_frame_done(&mut self) {
         self.room.next_frame();
         self.reading = Progress::default();
     }
 
-    /// Ends a turn with `unwritten` bytes in a buffer of `capacity`.
+    /// Charges an output buffer of `capacity` with `unwritten` bytes, at the end of a poll. Fails if the peer is
+    /// stalled.
     pub(super) fn hold_output(
         &mut self,
         capacity: usize,
@@ -203,7 +205,8 @@ impl SessionBudget {
         }
     }
 
-    /// Ends a turn with the input `partial`. `is_delayed` says that the server, not the peer, keeps the session from reading.
+    /// Charges the incomplete frame `partial`, at the end of a poll. Fails if the peer is stalled. `is_delayed` means
+    /// that the server, not the peer, keeps the session from reading.
     pub(super) fn hold_input(&mut self, partial: &[u8], is_delayed: bool, cx: &mut Context<'_>) -> Result<(), Stalled> {
         self.room.hold(partial.len());
         let is_short = !partial.is_empty() && self.server.room.is_short();

@@ -10,23 +10,23 @@ use super::CallError;
 use crate::env::{BoxFuture, Clock};
 use crate::proto::remoting::Command;
 
-/// Requests below which nobody looks for callers that gave up waiting.
+/// The table size below which abandoned requests are not swept.
 const SWEPT_MIN: usize = 16;
 
-/// Who waits for an answer.
+/// A caller that waits for a response.
 pub(super) struct Call {
-    /// Until when, on the node's monotonic clock.
+    /// The deadline, on the node's monotonic clock.
     pub until: Duration,
     pub reply: oneshot::Sender<Result<Command, CallError>>,
 }
 
-/// The requests of one connection, by number.
+/// The pending requests of one connection, by request id (`opaque`).
 ///
-/// They share one timer, which is set for the first of them to be late: a timer of its own for each costs more than
-/// whatever else is done for a request that is answered.
+/// They share one timer, set to the earliest deadline. A timer for each would cost more than all other work for a
+/// request.
 pub(super) struct Calls {
     waiting: BTreeMap<i32, Call>,
-    /// How many there have to be before those given up are looked for.
+    /// The table size at which abandoned requests are swept next.
     swept_at: usize,
     timer: Option<(Duration, BoxFuture<'static, ()>)>,
 }
@@ -36,8 +36,8 @@ impl Calls {
         Calls { waiting: BTreeMap::new(), swept_at: SWEPT_MIN, timer: None }
     }
 
-    /// Adds a request that waits for its answer. Callers that gave up leave their entry behind; those are dropped whenever
-    /// the table has doubled, so that it costs little and holds at most twice what is waited for.
+    /// Adds a pending request. Entries of callers that gave up are swept whenever the table has doubled, which is cheap
+    /// and keeps it within twice the live requests.
     pub fn insert(&mut self, number: i32, call: Call, clock: &dyn Clock) {
         if self.waiting.len() >= self.swept_at {
             self.waiting.retain(|_, call| !call.reply.is_closed());
@@ -47,12 +47,12 @@ impl Calls {
         self.waiting.insert(number, call);
     }
 
-    /// The caller that waits for an answer; nobody, if it came too late.
+    /// Removes and returns the caller that waits for this response. `None` if the response came too late.
     pub fn answered(&mut self, number: i32) -> Option<Call> {
         self.waiting.remove(&number)
     }
 
-    /// Tells callers whose time is over, and has the task woken when the next one's is.
+    /// Fails the requests whose deadline has passed, and has the task woken at the next deadline.
     pub fn poll_late(&mut self, clock: &dyn Clock, cx: &mut Context<'_>) {
         while let Some((_, timer)) = &mut self.timer {
             if timer.as_mut().poll(cx).is_pending() {
@@ -72,7 +72,7 @@ impl Calls {
         }
     }
 
-    /// Sets the timer, unless it goes off before.
+    /// Sets the timer to `time`, unless it fires earlier.
     fn look_at(&mut self, time: Duration, clock: &dyn Clock) {
         if self.timer.as_ref().is_none_or(|(at, _)| time < *at) {
             self.timer = Some((time, clock.sleep(time.saturating_sub(clock.monotonic()))));

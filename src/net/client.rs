@@ -32,7 +32,7 @@ impl Service for NoRequests {
 /// Connects to `host:port` within `limit` and serves the connection in a task of its own.
 ///
 /// # Errors
-/// Of the operating system's kind, or `TimedOut`. The text names the step that failed.
+/// The operating system's error kind, or `TimedOut`. The message names the step that failed.
 pub async fn connect<S: Service>(
     env: &Env,
     address: &str,

@@ -12,27 +12,27 @@ use super::calls::Call;
 use crate::env::{Clock, ConnectionId, ConnectionSlot, Identity};
 use crate::proto::remoting::Command;
 
-/// Requests to the peer that wait to be written; above this they are refused.
+/// Maximum number of queued requests to the peer. Further ones are refused.
 const QUEUED_MAX: usize = 1024;
 
-/// A request of ours to the peer.
+/// A message from a [`ConnectionHandle`] to its session.
 pub(super) enum Outbound {
-    /// Nobody waits for an answer.
+    /// A request that expects no response.
     OneWay(Request),
-    /// Somebody does.
+    /// A request, and the caller that waits for its response.
     Call(Request, Call),
-    /// Only gives the session a turn.
+    /// Only wakes the session.
     Wake,
-    /// End the connection once everything before is written.
+    /// Closes the connection once everything queued earlier is written.
     Close,
 }
 
-/// A request, and the body it travels with.
+/// An outgoing request, whose body may be shared with the caller.
 pub struct Request {
     pub(super) command: Command,
-    /// What stands in the body's place.
+    /// A shared body, which is sent in place of the command's own.
     shared: Option<Arc<Vec<u8>>>,
-    /// It is somebody else's.
+    /// Whether this is a client's request that a server forwards. It is not signed again.
     is_forwarded: bool,
 }
 
@@ -73,7 +73,7 @@ impl From<Command> for Request {
     }
 }
 
-/// Why a request to a peer got no answer.
+/// Why a request to a peer got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// The connection is closed.
@@ -82,7 +82,7 @@ pub enum CallError {
     /// Too many requests to this peer wait already.
     #[error("too many requests to this peer wait already")]
     Busy,
-    /// No answer came in time.
+    /// No response arrived in time.
     #[error("the request timed out")]
     TimedOut,
 }
@@ -93,7 +93,7 @@ pub struct ConnectionHandle {
     id: ConnectionId,
     outbound: mpsc::Sender<Outbound>,
     ending: Arc<Ending>,
-    /// Of an accepted connection.
+    /// The connection slot; only an accepted connection has one.
     pub(crate) slot: Option<Arc<ConnectionSlot>>,
 }
 
@@ -105,23 +105,23 @@ struct Ending {
 }
 
 impl ConnectionHandle {
-    /// A handle and what the session needs to serve it.
+    /// Creates a handle, and the receiver from which the session takes its requests.
     pub(super) fn new(id: ConnectionId) -> (Self, mpsc::Receiver<Outbound>) {
         let (outbound, receiver) = mpsc::channel(QUEUED_MAX);
         (ConnectionHandle { id, outbound, ending: Arc::default(), slot: None }, receiver)
     }
 
-    /// The connection's name.
+    /// The connection's id.
     pub fn id(&self) -> ConnectionId {
         self.id
     }
 
-    /// True once the session has ended.
+    /// Whether the session has ended, or was asked to.
     pub fn is_closed(&self) -> bool {
         self.ending.is_requested.load(Ordering::Acquire) || self.outbound.is_closed()
     }
 
-    /// Sends a request that is not answered.
+    /// Sends a request that expects no response.
     ///
     /// # Errors
     /// [`CallError::Closed`] or [`CallError::Busy`]; the request is dropped.
@@ -129,7 +129,7 @@ impl ConnectionHandle {
         self.queue(Outbound::OneWay(request.into()))
     }
 
-    /// Sends a request and waits for its answer, at most for `limit`. The session gives the request its number.
+    /// Sends a request and waits at most `limit` for its response. The session assigns the request's `opaque`.
     ///
     /// # Errors
     /// Any [`CallError`].
@@ -137,7 +137,7 @@ impl ConnectionHandle {
         self.call_until(command.into(), clock.monotonic().saturating_add(limit)).await
     }
 
-    /// As [`ConnectionHandle::call`], until a time of the node's monotonic clock. The session keeps the time.
+    /// Like [`ConnectionHandle::call`], with a deadline on the node's monotonic clock. The session enforces it.
     ///
     /// # Errors
     /// Any [`CallError`].
@@ -161,9 +161,9 @@ impl ConnectionHandle {
         self.close();
     }
 
-    /// Gives the session a turn.
+    /// Wakes the session's task.
     pub(crate) fn wake(&self) {
-        // A session with a full queue has a turn coming.
+        // If the queue is full, the session will be woken anyway.
         let _ = self.outbound.try_send(Outbound::Wake);
     }
 
@@ -183,7 +183,7 @@ impl ConnectionHandle {
     }
 }
 
-/// A connection that ends when this is dropped, which one with only handles to it does not.
+/// A connection that is closed on drop. Dropping a plain [`ConnectionHandle`] leaves it open.
 pub struct OwnedConnection(pub ConnectionHandle);
 
 impl Deref for OwnedConnection {

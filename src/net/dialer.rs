@@ -6,10 +6,11 @@ use std::sync::Arc;
 use super::tls::{Connector, HandshakeFailed};
 use crate::env::{BoxFuture, Credentials, Env, Identity, OnBehalf, Published, Stream};
 
-/// Each new connection takes the current certificates, and each request the current credentials.
+/// Secures outgoing connections. Each new connection uses the current certificates, and each request the current
+/// credentials.
 pub(crate) struct Dialer {
     pub tls: Option<Published<Arc<Connector>>>,
-    /// The first one signs.
+    /// The known credentials. The first of them signs requests.
     pub credentials: Published<Arc<Vec<Arc<Credentials>>>>,
     pub on_behalf: Option<OnBehalf>,
 }

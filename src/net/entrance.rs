@@ -20,13 +20,13 @@ use crate::proto::proxy::{self, Beginning};
 
 /// How long a PROXY header or a TLS handshake may take.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
-/// TLS handshakes at one time. Each can hold 64 KiB.
+/// Maximum number of concurrent TLS handshakes. Each can hold 64 KiB.
 const HANDSHAKES_MAX: usize = 1024;
 const LOG_EVERY: Duration = Duration::from_secs(10);
 /// The first byte of a TLS handshake. A frame or a replication report begins with 0 or 1.
 const TLS_HANDSHAKE: u8 = 0x16;
 
-/// `tls.server.mode`
+/// The setting `tls.server.mode`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TlsMode {
     Disabled,
@@ -34,7 +34,7 @@ pub(crate) enum TlsMode {
     Enforcing,
 }
 
-/// Why a connection did not get in.
+/// Why a connection was not admitted.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EntranceError {
     #[error("{0}")]
@@ -47,7 +47,7 @@ pub(crate) enum EntranceError {
     Io(#[from] io::Error),
 }
 
-/// Serves all ports of one server.
+/// Admits the connections at all ports of one server: reads the PROXY header, and runs the TLS handshake.
 pub struct Entrance {
     env: Env,
     mode: TlsMode,
@@ -69,17 +69,18 @@ impl Entrance {
         &self.tls.expiry
     }
 
-    /// Connections of clients that did not get in, logged or not.
+    /// The number of refused client connections, logged or not.
     pub(crate) fn refused(&self) -> u64 {
         self.refused.load(Ordering::Relaxed)
     }
 
-    /// Lets a connection in. It waits only for a load balancer's header: the first read starts TLS if the peer does.
+    /// Admits a connection. It waits only for a load balancer's PROXY header; the first read starts TLS if the peer
+    /// uses it.
     pub(crate) async fn admit(self: &Arc<Self>, stream: Box<dyn Stream>) -> Result<Box<dyn Stream>, EntranceError> {
         self.admit_at(stream, Port::Clients).await
     }
 
-    /// The same at a port that speaks HTTP/2, which the handshake has to say.
+    /// Like [`Entrance::admit`], for an HTTP/2 port, whose TLS handshake must offer `h2` by ALPN.
     pub(crate) async fn admit_http2(
         self: &Arc<Self>,
         stream: Box<dyn Stream>,
@@ -87,7 +88,8 @@ impl Entrance {
         self.admit_at(stream, Port::Http2).await
     }
 
-    /// Lets plain text in whatever the mode, at an HTTP port. Says whether [`Entrance::admit`] would have too.
+    /// Admits a connection at an HTTP port, in plain text too, whatever the TLS mode. Also returns whether
+    /// [`Entrance::admit`] would have admitted it.
     #[cfg(feature = "tokio")]
     pub(crate) async fn admit_probe(&self, stream: Box<dyn Stream>) -> Result<(Box<dyn Stream>, bool), EntranceError> {
         let peer = stream.peer_addr()?;
@@ -112,8 +114,8 @@ impl Entrance {
         Ok(Box::new(Undecided { addresses, port, state: State::Unread(stream, Arc::clone(self)) }))
     }
 
-    /// Lets a connection in at the replication port, and says whether its address is `listed` or its certificate a member's.
-    /// A listed address needs no TLS.
+    /// Admits a connection at the replication port. Also returns whether its address is `listed` or it has a member's
+    /// certificate. A listed address needs no TLS.
     pub(crate) async fn admit_replica(
         &self,
         stream: Box<dyn Stream>,
@@ -172,7 +174,7 @@ impl Entrance {
         self.in_time(Box::pin(accept), "the TLS handshake timed out").await
     }
 
-    /// Bounds a step that an unknown peer can drag out.
+    /// Runs a step that an unauthenticated peer could prolong, and fails with `late` after the handshake timeout.
     pub(crate) async fn in_time<T>(
         &self,
         step: BoxFuture<'_, Result<T, EntranceError>>,
@@ -200,7 +202,8 @@ impl Entrance {
     }
 }
 
-/// Go's gRPC SDK sends its whole list of endpoints as the server's name, and rustls refuses that.
+/// Explains known causes of a failed handshake. For example, Go's gRPC SDK sends its whole list of endpoints as the
+/// server name, which rustls refuses.
 fn failed_handshake(error: io::Error) -> EntranceError {
     let illegal_name =
         "the TLS server name is not a host name; give a gRPC client one address or a DNS name, not a list";
@@ -218,7 +221,7 @@ fn not_tls(beginning: &[u8]) -> EntranceError {
 
 /// A connection whose first byte decides between TLS and plain text. Plain text is read straight into the caller's buffer.
 struct Undecided {
-    /// The peer's and the own.
+    /// The peer's address and the local one.
     addresses: (SocketAddr, SocketAddr),
     port: Port,
     state: State,
@@ -250,7 +253,7 @@ impl Undecided {
         self.poll_read(cx, into)
     }
 
-    /// Whether the first bytes are plain text that is let in.
+    /// Chooses TLS or plain text by the first bytes. Returns `true` if they are plain text and that is allowed.
     fn decide(&mut self, first: &[u8]) -> bool {
         let State::Unread(stream, entrance) = std::mem::replace(&mut self.state, State::Refused) else { return false };
         let (peer, _) = self.addresses;
@@ -286,7 +289,8 @@ impl Stream for Undecided {
         }
     }
 
-    /// In all our protocols the peer speaks first. An early write goes on after the read that decides.
+    /// A write stays pending until the first read has chosen TLS or plain text. In all our protocols the peer sends
+    /// first.
     fn poll_write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         match &mut self.state {
             State::Open(stream) => stream.poll_write(cx, bytes),

@@ -6,7 +6,8 @@ use std::task::{Context, Waker};
 
 use crate::sync::{AtomicUsize, Mutex, MutexGuard, Ordering};
 
-/// Bytes are counted once they are in memory, so the count can pass the bound. Callers take on no more until it is back.
+/// A byte counter with a soft limit. Bytes are counted once they are in memory, so the count can exceed the limit;
+/// callers then accept no more work until it drops.
 pub(crate) struct Gauge {
     used: AtomicUsize,
     max: usize,
@@ -68,7 +69,7 @@ impl Charge {
         &self.gauge
     }
 
-    /// The holder has `bytes` now.
+    /// Sets the number of bytes held.
     pub(crate) fn set(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.bytes, bytes);
         if bytes > before {
@@ -90,7 +91,7 @@ impl Charge {
         });
         waiting.wakers.insert(ticket, cx.waker().clone());
         self.ticket = Some(ticket);
-        // Bytes that were given back before the lock was taken woke nobody.
+        // Check again: bytes released before the lock was taken woke no task.
         self.gauge.is_full()
     }
 }

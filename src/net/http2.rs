@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use crate::env::Stream;
 use crate::proto::grpc::authority::AuthorityFilter;
 
-/// The most that one read asks for, or one write joins.
+/// The maximum size of one read, or of one coalesced write.
 const CHUNK_BYTES: usize = 64 << 10;
 /// After so many bytes without a pause, other tasks get a turn.
 const TURN_BYTES: usize = 256 << 10;
@@ -22,7 +22,7 @@ thread_local! {
 
 pub(crate) struct Http2Io {
     stream: Box<dyn Stream>,
-    /// Only a server has one.
+    /// The filter for the `:authority` header; only on the server side.
     filter: Option<AuthorityFilter>,
     /// What was read, and how much of it `h2` has taken.
     arrived: Vec<u8>,
@@ -83,7 +83,7 @@ impl AsyncWrite for Http2Io {
         self.stream.poll_write(cx, bytes)
     }
 
-    /// Joins a frame's head and its payload, which would be two packets.
+    /// Coalesces a frame's header and payload, which would otherwise be two packets.
     fn poll_write_vectored(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -16,15 +16,15 @@ use crate::env::{isolate_connection, spawn, spawn_actor, ConnectionId, Env, List
 
 /// How often idle connections are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
-/// Pause after a failed accept: most likely too many files are open, and trying at once again would only burn CPU.
+/// The pause after a failed accept. Most likely too many files are open, and an immediate retry would only burn CPU.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
-/// How often the same is said about connections: anybody can open any number of them.
+/// How often the same warning about connections is logged, since any peer can open any number of them.
 const SAY_EVERY: Duration = Duration::from_secs(10);
 
 /// Numbers connections over all listeners of the process.
 static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(1);
 
-/// A name no other connection of this process has had.
+/// Returns a connection id that is unique within this process.
 pub(crate) fn next_connection_id() -> ConnectionId {
     ConnectionId(NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed))
 }
@@ -32,7 +32,8 @@ pub(crate) fn next_connection_id() -> ConnectionId {
 /// Limits of a listener.
 #[derive(Clone, Copy, Debug)]
 pub struct ListenerOptions {
-    /// Connections at one time, over all listeners of a broker; another one gets in only in place of one of these.
+    /// Maximum number of connections over all listeners of a broker. A further one is admitted only by evicting
+    /// another.
     pub connections_max: usize,
     /// Connections without a byte in either direction for this long are closed (RocketMQ:
     /// `serverChannelMaxIdleTimeSeconds`, 120 s).
@@ -51,29 +52,29 @@ impl Default for ListenerOptions {
     }
 }
 
-/// What the listener is told.
+/// Messages of the [`ListenerActor`].
 pub enum ListenerMessage {
     /// A connection was accepted.
     Accepted {
         /// The connection.
         stream: Box<dyn Stream>,
-        /// Its other end.
+        /// The peer's address.
         peer: SocketAddr,
     },
     /// A session has ended.
     Ended {
-        /// Its name.
+        /// The connection's id.
         id: ConnectionId,
-        /// Its other end.
+        /// The peer's address.
         peer: SocketAddr,
-        /// Its input, if that is why it was closed.
+        /// The malformed input, if that is why the connection was closed.
         malformed: Option<Malformed>,
     },
-    /// Time to look for idle connections.
+    /// Closes idle connections.
     Sweep,
-    /// Accept no more, end all sessions after what they have to write, then answer.
+    /// Stops accepting, and ends each session after its outstanding responses.
     Drain {
-        /// Answered once the last session has ended.
+        /// Gets a reply once the last session has ended.
         reply: RpcReplyPort<()>,
     },
 }
@@ -100,7 +101,7 @@ impl ListenerHandle {
         Self::serve(env, listener, service, options).await
     }
 
-    /// Serves what connects to a listener that is there already.
+    /// Serves the connections of a listener that is already bound.
     ///
     /// # Errors
     /// If the listener has no address or the actor cannot be spawned.
@@ -124,7 +125,7 @@ impl ListenerHandle {
         self.address
     }
 
-    /// Accepts no more connections and ends the present ones after what they have to write; waits at most `limit`.
+    /// Stops accepting, and closes each connection after its outstanding responses. Waits at most `limit`.
     pub async fn drain(&self, limit: Duration) {
         let _ = self.actor.call(|reply| ListenerMessage::Drain { reply }, Some(limit)).await;
         self.actor.stop(None);
@@ -275,7 +276,7 @@ impl<S: Service> State<S> {
                 }
                 _ => None,
             };
-            // The listener may be gone already: then nobody needs to know.
+            // This fails only if the listener has already stopped.
             let _ = myself.cast(ListenerMessage::Ended { id, peer, malformed });
         };
         match threads {
@@ -298,7 +299,8 @@ impl<S: Service> State<S> {
     }
 
     fn stop_accepting(&mut self) {
-        // At its next await. By `&mut`, since ractor's two runtimes differ in what `abort` wants.
+        // The task ends at its next await. Borrowed as `&mut`, since `abort` has different signatures in ractor's two
+        // runtimes.
         if let Some(accepting) = &mut self.accepting {
             accepting.abort();
         }
@@ -314,7 +316,7 @@ impl<S: Service> State<S> {
     }
 }
 
-/// Runs a session behind its service's entrance.
+/// Admits a session's connection through its service's [`Entrance`](super::Entrance), if any, and runs the session.
 async fn enter<S: Service>(mut session: Session<S>, peer: SocketAddr) -> End {
     if let Some(entrance) = session.service.entrance() {
         let admitted = isolate_connection(peer, Box::pin(entrance.admit(session.stream))).await;

@@ -45,12 +45,12 @@ use std::task::Context;
 use crate::env::Stream;
 use crate::proto::remoting::{Head, RawFrame};
 
-/// What one end of connections does with requests. One value serves all connections of a listener.
+/// Handles the requests that arrive on connections. One value serves all connections of a listener.
 pub trait Service: Send + Sync + 'static {
     /// State of one connection, such as its cached handles and the sends gathered from one read.
     type Connection: Send + 'static;
 
-    /// Bytes that a peer has not taken above which it gets no more requests: [`CallError::Busy`].
+    /// Once a peer has this many unread bytes, requests to it fail with [`CallError::Busy`].
     const UNREAD_BYTES_MAX: usize = usize::MAX;
 
     /// Whether the response to a request of this code is always short. Other requests wait while the server's budget for
@@ -65,35 +65,35 @@ pub trait Service: Send + Sync + 'static {
         None
     }
 
-    /// The threads that run its sessions. Without any, the listener's does.
+    /// The threads that run the sessions. Without any, they run on the listener's thread.
     #[doc(hidden)]
     fn threads(&self) -> Option<&SessionThreads> {
         None
     }
 
-    /// What takes PROXY headers and TLS off its connections. Without one, they are plain.
+    /// Handles PROXY headers and TLS for the connections. Without one, they are plain TCP.
     #[doc(hidden)]
     fn entrance(&self) -> Option<&Arc<Entrance>> {
         None
     }
 
-    /// A connection was accepted.
+    /// Creates the state of a new connection.
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection;
 
     /// Follows [`Service::connected`], for a service that needs more than the peer's address.
     #[doc(hidden)]
     fn inspect_stream(&self, _connection: &mut Self::Connection, _stream: &dyn Stream) {}
 
-    /// `false` while no more is to be read from the peer. Asked again after each [`Service::answer`].
+    /// `false` pauses reading from the peer. It is checked again after each [`Service::answer`].
     #[doc(hidden)]
     fn takes_requests(&self, _connection: &Self::Connection) -> bool {
         true
     }
 
-    /// A request came. The answer goes into `output` at once, or later as an [`Answer`] future given to it.
+    /// Handles a request. The response goes into `output`, at once or as a future that yields an [`Answer`].
     ///
     /// # Errors
-    /// What leaves no request to answer to: the connection is closed and the text logged.
+    /// If the request is too malformed for a response. The connection is closed, and the text is logged.
     fn request(
         &self,
         connection: &mut Self::Connection,
@@ -102,11 +102,11 @@ pub trait Service: Send + Sync + 'static {
         output: &mut Output,
     ) -> Result<(), String>;
 
-    /// All complete requests of one read were handed over: submit what was gathered.
+    /// Called after all complete requests of one read were handled, to submit the work that was batched.
     fn submit(&self, connection: &mut Self::Connection, output: &mut Output);
 
-    /// Writes answers that do not come by `output`'s futures, and has the task woken when there are more; `false` if there
-    /// was none. Called whenever the session is woken.
+    /// Writes the ready responses that do not come from `output`'s futures, and has the task woken when there are more.
+    /// Returns `false` if there was none. Called whenever the session is woken.
     fn answer(&self, _connection: &mut Self::Connection, _cx: &mut Context<'_>, _output: &mut Output) -> bool {
         false
     }

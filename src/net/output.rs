@@ -3,36 +3,37 @@
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 
-/// Writes one or several encoded frames to the end of the connection's buffer.
+/// A deferred response: appends one or more encoded frames to the connection's buffer.
 pub type Answer = Box<dyn FnOnce(&mut Vec<u8>) + Send>;
 
-/// Bytes to write and answers to wait for.
+/// A session's bytes to write, and its pending responses.
 ///
-/// Answers are written in the order in which they become ready, so a parked pull delays no other answer.
+/// Responses are written in the order in which they become ready, so a long poll delays no other response.
 #[derive(Default)]
 pub struct Output {
     /// Encoded frames, written to the connection in this order.
     pub bytes: Vec<u8>,
-    /// Answers on their way.
+    /// Responses that are being computed.
     pub(super) pending: FuturesUnordered<BoxFuture<'static, Option<Answer>>>,
-    /// Answers held until something happens that may never happen.
+    /// Responses that wait for an event that may never happen, such as those of long polls.
     pub(super) held: FuturesUnordered<BoxFuture<'static, Option<Answer>>>,
-    /// Answers the service will bring by [`Service::answer`](super::Service::answer).
+    /// The number of responses that the service will deliver through [`Service::answer`](super::Service::answer).
     pub outstanding: usize,
 }
 
 impl Output {
-    /// Adds an answer that is not ready yet. `None` from the future answers nothing (a one-way request).
+    /// Adds a response that is not ready yet. If the future yields `None`, as for a one-way request, nothing is
+    /// written.
     pub fn later(&mut self, answer: BoxFuture<'static, Option<Answer>>) {
         self.pending.push(answer);
     }
 
-    /// Adds an answer that waits for something that may never happen: a stopping broker does not wait for it.
+    /// Adds a response that waits for an event that may never happen. A stopping broker does not wait for it.
     pub fn hold(&mut self, answer: BoxFuture<'static, Option<Answer>>) {
         self.held.push(answer);
     }
 
-    /// Number of requests whose answers are on their way.
+    /// The number of requests whose responses are pending.
     pub fn waiting(&self) -> usize {
         self.pending.len() + self.held.len() + self.outstanding
     }

@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 
 use crate::env::Stream;
 
-/// Gives out `ahead` first, then what comes from the peer.
+/// A stream that yields the buffered bytes in `ahead` first, then those from the peer.
 pub(crate) struct Prefixed {
     stream: Box<dyn Stream>,
     pub ahead: Vec<u8>,

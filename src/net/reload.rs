@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use crate::env::{offload, spawn, Changes, Disk, Env, Metadata, Published};
 
-/// How often the files are looked at. A change is loaded once it has stood for one such period, so that a certificate and its
-/// key are replaced together and a half-written file is not read.
+/// How often the files are polled. A change is loaded once it has been stable for one period, so that a certificate and
+/// its key are replaced together and a half-written file is not read.
 const POLL_EVERY: Duration = Duration::from_millis(500);
 const FILE_BYTES_MAX: usize = 8 << 20;
 
@@ -26,7 +26,7 @@ pub(crate) fn follow_files<T: Send + Sync + 'static>(
     Ok(published)
 }
 
-/// Paths, and how each was when it was read.
+/// Each path with its metadata at the time when it was read.
 type Stamps = Vec<(PathBuf, Option<Metadata>)>;
 type Load<T> = dyn Fn(&mut Files<'_>) -> Result<T, String> + Send + Sync;
 
@@ -47,7 +47,7 @@ impl Files<'_> {
         metadata.is_some()
     }
 
-    /// What `parse` makes of a file's bytes, without a byte order mark.
+    /// Reads a file, strips a byte order mark, and passes the bytes to `parse`.
     pub(crate) fn read<T>(&mut self, path: &Path, parse: impl FnOnce(&[u8]) -> Result<T, String>) -> Result<T, String> {
         self.exists(path);
         let parsed = match self.disk.read_to_end(path, FILE_BYTES_MAX + 1) {

@@ -9,26 +9,26 @@ use super::{connect, NoRequests, OwnedConnection};
 use crate::env::{BoxFuture, Env};
 use crate::proto::remoting::Command;
 
-/// When a [`Remote`] gives a connection up, and when it tries anew.
+/// The timeouts and the reconnection delay of a [`Remote`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RemoteLimits {
     /// How long a connection attempt may take.
     pub connect: Duration,
-    /// An attempt that failed is the outcome of all calls for this long.
+    /// After a failed connection attempt, all calls fail with its error for this long.
     pub redial_after: Duration,
-    /// A connection that has responded to nothing for this long is replaced. With `None`, any call that fails replaces it.
-    /// Either way nobody waits for TCP, which may take minutes to notice a healed path or a peer without power.
+    /// A connection without any response for this long is replaced. With `None`, any failed call replaces it. Neither
+    /// waits for TCP, which may take minutes to notice a healed path or a peer without power.
     pub silence: Option<Duration>,
 }
 
 impl RemoteLimits {
-    /// Each failure leads to a new connection at once.
+    /// Limits with only a connect timeout: after any failure, the next call reconnects at once.
     pub(crate) const fn connect_within(connect: Duration) -> RemoteLimits {
         RemoteLimits { connect, redial_after: Duration::ZERO, silence: None }
     }
 }
 
-/// Shared, so that a caller that gives up early does not end the handshake.
+/// A connection attempt. It is shared, so that a caller that gives up early does not abort the handshake.
 type Attempt = Shared<BoxFuture<'static, Result<Arc<OwnedConnection>, String>>>;
 
 struct Link {
@@ -37,7 +37,7 @@ struct Link {
     unanswered_since: Option<Duration>,
 }
 
-/// Errors are the reason, as text. Dropping it closes the connection.
+/// A connection to one server that opens on demand, and closes on drop. Errors are returned as text.
 pub(crate) struct Remote {
     env: Env,
     address: String,
@@ -67,7 +67,8 @@ impl Remote {
         response.map_err(|error| error.to_string())
     }
 
-    /// For requests that have to reach one and the same process. After a failure, call [`Remote::disconnect`].
+    /// The current or a new connection, for requests that must all reach the same process. After a failure, call
+    /// [`Remote::disconnect`].
     pub(crate) fn connection(&self) -> Attempt {
         let mut link = self.link();
         let now = self.env.clock.monotonic();
@@ -87,7 +88,7 @@ impl Remote {
             .clone()
     }
 
-    /// For how long it has had its present connection or attempt.
+    /// The age of the current connection or connection attempt.
     pub(crate) fn age(&self) -> Duration {
         self.link().as_ref().map_or(Duration::ZERO, |link| self.env.clock.monotonic().saturating_sub(link.dialed))
     }
@@ -102,7 +103,7 @@ impl Remote {
         let is_silent = link.unanswered_since.zip(silence).is_some_and(|(since, silence)| now >= since + silence);
         !is_silent
             && match link.attempt.peek() {
-                // Later, its callers have all given up, and it would only time out.
+                // An older pending attempt was abandoned by all callers, and would only time out.
                 None => now <= link.dialed + connect,
                 Some(Ok(connection)) => !connection.is_closed(),
                 Some(Err(_)) => now < link.dialed + redial_after,

@@ -16,10 +16,10 @@ use crate::proto::remoting::frame;
 
 /// What a frame may always grow by without a reservation. Heartbeats, pulls and small sends are shorter.
 const SMALL_BYTES: usize = 2 * 1024;
-/// What reservations are counted in.
+/// The unit of reservations.
 const UNIT_BYTES: usize = 1024;
 
-/// Room that connections share.
+/// The memory for incomplete frames that all connections share.
 #[derive(Clone)]
 pub(super) struct Room {
     arrived: Arc<Gauge>,
@@ -27,7 +27,7 @@ pub(super) struct Room {
     units: u32,
 }
 
-/// One connection's part of it.
+/// One connection's share of a [`Room`].
 pub(super) struct FrameRoom {
     room: Room,
     arrived: Charge,
@@ -39,7 +39,7 @@ pub(super) struct FrameRoom {
 enum Claim {
     None,
     Waiting(BoxFuture<'static, Option<OwnedSemaphorePermit>>),
-    /// Dropped, it gives the room back.
+    /// The reservation is released on drop.
     Granted {
         _room: Option<OwnedSemaphorePermit>,
     },
@@ -57,7 +57,7 @@ impl Room {
         self.arrived.used()
     }
 
-    /// For one more connection.
+    /// Creates the share of a new connection.
     pub fn for_connection(&self) -> FrameRoom {
         FrameRoom { room: self.clone(), arrived: self.arrived.charge(0), short_since: None, claim: Claim::None }
     }
@@ -69,8 +69,8 @@ impl Room {
 }
 
 impl FrameRoom {
-    /// How many bytes the connection may read, given the beginning of a frame that it holds. With `None` it is woken once it
-    /// may go on; reservations are granted in the order in which they were asked for.
+    /// How many bytes the connection may read, given its incomplete frame `partial`. After `None`, the task is woken
+    /// once it may continue. Reservations are granted in FIFO order.
     pub fn allowance(&mut self, partial: &[u8], cx: &mut Context<'_>) -> Option<usize> {
         if !self.room.is_short() {
             self.next_frame();
@@ -79,12 +79,12 @@ impl FrameRoom {
         if partial.len() < *self.short_since.get_or_insert(partial.len()) + SMALL_BYTES {
             return Some(SMALL_BYTES);
         }
-        // What is no frame is closed by whoever looks at it next.
+        // An invalid length is ignored here: the session closes the connection when it parses the frame.
         let len = frame::announced_len(partial).ok().flatten().unwrap_or(partial.len());
         if matches!(self.claim, Claim::None) {
             let units = u32::try_from(len.div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).min(self.room.units);
             let asked = Arc::clone(&self.room.reservable).acquire_many_owned(units);
-            // Nobody closes the semaphore.
+            // The semaphore is never closed.
             self.claim = Claim::Waiting(Box::pin(asked.map(Result::ok)));
         }
         if let Claim::Waiting(asked) = &mut self.claim {
@@ -97,13 +97,13 @@ impl FrameRoom {
         Some(len.saturating_sub(partial.len()).max(1))
     }
 
-    /// The frame is complete. Its reservation does not cover the next one.
+    /// Releases the reservation of a completed frame. The next frame needs its own.
     pub fn next_frame(&mut self) {
         self.claim = Claim::None;
         self.short_since = None;
     }
 
-    /// The connection keeps `bytes` until its next turn.
+    /// Records that the connection keeps `bytes` until it is polled again.
     pub fn hold(&mut self, bytes: usize) {
         self.arrived.set(bytes);
     }

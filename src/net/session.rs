@@ -22,29 +22,29 @@ use crate::proto::foreign;
 use crate::proto::remoting::frame::{self, FrameError};
 use crate::proto::remoting::{with_lossy_values, Command, Head, HeadError, RawFrame, Serialization};
 
-/// Bytes asked for in one read. With 16 KiB one client with 64 sends in flight costs 13 % more CPU; with 256 KiB all of them
-/// come at once, and client and server wait for each other in turn.
+/// The size of one read. With 16 KiB, one client with 64 sends in flight costs 13 % more CPU. With 256 KiB all its
+/// sends arrive at once, and client and server wait for each other in turn.
 const READ_BYTES: usize = 64 * 1024;
-/// Bytes asked for while frames have more than [`LARGE_FRAME`] bytes, as those of batches. Each read is answered by a write that
-/// wakes the client, so less costs CPU; with 256 KiB the two wait for each other in turn again.
+/// The size of one read while frames exceed [`LARGE_FRAME`] bytes, as batches do. Each read causes a write that wakes
+/// the client, so a smaller size costs CPU. With 256 KiB, client and server wait for each other in turn.
 const READ_BYTES_OF_LARGE: usize = 144 * 1024;
 const LARGE_FRAME: usize = 8 * 1024;
 /// The longest body that is pushed to a peer while the server's budget for unwritten responses is used up.
 const SHORT_BODY_BYTES: usize = 4 * 1024;
-/// Requests waiting for their answers above which a session stops reading more; parked pulls count too.
+/// The number of pending requests, long polls included, at which a session stops reading.
 const WAITING_MAX: usize = 64 * 1024;
 /// Rounds of reading and writing before other tasks get their turn.
 const ROUNDS: usize = 16;
-/// How long a session that is to end waits for its peer to take the last answers.
+/// How long a closing session waits for its peer to read the last responses.
 const LINGER: Duration = Duration::from_secs(5);
 
-/// The largest buffer for answers that is kept for the next session with something to say.
+/// The largest output buffer that is kept for reuse by the thread's next session.
 const SPARE_BYTES_MAX: usize = 1024 * 1024;
 
 thread_local! {
     static READ_BUFFER: RefCell<Vec<u8>> = RefCell::new(vec![0; READ_BYTES_OF_LARGE]);
-    /// The buffer for answers of whichever session is at work: a busy one needs not grow its own again for every
-    /// burst, an idle one holds none.
+    /// An output buffer that the thread's sessions share, so that a busy one need not grow its own for every burst, and
+    /// an idle one holds none.
     static SPARE_OUTPUT: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
@@ -57,27 +57,27 @@ pub(super) enum End {
     /// The peer ended its stream.
     #[error("the peer closed it")]
     Closed,
-    /// This side asked for it.
+    /// This side has closed the connection.
     #[error("closed by this side")]
     Requested,
-    /// The peer sent what cannot be answered.
+    /// The peer sent malformed input.
     #[error("malformed input: {0}")]
     Malformed(Malformed),
     /// The peer holds memory that other connections need.
     #[error("{0}")]
     Stalled(Stalled),
-    /// Serving the connection has met a bug.
+    /// The session's task has panicked.
     #[error("its task has panicked")]
     Panicked,
 }
 
-/// What of a peer's input cannot be answered.
+/// Input from a peer that is too malformed for a response.
 #[derive(Debug, thiserror::Error)]
 #[error("{what}")]
 pub struct Malformed {
-    /// What is wrong, without the numbers: one of few.
+    /// The kind of error, without numbers: one of a few fixed texts.
     pub kind: &'static str,
-    /// What is wrong.
+    /// The full description of the error.
     pub what: String,
 }
 
@@ -89,7 +89,7 @@ pub(super) struct Session<S: Service> {
     pub clock: Arc<dyn Clock>,
     /// Monotonic milliseconds of the last byte read or written; the listener closes idle sessions by it.
     pub last_active: Arc<AtomicU64>,
-    /// Its part of the server's memory for incomplete frames and unwritten responses.
+    /// This session's share of the server's memory for incomplete frames and unwritten responses.
     pub budget: SessionBudget,
     /// Signs the requests on a connection that this process has opened.
     pub identity: Option<Arc<dyn Identity>>,
@@ -137,16 +137,16 @@ struct Running<S: Service> {
     partial: Vec<u8>,
     /// `partial` may hold complete frames.
     backlog: bool,
-    /// The first of them waits for the server's budget.
+    /// Whether the first frame in `partial` waits for the server's budget.
     delayed: bool,
     /// The peer has sent a frame, so it speaks this protocol.
     has_framed: bool,
     /// The last frame had more than [`LARGE_FRAME`] bytes.
     large: bool,
-    /// Requests to the peer that wait for their answers.
+    /// Requests to the peer that wait for their responses.
     calls: Calls,
     next_opaque: i32,
-    /// What the peer last used: requests to it are written the same way.
+    /// The header serialization that the peer used last. Requests to the peer use the same.
     serialization: Serialization,
     closing: bool,
     linger: Option<BoxFuture<'static, ()>>,
@@ -221,7 +221,8 @@ impl<S: Service> Running<S> {
                     Err(end) => return Poll::Ready(end),
                 }
                 if self.output.outstanding > outstanding {
-                    // Others go first with what was just handed to them: its answers are on their way while more is read.
+                    // Yield, so that other tasks start on the requests just dispatched, and their responses are
+                    // prepared while more is read.
                     self.active = true;
                     break;
                 }
@@ -245,7 +246,7 @@ impl<S: Service> Running<S> {
             && self.session.service.takes_requests(&self.state)
     }
 
-    /// Whether its place has gone to another connection. A read would notice that too.
+    /// Whether the connection was evicted from its slot. A read would notice that too.
     fn is_evicted(&self, cx: &Context<'_>) -> bool {
         self.session.handle.slot.as_ref().is_some_and(|slot| {
             slot.watch(cx.waker());
@@ -253,19 +254,19 @@ impl<S: Service> Running<S> {
         })
     }
 
-    /// Whether a request to the peer would add to responses that it, or the other peers, do not read.
+    /// Whether to refuse a request to the peer, because it or other peers have too many unread bytes.
     fn is_too_much(&self, request: &Request) -> bool {
         let budget = &self.session.budget;
         let unread_max = if budget.is_short_of_output() { budget.unwritten_max() } else { S::UNREAD_BYTES_MAX };
         self.unwritten() > unread_max || budget.is_full() && request.body().len() > SHORT_BODY_BYTES
     }
 
-    /// Whether [`LINGER`] has passed since this was first asked.
+    /// Whether [`LINGER`] has passed since the first call of this method.
     fn has_lingered(&mut self, cx: &mut Context<'_>) -> bool {
         self.linger.get_or_insert_with(|| self.session.clock.sleep(LINGER)).as_mut().poll(cx).is_ready()
     }
 
-    /// Encodes requests of ours to the peer.
+    /// Encodes the queued requests to the peer.
     fn take_outbound(&mut self, cx: &mut Context<'_>) -> bool {
         let mut progress = false;
         while let Poll::Ready(Some(outbound)) = self.session.outbound.poll_recv(cx) {
@@ -302,7 +303,7 @@ impl<S: Service> Running<S> {
         progress
     }
 
-    /// Takes answers that have become ready.
+    /// Moves the responses that have become ready into the output buffer.
     fn take_answers(&mut self, cx: &mut Context<'_>) -> bool {
         let mut progress = self.session.service.answer(&mut self.state, cx, &mut self.output);
         let Running { output: Output { bytes, pending, held, .. }, written, .. } = self;
@@ -333,7 +334,7 @@ impl<S: Service> Running<S> {
                 }
                 Poll::Ready(Err(error)) => return Err(End::Broken(error)),
                 Poll::Pending => {
-                    // The buffer of a peer that is always behind is never empty.
+                    // Drop the written prefix, since the buffer of a peer that always lags never becomes empty.
                     if self.written >= UNWRITTEN_BYTES_MAX {
                         self.output.bytes.drain(..std::mem::take(&mut self.written));
                     }
@@ -369,10 +370,10 @@ impl<S: Service> Running<S> {
         })
     }
 
-    /// Gives the frame that was begun what it lacks and no more, and hands it over once it is whole: the frames behind
-    /// it need no copy. Returns the number of bytes it took.
+    /// Appends only the missing bytes to the incomplete frame, and dispatches it once it is complete, so that the
+    /// following frames need no copy. Returns the number of bytes consumed.
     fn complete(&mut self, bytes: &[u8]) -> Result<usize, End> {
-        /// What the length of a frame stands in.
+        /// The size of a frame's length prefix.
         const LENGTH_LEN: usize = 4;
         let mut used = 0;
         while !self.partial.is_empty() && used < bytes.len() {
@@ -393,7 +394,7 @@ impl<S: Service> Running<S> {
         Ok(used)
     }
 
-    /// Goes on with requests that have been read, now that some of their predecessors' answers are written.
+    /// Resumes dispatching the buffered requests, once earlier responses have been written.
     fn read_on(&mut self) -> Result<bool, End> {
         let mut partial = std::mem::take(&mut self.partial);
         let used = self.requests(&partial)?;
@@ -407,10 +408,10 @@ impl<S: Service> Running<S> {
         Ok(true)
     }
 
-    /// Hands over complete frames until their answers fill the buffer; returns the number of bytes they took.
+    /// Dispatches complete frames until their responses fill the buffer. Returns the number of bytes consumed.
     fn requests(&mut self, bytes: &[u8]) -> Result<usize, End> {
         let mut used = 0;
-        // It has room for many fields: one serves all frames of a read.
+        // A `Head` is large, so one is reused for all frames of a read.
         let mut head = Head::default();
         loop {
             self.backlog = self.unwritten() >= self.session.budget.unwritten_max();
@@ -444,7 +445,7 @@ impl<S: Service> Running<S> {
         }
     }
 
-    /// Hands one frame over, or sets `delayed` and leaves it for later.
+    /// Dispatches one frame, or sets `delayed` and leaves it for later.
     fn frame<'a>(&mut self, head: &mut Head<'a>, frame: &RawFrame<'a>) -> Result<(), End> {
         match head.read(frame.serialization, frame.header) {
             Ok(()) => self.hand_over(head, frame),
@@ -453,7 +454,8 @@ impl<S: Service> Running<S> {
         }
     }
 
-    /// Go and C++ clients pass on the bytes of their application, such as a key in GBK.
+    /// Dispatches a frame whose header is not UTF-8, with the invalid bytes replaced. Go and C++ clients pass on their
+    /// application's bytes, such as a key in GBK.
     #[cold]
     fn lossy_frame(&mut self, frame: &RawFrame<'_>) -> Result<(), End> {
         let other_bytes = frame.len - frame.header.len();
@@ -479,7 +481,7 @@ impl<S: Service> Running<S> {
                 .request(&mut self.state, head, frame, &mut self.output)
                 .map_err(|what| malformed("a request that cannot be read", what));
         }
-        // An answer nobody waits for came too late: its caller has been told so.
+        // A response without a caller came too late, and the caller has already got a timeout.
         if let Some(call) = self.calls.answered(head.opaque) {
             let _ = call.reply.send(Ok(Command::of(head, frame)));
         }

@@ -20,16 +20,16 @@ use crate::net::tls::{ClientOptions, Connector};
 
 const PROXY_HEAD_BYTES_MAX: usize = 8 << 10;
 const IDLE_CONNECTIONS_MAX: usize = 16;
-/// Servers and middleboxes drop idle connections, some without a word.
+/// How long an idle connection is reused. Servers and middleboxes drop idle connections, some silently.
 const IDLE_MS_MAX: u64 = 15_000;
 const NO_CA: &str = "the bucket's server cannot be verified, because this machine has no CA certificates; install the \
                      package ca-certificates, or name a file in tieredStoreTrustCertPath";
 
-/// How servers are reached.
+/// The trusted CAs and the proxy for connections to a server.
 #[derive(Clone, Default)]
 pub(crate) struct Way {
     pub trusted: Option<PathBuf>,
-    /// `HOST:PORT`
+    /// The forward proxy, as `HOST:PORT`.
     pub proxy: Option<String>,
 }
 
@@ -42,7 +42,8 @@ pub(super) struct Endpoint {
     idle: Mutex<Vec<(Link, Millis)>>,
 }
 
-/// A connection has no task: whoever sends on it drives it, and closes it by giving up.
+/// An HTTP connection. It has no task of its own: the request that uses it polls it, and cancelling the request closes
+/// it.
 struct Link {
     sender: SendRequest<Full<Bytes>>,
     connection: Fuse<Connection<TokioIo<Http2Io>, Full<Bytes>>>,
@@ -68,7 +69,8 @@ impl Endpoint {
         request.map_err(|error| BucketError::Refused(error.to_string()))
     }
 
-    /// The request may be sent twice. A successful response may have `len_max` bytes.
+    /// Sends a request, and repeats it once if a reused connection fails. A successful response may have up to
+    /// `len_max` bytes.
     pub(super) async fn send(
         &self,
         mut request: Request<Full<Bytes>>,
@@ -79,7 +81,7 @@ impl Endpoint {
             let url = format!("http://{}{}", self.authority, request.uri());
             *request.uri_mut() = url.parse::<http::Uri>().map_err(|error| BucketError::Refused(error.to_string()))?;
         }
-        // The server may have closed an idle one.
+        // The server may have closed an idle connection, so a failure is retried on a new one.
         if let Some(link) = self.take_idle() {
             if let Ok(response) = self.exchange(link, request.clone(), len_max).await {
                 return Ok(response);
@@ -139,7 +141,7 @@ impl Endpoint {
             });
             match select(response, &mut *connection).await {
                 Either::Left((response, _)) => response?,
-                // It has handed over all that it had read.
+                // The connection has ended, but has passed on all that it had read.
                 Either::Right((_, response)) => response.await?,
             }
         };
@@ -160,7 +162,7 @@ async fn tunnel(env: &Env, proxy: &str, address: &str) -> Result<Box<dyn Stream>
     while !unsent.is_empty() {
         unsent = &unsent[poll_fn(|cx| stream.poll_write(cx, unsent)).await.map_err(failed)?..];
     }
-    // Byte by byte, since what follows the head is the server's.
+    // Read byte by byte, since the bytes after the proxy's response belong to the server.
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
         let mut byte = [0];

@@ -6,7 +6,8 @@ use http::{Response, StatusCode};
 use super::text_of;
 use crate::env::BucketError;
 
-/// Of an error's body only the code and the region are repeated: its other parts can quote the request with its credentials.
+/// Returns the body of a successful response, or classifies the error. Only the code and the region of an error's body
+/// are quoted, since its other parts can contain the request's credentials.
 pub(crate) fn judge(response: Response<Bytes>) -> Result<Bytes, BucketError> {
     let status = response.status();
     if status.is_success() {
@@ -30,7 +31,7 @@ pub(crate) fn judge(response: Response<Bytes>) -> Result<Bytes, BucketError> {
     }
 }
 
-/// The error's code, if another key may cure it.
+/// The error's code, if new credentials may fix the error.
 pub(super) fn key_refusal(response: &Response<Bytes>) -> Option<String> {
     const CODES: [&str; 7] = [
         "ExpiredToken",
@@ -47,7 +48,7 @@ pub(super) fn key_refusal(response: &Response<Bytes>) -> Option<String> {
     word_of(response.body(), "Code").filter(|code| CODES.contains(&code.as_str()))
 }
 
-/// A server or a proxy can report a failure after it has sent the status 200.
+/// Checks the body of an upload's response: a server or a proxy can report a failure after it has sent the status 200.
 pub(super) fn judge_written(body: &[u8]) -> Result<(), BucketError> {
     match word_of(body, "Code") {
         Some(code) => Err(BucketError::Unavailable(format!("the server responded with 200 and the error {code}"))),
@@ -55,7 +56,7 @@ pub(super) fn judge_written(body: &[u8]) -> Result<(), BucketError> {
     }
 }
 
-/// A code that is not known gets none.
+/// The remedy for an error, if one is known.
 fn cure(status: StatusCode, code: &str, region: Option<String>) -> Option<String> {
     const KEY: &str = "check tieredStoreCredentialsFile, or the role, and the key's rights";
     let cure = match (code, region) {
@@ -88,7 +89,7 @@ fn is_word(text: &&str) -> bool {
     text.len() <= 40 && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '.')
 }
 
-/// A part of the `Error` element, which STS wraps in another.
+/// The text of the child `name` of the XML element `Error`, which STS wraps in another element.
 pub(super) fn word_of(body: &[u8], name: &str) -> Option<String> {
     let body = String::from_utf8_lossy(body);
     let document = roxmltree::Document::parse(&body).ok()?;

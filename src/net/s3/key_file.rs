@@ -13,7 +13,7 @@ const VENDORS: [&str; 4] = ["aws", "oss", "alibabacloud", "tencentcloud"];
 /// The lengths of the secrets that services issue. Their session tokens have hundreds of characters.
 const SECRET_LENGTHS: RangeInclusive<usize> = 8..=99;
 
-/// The error is the reason. It quotes nothing of the file.
+/// Parses the credentials file. The error never quotes its content.
 pub(super) fn parse(bytes: &[u8]) -> Result<Credentials, String> {
     let text = String::from_utf8_lossy(bytes);
     let all_lines: Vec<&str> =
@@ -31,7 +31,8 @@ fn is_comment(line: &str) -> bool {
     line.starts_with(['#', ';'])
 }
 
-/// A key in base64 can end in `=` too, but it has no `_`, as a name without its value has.
+/// Whether a line has the form `NAME=value`. A key in base64 can end in `=` too, but it has no `_`, unlike a name with
+/// an empty value.
 fn is_assignment(line: &str) -> bool {
     line.trim_end_matches('=').contains('=') || (line.ends_with('=') && line.contains('_'))
 }
@@ -92,7 +93,8 @@ fn unquoted(value: &str) -> &str {
     ['"', '\''].into_iter().find_map(|quote| value.strip_prefix(quote)?.strip_suffix(quote)).unwrap_or(value)
 }
 
-/// The key and the token are sent as they are, so they may not be a line of JSON, CSV or YAML, or s3fs's `bucket:key:secret`.
+/// Validates the credentials. The key and the token are sent verbatim, so neither may be a line of JSON, CSV or YAML,
+/// or s3fs's `bucket:key:secret`, which would leak the secret.
 fn checked(key: &str, secret: &str, token: Option<&str>) -> Result<Credentials, String> {
     let is_word = |text: &str| text.bytes().all(|byte| byte.is_ascii_graphic());
     let is_base64 = |text: &str| {

@@ -19,12 +19,13 @@ use crate::env::{offload, BucketError, Env, Millis, Published};
 use crate::net::reload::{follow_files, Files};
 
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
-/// Less than a request to the bucket may take. A command is killed before.
+/// The timeout for obtaining credentials. It is shorter than that of a bucket request, and longer than that of a
+/// command.
 const ISSUE_LIMIT: Duration = Duration::from_secs(8);
 const COMMAND_LIMIT: Duration = Duration::from_secs(7);
 /// A key is renewed after half of its lifetime, and after an hour at most.
 const RENEW_MS_MAX: u64 = 3_600_000;
-/// While a renewal fails and the old key is still valid, and while the bucket refuses the key.
+/// The retry interval while a renewal fails and the old key is still valid, and while the bucket refuses the key.
 const RETRY_MS: i64 = 10_000;
 
 pub(crate) enum Source {
@@ -69,7 +70,7 @@ pub(super) struct Temporary {
     issued: Mutex<Option<Issued>>,
 }
 
-/// Its times are monotonic.
+/// Temporary credentials. All times are on the monotonic clock.
 struct Issued {
     credentials: Credentials,
     /// When the source was last asked.
@@ -78,7 +79,7 @@ struct Issued {
     expires_at: Millis,
 }
 
-/// The aliases are the names at Alibaba and Tencent.
+/// Temporary credentials as a source returns them. The aliases are the field names at Alibaba and Tencent.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Key {
@@ -94,7 +95,7 @@ struct Key {
 }
 
 impl Login {
-    /// It makes no request. The error names the setting that is wrong.
+    /// Sets up the source of credentials, without any request. The error names the setting that is wrong.
     pub(super) fn open(env: &Env, source: Source, way: &Way) -> Result<Login, String> {
         let issuer = match source {
             Source::None => return Ok(Login::None),
@@ -122,7 +123,7 @@ impl Login {
         }
     }
 
-    /// The bucket has refused the key. Returns whether the source will be asked for another.
+    /// Schedules an early renewal, after the bucket has refused the key. Returns `false` if the key is not temporary.
     pub(super) fn renew_early(&self) -> bool {
         let Login::Temporary(temporary) = self else { return false };
         if let Some(issued) = temporary.issued().as_mut() {
@@ -133,7 +134,8 @@ impl Login {
 }
 
 impl Temporary {
-    /// While one caller renews a valid key, the others use the old one.
+    /// Returns the current key, renewed if that is due. While one caller renews a valid key, the others use the old
+    /// one.
     async fn credentials(&self, env: &Env) -> Result<Credentials, BucketError> {
         let key_before = |end: fn(&Issued) -> Millis| {
             let issued = self.issued();
@@ -194,7 +196,8 @@ impl Issued {
         }
     }
 
-    /// However many requests are refused, they make the source get one request in [`RETRY_MS`].
+    /// Brings the renewal forward. However many requests are refused, the source gets at most one request in
+    /// [`RETRY_MS`].
     fn on_refused(&mut self) {
         self.renew_at = self.renew_at.min(self.asked_at.plus(RETRY_MS));
     }
@@ -209,7 +212,7 @@ fn parse_time(text: &str) -> Option<time::OffsetDateTime> {
 }
 
 impl Issuer {
-    /// The error quotes nothing of a response but its status and code.
+    /// Obtains new credentials. The error quotes only the status and code of a response.
     async fn issue(&self, env: &Env) -> Result<Key, String> {
         let from_json = |bytes: &[u8]| serde_json::from_slice(bytes).ok();
         let key = match self {
@@ -264,7 +267,7 @@ impl Server {
     }
 }
 
-/// It is read each time, because its platform replaces it.
+/// Reads a token file. It is read for each request, because the platform rotates the token.
 async fn token_in(env: &Env, file: &Path) -> Result<String, String> {
     let disk = Arc::clone(&env.disk);
     let path = file.to_owned();

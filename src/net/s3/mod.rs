@@ -30,7 +30,7 @@ use self::login::Login;
 pub(crate) use self::login::Source;
 use crate::env::{offload, Bucket, BucketCall, BucketError, Env, Listed, Millis};
 
-/// A page of 1,000 objects has a few hundred KiB.
+/// The maximum size of an XML response. A listing of 1,000 objects has a few hundred KiB.
 const XML_BYTES_MAX: usize = 8 << 20;
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
@@ -40,7 +40,7 @@ pub(crate) struct S3Options {
     pub authority: String,
     /// `BUCKET/`, or empty if the host names the bucket.
     pub bucket_path: String,
-    /// Stands before every name.
+    /// The prefix of every object name.
     pub prefix: String,
     pub region: String,
     /// The headers of each PUT that ask for encryption.
@@ -52,7 +52,7 @@ pub(crate) struct S3 {
     options: S3Options,
     endpoint: Endpoint,
     login: Login,
-    /// The log says already that the server does not confirm encryption.
+    /// Whether it was logged that the server does not confirm encryption.
     has_warned: AtomicBool,
 }
 
@@ -68,7 +68,7 @@ impl S3 {
         Request::builder().method(method).uri(format!("/{}{}{name}", self.options.bucket_path, self.options.prefix))
     }
 
-    /// The body of a successful response, which may have `len_max` bytes.
+    /// Signs and sends a request. Returns the body of a successful response, of up to `len_max` bytes.
     async fn call(&self, request: http::request::Builder, body: Bytes, len_max: usize) -> Result<Bytes, BucketError> {
         let mut request = self.endpoint.request(request, body)?;
         if let Some(credentials) = self.login.credentials(&self.env).await? {
@@ -89,7 +89,8 @@ impl S3 {
         }
     }
 
-    /// A server that encrypts an upload repeats the request's headers. The values may differ: an alias becomes its key.
+    /// Warns once if an upload's response lacks the encryption headers, which an encrypting server echoes. Values are
+    /// not compared, since a key's alias is replaced by the key.
     fn warn_if_unencrypted(&self, response: &Response<Bytes>) {
         let is_confirmed = self.options.encryption.iter().all(|(name, _)| response.headers().contains_key(*name));
         if !is_confirmed && !self.has_warned.swap(true, Ordering::Relaxed) {
@@ -121,7 +122,7 @@ impl S3 {
 impl Bucket for S3 {
     fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BucketCall<'a, ()> {
         Box::pin(async move {
-            // Servers check this, while some ignore a wrong SHA-256.
+            // Servers verify Content-MD5, while some ignore a wrong SHA-256.
             let body = bytes.clone();
             let digest = offload(&*self.env.disk, async move { BASE64_STANDARD.encode(Md5::digest(&body)) }).await;
             let mut request = self.object(Method::PUT, name).header("content-md5", digest);

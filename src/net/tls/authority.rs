@@ -7,7 +7,7 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use super::self_signed::parameters;
 use crate::env::Millis;
 
-/// Begins the name of an authority. The time follows, so that a trust store can hold those of several clusters.
+/// The prefix of a CA's name. The creation time follows, so that a trust store can hold the CAs of several clusters.
 const NAME_PREFIX: &str = "metaq CA ";
 
 /// Issues ECDSA P-256 certificates. All texts are PEM.
@@ -21,7 +21,8 @@ impl Authority {
         Authority::named(&format!("{NAME_PREFIX}{}", now.0), KeyPair::generate()?, now)
     }
 
-    /// One that [`Authority::new`] has made, to issue further certificates. Its [`Authority::certificate`] is not the original.
+    /// Loads a CA that [`Authority::new`] has created, to issue more certificates. Its [`Authority::certificate`] is
+    /// not the original.
     pub(crate) fn reopen(certificate: &str, key: &str, now: Millis) -> Result<Authority, String> {
         let key = KeyPair::from_pem(key).map_err(|error| format!("the CA's key cannot be read: {error}"))?;
         let holds_key =
@@ -65,7 +66,7 @@ impl Authority {
     }
 }
 
-/// In DER, a short text follows the byte that holds its length.
+/// Finds the CA's name in a DER certificate, where a short string follows the byte that holds its length.
 fn name_in(der: &[u8]) -> Option<&str> {
     let at = der.windows(NAME_PREFIX.len()).position(|it| it == NAME_PREFIX.as_bytes())?;
     std::str::from_utf8(der.get(at..at + usize::from(der[at.checked_sub(1)?]))?).ok()

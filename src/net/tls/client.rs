@@ -37,7 +37,7 @@ pub(crate) struct ClientOptions {
     pub trusted: Option<PathBuf>,
     /// A server's own certificate, which other servers of its cluster may share.
     pub own: Option<PathBuf>,
-    /// What it presents to a server that asks.
+    /// The client certificate and key, for a server that requests one.
     pub identity: Option<KeyFiles>,
 }
 
@@ -53,7 +53,7 @@ impl Connector {
         Connector::follow_with(env, options, Expiry::new(&env.clock))
     }
 
-    /// The same for a server, which reports when its certificates expire.
+    /// Like [`Connector::follow`], for a server, which reports in `expiry` when its certificates expire.
     pub(crate) fn follow_with(
         env: &Env,
         options: ClientOptions,

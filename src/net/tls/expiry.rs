@@ -14,7 +14,7 @@ use super::pem;
 use crate::env::Clock;
 use crate::net::reload::Files;
 
-/// Automatic renewals usually come 30 days ahead.
+/// How long before expiry the warnings begin. Automatic renewals usually come 30 days ahead.
 const WARN_AHEAD: Duration = Duration::days(21);
 const REMIND_EVERY: Duration = Duration::days(1);
 
@@ -27,7 +27,7 @@ pub(crate) struct Expiry {
 struct InUse {
     certificate: CertificateDer<'static>,
     own: Validity,
-    /// When all certificates of its file are valid.
+    /// The period in which all certificates of the file are valid.
     chain: Validity,
     /// The last warning in the log, and its time.
     logged: Option<(String, OffsetDateTime)>,
@@ -44,11 +44,12 @@ impl Expiry {
         Arc::new(Expiry { clock: Arc::clone(clock), in_use: Mutex::default() })
     }
 
-    /// The last step of loading a certificate. It fails if one that is not valid now would replace one that is.
+    /// Records a certificate as in use, as the last step of loading it. Fails if an invalid one would replace a valid
+    /// one.
     pub(super) fn adopt(&self, side: &'static str, files: &mut Files<'_>, path: &Path) -> Result<(), String> {
         let chain = files.read(path, pem::certificates)?;
         let now = self.now();
-        // Whether a certificate with unreadable dates will do is for the peers to say.
+        // A certificate with unreadable dates is accepted here; the peers decide whether it is valid.
         let Ok(own) = Validity::of(&chain[0]) else {
             self.in_use().remove(side);
             return Ok(());
@@ -77,7 +78,7 @@ impl Expiry {
         }
     }
 
-    /// Of the certificates that are not valid, or not for long.
+    /// Warnings about certificates that are invalid or expire soon.
     pub(crate) fn warnings(&self) -> Vec<String> {
         self.in_use().iter().filter_map(|(side, certificate)| certificate.warning(side, self.now())).collect()
     }
@@ -119,14 +120,14 @@ impl InUse {
 }
 
 impl Validity {
-    /// Of an X.509 certificate of any version (RFC 5280, section 4.1).
+    /// Reads the validity period of an X.509 certificate of any version (RFC 5280, section 4.1).
     fn of(certificate: &[u8]) -> ASN1Result<Validity> {
         let elements = |der: &[u8]| yasna::parse_der(der, |reader| reader.collect_sequence_of(|it| it.read_der()));
         let signed = elements(certificate)?.into_iter().next().unwrap_or_default();
         yasna::parse_der(&signed, |reader| {
             reader.read_sequence(|fields| {
                 fields.read_optional(|version| version.read_tagged(Tag::context(0), |it| it.read_der()))?;
-                // The serial number, the algorithm and the issuer.
+                // Skip the serial number, the algorithm and the issuer.
                 (0..3).try_for_each(|_| fields.next().read_der().map(drop))?;
                 let validity = fields
                     .next()

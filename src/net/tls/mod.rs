@@ -47,7 +47,8 @@ pub(super) struct HandshakeFailed(pub io::Error);
 #[error("{0}")]
 struct CertificateRefused(String);
 
-/// `openssl x509 -req` without extensions makes such a certificate, before OpenSSL 3.2.
+/// The remedy for a client certificate of X.509 version 1, which `openssl x509 -req` without extensions creates before
+/// OpenSSL 3.2.
 pub(super) const CLIENT_OF_VERSION_1: &str = "the client's certificate, or one in its chain, is of X.509 version 1, and only \
     version 3 is verified; reissue it for the same key with `echo extendedKeyUsage=clientAuth > v3.ext && openssl x509 -in \
     client.pem -x509toreq -signkey client.key | openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial \
@@ -92,7 +93,7 @@ fn provider() -> CryptoProvider {
     rustls::crypto::ring::default_provider()
 }
 
-/// The time by which certificates expire.
+/// The node's clock, against which rustls checks certificate validity.
 struct Time(Arc<dyn Clock>);
 
 impl TimeProvider for Time {

@@ -12,7 +12,7 @@ use crate::net::reload::Files;
 
 pub(super) type Certificates = Vec<CertificateDer<'static>>;
 
-/// At least one.
+/// Parses the certificates of a PEM file. Fails if there is none.
 pub(super) fn certificates(pem: &[u8]) -> Result<Certificates, String> {
     match CertificateDer::pem_slice_iter(&tidied(pem)).collect::<Result<Vec<_>, _>>() {
         Ok(all) if all.is_empty() => Err("it holds no PEM certificate (`-----BEGIN CERTIFICATE-----`)".to_owned()),
@@ -20,7 +20,7 @@ pub(super) fn certificates(pem: &[u8]) -> Result<Certificates, String> {
     }
 }
 
-/// The certificates that can vouch for others.
+/// A trust store of those certificates that can be parsed as CAs.
 pub(super) fn roots(certificates: &Certificates) -> Arc<RootCertStore> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(certificates.iter().cloned());
@@ -40,7 +40,7 @@ pub(super) fn identity(files: &mut Files<'_>, paths: &KeyFiles) -> Result<Arc<Si
 }
 
 fn key(pem: &[u8]) -> Result<Arc<dyn SigningKey>, String> {
-    // PKCS#8 says so in its label, the older formats in a header.
+    // PKCS#8 marks an encrypted key in its label, and the older formats in a header.
     if ["ENCRYPTED PRIVATE KEY", "4,ENCRYPTED"].iter().any(|mark| memchr::memmem::find(pem, mark.as_bytes()).is_some())
     {
         return Err(
@@ -53,7 +53,7 @@ fn key(pem: &[u8]) -> Result<Arc<dyn SigningKey>, String> {
     Ok(provider().key_provider.load_private_key(key).map_err(|_| unsupported)?)
 }
 
-/// Without the indentation and blanks that pasting adds.
+/// Strips the whitespace around each line, which pasting may add.
 fn tidied(pem: &[u8]) -> Vec<u8> {
     pem.split(|byte| matches!(byte, b'\n' | b'\r')).map(<[u8]>::trim_ascii).collect::<Vec<_>>().join(&b'\n')
 }

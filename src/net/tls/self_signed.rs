@@ -9,13 +9,13 @@ use super::KeyFiles;
 use crate::env::{BoxFuture, Millis};
 
 const VALID_FOR: Duration = Duration::days(3650);
-/// For clients whose clock is behind.
+/// How far a certificate is backdated, for clients whose clock is behind.
 const VALID_BEFORE: Duration = Duration::days(1);
 
 /// Creates the files unless they exist.
 pub(crate) type Ensure = Box<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
 
-/// Where it is kept in a server's folder.
+/// The paths of the self-signed certificate and its key in a server's folder.
 pub(crate) fn files_in(folder: &Path) -> KeyFiles {
     KeyFiles { certificate: folder.join("tls/cert.pem"), key: folder.join("tls/key.pem") }
 }

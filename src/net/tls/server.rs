@@ -47,7 +47,7 @@ pub(crate) enum Port {
 pub(crate) struct ServerTls {
     env: Env,
     options: ServerOptions,
-    /// For a self-signed certificate. A server that no client asks for TLS never creates one.
+    /// Creates a self-signed certificate on first use, so a server without TLS clients never creates one.
     create: Option<Ensure>,
     loaded: futures::lock::Mutex<Option<Published<Arc<Acceptor>>>>,
     pub expiry: Arc<Expiry>,
@@ -64,7 +64,7 @@ impl ServerTls {
         }
     }
 
-    /// The error says which file or setting is wrong.
+    /// The current acceptor, loaded on first use. The error says which file or setting is wrong.
     pub(crate) async fn acceptor(&self) -> Result<Arc<Acceptor>, String> {
         let mut loaded = self.loaded.lock().await;
         if let Some(acceptor) = &*loaded {
@@ -85,12 +85,12 @@ impl ServerTls {
     }
 }
 
-/// One version of them.
+/// The TLS configurations of a server's ports, for one version of its certificates.
 pub(crate) struct Acceptor {
     clients: Arc<ServerConfig>,
-    /// The same with ALPN.
+    /// Like `clients`, with ALPN for HTTP/2.
     http2: Arc<ServerConfig>,
-    /// It also asks for the certificates of members.
+    /// Like `clients`, but it also requests the certificates of members.
     replication: Arc<ServerConfig>,
     members: Option<Arc<dyn ClientCertVerifier>>,
 }

@@ -13,7 +13,7 @@ use crate::env::Stream;
 
 /// The most that one call reads or encrypts. It bounds what a connection holds in each direction.
 const CHUNK_BYTES: usize = 64 * 1024;
-/// The least that is asked of the socket.
+/// The minimum size of a read from the socket.
 const READ_BYTES_MIN: usize = 4 * 1024;
 
 thread_local! {
@@ -22,8 +22,8 @@ thread_local! {
     static OUTGOING: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
-/// [`Stream`] has no flush, so a write counts only once its records are in the socket. After `Pending`, the next write must
-/// begin with the same bytes.
+/// A TLS connection. [`Stream`] has no flush, so a write completes only once its records are in the socket. After
+/// `Pending`, the next write must begin with the same bytes.
 pub(super) struct TlsStream {
     stream: Box<dyn Stream>,
     tls: Connection,
@@ -32,7 +32,7 @@ pub(super) struct TlsStream {
     /// Records, and how much of them the socket has taken.
     unwritten: Vec<u8>,
     written: usize,
-    /// Bytes of the caller that `unwritten` carries.
+    /// The number of plaintext bytes that `unwritten` carries.
     accepted: usize,
 }
 
@@ -104,7 +104,7 @@ impl TlsStream {
         Poll::Ready(decrypted)
     }
 
-    /// Stops when `into` is full or the handshake has ended, and keeps the rest of `records`.
+    /// Decrypts `records` until `into` is full and the handshake has ended, and keeps the rest.
     fn decrypt(&mut self, mut records: &[u8], into: &mut [u8]) -> io::Result<usize> {
         let mut filled = 0;
         while !records.is_empty() && (filled < into.len() || self.tls.is_handshaking()) {
@@ -133,7 +133,7 @@ impl Stream for TlsStream {
         self.stream.reset_on_drop();
     }
 
-    /// An end without close_notify is an end like any other: our protocols frame their messages.
+    /// EOF without close_notify is a normal EOF: our protocols frame their messages, and so detect truncation.
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         loop {
             match self.tls.reader().read(into) {
