@@ -12,10 +12,11 @@ use crate::actors::state::Node;
 use crate::broker::BrokerError;
 use crate::env::{Canary, ConnectionId, ConnectionSlot, Party};
 
-/// How long a send that wants a response waits for its user's rate. Clients give up after 3 s.
+/// How long a send that expects a response may wait for its user's rate limit. Clients time out after 3 s.
 pub(super) const SEND_WAIT_MAX: Duration = Duration::from_secs(2);
 
-/// The same for a one-way send, whose refusal nobody learns of. What waits has about so many bytes at most.
+/// How long a one-way send may wait for its user's rate limit. Its sender never learns of a refusal, so it may wait
+/// longer, within an approximate limit on the waiting bytes.
 pub(super) fn one_way_patience(caller: Option<&Caller>) -> Duration {
     const WAITING_BYTES_MAX: i64 = 64 << 20;
     let rate = caller.and_then(|caller| caller.limits().send_rate).unwrap_or(1);
@@ -24,9 +25,9 @@ pub(super) fn one_way_patience(caller: Option<&Caller>) -> Duration {
 
 pub(super) struct Callers {
     connection: ConnectionId,
-    /// Until it is claimed.
+    /// The connection's slot, until its first caller claims it.
     slot: Option<ConnectionSlot>,
-    /// A proxy can have several users on one connection.
+    /// The callers counted on this connection. A proxy can have several users on one.
     present: SmallVec<[(Party, Presence); 1]>,
 }
 
@@ -39,7 +40,7 @@ impl Callers {
         self.present.is_empty()
     }
 
-    /// The meter of a caller with this name, if it has entered.
+    /// The meter of the caller with this name, if the connection is already counted for it.
     #[inline]
     pub(super) fn meter(&self, name: Option<&str>) -> Option<&Arc<Meter>> {
         let is_it = |party: &Party| match party {
@@ -49,10 +50,11 @@ impl Callers {
         self.present.iter().find(|(party, _)| is_it(party)).map(|(_, presence)| &presence.meter)
     }
 
-    /// Counts the connection for a caller. After an error, one that [is empty](Callers::is_empty) is to be closed.
+    /// Counts the connection for a caller. After an error, close the connection if it [has no
+    /// caller](Callers::is_empty).
     pub(super) fn enter(&mut self, node: &Node, caller: &Caller, is_server: bool) -> Result<Arc<Meter>, BrokerError> {
         let source = caller.source();
-        // Only statistics rest on a claimed address, and only where everybody is trusted.
+        // A claimed address is used only for statistics, and only without access control.
         let address = source.claimed.filter(|_| !node.access.is_on()).unwrap_or(source.peer).ip().to_canonical();
         let party = caller.name().map_or(Party::Address(address), |name| Party::User(name.into()));
         let limit = caller.limits().connections.filter(|_| !node.env.canary(Canary::LimitsIgnored));
@@ -77,7 +79,7 @@ impl Callers {
     }
 }
 
-/// Counts a send, and says how long it has to wait for its user's rate.
+/// Counts a send, and returns how long it must wait for its user's rate limit.
 #[inline]
 pub(super) fn pace(
     node: &Node,

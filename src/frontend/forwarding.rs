@@ -8,7 +8,8 @@ use crate::proto::remoting::signature::ACCESS_KEY;
 use crate::proto::remoting::Command;
 
 impl Caller {
-    /// A request that the server with this `env` passes on for it. Another broker judges it by the caller's name and address.
+    /// Prepares `command` for forwarding on behalf of this caller, by the server with this `env`. The other broker
+    /// authorizes it by the caller's name and address.
     pub(crate) fn forwarded(&self, env: &Env, mut command: Command) -> Command {
         command.remove_signature();
         command.name_caller(&env.on_behalf_of(self.peer), self.name());
@@ -20,8 +21,8 @@ impl Caller {
     }
 }
 
-/// The address of the client that a request from `peer` is made for. `caller` is `None` without access control, where the
-/// address that the request has `named` needs no voucher.
+/// The address of the client on whose behalf `peer` has sent a request. `caller` is `None` without access control,
+/// where the address `named` in the request is trusted.
 #[inline]
 pub(crate) fn client_address(peer: SocketAddr, caller: Option<&Caller>, named: Option<&str>) -> SocketAddr {
     match caller {

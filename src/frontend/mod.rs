@@ -32,10 +32,10 @@ use crate::ops::pull::Reader;
 use crate::ops::routes::Routes;
 use crate::ops::send::Writer;
 
-/// How often the log says that one namespace has no effect.
+/// How often the warning that a namespace has no effect is logged, for each namespace.
 const NAMESPACE_EVERY: Duration = Duration::from_secs(3_600);
 
-/// All that a front end can ask of a broker. It passes each operation the parts that this one needs.
+/// All parts of a broker that a front end uses. The front end passes each operation only the parts that it needs.
 pub(crate) struct Backend {
     pub node: Arc<Node>,
     pub log: Arc<Log>,
@@ -62,7 +62,7 @@ pub(crate) struct Backend {
 }
 
 impl Backend {
-    /// The handles of actors are not bound yet.
+    /// Assembles a backend. The handles of its actors are bound later, when those start.
     pub(crate) fn new(node: Arc<Node>, log: Arc<Log>, tables: Arc<Tables>, replication: Arc<Replication>) -> Arc<Self> {
         lite::listen(&log, &tables);
         let remoting = Arc::<remoting::Connections>::default();
@@ -134,7 +134,7 @@ impl Backend {
         GroupReporter { node, log, tables, peers, retries }
     }
 
-    /// Warns of a namespace that a client names in a field of its own. An empty one is none.
+    /// Warns that the namespace in a client's request has no effect. An empty one is ignored.
     fn note_namespace(&self, namespace: &str) {
         if !namespace.is_empty() && lock(&self.namespaces).pass(shown(namespace).to_string(), self.node.now()).is_some()
         {

@@ -23,7 +23,7 @@ use crate::proto::remoting::requests::{
 };
 use crate::proto::remoting::{request, Command};
 
-/// Entries of one AckMessage.
+/// Maximum number of entries in one AckMessage.
 const ACKS_MAX: usize = 1024;
 
 /// A group and the topic that it consumes.
@@ -47,7 +47,7 @@ impl<'a> Consuming<'a> {
         Ok(Consuming { group, topic })
     }
 
-    /// An ack, or with `hidden_ms` a change.
+    /// Builds an ACK_MESSAGE request or, with `hidden_ms`, a CHANGE_MESSAGE_INVISIBLETIME request.
     pub(super) fn command(self, receipt: &Receipt, hidden_ms: Option<i64>) -> Command {
         let header = AckMessage {
             consumer_group: self.group.into(),
@@ -68,7 +68,7 @@ impl<'a> Consuming<'a> {
     }
 }
 
-/// The receipt that a master's response to a change gives in place of `old`.
+/// The receipt that replaces `old`, from a master's response to a change of the invisible time.
 pub(super) fn new_receipt(old: &Receipt, response: &Command) -> Result<Receipt, Status> {
     let ChangeInvisibleTimeResponse { pop_time, invisible_time, revive_qid } =
         ChangeInvisibleTimeResponse::decode(&response.ext_fields().map_err(unreadable)?).map_err(unreadable)?;
@@ -78,7 +78,8 @@ pub(super) fn new_receipt(old: &Receipt, response: &Command) -> Result<Receipt, 
 fn parse(text: &str, lite_topic: &Option<String>) -> Result<ReceiptHandle, Status> {
     let invalid = |why| Status::refusal(code::INVALID_RECEIPT_HANDLE, why);
     let handle = ReceiptHandle::parse(text).ok_or_else(|| invalid("the receipt handle is malformed"))?;
-    // The handle has the name. An ordinary group that reads the parent may repeat a message's name too.
+    // Only a conflict with the handle's lite topic is an error: an ordinary group that reads the parent may also send a
+    // message's lite topic.
     match (handle.receipt.lite_topic.as_deref(), lite_topic.as_deref()) {
         (Some(own), Some(named)) if !named.is_empty() && named != own => {
             Err(invalid("the receipt handle belongs to another lite topic"))
@@ -125,7 +126,7 @@ pub(super) async fn ack(mut call: Call, request: AckMessageRequest) -> Result<Ac
     Ok(AckMessageResponse { status: Some(Status::of_all(entries.iter().flat_map(|entry| &entry.status))), entries })
 }
 
-/// A result for each receipt of one broker.
+/// Acknowledges the receipts of one broker name, and returns a result for each.
 async fn ack_at(
     call: &Call,
     of: Consuming<'_>,
@@ -148,7 +149,7 @@ async fn ack_at(
     }
 }
 
-/// A refusal has the old handle too, since Java keeps whatever comes.
+/// ChangeInvisibleDuration. A refusal returns the old handle, since Java's SDK keeps whatever handle the response has.
 pub(super) async fn change(
     mut call: Call,
     request: ChangeInvisibleDurationRequest,
@@ -191,7 +192,7 @@ async fn changed(call: &mut Call, request: &ChangeInvisibleDurationRequest) -> R
             new_receipt(&old, &call.forwarder().ask(&master, command, WRITE_LIMIT_MS).await?)?
         }
     };
-    // The new handle's text has to differ.
+    // The new handle must differ from the old one.
     receipt.invisible_ms = receipt.invisible_ms.wrapping_add((receipt == old).into());
     Ok(ReceiptHandle { receipt, position })
 }
@@ -216,7 +217,8 @@ pub(super) async fn give_up(
             if response.ext(DEAD_LETTER).is_some() {
                 return Ok(StatusResponse { status: Some(Status::ok()) });
             }
-            // Apache's broker and earlier releases took it for a change, which keeps the handle valid for two more steps.
+            // Apache's broker and earlier releases ignore `DEAD_LETTER` and only change the invisible time. That keeps
+            // the handle valid for a send-back and an ack.
             let receipt = new_receipt(&receipt, &response)?;
             let header = ConsumerSendMsgBack {
                 offset: position as i64,

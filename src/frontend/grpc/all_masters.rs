@@ -29,13 +29,14 @@ use crate::proto::grpc::{code, Status};
 use crate::proto::remoting::requests::{PopQueue, INIT_MODE, IS_LITE_CONSUMER, LITE_CLIENT};
 use crate::proto::remoting::{request, response, Command};
 
-/// How soon a master is asked again that could not wait, and how often a waiting receive looks at the route.
+/// How soon a master that could not hold a long poll is polled again, and how often a waiting receive rechecks the
+/// route.
 const AGAIN: Duration = Duration::from_secs(1);
-/// The pause after a notification that led to no message: another member was faster, or the filter passed over it.
+/// The pause after a notification that led to no message: another member was faster, or the filter skipped it.
 const AFTER_FALSE_ALARM: Duration = Duration::from_millis(20);
-/// Above so many, a client forgets the sources that it does not watch.
+/// Above this number of sources, a client forgets those that it does not watch.
 const SOURCES_MAX: usize = 256;
-/// What the task of a notification takes, about.
+/// Approximate memory of a notification's task.
 const WATCH_BYTES: usize = 4 << 10;
 
 /// What one client knows of the masters of its topics.
@@ -52,21 +53,21 @@ type Key = [String; 3];
 
 #[derive(Default)]
 struct Source {
-    /// The last receive there brought nothing, and no notification has said otherwise since.
+    /// The last receive at this master returned nothing, and no notification has reported messages since.
     is_quiet: bool,
     is_watched: bool,
-    /// How long the next notification waits before it asks.
+    /// The delay before the next notification request.
     pause: Duration,
-    /// The last receive there got an error.
+    /// The last receive at this master failed.
     has_failed: bool,
-    /// A receive there has succeeded, so the group has begun there.
+    /// A receive at this master has succeeded, so the group has its start position there.
     has_begun: bool,
-    /// When it last gave messages, by the monotonic clock.
+    /// When this master last delivered messages, by the monotonic clock.
     served_at: Duration,
 }
 
 impl Sources {
-    /// Once that is known, a receive does not depend on the broker that it names.
+    /// Whether `group` is known to be a lite group. If so, a receive does not depend on the broker that it names.
     pub(super) fn is_lite_group(&self, group: &str) -> bool {
         *lock(&self.lite_group) == group
     }
@@ -101,8 +102,10 @@ async fn readable(call: &Call, topic: &str) -> Result<(Vec<(String, Place)>, usi
     Ok((places::masters(&holders, call.node()), holders.len()))
 }
 
-/// The consumer hears a master's error when it has `named` that broker, so one that keeps failing does not end every poll.
-/// A lite consumer always names the same broker, and hears all errors.
+/// Receives from any master of the topic that has messages.
+///
+/// A master's error reaches the consumer only if that is the `named` broker, so that one failing master does not end
+/// every poll. A lite consumer always names the same broker, and gets all errors.
 pub(super) async fn receive(
     call: &Call,
     of: Consuming<'_>,
@@ -128,7 +131,7 @@ pub(super) async fn receive(
             return from_one(call, of, (&wanted, consume_kind), (name, place), responder).await;
         }
         masters.sort_by_cached_key(|(name, _)| (sources.with(of, name, |source| source.served_at), name != named));
-        // First, so that a busy broker cannot keep the quiet ones unwatched.
+        // Start the notifications first, so that a busy broker cannot keep the idle ones unwatched.
         masters.iter().try_for_each(|(name, place)| watch_if_quiet(call, of, consume_kind, name, place))?;
         for (name, place) in &masters {
             if wanted.wait_ms > 0 && sources.with(of, name, |source| source.is_quiet) {
@@ -204,7 +207,7 @@ fn watch_if_quiet(
     Ok(())
 }
 
-/// One notification.
+/// One NOTIFICATION long poll at one master.
 struct Watch {
     by: Forwarder,
     key: Key,
@@ -217,9 +220,9 @@ struct Watch {
 enum News {
     Messages,
     Nothing,
-    /// A receive follows, which tells the consumer why.
+    /// The master refused. A receive follows, which reports the reason to the consumer.
     Refusal,
-    /// No receive follows, so that none waits for that master.
+    /// The master did not respond. No receive follows, so that none blocks on it.
     Silence,
 }
 
@@ -266,7 +269,7 @@ impl Watch {
         if group_start::tell(&self.by, of, broker_name, &self.place).await.is_err() {
             return News::Silence;
         }
-        // At a master of 0.4.0, a notification would begin a new group at the oldest message.
+        // Receive first: at a master of 0.4.0, a notification would start a new group at the oldest message.
         if self.consume_kind != ConsumeKind::Lite && !client.sources.with(of, broker_name, |source| source.has_begun) {
             return News::Messages;
         }
@@ -306,7 +309,7 @@ impl Watch {
             }
         };
         match result {
-            // The receive repeats the client's set.
+            // The receive that follows sends the client's lite subscriptions again.
             Err(BrokerError::LiteNotSubscribed) => News::Messages,
             result => result.map_or(News::Refusal, News::of),
         }

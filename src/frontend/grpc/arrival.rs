@@ -15,7 +15,7 @@ use super::exchange::Responder;
 use crate::broker::pop::HELD_AFTER_LOSS_MS;
 use crate::env::Canary;
 
-/// Acts on its verdict when it is dropped, which also happens when the connection closes.
+/// Calls `on_read` on drop if the response was read. The drop also happens when the connection closes.
 struct Verdict<F: FnMut()> {
     is_read: bool,
     on_read: F,
@@ -29,7 +29,8 @@ impl<F: FnMut()> Drop for Verdict<F> {
     }
 }
 
-/// Calls `on_read` if the client reads the response before its deadline. The proof is a ping behind the response.
+/// Calls `on_read` if the client reads the response before its deadline. The proof is the ack of a ping sent after the
+/// response.
 pub(super) async fn once_read(
     call: &Call,
     written: oneshot::Receiver<()>,
@@ -49,7 +50,7 @@ pub(super) async fn once_read(
     let is_read = {
         let mut read = pin!(async {
             let _ = written.await;
-            // A proxy with a connection for each call closes it behind the response, and answers no ping.
+            // A proxy with a connection for each call closes it after the response, and acknowledges no ping.
             verdict.is_read = !connection.is_multiplexed.load(Ordering::Relaxed);
             connection.round_trip().await;
         });

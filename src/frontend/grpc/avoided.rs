@@ -9,11 +9,11 @@ use crate::env::Millis;
 
 /// How long a master gets no sends of a topic after it has refused one.
 const REFUSED_MS: u64 = 10_000;
-/// How often a silent master is asked whether it lives.
+/// How often an unresponsive master is probed.
 const ASK_EVERY_MS: u64 = 2_000;
 const ENTRIES_MAX: usize = 10_000;
 
-/// From best to worst. Sends go to the masters in the best state.
+/// A master's health, from best to worst. Sends go to the masters in the best state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Health {
     Well,
@@ -23,9 +23,9 @@ pub(super) enum Health {
 
 #[derive(Default)]
 pub(super) struct Avoided {
-    /// By broker name: since when, or when it was last asked.
+    /// The unresponsive masters by broker name, each with the time of its last failure or probe.
     silent: Mutex<BTreeMap<String, Millis>>,
-    /// By broker name and topic.
+    /// The time of the last refusal, by broker name and topic.
     refused: Mutex<BTreeMap<(String, String), Millis>>,
 }
 
@@ -46,7 +46,7 @@ impl Avoided {
         Health::Well
     }
 
-    /// `true` for one caller in [`ASK_EVERY_MS`] while the master is silent.
+    /// Whether to probe an unresponsive master now. `true` for one caller every [`ASK_EVERY_MS`].
     pub(super) fn is_time_to_ask(&self, broker_name: &str, now: Millis) -> bool {
         let mut silent = lock(&self.silent);
         silent.get_mut(broker_name).filter(|at| now.since(**at) >= ASK_EVERY_MS).map(|at| *at = now).is_some()

@@ -32,7 +32,7 @@ use crate::proto::grpc::headers::{self, Known, Signed};
 use crate::proto::grpc::{Method, Resource, Rpc, Status, StatusResponse};
 use crate::proto::remoting::request;
 
-/// What a call under way costs besides its request, about.
+/// Approximate memory of a call in progress, besides its request.
 const CALL_BYTES: usize = 4 << 10;
 const CLIENT_ID_BYTES_MAX: usize = 255;
 /// How long a client may take to send a request.
@@ -42,13 +42,13 @@ const READ_LIMIT: Duration = Duration::from_secs(30);
 pub(super) struct Call {
     pub connection: Arc<Connection>,
     pub client: Arc<Client>,
-    /// Who sent it, and the rights that it has been granted. `None` if access control is off.
+    /// The caller, and the rights that it has been granted. `None` if access control is off.
     pub ticket: Option<Ticket>,
     pub meter: Arc<Meter>,
     /// When the client gives up, in monotonic time.
     pub deadline: Option<Millis>,
     pub permit: Permit,
-    /// Its messages may be compressed with gzip.
+    /// Whether the request's messages may be compressed with gzip.
     pub is_gzip: bool,
     _visit: Arc<Visit>,
 }
@@ -67,7 +67,7 @@ impl Call {
         self.ticket.as_ref().map(|ticket| &ticket.caller)
     }
 
-    /// Acts at other brokers with this call's user and address.
+    /// A forwarder that sends requests to other brokers with this call's user and address.
     pub(super) fn forwarder(&self) -> Forwarder {
         Forwarder {
             client: Arc::clone(&self.client),
@@ -79,7 +79,7 @@ impl Call {
         resource.iter().for_each(|resource| self.backend().note_namespace(&resource.resource_namespace));
     }
 
-    /// Checks the call's needs against the rules as they are now. Those that name a stored message stay open.
+    /// Checks `needs` against the current access rules. Needs that name a stored message are left for a later check.
     pub(super) fn require<'a>(&mut self, needs: impl IntoIterator<Item = Need<'a>>) -> Result<(), Status> {
         let (Some(ticket), access) = (&mut self.ticket, &self.connection.backend.node.access) else { return Ok(()) };
         ticket.needs.clear();
@@ -139,7 +139,7 @@ pub(super) async fn serve(
             }
         }
     }
-    // `h2` takes data for a call that it has forgotten as a fault of the whole connection.
+    // Drain the request: `h2` treats data for a stream that it has forgotten as an error of the whole connection.
     if !body.is_end_stream() && !connection.is_draining.load(Ordering::Relaxed) {
         select(pin!(discard(&mut body)), connection.backend.node.env.clock.sleep(READ_LIMIT)).await;
     }
@@ -178,7 +178,7 @@ impl From<Status> for Unadmitted {
     }
 }
 
-/// Nothing of the request's body is kept before this has succeeded.
+/// Authenticates a call and accounts it to its client. The request's body is not buffered until this has succeeded.
 fn admit(connection: &Arc<Connection>, method: Method, all: &Known<'_>) -> Result<Call, Unadmitted> {
     let node = &connection.backend.node;
     let id = all.client_id;
@@ -231,7 +231,7 @@ fn denial(denied: &Denied) -> Status {
     Status::refusal(code, denied.to_string())
 }
 
-/// Each handler has a box of its own size.
+/// Starts the method's handler. Each is boxed separately, so a call takes only the memory of its own future.
 fn dispatch<'a>(
     method: Method,
     call: Call,
@@ -286,7 +286,7 @@ pub(super) async fn read<T: Rpc>(
     let len_max = if large_body.is_ok() { frame::MESSAGE_BYTES_MAX } else { SMALL_BODY_BYTES };
     let mut reader = Reader::new(body, len_max, call.is_gzip);
     let clock = &call.connection.backend.node.env.clock;
-    // Most requests are there already and need no timer.
+    // Most requests have already arrived, so the timer is created lazily.
     let read = match select(pin!(reader.only(&mut call.permit)), pin!(async { clock.sleep(READ_LIMIT).await })).await {
         Either::Left((read, _)) => read,
         Either::Right(_) => Err(Unread::Late),
@@ -297,7 +297,7 @@ pub(super) async fn read<T: Rpc>(
     })
 }
 
-/// A request in an unknown compression is refused here, in the way that gRPC prescribes.
+/// The status for a request that could not be read. An unknown compression is refused right here, as gRPC prescribes.
 pub(super) fn unread_status(method: Method, unread: Unread, responder: &mut Responder) -> Status {
     let code = match unread {
         Unread::Memory(error) => return error.into(),
@@ -313,7 +313,8 @@ pub(super) fn unread_status(method: Method, unread: Unread, responder: &mut Resp
     Status::refusal(code, unread.to_string())
 }
 
-/// Refusals travel in a `Status`, with two exceptions.
+/// Sends a refusal as a `Status` in the response. ChangeInvisibleDuration uses the gRPC trailers instead, and Telemetry
+/// uses both.
 fn refuse(method: Method, status: Status, responder: &mut Responder) {
     let transport = match status.code {
         code::UNAUTHORIZED => transport::UNAUTHENTICATED,
@@ -325,7 +326,7 @@ fn refuse(method: Method, status: Status, responder: &mut Responder) {
     let message = status.message.clone();
     let response = StatusResponse { status: Some(status) };
     match method {
-        // Java would take the response's empty receipt handle in place of its own.
+        // Java's SDK would replace its receipt handle with the response's empty one.
         Method::ChangeInvisibleDuration => responder.finish(transport, &message),
         // Some SDKs show only the status, and some only the trailers.
         Method::Telemetry => {

@@ -44,14 +44,14 @@ use crate::proto::grpc::{code, frame, outbound, RecoverOrphanedTransaction, Stat
 use crate::proto::message::{parse, BodyCrc, Parsed};
 use crate::proto::remoting::{Command, Language, Response};
 
-/// Clients of one connection.
+/// Maximum number of clients on one connection.
 const CLIENTS_MAX: usize = 1024;
 /// Memory for what all clients keep between calls: settings, and the leases that are renewed at other brokers.
 const KEPT_BYTES_MAX: usize = 256 << 20;
-/// What a client without settings takes of that, about.
+/// Approximate memory of a client without its settings.
 const CLIENT_BYTES: usize = 4 << 10;
-/// How long a client is kept without a connection, since a proxy may open one for each call. The second time is for a
-/// client with leases or transactions, and is longer than between two heartbeats.
+/// How long a client is kept without a connection, since a proxy may open one for each call. The second value is for a
+/// client with leases or transactions, and exceeds the heartbeat interval.
 const LINGER_MS: (u64, u64) = (5_000, 35_000);
 
 #[derive(Default)]
@@ -63,9 +63,10 @@ struct Known {
 
 /// The gRPC clients of one broker, and the memory that they share.
 pub(crate) struct Clients {
-    /// Taken after the locks of the tables, and before the state of a client.
+    /// Lock order: after the tables, and before the state of a client.
     all: Mutex<Known>,
-    /// Requests, as bytes and decoded. Apart from the budgets of remoting clients, since a request counts while it arrives.
+    /// The budget for requests, raw and decoded. It is separate from that of remoting clients, since a gRPC request
+    /// counts while it is still arriving.
     pub(crate) requests: ByteBudget,
     pub(super) kept: Arc<Gauge>,
     pub(super) facts: Facts,
@@ -92,7 +93,7 @@ impl Clients {
         node.settings().config.in_flight_request_bytes_per_broker.max(REQUEST_BYTES_MAX)
     }
 
-    /// Counts bytes that a client keeps.
+    /// Charges `bytes` to the memory that clients keep between calls. Fails if that is used up.
     pub(super) fn keep(&self, bytes: usize) -> Result<Charge, Status> {
         match self.kept.is_full() {
             true => Err(Status::refusal(code::TOO_MANY_REQUESTS, "the memory for gRPC clients is used up")),
@@ -100,7 +101,7 @@ impl Clients {
         }
     }
 
-    /// Passes a tool's question on to a consumer. `None` if that is no gRPC client.
+    /// Relays an admin tool's request to a consumer. `None` if `id` is not a gRPC client.
     pub(crate) fn relay(&self, id: ConnectionId, command: &Command) -> Option<impl Future<Output = Response>> {
         Some(relays::answer(self.get(id)?, command.clone()))
     }
@@ -153,26 +154,26 @@ impl FrontEnd for Clients {
 
 pub(super) struct Client {
     pub id: ConnectionId,
-    /// Its `x-mq-client-id`.
+    /// The header `x-mq-client-id`.
     pub name: String,
     user: Option<String>,
     pub holder: Holder,
     pub language: Language,
-    /// Of its first connection.
+    /// The peer address of the client's first connection.
     pub peer: SocketAddr,
-    /// Its first call, by the wall clock.
+    /// The wall-clock time of the client's first call.
     pub began: Millis,
     pub backend: Arc<Backend>,
     is_closed: AtomicBool,
-    /// Counts its closing, and each time that it says it terminates.
+    /// Incremented when the client is closed, and at each NotifyClientTermination.
     endings: Changes,
     pub state: Mutex<State>,
-    /// Asks for its heartbeat to be passed on to other brokers.
+    /// Wakes the task that forwards the client's heartbeat to other brokers.
     pub beat: Notify,
     pub stream_ended: Notify,
     pub links: Links,
     pub renewals: Renewals,
-    /// Locked while masters are told, so that they hear of its changes in order.
+    /// The lite subscriptions. Locked while masters are updated, so that they get the changes in order.
     pub lite_set: tokio::sync::Mutex<LiteSet>,
     pub lite_behind: Behind,
     pub sources: Sources,
@@ -185,24 +186,24 @@ pub(super) struct Client {
 #[derive(Default)]
 pub(super) struct State {
     last_call: Millis,
-    /// Its open connections, and when the last one closed.
+    /// The number of open connections, and when the last one closed.
     connections: usize,
     disconnected: Millis,
-    /// Of its last call.
+    /// The caller of the most recent call.
     caller: Option<Caller>,
-    /// What its settings say, and the memory for that.
+    /// The groups and subscriptions from the client's settings, and their memory charge.
     pub membership: Option<(Arc<HeartbeatData>, Charge)>,
-    /// What it was last registered with.
+    /// The authorization of the client's last registration.
     pub ticket: Option<Ticket>,
-    /// The topics of its half messages, which its settings need not name.
+    /// The topics of the client's half messages, which its settings need not name.
     pub half_topics: BTreeSet<String>,
-    /// The topics in which it has had leases renewed.
+    /// The topics in which the client has had leases renewed.
     pub held_topics: BTreeSet<String>,
-    /// To its newest Telemetry stream, and the responses of that connection.
+    /// The queue of the client's newest Telemetry stream, and the response budget of that connection.
     pub commands: Option<(mpsc::Sender<Bytes>, Responses)>,
 }
 
-/// A client on one connection. The connection holds it, and each of the client's calls there.
+/// A client's presence on one connection. The connection holds it, and so does each of the client's calls there.
 pub(super) struct Visit(pub Arc<Client>);
 
 impl Visit {
@@ -276,7 +277,7 @@ impl Visit {
         Ok(Visit(client))
     }
 
-    /// Whether the connection can forget it: the client is closed, or has had no call for a while.
+    /// Whether the connection can forget this client: it is closed, or has had no call for a while.
     pub(super) fn is_over(this: &Arc<Visit>, now: Millis) -> bool {
         this.0.is_closed() || Arc::strong_count(this) == 1 && now.since(lock(&this.0.state).last_call) > EXPIRY_MS
     }
@@ -295,7 +296,8 @@ impl Drop for Visit {
 }
 
 impl Client {
-    /// Does what the client needs between its calls, and takes it out of the tables at its end. Its leases are the ledgers'.
+    /// Runs the client's background work until it is closed, then removes it from the tables. Its leases stay in the
+    /// ledgers.
     async fn attend(self: Arc<Self>) {
         let work = join5(
             members::pass_heartbeats_on(&self),
@@ -337,7 +339,7 @@ impl Client {
         self.is_closed.load(Ordering::Acquire)
     }
 
-    /// Ends its membership, its Telemetry stream and its waiting receives. Its next call makes a new client.
+    /// Ends the client's membership, Telemetry stream and waiting receives. Its next call creates a new client.
     pub(super) fn close(&self) {
         self.is_closed.store(true, Ordering::Release);
         self.endings.add();
@@ -349,7 +351,7 @@ impl Client {
         }
     }
 
-    /// Ends the receives that wait now.
+    /// Ends the client's waiting receives.
     pub(super) fn end_receives(&self) {
         self.endings.add();
     }
@@ -371,7 +373,7 @@ impl Client {
         self.push(&TelemetryCommand { recover_orphaned_transaction: Some(recover), ..TelemetryCommand::default() })
     }
 
-    /// Queues a command on its Telemetry stream, unless it does not read.
+    /// Queues a command on the client's Telemetry stream. Fails if there is none, or the client does not read it.
     pub(super) fn push(&self, command: &TelemetryCommand) -> Result<(), CallError> {
         self.push_framed(frame::encode(command))
     }

@@ -27,7 +27,7 @@ use crate::frontend::Backend;
 use crate::net::{next_connection_id, Budget, Http2Io};
 use crate::proto::grpc::frame;
 
-/// Calls of one connection at one time.
+/// Maximum number of concurrent calls on one connection.
 const CALLS_MAX: u32 = 4096;
 const HEADER_BYTES_MAX: u32 = 16 << 10;
 const CALL_WINDOW_BYTES: u32 = 1 << 20;
@@ -67,36 +67,37 @@ impl From<h2::Error> for End {
     }
 }
 
-/// What the calls of one connection share. Only its task takes the locks.
+/// The state that the calls of one connection share. Only the connection's task takes the locks.
 pub(super) struct Connection {
     pub backend: Arc<Backend>,
     pub peer: SocketAddr,
     pub local: SocketAddr,
     pub lane: Lane,
-    /// Its budget for requests, as bytes and decoded.
+    /// The connection's budget for requests, raw and decoded.
     pub requests: SessionFlow,
     pub responses: Responses,
     pub sending: Mutex<Sending>,
-    /// The access rules as it last saw them; `None` if access control is off.
+    /// The connection's snapshot of the access rules; `None` if access control is off.
     pub seen: Option<Mutex<Snapshot>>,
     pub callers: Mutex<Callers>,
-    /// It counts for nobody, since its first caller was refused a connection.
+    /// Whether the first caller was refused a connection, so that this one is accounted to no user.
     pub is_turned_away: AtomicBool,
     /// Several clients of one process can share a connection.
     pub clients: Mutex<Vec<Arc<Visit>>>,
-    /// It has had several calls at one time, as an SDK's own connection has. That of a proxy such as nginx has not.
+    /// Whether the connection has had concurrent calls, as an SDK's own connection has. That of a proxy such as nginx
+    /// has not.
     pub is_multiplexed: AtomicBool,
     /// Each call that has responded and only waits for a ping holds a clone.
     pub responded: Arc<()>,
     pub is_draining: AtomicBool,
-    /// Pings are numbered from 1. One is out at a time.
+    /// Pings are numbered from 1. At most one is outstanding.
     ping_sent: AtomicU64,
     ping_wanted: AtomicU64,
     ping_answered: Changes,
 }
 
 impl Connection {
-    /// Completes once the peer has read all that is written now.
+    /// Completes once the peer has read everything written so far.
     pub(super) async fn round_trip(&self) {
         let ping = self.want_ping();
         self.ping_answered.reached(ping).await;
@@ -186,7 +187,7 @@ async fn handshake(backend: &Backend, mut stream: Box<dyn Stream>) -> Result<(Ht
     let io = Http2Io::of_server(stream).await.map_err(broken)?;
     let handshake = h2::server::Builder::new()
         .max_concurrent_streams(CALLS_MAX)
-        // By default a few calls that are cancelled during a stall close the whole connection.
+        // With the default limits, a few calls cancelled during a stall would close the whole connection.
         .max_pending_accept_reset_streams(CALLS_MAX as usize)
         .max_concurrent_reset_streams(CALLS_MAX as usize)
         .max_header_list_size(HEADER_BYTES_MAX)
@@ -203,23 +204,23 @@ struct Task {
     calls: FuturesUnordered<BoxFuture<'static, ()>>,
     tick: BoxFuture<'static, ()>,
     ticks: Ticks,
-    /// The last tick at which it had a call.
+    /// The last tick at which the connection had a call.
     last_call: Millis,
-    /// It ends after one more write.
+    /// Whether the connection ends after one more write.
     is_done: bool,
 }
 
-/// For how many ticks something has lasted.
+/// Timeout counters, in ticks.
 #[derive(Default)]
 struct Ticks {
-    /// Since the last answer to a ping.
+    /// Ticks since the last ping was acknowledged.
     silent: u32,
     stalled: u32,
     has_new_calls: bool,
 }
 
 impl Task {
-    /// One turn. What a call writes wakes the task again, and `h2` sends it then.
+    /// Polls the connection and its calls once. A call's write wakes the task again, and `h2` sends it then.
     fn poll(&mut self, cx: &mut Context<'_>, draining: Pin<&mut impl Future<Output = ()>>) -> Result<(), End> {
         let connection = Arc::clone(&self.connection);
         while let Poll::Ready(accepted) = self.http2.poll_accept(cx) {

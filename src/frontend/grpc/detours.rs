@@ -1,6 +1,7 @@
-//! Finds a way to a master that runs, and that this machine does not reach: one of its slaves relays.
+//! Routes requests to a master that runs but is unreachable from this machine through one of its slaves, which relays
+//! them: a *detour*.
 //!
-//! A gRPC client has one connection for all replica groups, so it cannot go around a cut link by itself.
+//! A gRPC client has one connection for all replica groups, so it cannot work around a broken link by itself.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -18,13 +19,13 @@ use crate::frontend::Backend;
 use crate::proto::body::peers::{PeerReport, OF_MASTER, REPORT};
 use crate::proto::remoting::{own_request, Command};
 
-/// The pause between two tests of the way to one master.
+/// The pause between two reachability tests of one master.
 const TEST_AGAIN_MS: u64 = 2_000;
-/// A slave that reaches its master says so at once.
+/// How long a slave may take to confirm that it reaches its master.
 const SLAVE_LIMIT: Duration = Duration::from_secs(1);
 const ENTRIES_MAX: usize = 10_000;
 
-/// By broker name.
+/// The path to each master, by broker name.
 #[derive(Default)]
 pub(super) struct Detours(Mutex<BTreeMap<String, Way>>);
 
@@ -37,14 +38,14 @@ struct Way {
 }
 
 impl Detours {
-    /// Where to connect for this master.
+    /// The address to connect to for this master: its own, or that of a relaying slave.
     pub(super) fn address_for(&self, master: &Master) -> String {
         let ways = lock(&self.0);
         let detour = ways.get(&master.name).and_then(|way| way.detour.as_ref());
         detour.filter(|(to, _)| *to == master.address).map_or(&master.address, |(_, slave)| slave).clone()
     }
 
-    /// `true` for one caller, if a test is due.
+    /// Marks a test as running if one is due. Returns `true` for only one caller.
     fn begin_test(&self, name: &str, now: Millis) -> bool {
         let mut ways = lock(&self.0);
         if let Some(way) = ways.get_mut(name) {
@@ -58,7 +59,7 @@ impl Detours {
     }
 }
 
-/// Tests the way to a master in the background, unless that was done just now. Only members of groups with failover relay.
+/// Tests the path to a master in the background, unless that was done just now. Only groups with failover can relay.
 pub(super) fn test_soon(backend: &Arc<Backend>, master: &Master) {
     let node = &backend.node;
     let is_on = node.failover.is_some() && !node.env.canary(Canary::NoDetour);
@@ -66,7 +67,7 @@ pub(super) fn test_soon(backend: &Arc<Backend>, master: &Master) {
         return;
     }
     let (watched, env, master) = (Arc::downgrade(backend), node.env.clone(), master.clone());
-    // It holds the broker only between its waits for the network, so that a store is closed without delay.
+    // The task holds the broker only between network waits, so that it does not delay closing the store.
     spawn(async move {
         let mut slave = None;
         if !reaches(&env, &master.address).await {
@@ -91,7 +92,8 @@ fn note(backend: &Backend, master: Master, slave: Option<String>) {
     lock(&detours.0).insert(master.name, Way { detour, tested: Some(backend.node.now()) });
 }
 
-/// The slave that is in use comes alone if it is still listed, so that the way does not change while it works.
+/// The slaves to try as relays. If the one in use is still listed, only that is returned, so that a working detour does
+/// not change.
 async fn slaves_of(backend: &Backend, master: &Master) -> Vec<String> {
     let in_use = backend.grpc.detours.address_for(master);
     let listed = backend.routes.brokers_of(&backend.node, &master.name).await.unwrap_or_default();

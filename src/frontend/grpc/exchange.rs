@@ -21,14 +21,14 @@ use crate::proto::grpc::{code, headers, Rpc};
 
 /// Unwritten bytes above which a connection's calls wait.
 const UNWRITTEN_BYTES_MAX: usize = 4 << 20;
-/// A connection is stalled if it writes less than one part in so many of its responses between two checks.
+/// A connection is stalled if it writes less than 1/`STALL_PARTS` of its responses between two checks.
 const STALL_PARTS: usize = 10;
 
 /// Counts a connection's responses until `h2` has written them, since `h2` buffers without limit. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct Responses {
     own: Arc<Gauge>,
-    /// Of all connections of the broker.
+    /// The unwritten bytes of all connections of the broker.
     all: Arc<Gauge>,
     written: Arc<AtomicUsize>,
 }
@@ -58,7 +58,7 @@ impl Responses {
         Responses { own: Gauge::new(UNWRITTEN_BYTES_MAX), all: Arc::clone(all), written: Arc::default() }
     }
 
-    /// `signal` is dropped when the bytes are written, or their call is reset.
+    /// Counts `bytes` until they are dropped. `signal` is dropped when they are written, or their call is reset.
     pub(super) fn count(&self, bytes: Vec<u8>, signal: Option<oneshot::Sender<()>>) -> Bytes {
         let _charges = self.charge(bytes.capacity());
         Bytes::from_owner(Counted { bytes, _charges, written: Arc::clone(&self.written), _signal: signal })
@@ -76,7 +76,7 @@ impl Responses {
         self.own.is_full() || self.all.is_full()
     }
 
-    /// Whether the broker closes stalled connections soon.
+    /// Whether over half of the broker's budget is used, so that stalled connections are closed sooner.
     pub(super) fn is_short(&self) -> bool {
         self.all.is_half_full()
     }
@@ -86,7 +86,8 @@ impl Responses {
         self.written.swap(0, Ordering::Relaxed) < self.own.used().div_ceil(STALL_PARTS)
     }
 
-    /// Polls `work` only while there is room for its response. A `long` one also needs room at the broker.
+    /// Polls `work` only while the connection's response budget has room. A `long` response also needs room in the
+    /// broker's.
     pub(super) async fn with_room<T>(&self, long: bool, work: impl Future<Output = T>) -> T {
         let [mut own, mut all] = self.charge(0);
         let mut work = pin!(work);
@@ -106,7 +107,7 @@ pub(super) struct Cancelled;
 pub(super) struct Responder {
     responses: Responses,
     respond: SendResponse<Bytes>,
-    /// Once the headers are sent.
+    /// The response stream, once the headers are sent.
     stream: Option<SendStream<Bytes>>,
     is_finished: bool,
 }
@@ -127,7 +128,7 @@ impl Responder {
         self.send_counted(self.responses.count(frames, None))
     }
 
-    /// The same for bytes from [`Responses::count`].
+    /// Queues framed messages that [`Responses::count`] has already counted.
     pub(super) fn send_counted(&mut self, frames: Bytes) -> Result<(), Cancelled> {
         let stream = match &mut self.stream {
             _ if self.is_finished => return Err(Cancelled),
@@ -139,7 +140,7 @@ impl Responder {
 
     /// Responds with one message.
     pub(super) fn respond(&mut self, message: &impl prost::Message) {
-        // Nobody is left to tell if that fails.
+        // This fails only if the client is gone.
         let _ = self.send(frame::encode(message));
         self.finish(code::transport::OK, "");
     }
@@ -227,7 +228,7 @@ impl Reader<'_> {
         }
     }
 
-    /// The request's one message.
+    /// Reads a request that must have exactly one message.
     pub(super) async fn only<T: Rpc>(&mut self, permit: &mut Permit) -> Result<T, Unread> {
         match (self.next(permit).await?, self.next::<T>(permit).await?) {
             (Some(request), None) => Ok(request),
@@ -235,7 +236,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Bytes that have arrived behind the last message.
+    /// The number of buffered bytes after the last message.
     pub(super) fn buffered(&self) -> usize {
         self.frames.buffered()
     }

@@ -26,26 +26,27 @@ use crate::proto::remoting::{request, response, Command};
 
 /// How long a consumer's start waits for the masters. SDKs give a call 3 s.
 const WAIT: Duration = Duration::from_secs(1);
-/// What one [`Start`] takes, about.
+/// Approximate memory of one [`Start`].
 const START_BYTES: usize = 1 << 10;
-/// Topics in [`Starts::routed`].
+/// Maximum number of topics in [`Starts::routed`].
 const ROUTED_MAX: usize = 16;
 
 /// One client's subscriptions.
 #[derive(Default)]
 pub(super) struct Starts {
-    /// By group and topic.
+    /// The subscriptions, by group and topic.
     all: Mutex<BTreeMap<(String, String), Start>>,
-    /// When the client asked for each route, until its settings have come. Some SDKs end their start without waiting for those.
+    /// When the client requested each route, until its settings arrive. Some SDKs finish starting before their settings
+    /// are acknowledged.
     routed: Mutex<BTreeMap<String, Millis>>,
 }
 
 struct Start {
-    /// By the wall clock.
+    /// When the client subscribed, by the wall clock.
     at: Millis,
     /// The masters that have been told, by broker name.
     told: BTreeMap<String, Place>,
-    /// A task is telling the others.
+    /// Whether a task is informing the other masters.
     is_announcing: bool,
     _charge: Charge,
 }
@@ -64,13 +65,14 @@ impl Starts {
     }
 }
 
-/// A consumer has sent its settings, with these topics.
+/// Records the subscriptions of a consumer that has sent its settings with these topics.
 pub(super) async fn on_settings(call: &Call, group: &str, mut topics: Vec<String>) {
     topics.extend(lock(&call.client.starts.routed).keys().filter(|topic| may_consume(call, topic)).cloned());
     join_all(topics.iter().map(|topic| on_subscription(call, Consuming { group, topic }))).await;
 }
 
-/// A running consumer that subscribes to a further topic only asks for its route. Its next settings can be minutes away.
+/// Treats a consumer's route request as a subscription. A running consumer that adds a topic only requests its route,
+/// and its next settings can be minutes away.
 pub(super) async fn on_route(call: &Call, topic: &str) {
     let membership = lock(&call.client.state).membership.as_ref().map(|(data, _)| data.clone());
     let Some(membership) = membership else {
@@ -90,14 +92,14 @@ fn may_consume(call: &Call, topic: &str) -> bool {
     call.ticket.as_ref().is_none_or(|ticket| ticket.seen.rules.permit(&ticket.caller, ticket.code, &need).is_ok())
 }
 
-/// A call shows that the client consumes a topic. The first time, this waits briefly until the masters know.
+/// Records that the client consumes a topic. The first time, this waits briefly until the masters know.
 pub(super) async fn on_subscription(call: &Call, of: Consuming<'_>) {
     if note(&call.client, of) {
         select(announce(call.forwarder(), of), call.node().env.clock.sleep(WAIT)).await;
     }
 }
 
-/// `true` if the subscription is new, and there is room for it.
+/// Records a subscription. Returns `true` if it is new and within the limits.
 fn note(client: &Client, of: Consuming<'_>) -> bool {
     let key = (of.group.to_owned(), of.topic.to_owned());
     let mut all = lock(&client.starts.all);
@@ -110,7 +112,7 @@ fn note(client: &Client, of: Consuming<'_>) -> bool {
     true
 }
 
-/// Tells the masters that have not been told, in a task of its own. The result completes when that is over.
+/// Informs the remaining masters of a subscription, in a task of its own. The receiver completes when that has ended.
 pub(super) fn announce(by: Forwarder, of: Consuming<'_>) -> oneshot::Receiver<()> {
     let (done, over) = oneshot::channel();
     if by.client.starts.with(of, |start| std::mem::replace(&mut start.is_announcing, true)) != Some(false) {

@@ -18,7 +18,7 @@ pub(super) fn queue_of(route: &TopicRouteData, group_hash: i32) -> Option<(&str,
     })
 }
 
-/// In the order of the list, as remoting clients take it.
+/// The topic's key queues: each broker name with its queue count, in the list's order, as remoting clients use it.
 fn key_queues(route: &TopicRouteData) -> Option<Vec<(&str, usize)>> {
     let entries = route.order_topic_conf.as_deref()?.split(';').filter_map(|entry| entry.split_once(':'));
     let counted =
@@ -26,7 +26,8 @@ fn key_queues(route: &TopicRouteData) -> Option<Vec<(&str, usize)>> {
     Some(Vec::from_iter(counted)).filter(|all| !all.is_empty())
 }
 
-/// A NameServer shows the queues of a replica group without a master as read-only. They keep their message groups.
+/// The write queues in the route. A NameServer shows those of a replica group without a master as read-only; they still
+/// count, so that they keep their message groups.
 fn routed(route: &TopicRouteData) -> Vec<(&str, usize)> {
     let entries = holders(route).into_iter().map(|holder| {
         let has_master = holder.brokers.broker_addrs.contains_key(&0);

@@ -32,39 +32,40 @@ use crate::proto::remoting::{own_request, request, response, Command, Head, RawF
 
 /// How long a master may take to respond to a request that writes nothing.
 pub(super) const SHORT_LIMIT_MS: u64 = 2_000;
-/// The same for one that waits for the disk and for slaves.
+/// How long a master may take to respond to a request that waits for the disk and for slaves.
 pub(super) const WRITE_LIMIT_MS: u64 = 15_000;
 const CONNECT_LIMIT: Duration = Duration::from_secs(1);
 /// How long a master counts as unreachable after a failed attempt to connect.
 const CONNECT_AGAIN_MS: u64 = 2_000;
-/// How long a master gets to show that it lives.
+/// The timeout of a liveness probe.
 const SIGN_OF_LIFE_LIMIT: Duration = Duration::from_millis(500);
 
-/// A request without a response has the way to its master tested after this.
+/// How long a request waits for its response before the path to its master is tested.
 const WAY_DOUBTED_AFTER: Duration = Duration::from_secs(1);
 
-/// By broker name.
+/// A client's links, by broker name.
 #[derive(Default)]
 pub(super) struct Links(Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<Slot>>>>);
 
 #[derive(Default)]
 struct Slot {
     master: String,
-    /// The master's, or that of a slave on a detour.
+    /// The address to connect to: the master's, or that of a slave on a detour.
     address: String,
     link: Option<Arc<Link>>,
     failed: Option<(Millis, Status)>,
 }
 
-/// It closes when its last request has ended and it is no longer in its slot.
+/// A client's connection to one master. It closes once its last request has ended and it has left its slot.
 pub(super) struct Link {
     connection: OwnedConnection,
     master: Master,
-    /// Where it is connected.
+    /// The address that the link is connected to.
     address: String,
-    /// A request has timed out, or was given up. A master that lost power leaves the connection open and silent.
+    /// Whether a request has timed out or was abandoned. A master that lost power leaves the connection open and
+    /// silent.
     is_suspect: AtomicBool,
-    /// The sends that have had no response, whether or not somebody still waits for it.
+    /// The number of sends without a response, whether or not a caller still waits for it.
     unanswered_sends: AtomicUsize,
 }
 
@@ -77,7 +78,7 @@ impl Drop for Link {
 }
 
 impl Links {
-    /// The open links. Later requests open new ones.
+    /// Removes and returns the open links. Later requests open new ones.
     pub(super) async fn take_all(&self) -> Vec<Arc<Link>> {
         let slots = std::mem::take(&mut *lock(&self.0));
         let mut links = Vec::new();
@@ -88,7 +89,8 @@ impl Links {
     }
 }
 
-/// Sends a client's requests to other masters. A client's calls can come from several addresses, so it has the caller of one.
+/// Sends a client's requests to other masters. A client's calls can come from several addresses, so this holds the
+/// caller of one call.
 #[derive(Clone)]
 pub(super) struct Forwarder {
     pub client: Arc<Client>,
@@ -96,18 +98,18 @@ pub(super) struct Forwarder {
 }
 
 impl Client {
-    /// For what the broker does between the client's calls.
+    /// A forwarder for the broker's background work between the client's calls.
     pub(super) fn forwarder(self: &Arc<Self>) -> Forwarder {
         Forwarder { client: Arc::clone(self), caller: self.caller().unwrap_or_else(|| Caller::trusted(self.peer)) }
     }
 
-    /// Whom its links count for.
+    /// The user or address to which the client's links are accounted.
     fn party(&self) -> Party {
         let user = self.caller().and_then(|caller| caller.name().map(Arc::from));
         user.map_or(Party::Address(self.peer.ip().to_canonical()), Party::User)
     }
 
-    /// The link to a master. After an error nothing was sent.
+    /// Returns the link to a master, connecting if needed. After an error, nothing was sent.
     pub(super) async fn link(self: &Arc<Self>, master: &Master) -> Result<Arc<Link>, Status> {
         let name = &master.name;
         let address = &self.backend.grpc.detours.address_for(master);
@@ -189,7 +191,8 @@ pub(super) fn unreadable(error: impl std::fmt::Display) -> Status {
 }
 
 impl Link {
-    /// Requests are sent in the order in which their futures are first polled.
+    /// Sends a request and waits for its response. Requests are sent in the order in which their futures are first
+    /// polled.
     pub(super) async fn call(&self, by: &Forwarder, command: Command, limit_ms: u64) -> Result<Command, Status> {
         let backend = &*by.client.backend;
         let until = backend.node.env.clock.monotonic() + Duration::from_millis(limit_ms);
@@ -217,7 +220,8 @@ impl Link {
         })
     }
 
-    /// Has later requests take a new link. A send that is still under way here must not arrive after them.
+    /// Makes later requests use a new link. A send still in flight here must not arrive after them, so it causes a
+    /// reset.
     fn give_up(&self) {
         self.is_suspect.store(true, Ordering::Relaxed);
         if self.unanswered_sends.load(Ordering::Relaxed) > 0 {
@@ -225,7 +229,8 @@ impl Link {
         }
     }
 
-    /// Completes when no more responses are expected. After a switch-over the old master still relays what it has held.
+    /// Completes when no more responses are expected. After a switch-over, the old master still relays the requests
+    /// that it has held.
     async fn given_up(&self, backend: &Backend) {
         places::replaced(backend, &self.master).await;
         if self.shows_life(backend).await {
@@ -233,7 +238,7 @@ impl Link {
         }
     }
 
-    /// Completes when new links take another way to the master.
+    /// Completes when new links take another path to the master.
     async fn bypassed(&self, backend: &Arc<Backend>) {
         if backend.node.failover.is_none() {
             return std::future::pending().await;
@@ -262,7 +267,7 @@ impl Link {
     }
 }
 
-/// Passes a master's back-checks and displacements, and the questions of tools, on to the client.
+/// Passes a master's back-checks and lite displacements, and the requests of admin tools, on to the client.
 struct Relay {
     client: Weak<Client>,
     broker_name: String,
@@ -276,10 +281,10 @@ impl Service for Relay {
     fn request(&self, _: &mut (), head: &Head<'_>, frame: &RawFrame<'_>, output: &mut Output) -> Result<(), String> {
         let Some(client) = self.client.upgrade() else { return Ok(()) };
         if head.code == request::NOTIFY_UNSUBSCRIBE_LITE {
-            // The master tells it again.
+            // If this fails, the master repeats the notice.
             let _ = NotifyUnsubscribeLite::decode(&head.ext).map(|notice| lite::displaced(&client, &notice.lite_topic));
         } else if head.code != request::CHECK_TRANSACTION_STATE {
-            // The others that need no response, such as notices about the group, mean nothing to a POP consumer.
+            // Other one-way requests, such as notices about the group, mean nothing to a POP consumer.
             if !head.is_oneway() {
                 let reply = ReplyTo::new(head, frame);
                 let command = Command::of(head, frame);
@@ -292,7 +297,7 @@ impl Service for Relay {
                 position: check.commit_log_offset,
                 id: check.transaction_id.as_deref().or(check.msg_id.as_deref()).unwrap_or_default(),
             };
-            // The master asks again.
+            // If this fails, the master repeats the back-check.
             let _ = client.check_transaction(handle, frame.body);
         }
         Ok(())

@@ -16,18 +16,18 @@ use crate::net::{admission, Budget, SessionThreads};
 
 /// Pause after a failed accept: most likely too many files are open.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
-/// How often the same is logged: anybody can open any number of connections.
+/// How often the same warning is logged, since any peer can open any number of connections.
 pub(super) const LOG_EVERY: Duration = Duration::from_secs(10);
 
-/// How far a port has stopped.
+/// The phases of a port's shutdown.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Phase {
-    /// Calls that are under way get their responses.
+    /// Calls in progress still get their responses.
     Draining = 1,
     Closed = 2,
 }
 
-/// The steps of a port's stop.
+/// Signals the phases of a port's shutdown.
 #[derive(Default)]
 pub(super) struct Stop(Changes);
 
@@ -38,7 +38,7 @@ impl Stop {
         }
     }
 
-    /// Completes once the port has come this far.
+    /// Completes once the shutdown has reached `phase`.
     pub(super) async fn reached(&self, phase: Phase) {
         self.0.reached(phase as u64).await;
     }
@@ -48,7 +48,7 @@ impl Stop {
 pub(crate) struct GrpcPort {
     clock: Arc<dyn Clock>,
     stop: Arc<Stop>,
-    /// Closes when the last of its tasks has ended.
+    /// Closes when the last of the port's tasks has ended.
     running: mpsc::Sender<()>,
 }
 
@@ -66,7 +66,7 @@ struct Port {
     threads: Arc<SessionThreads>,
     logged: Mutex<LogLimit<&'static str>>,
     stop: Arc<Stop>,
-    /// The last field: it is dropped after the broker's parts.
+    /// Must be the last field, so that it is dropped after the broker's parts.
     _running: mpsc::Receiver<()>,
 }
 
@@ -96,7 +96,7 @@ impl GrpcPort {
         GrpcPort { clock: Arc::clone(&env.clock), stop, running }
     }
 
-    /// Accepts no more, and ends each connection after the responses that it owes. Waits at most `limit` for that.
+    /// Stops accepting, and closes each connection after its outstanding responses. Waits at most `limit` for those.
     pub(crate) async fn drain(&self, limit: Duration) {
         self.stop.enter(Phase::Draining);
         select(pin!(self.running.closed()), self.clock.sleep(limit)).await;

@@ -1,7 +1,7 @@
-//! Forwarded receives whose master failed before it responded.
+//! Tracks forwarded receives whose master failed before it responded.
 //!
-//! It may have leased messages. SDKs repeat an attempt id only after a time-out of their own, so the forwarding broker repeats it
-//! for them, with their next receive.
+//! That master may have leased messages. SDKs repeat an attempt id only after a timeout of their own, so the forwarding
+//! broker repeats it for them, with their next receive.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -13,7 +13,7 @@ use crate::actors::state::lock;
 use crate::broker::pop::HELD_AFTER_LOSS_MS;
 use crate::env::Millis;
 
-/// Of one client. The leases of further ones run out.
+/// Maximum number of lost attempts of one client. The leases of further ones expire.
 const ATTEMPTS_MAX: usize = 64;
 
 #[derive(Default)]
@@ -39,7 +39,7 @@ struct Lost {
     broker_name: String,
     id: String,
     at: Millis,
-    /// Names the client's connection.
+    /// The peer address, which identifies the client's connection.
     peer: SocketAddr,
 }
 
@@ -58,7 +58,8 @@ impl LostAttempts {
         }
     }
 
-    /// A client on another connection may have been to other brokers, and have repeated its attempts there itself.
+    /// Forgets the attempts of the client's other connections. A client that has reconnected may have repeated them
+    /// itself at other brokers.
     pub(super) fn forget_other_connections(&self, call: &Call) {
         lock(&self.lost).retain(|lost| lost.peer == call.connection.peer);
     }
@@ -76,7 +77,7 @@ impl LostAttempts {
         lock(&self.lost).extract_if(.., |lost| lost.is(broker_name, id)).next().is_some()
     }
 
-    /// A receive with the id `asked` is about to be served under the id `lost`.
+    /// Records that a receive with the id `asked` is about to be served under the id `lost`.
     pub(super) fn substitute(&self, source: Source<'_>, asked: Option<&str>, lost: &str) {
         let Some(asked) = asked.filter(|id| !id.is_empty()) else { return };
         let mut all = lock(&self.substitutes);
@@ -86,7 +87,7 @@ impl LostAttempts {
         all.push_back(Substitute { source: source.map(str::to_owned), asked: asked.to_owned(), lost: lost.to_owned() });
     }
 
-    /// That receive got no batch after all.
+    /// Undoes [`LostAttempts::substitute`] for a receive that got no batch.
     pub(super) fn cancel_substitute(&self, source: Source<'_>, asked: Option<&str>, lost: &str) {
         lock(&self.substitutes).retain(|it| it.source != source || Some(it.asked.as_str()) != asked || it.lost != lost);
     }

@@ -27,7 +27,7 @@ use crate::proto::message::names;
 use crate::proto::remoting::requests::{UnregisterClient, IS_GRPC, LEASE_HOLDER};
 use crate::proto::remoting::{request, version, Command};
 
-/// Topics in one client's settings, of its half messages, and of its renewed leases.
+/// Maximum number of topics in one client's settings, of its half messages, and of its renewed leases.
 pub(super) const TOPICS_MAX: usize = 1024;
 
 pub(super) fn producer<'a>(topics: impl IntoIterator<Item = &'a str>) -> HeartbeatData {
@@ -35,7 +35,8 @@ pub(super) fn producer<'a>(topics: impl IntoIterator<Item = &'a str>) -> Heartbe
     HeartbeatData { producer_data_set, ..HeartbeatData::default() }
 }
 
-/// It has the consume type that Apache's proxy gives to its `kind` of client, which Apache's tools expect.
+/// The heartbeat of a consumer. It has the consume type that Apache's proxy gives to this `kind` of client, which
+/// Apache's tools expect.
 pub(super) fn consumer(
     call: &Call,
     kind: i32,
@@ -61,13 +62,14 @@ fn needs(data: &HeartbeatData) -> Vec<Need<'_>> {
     needs
 }
 
-/// Makes the client a member as its settings say, if it has the rights. They take about so many `bytes`.
+/// Registers the client with the groups in `data`, if it has the rights. With `bytes`, `data` is kept and charged at
+/// that size.
 pub(super) async fn join(call: &mut Call, data: Arc<HeartbeatData>, bytes: Option<usize>) -> Result<(), Status> {
     call.require(needs(&data))?;
     let client = &call.client;
     let Backend { tables, peers, grpc, .. } = call.backend();
     if let Some(ticket) = &call.ticket {
-        // Replies of the remoting protocol go to the connection that has a client id.
+        // Replies of the remoting protocol are routed by client id, so one user must not take over another's.
         let holder = tables.clients().producers.connection_of(&client.name).filter(|other| *other != client.id);
         if holder.and_then(|other| peers.caller(other)).is_some_and(|other| other.name() != ticket.caller.name()) {
             return Err(call.refuse(&Denied::ClientId(client.name.clone())));
@@ -81,7 +83,7 @@ pub(super) async fn join(call: &mut Call, data: Arc<HeartbeatData>, bytes: Optio
     register(client).await
 }
 
-/// A producer gets the back-checks of a topic once it has sent a half message there.
+/// Registers a producer for the back-checks of a topic to which it sends a half message.
 pub(super) async fn note_half(client: &Client, topic: &str) -> Result<(), Status> {
     {
         let topics = &mut lock(&client.state).half_topics;
@@ -93,7 +95,7 @@ pub(super) async fn note_half(client: &Client, topic: &str) -> Result<(), Status
     register(client).await
 }
 
-/// The masters of a topic get a consumer's heartbeats once it has asked for renewed leases there.
+/// Records that a consumer has renewed leases in a topic, so that the topic's masters get its heartbeats.
 pub(super) fn note_held(client: &Client, topic: &str) {
     let topics = &mut lock(&client.state).held_topics;
     if !topics.contains(topic) && topics.len() < TOPICS_MAX {
@@ -105,7 +107,7 @@ fn heartbeat_of(client: &Client) -> HeartbeatData {
     let state = lock(&client.state);
     let mut data = state.membership.as_ref().map(|(data, _)| HeartbeatData::clone(data)).unwrap_or_default();
     data.producer_data_set.extend(producer(state.half_topics.iter().map(String::as_str)).producer_data_set);
-    // Back-checks need the Telemetry stream, which a load balancer may have led to another broker.
+    // Back-checks need the Telemetry stream, which a load balancer may have routed to another broker.
     if state.commands.is_none() {
         data.producer_data_set.clear();
     }
@@ -125,7 +127,8 @@ fn unrecognized() -> Status {
     Status::refusal(code::UNRECOGNIZED_CLIENT_TYPE, "this client has not sent its settings")
 }
 
-/// After a restart of the broker a heartbeat can come before the settings. Then it says what it can.
+/// Heartbeat. After a restart of the broker it can precede the settings; the client is then registered from the
+/// heartbeat alone.
 pub(super) async fn heartbeat(mut call: Call, request: HeartbeatRequest) -> Result<StatusResponse, Status> {
     let known = lock(&call.client.state).membership.as_ref().map(|(data, _)| Arc::clone(data));
     let (data, bytes) = match (known, request.client_type) {
@@ -149,7 +152,7 @@ pub(super) async fn heartbeat(mut call: Call, request: HeartbeatRequest) -> Resu
     Ok(StatusResponse { status: Some(Status::ok()) })
 }
 
-/// It affects only the caller's own client, so it needs no right.
+/// NotifyClientTermination. It affects only the caller's own client, so it needs no right.
 pub(super) async fn terminate(call: Call, request: NotifyClientTerminationRequest) -> Result<StatusResponse, Status> {
     let group = Resource::name_of(&request.group);
     if lock(&call.client.state).membership.is_none() && group.is_empty() {
@@ -164,7 +167,7 @@ pub(super) async fn terminate(call: Call, request: NotifyClientTerminationReques
     Ok(StatusResponse { status: Some(Status::ok()) })
 }
 
-/// The client's waiting receives end, and what it holds at any master becomes visible.
+/// Ends the client's waiting receives, and makes its leased messages visible at all masters.
 async fn end_leases(client: &Arc<Client>, group: &str) {
     client.end_receives();
     pop::holder_gone(client.backend.pop_context(), client.holder);
@@ -172,13 +175,13 @@ async fn end_leases(client: &Arc<Client>, group: &str) {
     let by = client.forwarder();
     let command = unregistering(client, None).with(LEASE_HOLDER, &client.name);
     let masters = other_masters(client, &data, group).await;
-    // Otherwise the leases run out.
+    // If this fails, the leases expire by themselves.
     join_all(masters.iter().map(|master| by.ask(master, command.clone(), SHORT_LIMIT_MS))).await;
-    // Only afterwards, since a master counts such a release as a failed delivery.
+    // Release the rest only now, since a master counts such a release as a failed delivery.
     renewal::release_all(client, pop::HIDDEN_AFTER_TERMINATION_MS as i64).await;
 }
 
-/// Takes the client out of its groups at all masters, until its next heartbeat. Its leases go on.
+/// Removes the client from its groups at all masters, until its next heartbeat. Its leases continue.
 async fn leave(client: &Arc<Client>) {
     groups::disconnected(&client.backend.node, &client.backend.tables, client.id);
     let data = heartbeat_of(client);
@@ -229,7 +232,8 @@ pub(super) async fn pass_heartbeats_on(client: &Arc<Client>) {
         let mut data = heartbeat_of(client);
         let masters = other_masters(client, &data, "").await;
         let by = client.forwarder();
-        // Its settings went to another broker. Apache's would take a full heartbeat for the end of the group's subscriptions.
+        // The client's settings went to another broker. Apache's broker would read a full heartbeat without
+        // subscriptions as their removal.
         if data.consumer_data_set.iter().any(|it| it.subscription_data_set.is_empty()) {
             data.without_sub = true;
             data.heartbeat_fingerprint = 1;
@@ -242,7 +246,7 @@ pub(super) async fn pass_heartbeats_on(client: &Arc<Client>) {
     }
 }
 
-/// The client leaves whenever it has lost its Telemetry stream.
+/// Removes the client from its groups whenever it loses its Telemetry stream.
 pub(super) async fn follow_stream(client: &Arc<Client>) {
     loop {
         client.stream_ended.notified().await;
@@ -252,7 +256,7 @@ pub(super) async fn follow_stream(client: &Arc<Client>) {
     }
 }
 
-/// Closes the client once its last heartbeat would be refused.
+/// Closes the client once a change of the access rules would refuse its last heartbeat.
 pub(super) async fn watch_rights(client: &Arc<Client>) {
     let access = &client.backend.node.access;
     let Some(mut seen) = access.is_on().then(|| access.snapshot()) else { return };

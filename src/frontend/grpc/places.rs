@@ -28,13 +28,13 @@ use crate::proto::key_queues;
 use crate::proto::remoting::requests::{GetSubscriptionGroupConfig, GetTopicConfig};
 use crate::proto::remoting::{request, Command};
 
-/// How long a fact from another broker is used, and how many are kept.
+/// How long a setting fetched from another broker is cached, and how many are.
 const FACT_MS: u64 = 5_000;
 const FACTS_MAX: usize = 10_000;
 
-/// How often a call that waits for the master of this broker's group looks for one.
+/// How often a call that waits for the master of this broker's group checks for one.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// How often a call that waits for another group's master looks whether the routes still name it.
+/// How often a call that waits for another group's master checks that the routes still name it.
 const ROUTES_EVERY: Duration = Duration::from_secs(1);
 
 /// The master of another broker name, or of this one's if this is a slave.
@@ -58,7 +58,7 @@ pub(super) struct Holder<'a> {
 }
 
 impl Holder<'_> {
-    /// `None` while it has no master.
+    /// Where this broker name's master is; `None` while it has none.
     pub(super) fn place(&self, node: &Node) -> Option<Place> {
         let name = &self.brokers.broker_name;
         if is_here(node, name) {
@@ -72,7 +72,7 @@ impl Holder<'_> {
         Some(Place::There(Master { name: name.clone(), address }))
     }
 
-    /// Whether it is this broker's own group, and its new master does not take sends yet.
+    /// Whether this is the broker's own replica group, and its new master does not accept sends yet.
     pub(super) fn awaits_election(&self, node: &Node) -> bool {
         let is_routed = self.brokers.broker_addrs.contains_key(&0);
         handling(node, &self.brokers.broker_name).is_some_and(|handling| handling == Handling::Hold || !is_routed)
@@ -101,7 +101,8 @@ fn is_here(node: &Node, broker_name: &str) -> bool {
         && matches!(handling(node, broker_name), None | Some(Handling::Serve))
 }
 
-/// For the name of a broker with failover, which knows its master sooner than any route does.
+/// How this broker handles requests for `broker_name`, if that is its own name and it has failover. It then knows its
+/// master sooner than any route does.
 fn handling(node: &Node, broker_name: &str) -> Option<Handling> {
     let failover = node.failover.as_ref().filter(|_| node.settings().config.broker_name == broker_name)?;
     Some(Handling::of(&failover.standing(), &node.route_address()))
@@ -129,7 +130,7 @@ pub(super) async fn replaced(backend: &Backend, master: &Master) {
     }
 }
 
-/// What the NameServers say, and this broker's own queues even if they do not know of those.
+/// A topic's route from the NameServers, with this broker's own queues added if they do not know of those.
 pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRouteData>, Status> {
     let node = &backend.node;
     let settings = backend.node.settings();
@@ -144,7 +145,7 @@ pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRou
         };
     };
     let told = if is_alone { Arc::default() } else { backend.routes.of_own(node, topic).await };
-    // Then the permissions are the NameServers', where an operator can take writing away.
+    // The NameServers know this master. Use their permissions, where an operator can remove the write permission.
     if told.broker_datas.iter().any(|brokers| brokers.broker_name == *name && brokers.broker_addrs.contains_key(&0)) {
         return Ok(told);
     }
@@ -155,13 +156,14 @@ pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRou
     route.queue_datas.push(queues);
     route.broker_datas.push(brokers);
     if route.order_topic_conf.is_none() && !is_alone {
-        // Without the list, this broker would take the keys of the replica groups that it has not been told of.
+        // Without the list, this broker would take over the keys of replica groups that are missing from the route.
         route.order_topic_conf = view.config().attributes.get(key_queues::ATTRIBUTE).cloned();
     }
     Ok(Arc::new(route))
 }
 
-/// What a NameServer would say of a topic once this broker and its master have registered.
+/// This broker's entry in a topic's route, as a NameServer would give it once this broker and its master have
+/// registered.
 fn own_entry(node: &Node, topic: &TopicConfig) -> Result<(QueueData, BrokerData), BrokerError> {
     let config = &node.settings().config;
     let name = &topic.topic_name;
@@ -182,8 +184,8 @@ fn own_entry(node: &Node, topic: &TopicConfig) -> Result<(QueueData, BrokerData)
     Ok((queues, BrokerData { broker_name: config.broker_name.clone(), broker_addrs, ..BrokerData::default() }))
 }
 
-/// [`route`], once this broker's group has a master again, or [`HOLD`] later. Only ordered messages wait while another
-/// group can take them.
+/// Like [`route`], but waits up to [`HOLD`] for this broker's group to elect a master. If another group accepts sends,
+/// only ordered messages wait.
 pub(super) async fn route_to_send(
     backend: &Backend,
     topic: &str,
@@ -208,7 +210,7 @@ pub(super) async fn route_to_send(
     }
 }
 
-/// Sorted by name.
+/// The broker names of a route, sorted.
 pub(super) fn holders(route: &TopicRouteData) -> Vec<Holder<'_>> {
     let brokers = |name: &str| route.broker_datas.iter().find(|brokers| brokers.broker_name == name);
     let all =
@@ -218,12 +220,12 @@ pub(super) fn holders(route: &TopicRouteData) -> Vec<Holder<'_>> {
     holders
 }
 
-/// The broker names and places of those that have a master.
+/// The broker names and places of the `holders` that have a master.
 pub(super) fn masters(holders: &[Holder<'_>], node: &Node) -> Vec<(String, Place)> {
     holders.iter().filter_map(|it| Some((it.queues.broker_name.clone(), it.place(node)?))).collect()
 }
 
-/// Where the queues are that `broker_name` has of `topic`. Only brokers of the topic's route are ever connected to.
+/// Finds the master of `broker_name` for `topic`. Only brokers in the topic's route are ever connected to.
 pub(super) async fn place(backend: &Backend, topic: &str, broker_name: &str) -> Result<Place, Status> {
     if is_here(&backend.node, broker_name) {
         return Ok(Place::Here);
@@ -240,7 +242,7 @@ pub(super) async fn place(backend: &Backend, topic: &str, broker_name: &str) -> 
         .ok_or_else(|| Status::refusal(code::HA_NOT_AVAILABLE, format!("broker {broker_name} has no master")))
 }
 
-/// Numbers that other brokers have told, by the request's code, the broker's name and the subject.
+/// A cache of settings fetched from other brokers, by request code, broker name, and topic or group.
 #[derive(Default)]
 pub(super) struct Facts(Mutex<BTreeMap<FactKey, (Millis, i32)>>);
 
@@ -343,7 +345,7 @@ impl ConsumeKind {
     }
 }
 
-/// By the group's settings at this place.
+/// How `group` consumes, according to its settings at the master in `place`.
 pub(super) async fn consume_kind(call: &Call, place: &Place, group: &str) -> Result<ConsumeKind, Status> {
     let (Backend { node, grpc, .. }, Place::There(master)) = (call.backend(), place) else {
         return Ok(ConsumeKind::of(group_here(call.backend(), group).await?.config()));

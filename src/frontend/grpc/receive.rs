@@ -22,14 +22,14 @@ use crate::proto::grpc::handles::ReceiptHandle;
 use crate::proto::grpc::{frame, inbound, outbound, ReceiveMessageRequest, ReceiveMessageResponse, Status, Time};
 use crate::proto::message::RecordView;
 
-/// The longest poll, and that of a request that names none.
+/// The longest poll time, and the default.
 pub(super) const POLL_MS_MAX: i64 = 20_000;
-/// A poll ends so long before the client's deadline.
+/// How long before the client's deadline a poll ends.
 const MARGIN_MS: u64 = 1_000;
 const ATTEMPT_ID_BYTES_MAX: usize = 255;
 /// Messages are queued in parts of this size, each when there is room: compressed bodies can unpack to far more.
 const PART_BYTES: usize = 256 << 10;
-/// About what a message takes in a response besides its body.
+/// Approximate size of a message in a response, besides its body.
 const MESSAGE_OVERHEAD: usize = 384;
 
 pub(super) async fn receive(mut call: Call, body: &mut RecvStream, responder: &mut Responder) -> Result<(), Status> {
@@ -94,7 +94,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
         (Some(place), consume_kind)
     };
     let asked_ms = request.long_polling_timeout.as_ref().map_or(POLL_MS_MAX, Time::ms).clamp(0, POLL_MS_MAX) as u64;
-    // A push consumer has a receive for each broker.
+    // A push consumer runs a receive for each broker itself.
     let covers_all = !request.auto_renew
         && (consume_kind == ConsumeKind::Lite || asked_ms > 0 && all_masters::are_several(call, of.topic).await);
 
@@ -125,7 +125,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
     }
 }
 
-/// The receive at one broker name's master.
+/// Receives from the master of one broker name, repeating lost attempts first.
 pub(super) async fn from_one(
     call: &Call,
     of: Consuming<'_>,
@@ -157,7 +157,7 @@ pub(super) async fn from_one(
     attempt(call, of, (wanted, consume_kind), (broker_name, place), responder).await
 }
 
-/// How a receive at one broker has ended, unless with a status for the client.
+/// The outcome of a receive at one broker, other than an error status for the client.
 pub(super) enum Attempt {
     Delivered,
     /// The broker does not know the client's set of lite topics, as after a restart or an election.
@@ -185,7 +185,7 @@ async fn attempt(
         Attempt::Delivered => Ok(()),
         Attempt::NotSubscribed => {
             Box::pin(lite::catch_up(call, of, broker_name, place, true)).await?;
-            // After "no new message" the consumer asks again at once.
+            // After "no new message" the consumer polls again at once.
             Err(nothing())
         }
     }
@@ -223,7 +223,7 @@ async fn here(
         messages.into_iter().map(|(handle, _)| handle_of(pop_context, of.group, of.topic, &handle.receipt)).collect();
     delivery.sent();
     if let Hide::WhileAlive(holder) = wanted.hide {
-        // A lease that cannot be renewed has ended, or runs out.
+        // Errors are ignored: a lease that cannot be renewed has ended, or will expire.
         let renew = || handles.iter().for_each(|handle| drop(pop::renew(pop_context, of.group, handle, holder, None)));
         arrival::once_read(call, written, responder, renew).await;
     }
@@ -260,7 +260,8 @@ pub(super) async fn while_wanted<T>(
     .await
 }
 
-/// Queues the whole response. The receiver ends when it is written. After an error the client has no message.
+/// Queues the whole response. The returned receiver completes when it is written. After an error, the client has no
+/// message.
 pub(super) async fn deliver(
     call: &Call,
     wanted: &ReceiveRequest<'_>,
@@ -293,7 +294,7 @@ pub(super) async fn deliver(
         if let Some(system) = &mut message.system_properties {
             system.receipt_handle = Some(handle.text());
             if handle.receipt.lite_topic.is_some() {
-                // Consumers resume by this offset, and an offset option counts within the name.
+                // Report the offset within the lite topic: consumers resume by it, and offset options refer to it.
                 system.queue_offset = Some(handle.receipt.offset as i64);
             }
             system.invisible_duration = Some(Time::of_ms(hidden_ms as i64));

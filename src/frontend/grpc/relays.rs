@@ -20,15 +20,15 @@ use crate::proto::remoting::{request, response, Command, Response};
 
 /// How long a client may take to reply.
 const LIMIT: Duration = Duration::from_secs(10);
-/// Questions that wait for one client.
+/// Maximum number of requests that wait for one client's reply.
 const QUESTIONS_MAX: usize = 64;
 
-/// Who waits for a client's reply, by nonce.
+/// The requests that wait for a client's reply, by nonce.
 #[derive(Default)]
 pub(super) struct Questions(Mutex<BTreeMap<String, oneshot::Sender<TelemetryCommand>>>);
 
 impl Questions {
-    /// Passes a reply on, if somebody still waits for it.
+    /// Passes a reply to the request that waits for it, if any.
     pub(super) fn on_reply(&self, reply: TelemetryCommand) {
         let traced = reply.thread_stack_trace.as_ref().map(|trace| &trace.nonce);
         let nonce = traced.or(reply.verify_message_result.as_ref().map(|result| &result.nonce));
@@ -38,7 +38,7 @@ impl Questions {
     }
 }
 
-/// The response that a remoting client would give.
+/// Handles an admin request for a gRPC consumer, and returns the response that a remoting client would give.
 pub(super) async fn answer(client: Arc<Client>, command: Command) -> Response {
     let group = command.ext("consumerGroup").unwrap_or_default();
     let answered = match command.code {
@@ -51,7 +51,8 @@ pub(super) async fn answer(client: Arc<Client>, command: Command) -> Response {
     answered.unwrap_or_else(|error| Response::error(error.code(), error.to_string()))
 }
 
-/// The broker knows the subscriptions. It asks the client only for its threads.
+/// Builds a consumer's running info. The broker knows the subscriptions, and requests only the thread stacks from the
+/// client.
 async fn running_info(client: &Client, group: &str, with_threads: bool) -> Result<Response, BrokerError> {
     let mut jstack = None;
     if with_threads {

@@ -23,29 +23,30 @@ use crate::proto::message::receipt::{epoch_of, Origin, Receipt};
 use crate::proto::remoting::requests::{ATTEMPT_ID, LEASE_HOLDER};
 
 const SCAN_INTERVAL: Duration = Duration::from_secs(2);
-/// Most messages are acknowledged before. From then on the lease outlives this broker.
+/// The delay of the first renewal, before which most messages are acknowledged. From then on, the lease outlives this
+/// broker.
 const FIRST_AFTER_MS: i64 = 2_000;
-/// A third of the lease, so that it survives a master's restart.
+/// The renewal interval: a third of the lease, so that the lease survives a master's restart.
 const RENEW_AFTER_MS: i64 = HELD_AFTER_LOSS_MS as i64 / 3;
-/// A lease ends after this time all the same.
+/// The longest time for which a lease is renewed.
 const HELD_MS_MAX: u64 = 3 * 3_600_000;
-/// Requests of one client that are out at one time.
+/// Maximum number of concurrent renewal requests of one client.
 const AT_ONCE: usize = 64;
-/// What an entry takes besides its names, about.
+/// Approximate memory of an entry, besides its names.
 const ENTRY_BYTES: usize = 512;
 
 /// Group, topic, broker name, origin, queue, lite topic and offset.
 type Key = (String, String, String, Origin, i32, Option<Arc<str>>, u64);
 
 struct Held {
-    /// Of the handle that the client has.
+    /// The POP time in the handle that the client has.
     pop_time: i64,
-    /// From the last renewal. Apache's broker takes no older one.
+    /// The receipt of the last renewal. Apache's broker accepts no older one.
     receipt: Receipt,
     master: Master,
     received: Millis,
     attempt_id: Option<String>,
-    /// `None` until the client is known to have the message.
+    /// The time of the next renewal; `None` until the client is known to have the message.
     due: Option<Millis>,
     _charge: Charge,
 }
@@ -88,18 +89,18 @@ impl Renewals {
         self.added.notify_one();
     }
 
-    /// The response with this message has reached the client.
+    /// Schedules the first renewal, once the response with this message has reached the client.
     pub(super) fn confirm(&self, of: Consuming<'_>, receipt: &Receipt) {
         if let Some(held) = lock(&self.held).get_mut(&key(of, receipt)).filter(|held| held.pop_time == receipt.pop_time)
         {
-            // At Apache's broker, an ack that meets a renewal is lost.
+            // Apache's broker loses an ack that races with a renewal, so its first renewal comes later.
             let is_apaches = epoch_of(receipt.revive_queue) < 0;
             held.due = Some(held.received.plus(if is_apaches { RENEW_AFTER_MS } else { FIRST_AFTER_MS }));
         }
     }
 
-    /// A client that repeats an attempt id lacks what it got for that id. A new master may not know the id, so those
-    /// leases have to run out. If the master does repeat them, their renewal begins anew.
+    /// Stops renewing the leases of an attempt that the client repeats, since it never got those messages. A new master
+    /// may not know the id, so the leases must expire. If the master delivers them again, their renewal starts anew.
     pub(super) fn end_attempt(&self, of: Consuming<'_>, broker_name: &str, attempt_id: &str) {
         let is_source =
             |(group, topic, broker, ..): &Key| group == of.group && topic == of.topic && broker == broker_name;
@@ -115,7 +116,7 @@ impl Renewals {
     }
 }
 
-/// Runs as long as the client.
+/// Renews the client's leases as they become due, for as long as the client exists.
 pub(super) async fn renew(client: &Arc<Client>) {
     let Renewals { held, added } = &client.renewals;
     let node = &client.backend.node;
@@ -173,12 +174,12 @@ async fn renew_one(client: &Arc<Client>, key: Key) {
     }
 }
 
-/// All that the client holds at Apache's brokers and earlier releases becomes visible in `hidden_ms`.
+/// Makes the messages that the client holds at Apache's brokers and earlier releases visible in `hidden_ms`.
 pub(super) async fn release_all(client: &Arc<Client>, hidden_ms: i64) {
     let all = std::mem::take(&mut *lock(&client.renewals.held));
     let release = |((group, topic, ..), held): (Key, Held)| async move {
         let command = Consuming { group: &group, topic: &topic }.command(&held.receipt, Some(hidden_ms));
-        // Otherwise the lease runs out.
+        // If this fails, the lease expires by itself.
         let _ = client.forwarder().ask(&held.master, command.with(LEASE_HOLDER, &client.name), WRITE_LIMIT_MS).await;
     };
     futures::stream::iter(all).for_each_concurrent(AT_ONCE, release).await;

@@ -16,14 +16,14 @@ use crate::proto::grpc::{
     QueryAssignmentResponse, QueryRouteRequest, QueryRouteResponse, Resource, Status,
 };
 
-/// Endpoints are repeated for each queue.
+/// The maximum size of a request's endpoints, which the response repeats for each queue.
 const ENDPOINT_BYTES_MAX: usize = 1024;
 const ADDRESSES_MAX: usize = 32;
-/// What a topic without `message.type` lists. Java 5.0.8 fails on a route with later types.
+/// The message types listed for a topic without `message.type`. Java's SDK 5.0.8 fails on a route with newer types.
 const MIXED: [i32; 4] = [message_type::NORMAL, message_type::FIFO, message_type::DELAY, message_type::TRANSACTION];
 
-/// Those that the client names, which also holds behind port mappings and load balancers. Else the port where it
-/// has connected, at the group's service host if there is one.
+/// The endpoints to list in a route: those that the client has `named`, which are valid behind port mappings and load
+/// balancers too. Otherwise the port that it connected to, at the group's service host if there is one.
 fn endpoints(call: &Call, named: Option<Endpoints>) -> Result<Endpoints, Status> {
     match named.filter(|named| !named.addresses.is_empty()) {
         Some(named)
@@ -49,7 +49,7 @@ fn endpoints(call: &Call, named: Option<Endpoints>) -> Result<Endpoints, Status>
     }
 }
 
-/// The topic as the client named it: SDKs compare the namespace too.
+/// A queue of a route. It has the topic as the client named it, since SDKs compare the namespace too.
 fn queue(topic: &Option<Resource>, id: i32, permission: i32, broker: &Broker) -> MessageQueue {
     MessageQueue {
         topic: topic.clone(),
@@ -77,7 +77,7 @@ fn permission_of(is_readable: bool, is_writable: bool) -> i32 {
     }
 }
 
-/// One entry for each queue and broker id.
+/// QueryRoute: returns one entry for each queue and broker id.
 pub(super) async fn query_route(mut call: Call, request: QueryRouteRequest) -> Result<QueryRouteResponse, Status> {
     let topic = inbound::topic(&request.topic)?;
     check_namespace(&call, &request.topic)?;
@@ -86,14 +86,15 @@ pub(super) async fn query_route(mut call: Call, request: QueryRouteRequest) -> R
     let route = places::route(call.backend(), topic).await?;
     group_start::on_route(&call, topic).await;
     let holders = places::holders(&route);
-    // Without a master that tells, no send succeeds either.
+    // If no master reports the type, list all: no send can succeed then anyway.
     let accepted =
         places::topic_type(&call, topic, &holders).await.ok().flatten().map_or(MIXED.into(), |kind| vec![kind]);
     let mut message_queues = Vec::new();
     for holder in holders {
         let readable = holder.readable();
         let writable = holder.writable();
-        // SDKs use only the master's queues, and keep a route for longer than an election takes.
+        // List a master during an election too: SDKs use only the master's queues, and keep a route for longer than an
+        // election takes.
         let awaited = holder.awaits_election(call.node()).then_some(&0);
         for id in holder.brokers.broker_addrs.keys().chain(awaited).collect::<BTreeSet<_>>() {
             let broker =
@@ -104,12 +105,13 @@ pub(super) async fn query_route(mut call: Call, request: QueryRouteRequest) -> R
             }));
         }
     }
-    // A simple consumer takes the entries in turn, and each receive covers a whole broker.
+    // Interleave the brokers: a simple consumer takes the entries in turn, and each receive covers a whole broker.
     message_queues.sort_by_key(|queue| queue.id);
     Ok(QueryRouteResponse { status: Some(Status::ok()), message_queues })
 }
 
-/// One for each master, with queue -1. A FIFO group gets one for each queue, since one batch of a queue is out at a time.
+/// QueryAssignment: returns one assignment for each master, with queue -1. A FIFO group gets one for each queue, since
+/// only one batch of a queue is in flight at a time.
 pub(super) async fn query_assignment(
     mut call: Call,
     request: QueryAssignmentRequest,

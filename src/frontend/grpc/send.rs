@@ -37,11 +37,11 @@ use crate::proto::message::{ids, properties};
 use crate::proto::remoting::requests::{SendHeader, SendNames, SendResponse};
 use crate::proto::remoting::{request, response, version, Command, Text};
 
-/// Messages of one request.
+/// Maximum number of messages in one request.
 const MESSAGES_MAX: usize = 1024;
-/// What a request needs besides one body.
+/// The allowance for the parts of a request besides one message body.
 const ENVELOPE_BYTES: usize = 64 << 10;
-/// Topics that a connection keeps handles and a turn for.
+/// Maximum number of topics for which a connection caches handles and a round-robin position.
 const TOPICS_MAX: usize = 64;
 
 thread_local! {
@@ -66,7 +66,7 @@ impl ReplyToken for Waiter {
 
 /// A message that is in a broker's log.
 struct Stored {
-    /// The response code of the remoting protocol, which says whether it is safe.
+    /// The response code of the remoting protocol, which says whether the message is durable.
     code: i32,
     queue_offset: i64,
     position: i64,
@@ -103,7 +103,7 @@ impl Sending {
         self.sends.submit(node, log);
     }
 
-    /// Wakes the calls whose messages the log writer is done with.
+    /// Wakes the calls whose messages the log writer has completed.
     pub(super) fn respond(&mut self, node: &Node, cx: &mut Context<'_>) {
         self.sends.poll(node, cx, |Waiter(key), _, sent| drop(self.waiters.remove(key).send(stored(sent))));
     }
@@ -138,7 +138,7 @@ pub(super) fn body_bytes_max(node: &Node) -> usize {
     (node.settings().send.body_bytes_max as usize).min(frame::MESSAGE_BYTES_MAX - ENVELOPE_BYTES)
 }
 
-/// If a check refuses one message, none is stored. After that each has its own result.
+/// SendMessage. If one message fails validation, none is stored. After that, each has its own result.
 pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<SendMessageResponse, Status> {
     let corrupted =
         || Status::refusal(code::MESSAGE_CORRUPTED, "a send needs at least one message, and all of one topic");
@@ -212,7 +212,8 @@ fn check(call: &mut Call, topic: &str, request: &SendMessageRequest) -> Result<V
     let mut bytes = 0;
     for message in &request.messages {
         let mut checked = inbound::message(topic, message, &limits)?;
-        // The master may not know this client by the connection of the send, if its Telemetry stream ends elsewhere.
+        // Record the sender's id: if its Telemetry stream goes to another broker, the master may not know it by this
+        // connection.
         if checked.kind == message_type::TRANSACTION && can_record(&call.client.name, &checked.properties) {
             properties::append(&mut checked.properties, properties::TRANSACTION_SENDER, &call.client.name);
         }
@@ -229,7 +230,8 @@ fn check(call: &mut Call, topic: &str, request: &SendMessageRequest) -> Result<V
     Ok(messages)
 }
 
-/// Waits for the user's rate, for half of the time that the client has left at most. Another master counts what is forwarded.
+/// Waits for the user's rate limit, for at most half of the client's remaining time. Forwarded messages are counted by
+/// their master.
 async fn await_turn(call: &Call, message: &Checked) -> Result<(), BrokerError> {
     let node = call.node();
     let half_left = call.deadline.map(|deadline| Duration::from_millis(deadline.since(node.now()) / 2));
@@ -241,7 +243,7 @@ async fn await_turn(call: &Call, message: &Checked) -> Result<(), BrokerError> {
     Ok(())
 }
 
-/// The message joins the connection's batch at once.
+/// Appends a message to the connection's batch at once. The future yields its outcome.
 fn store(call: &Call, topic: &str, queue_id: i32, checked: &Checked) -> BoxFuture<'static, Outcome> {
     let request = SendRequest {
         topic,
@@ -308,7 +310,7 @@ async fn forward(
     };
     let command =
         Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(&message.body[..]);
-    // The copy counts like a send to this broker.
+    // The forwarded copy is charged like a send to this broker.
     let _permit = lock(&call.connection.sending).flow.acquire(message.body.len())?;
     let response = link.call(&call.forwarder(), command, WRITE_LIMIT_MS).await?;
     if response.ext("msgId").is_none() && response.code != response::SUCCESS {

@@ -50,7 +50,7 @@ pub(super) fn stale_handle() -> Status {
     Status::refusal(code::INVALID_RECEIPT_HANDLE, "the receipt handle has expired, or its message was delivered again")
 }
 
-/// An invisible time within its bounds. Programs look for the first words of these texts.
+/// Converts an invisible time to ms, and checks its bounds. Programs match the first words of the error texts.
 pub(super) fn invisible_ms(time: &Option<Time>, min: u64, max: u64) -> Result<u64, Status> {
     let why = match u64::try_from(time.as_ref().map_or(0, Time::ms)) {
         Ok(ms) if ms > max => format!("the invisibleTime is too large: the maximum is {max} ms"),

@@ -12,10 +12,11 @@ use super::connection::Connection;
 use crate::access::{Actions, Denied, Need};
 use crate::proto::grpc::{HeartbeatRequest, Method, QueryRouteRequest};
 
-/// Only the body's first frame is read, if it comes within this time and is this small.
+/// Only the body's first frame is read, and only if it arrives within this time and has at most [`BODY_BYTES_MAX`]
+/// bytes.
 const READ_LIMIT: Duration = Duration::from_millis(200);
 const BODY_BYTES_MAX: usize = 2048;
-/// A message's flag for compression, and its length.
+/// The size of a gRPC message's prefix: the compression flag and the length.
 const PREFIX_BYTES: usize = 5;
 
 pub(super) async fn note(connection: &Connection, method: Method, body: &mut RecvStream, denied: &Denied) {

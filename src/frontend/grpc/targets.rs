@@ -16,7 +16,7 @@ use crate::env::{spawn, Canary};
 use crate::proto::body::TopicRouteData;
 use crate::proto::grpc::{code, Status};
 
-/// A master that takes longer for a send counts as silent. That has to be known before the client's next attempt.
+/// A master that takes longer for a send counts as unresponsive. That must be known before the client's next attempt.
 const SILENT_AFTER_MS: u64 = 1_000;
 
 /// The link to a master, or `None` if that is this broker.
@@ -62,8 +62,8 @@ impl<'a> Targets<'a> {
         }
     }
 
-    /// A message's master and queue, and the link there unless that is this broker. A message group keeps its queue whatever
-    /// state its master is in.
+    /// Picks a message's master and queue, and returns the link to it unless that is this broker. A message group keeps
+    /// its queue whatever state its master is in.
     pub(super) async fn pick(&self, group_hash: Option<i32>, turn: usize) -> (&'a str, i32, Way) {
         let Some((broker_name, queue_id)) = group_hash.and_then(|hash| keys::queue_of(self.route, hash)) else {
             return self.pick_in_turn(turn).await;
@@ -85,7 +85,7 @@ impl<'a> Targets<'a> {
         (broker_name, queue_id, way)
     }
 
-    /// Among the healthiest masters, and then any that can be reached.
+    /// Picks a queue round-robin among the healthiest masters, and falls back to any reachable one.
     async fn pick_in_turn(&self, turn: usize) -> (&'a str, i32, Way) {
         let best = self.all.iter().map(|target| target.health).min();
         crate::sometimes!(
@@ -117,13 +117,13 @@ impl<'a> Targets<'a> {
         }
     }
 
-    /// A master that holds a user to its limits is well, and others must not avoid it.
+    /// Whether the caller has limits. A master that enforces them is healthy, and other clients must not avoid it.
     fn is_limited(&self) -> bool {
         let limits = self.call.caller().map(|caller| caller.limits()).unwrap_or_default();
         limits.send_rate.or(limits.connections).is_some()
     }
 
-    /// Awaits a send, and has later ones avoid its master if that is slow.
+    /// Awaits a send, and makes later sends avoid its master if it is slow.
     pub(super) async fn watch<T>(&self, broker_name: &str, send: impl Future<Output = T> + Unpin) -> T {
         if self.all.len() == 1 || self.is_limited() {
             return send.await;
@@ -131,22 +131,22 @@ impl<'a> Targets<'a> {
         let node = self.call.node();
         let avoided = &self.call.backend().grpc.avoided;
         let half_ms = self.call.deadline.map_or(u64::MAX, |deadline| deadline.since(node.now()) / 2);
-        // One client with a very short deadline must not have a master avoided for all.
+        // One client with a very short deadline must not make all clients avoid a master.
         let patience = Duration::from_millis(half_ms.clamp(SILENT_AFTER_MS / 4, SILENT_AFTER_MS));
         match select(send, node.env.clock.sleep(patience)).await {
             Either::Left((outcome, _)) => outcome,
             Either::Right(((), send)) => {
                 crate::sometimes!("a gRPC send met a silent master");
                 avoided.on_silence(broker_name, node.now());
-                // It may respond to questions, and still not store.
+                // The master may respond to probes, and still not store messages.
                 avoided.on_refusal(broker_name, self.topic, node.now());
                 send.await
             }
         }
     }
 
-    /// A refusal counts against the master unless the message or its sender is the cause. A time-out has counted in
-    /// [`Targets::watch`], and the master may be back by now.
+    /// Counts a refusal against the master, unless the message or its sender is the cause. A timeout was already
+    /// counted in [`Targets::watch`], and the master may be back by now.
     pub(super) fn on_result(&self, broker_name: &str, status: &Status) {
         use code::{FORBIDDEN, INTERNAL_SERVER_ERROR, TOO_MANY_REQUESTS, TOPIC_NOT_FOUND};
         if self.all.len() > 1
@@ -159,7 +159,8 @@ impl<'a> Targets<'a> {
     }
 }
 
-/// A silent master is asked in the background, so that no send has to find out whether it is back.
+/// A master's health for `topic`. An unresponsive one is probed in the background, so that no send has to find out
+/// whether it is back.
 fn health(call: &Call, topic: &str, broker_name: &str, place: &Place) -> Health {
     let avoided = &call.backend().grpc.avoided;
     let now = call.node().now();

@@ -34,7 +34,7 @@ use crate::proto::grpc::{
 use crate::proto::remoting::Language;
 
 const COMMAND_BYTES_MAX: usize = 1 << 20;
-/// Commands that wait for the stream's task.
+/// Maximum number of commands queued for the stream's task.
 const QUEUED_MAX: usize = 1024;
 const CLIENT_PROPERTIES_MAX: usize = 32;
 const CLIENT_PROPERTY_BYTES_MAX: usize = 4 << 10;
@@ -44,7 +44,7 @@ const KEPT_BYTES: (usize, usize) = (8, 512);
 const RETRY_SECONDS: [i64; 18] =
     [1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1200, 1800, 3600, 7200];
 
-/// Delays of an exponential policy that are listed. The last one holds for all later attempts.
+/// How many delays of an exponential policy are listed. The last one applies to all later attempts.
 const LISTED_MAX: usize = 64;
 
 enum Ended {
@@ -52,7 +52,8 @@ enum Ended {
     Refused(Status),
 }
 
-/// A client whose newest stream ends has most likely gone. If not, it opens another one and joins its groups again.
+/// Takes the client out of its groups when its newest stream ends, since it has most likely gone. If not, it opens
+/// another stream and rejoins.
 struct Stream(Arc<Client>, mpsc::Sender<Bytes>);
 
 impl Drop for Stream {
@@ -90,7 +91,7 @@ pub(super) async fn serve(mut call: Call, body: &mut RecvStream, responder: &mut
         Some(Ok(())) => responder.finish(transport::OK, ""),
         Some(Err(Ended::Unread(unread))) => return Err(unread_status(Method::Telemetry, unread, responder)),
         Some(Err(Ended::Refused(status))) => {
-            // Java's SDK does not show the reason.
+            // Log the reason, since Java's SDK does not show it.
             let pass = lock(&call.backend().grpc.refusals).pass(status.code, call.node().now());
             if let Some(Pass { held_back }) = pass {
                 let peer = client.peer;
@@ -103,7 +104,7 @@ pub(super) async fn serve(mut call: Call, body: &mut RecvStream, responder: &mut
     Ok(())
 }
 
-/// Until the client ends its side.
+/// Handles the client's commands until it closes its side of the stream.
 async fn read(call: &mut Call, body: &mut RecvStream, commands: mpsc::Sender<Bytes>) -> Result<(), Ended> {
     let len_max = if call.permit_large_body().is_ok() { COMMAND_BYTES_MAX } else { SMALL_BODY_BYTES };
     let mut reader = Reader::new(body, len_max, call.is_gzip);
@@ -125,7 +126,7 @@ async fn read(call: &mut Call, body: &mut RecvStream, commands: mpsc::Sender<Byt
     }
 }
 
-/// Registers the client, and returns the framed reply: its settings, with what the server decides.
+/// Registers the client, and returns the framed reply: its settings, completed with the server's values.
 async fn complete(call: &mut Call, mut settings: Settings) -> Result<Vec<u8>, Status> {
     let properties = &settings.client_properties;
     let bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();
@@ -166,13 +167,14 @@ async fn producer(call: &mut Call, publishing: &mut Publishing, kept: usize) -> 
     members::join(call, Arc::new(members::producer(topics?)), Some(kept)).await?;
     publishing.max_body_size = send::body_bytes_max(call.node()) as i32;
     publishing.validate_message_type = call.node().settings().extra.enable_topic_message_type_check;
-    // Java's producer takes no other kind. SDKs pause after TOO_MANY_REQUESTS, and a user's rate needs seconds to recover.
+    // Java's producer accepts only an exponential policy. SDKs back off after TOO_MANY_REQUESTS, and a user's rate
+    // limit needs seconds to recover.
     let backoff =
         ExponentialBackoff { initial: Some(Time::of_ms(1000)), max: Some(Time::of_ms(4000)), multiplier: 2.0 };
     Ok(RetryPolicy { max_attempts: 3, exponential_backoff: Some(backoff), customized_backoff: None })
 }
 
-/// Returns its retry policy and, for a lite consumer, how many names it may subscribe to.
+/// Registers a consumer. Returns its retry policy and, for a lite consumer, how many lite topics it may subscribe to.
 async fn consumer(
     call: &mut Call,
     client_kind: i32,
@@ -195,7 +197,7 @@ async fn consumer(
     let topic =
         subscription.subscriptions.first().and_then(|entry| entry.topic.as_ref()).map(|topic| topic.name.as_str());
     let config = match places::group_config(call, group, topic).await {
-        // Its receives say so.
+        // The consumer's receives report the missing group.
         Err(status) if status.code == code::CONSUMER_GROUP_NOT_FOUND => SubscriptionGroupConfig::new(group),
         config => config?,
     };

@@ -21,7 +21,7 @@ use crate::proto::remoting::{request, Command};
 /// The longest handle that is passed on.
 const HANDLE_BYTES_MAX: usize = 2048;
 
-/// It responds once the decision is as safe as a send.
+/// EndTransaction. It responds once the decision is as durable as a send.
 pub(super) async fn end(mut call: Call, request: EndTransactionRequest) -> Result<StatusResponse, Status> {
     let topic = inbound::topic(&request.topic)?;
     let handle =

@@ -44,7 +44,8 @@ fn flag(value: bool) -> &'static str {
     }
 }
 
-/// As in RocketMQ, retry and dead-letter topics are no traffic. But a dead letter whose own topic is unknown counts there.
+/// Adds the traffic metrics. As in RocketMQ, retry and dead-letter topics are left out, but a dead letter whose
+/// original topic is unknown is counted under them.
 fn traffic(report: &mut Report, Backend { node, tables, .. }: &Backend) {
     let statistics = &node.statistics;
     let is_traffic = |topic: &str| !names::is_retry_topic(topic) && !names::is_dlq_topic(topic);
@@ -106,7 +107,8 @@ fn lag(report: &mut Report, Backend { node, log, tables, retries, .. }: &Backend
     }
 }
 
-/// Slaves have a copy of the record, which a sum over brokers must not count again.
+/// Adds the metrics of missed messages, only at a master: slaves have a copy, which a sum over brokers would count
+/// again.
 fn misses(report: &mut Report, Backend { node, tables, .. }: &Backend) {
     if node.role.is_slave() {
         return;
@@ -124,7 +126,7 @@ fn connections(report: &mut Report, backend: &Backend) {
     let remoting: BTreeSet<_> = backend.connections().keys().copied().collect();
     let kind = |connection: Connection| match remoting.contains(&connection.id) {
         true => (connection.language.name(), version::name(connection.version), "remoting"),
-        // An SDK's version is none of RocketMQ's.
+        // An SDK's version is not one of RocketMQ's version numbers.
         false => (connection.language.name(), "unknown".to_owned(), "grpc"),
     };
     let clients = backend.tables.clients();

@@ -1,4 +1,4 @@
-//! Metrics in Prometheus's text format. They are computed when asked for, from what the broker counts anyway.
+//! Metrics in Prometheus's text format. They are computed at each scrape, from counters that the broker keeps anyway.
 
 mod broker;
 mod clients;

@@ -10,19 +10,20 @@ use prometheus::TextEncoder;
 
 use crate::broker::admin::statistics::Distribution;
 
-/// Series of one metric, at most. RocketMQ has the same limit.
+/// Maximum number of series of one metric. RocketMQ has the same limit.
 const SERIES_MAX: usize = 50_000;
 /// Series of one metric that are encoded together.
 const BATCH: usize = 64;
 
 /// A metric's name and its help text.
 pub(crate) type Name = (&'static str, &'static str);
-/// Names and values.
+/// Label names and values.
 pub(crate) type Labels<'a> = &'a [(&'static str, &'a str)];
 
 const DROPPED: Name = ("metaq_dropped_series", "Series left out of this response because their metric has too many.");
 
-/// RocketMQ's manual and its OTLP exporter use these names. Its Prometheus exporter appends the unit, so boards have either.
+/// Metrics that are also exported with a unit suffix. RocketMQ's manual and OTLP exporter use the bare names, and its
+/// Prometheus exporter appends the unit, so dashboards use either.
 const WITH_UNIT: [(&str, &str); 5] = [
     ("rocketmq_consumer_lag_latency", "milliseconds"),
     ("rocketmq_consumer_queueing_latency", "milliseconds"),
@@ -40,7 +41,7 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    /// The labels that all following series begin with.
+    /// Sets the labels with which all following series begin.
     pub(crate) fn set_common_labels(&mut self, labels: Labels<'_>) {
         self.common = labels.iter().map(pair).collect();
     }
@@ -57,7 +58,7 @@ impl Report {
         self.add(name, MetricType::COUNTER, labels, |metric| metric.set_counter(counter));
     }
 
-    /// `unit` is the metric's unit in those of `values`.
+    /// Adds a histogram. The bounds and the sum of `values` are divided by `unit`.
     pub(crate) fn histogram(&mut self, name: Name, labels: Labels<'_>, values: &Distribution, unit: f64) {
         let mut histogram = Histogram::default();
         let mut buckets = Vec::new();
@@ -134,7 +135,7 @@ impl Family {
             let encoded = TextEncoder::new()
                 .encode_to_string(std::slice::from_ref(&self.batch))
                 .expect("each batch has a name and a series");
-            // The comments with the help text and the type may stand only once.
+            // The `# HELP` and `# TYPE` lines may appear only once.
             let is_first = text.is_empty();
             text.extend(encoded.split_inclusive('\n').skip_while(|line| !is_first && line.starts_with('#')));
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::actors::state::Node;
 use crate::broker::admin::statistics::Protocol;
 
-/// A request that is given up records nothing.
+/// Times one POP request. An abandoned request records nothing.
 pub(crate) struct Stopwatch {
     node: Arc<Node>,
     protocol: Protocol,
@@ -15,7 +15,7 @@ pub(crate) struct Stopwatch {
 }
 
 impl Stopwatch {
-    /// `None` for any other request.
+    /// Starts timing; `None` if `code` is not a POP request.
     pub(crate) fn start(node: &Arc<Node>, protocol: Protocol, code: i32) -> Option<Stopwatch> {
         node.statistics.requests.of_pop(protocol, code)?;
         Some(Stopwatch { node: Arc::clone(node), protocol, code, started: node.env.clock.monotonic() })

@@ -4,7 +4,7 @@ use super::report::{Name, Report};
 use crate::frontend::Backend;
 use crate::ops::admin::usage;
 
-/// Only so many have series: those who have sent the most.
+/// Maximum number of users with series. Those who have sent the most are chosen.
 const USERS_MAX: usize = 100;
 
 const REQUESTS: Name = ("metaq_user_requests_total", "Requests of a user.");

@@ -25,7 +25,7 @@ use crate::proto::remoting::request;
 /// What a step has done.
 enum Progress<'a> {
     Deleted,
-    /// From the replica group of this name.
+    /// Copied from the replica group of this name.
     Copied(&'a str),
     /// The missed change does not concern this replica group, or the holder no longer has the row.
     NothingToDo,

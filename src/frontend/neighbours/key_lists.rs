@@ -25,7 +25,7 @@ pub(super) async fn round(rules: &mut KeyLists, parts: &Parts) -> Result<()> {
     let Some(others) = survey::others(parts).await.ok().filter(are_routes_complete) else { return Ok(()) };
     let mut scanned = if scans && !others.is_empty() { rules.next_topics() } else { Vec::new() };
 
-    // A topic that has only the flag `order`, and no entry, was freed by an operator.
+    // Skip a topic that has only the flag `order` and no entry: an operator has freed its keys.
     let ordered_at_nameservers = survey::agreed_keys(node, ORDER_TOPIC_CONFIG).await?;
     for topics in [&mut due, &mut scanned] {
         topics.retain(|topic| {
@@ -43,7 +43,7 @@ pub(super) async fn round(rules: &mut KeyLists, parts: &Parts) -> Result<()> {
     save(parts, lists_if_alone(parts, &others, due).await?).await
 }
 
-/// The lists of those topics that no other replica group has.
+/// The key queues of those `topics` that no other replica group has.
 async fn lists_if_alone(
     Parts { node, tables, .. }: &Parts,
     others: &Roster,
@@ -59,7 +59,7 @@ async fn lists_if_alone(
     if routes.is_empty() {
         return Ok(Vec::new());
     }
-    // No second scan confirms these routes, so the masters do: a NameServer may lack a registration.
+    // No second scan confirms these routes, so check the other masters' tables: a NameServer may lack a registration.
     for other in others.values() {
         let theirs: TopicConfigSerializeWrapper =
             survey::table_at(node, survey::master_of(other)?, request::GET_ALL_TOPIC_CONFIG).await?;

@@ -56,12 +56,12 @@ pub(super) async fn round(rules: &mut LateQueues, parts: &Parts) {
     }
 }
 
-/// A restart or an election may have lost the positions that follow from a start.
+/// Rewrites the offsets that follow from each group's recorded start, which a restart or an election may have lost.
 async fn restore_offsets(parts @ Parts { log, tables, .. }: &Parts) {
     let lane = log.cold_reads.lane(None);
     let begun = Vec::from_iter(tables.groups().starts().map(|(group, topic, _)| (Arc::clone(group), topic.to_owned())));
     for (group, topic) in begun {
-        // After a failure a member gets its position when it asks.
+        // After a failure, the position is written when a member queries it.
         let _ = starts(parts).write_positions(&lane, &group, &topic).await;
     }
 }
@@ -80,7 +80,7 @@ fn save_unseeded(rules: &LateQueues, tables: &Tables) {
     tables.submit(effects);
 }
 
-/// Asks each replica group that has not responded yet. One that fails does not hold up the others.
+/// Seeds from each replica group that has not responded yet. One that fails does not hold up the others.
 async fn seed_from_all(rules: &mut LateQueues, parts: &Parts) -> Result<()> {
     let env = &parts.node.env;
     let mut outcome = Ok(());
@@ -103,7 +103,7 @@ async fn seed_from_all(rules: &mut LateQueues, parts: &Parts) -> Result<()> {
 async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Result<()> {
     let Parts { node, log, tables, .. } = parts;
     let master = master_of(neighbour)?;
-    // Without their starts, groups are owed only the queues that are new or young.
+    // Without their recorded starts, groups get offsets only in new or young queues.
     let histories = match rules.is_first_pass() && !node.env.canary(Canary::StartNotAgreed) {
         true => table_at::<StoredGroups>(node, master, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?.history_table,
         false => Default::default(),
@@ -151,7 +151,7 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
             if let Some((start, First { offset: 1.., .. })) =
                 start.zip(first).filter(|_| tables.group_directory.get(&group).is_none())
             {
-                // Without its start, such an offset would stand for a beginning at any earlier time.
+                // Record the start too: without it, this offset could stand for a start at any earlier time.
                 starts.ensure_group(&group);
                 starts.adopt(&lane, (&group, &topic), start, start.log_end).await?;
             }

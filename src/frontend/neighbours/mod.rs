@@ -98,7 +98,8 @@ impl Actor for NeighboursActor {
 }
 
 impl State {
-    /// The mailbox is FIFO, so one round serves all requests that are already in it.
+    /// Queues a round, unless one is queued. The mailbox is FIFO, so one round serves all requests that are already in
+    /// it.
     fn queue_round(&mut self, myself: &ActorRef<NeighboursMessage>) {
         if !std::mem::replace(&mut self.is_round_queued, true) {
             // This fails only while the broker stops.
@@ -127,7 +128,7 @@ impl State {
         }));
     }
 
-    /// A job that fails does not hold up the next.
+    /// Runs each job once. A job that fails does not hold up the next.
     async fn run_jobs(&mut self) {
         let users = settle_users(&self.parts).await;
         let pending_changes = catch_up::round(&mut self.catch_up, &self.parts).await;

@@ -25,8 +25,8 @@ pub(super) async fn others(Parts { node, tables, .. }: &Parts) -> Result<Roster>
     Ok(roster)
 }
 
-/// The keys in one namespace of the KV config that the first majority of NameServers to respond have in common, or all that
-/// respond. One that was down may still have a deleted key.
+/// The keys of a KV namespace that the first majority of responding NameServers have in common, or all that respond if
+/// those are fewer. A NameServer that was down may still have a deleted key.
 pub(super) async fn agreed_keys(node: &Node, namespace: &str) -> Result<BTreeSet<String>> {
     let remotes = node.nameservers.all(&node.settings().config);
     let mut asked: FuturesUnordered<_> = remotes.iter().map(|remote| pairs_at(remote, namespace)).collect();

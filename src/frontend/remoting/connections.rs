@@ -12,11 +12,11 @@ use crate::proto::message::{ids, system};
 use crate::proto::remoting::requests::{CheckTransactionState, NotifyConsumerIdsChanged, NotifyUnsubscribeLite};
 use crate::proto::remoting::{request, Command};
 
-/// Its locks are taken after those of the tables, and never together.
+/// The open remoting connections. Its locks are taken after those of the tables, and never together.
 #[derive(Default)]
 pub(crate) struct Connections {
     open: Mutex<BTreeMap<ConnectionId, ConnectionHandle>>,
-    /// With access control on: what each connection's last heartbeat was let in with.
+    /// With access control on: the authorization of each connection's last heartbeat.
     heartbeats: Mutex<BTreeMap<ConnectionId, Ticket>>,
 }
 

@@ -14,14 +14,14 @@ use crate::ops::access::Ticket;
 use crate::proto::remoting::signature::Signed;
 use crate::proto::remoting::{request, Head, Response};
 
-/// One connection's view of the rules.
+/// One connection's snapshot of the access rules.
 pub(super) struct Gate {
     seen: Snapshot,
-    /// A task watches the rights of its heartbeats.
+    /// Whether a task watches the rights of the connection's heartbeats.
     is_watched: bool,
 }
 
-/// A request that may be served. Needs that name a stored message are still open: see [`Ticket::check_messages`].
+/// An authorized request. Needs that name a stored message are still unchecked: see [`Ticket::check_messages`].
 pub(super) struct Admitted<'a> {
     pub caller: Caller,
     code: i32,
@@ -30,7 +30,8 @@ pub(super) struct Admitted<'a> {
 }
 
 impl Admitted<'_> {
-    /// Also where authorization is off: a server names the client's address, and addresses can carry rights.
+    /// Requires a super user, even if authorization is off: a server reports its client's address, and addresses can
+    /// carry rights.
     pub(super) fn require_super(self, access: &AccessControl) -> Result<(), Response> {
         match self.caller.is_super() {
             true => Ok(()),
@@ -38,7 +39,7 @@ impl Admitted<'_> {
         }
     }
 
-    /// For a request that outlives the read that brought it.
+    /// Converts to an owned [`Ticket`], for a request that outlives the read buffer.
     pub(super) fn ticket(self) -> Ticket {
         let needs = self.needs.into_iter().map(Need::into_owned).collect();
         Ticket { caller: self.caller, code: self.code, needs, seen: self.seen.clone() }
@@ -51,7 +52,7 @@ impl Gate {
         access.is_on().then(|| Box::new(Gate { seen: access.snapshot(), is_watched: false }))
     }
 
-    /// The error is the response.
+    /// Authenticates and authorizes a request. The error is the response to send.
     pub(super) fn admit<'a>(
         &'a mut self,
         backend: &Backend,
@@ -67,13 +68,14 @@ impl Gate {
         Ok(Admitted { caller, code: head.code, needs, seen: &self.seen })
     }
 
-    /// Who has signed a request that another member will judge.
+    /// Authenticates a request without authorizing it, which the master will do.
     pub(super) fn identify(&self, peer: SocketAddr, head: &Head<'_>, body: &[u8]) -> Option<Caller> {
         let signed = Signed::of(&head.ext, body, head.version)?;
         self.seen.rules.authenticate(peer, head.code, Some(&signed.user), |secret| signed.is_by(secret)).ok()
     }
 
-    /// Closes the connection once its last heartbeat would be refused: a member without rights must not keep its queues.
+    /// Closes the connection once a change of the access rules would refuse its last heartbeat: a member without rights
+    /// must not keep its queues.
     pub(super) fn watch_heartbeats(
         &mut self,
         backend: &Arc<Backend>,
@@ -110,7 +112,7 @@ impl Gate {
 /// The largest heartbeat without a valid login that is read for the names of its groups.
 const UNSIGNED_BODY_BYTES: usize = 16 << 10;
 
-/// Authenticates a request and checks its needs. It logs a refusal, and an administrative change that it lets through.
+/// Authenticates a request and checks its needs. Refusals and permitted administrative changes go to the audit log.
 pub(super) fn check<'a>(
     access: &AccessControl,
     rules: &Rules,

@@ -14,15 +14,15 @@ use crate::env::Clock;
 use crate::net::{Answer, ConnectionHandle};
 use crate::proto::remoting::{own_request, Command};
 
-/// Any response to it shows life.
+/// The request code of a probe. Any response shows that the link is alive.
 pub(super) const PROBE: i32 = own_request::GET_STANDING;
 
 const PROBE_EVERY: Duration = Duration::from_secs(1);
 const SILENT_AFTER: Duration = Duration::from_secs(1);
-/// Longer than an idle connection lasts, which a further probe would keep open.
+/// The timeout of a probe. It exceeds the idle timeout, since a further probe would keep a dead connection open.
 const PROBE_LIMIT: Duration = Duration::from_secs(3_600);
 
-/// Runs in the link's session, and ends with it.
+/// Probes a link while its user is near the connection limit. Runs in the link's session, and ends with it.
 pub(super) async fn run(clock: Arc<dyn Clock>, link: ConnectionHandle, meter: Arc<Meter>) -> Option<Answer> {
     while !link.is_closed() {
         clock.sleep(PROBE_EVERY).await;

@@ -14,7 +14,7 @@ use crate::net::Answer;
 use crate::proto::remoting::requests::PullHeader;
 use crate::proto::remoting::{request, response, Head, RawFrame, Response};
 
-/// A long poll. After "nothing new" its client asks again at once; after an error it would pause.
+/// The kind of a long poll. After an empty result its client polls again at once; after an error it would pause.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum LongPoll {
     Pull { offset: i64 },
@@ -43,12 +43,12 @@ impl Owed {
         Owed { reply: ReplyTo::new(head, frame), long_poll }
     }
 
-    /// A request that is no long poll.
+    /// An outstanding request that is not a long poll.
     pub(super) fn plain(reply: ReplyTo) -> Owed {
         Owed { reply, long_poll: None }
     }
 
-    /// "Nothing new" for a long poll, else code 1 with this remark.
+    /// The fallback response: an empty result for a long poll, and otherwise SYSTEM_ERROR with this remark.
     pub(super) fn stand_in(self, remark: &str) -> Response {
         match self.long_poll {
             None => Response::error(response::SYSTEM_ERROR, remark),
@@ -63,7 +63,7 @@ impl Owed {
     }
 }
 
-/// The end of a run whose connections outlive it. The default never comes, and costs nothing.
+/// Signals the end of a run whose connections outlive it. The default value never fires, and costs nothing.
 #[derive(Clone, Default)]
 pub(super) struct RunEnd(Option<Arc<Changes>>);
 
@@ -82,7 +82,8 @@ impl RunEnd {
         self.0.as_ref().is_some_and(|ended| ended.count() > 0)
     }
 
-    /// `answer`, which is dropped at the end of the run. A stand-in then takes its place, if a response is `owed`.
+    /// Wraps `answer` so that it is cancelled at the end of the run. If a response is `owed`, the fallback is then
+    /// sent.
     #[inline]
     pub(super) fn guard(&self, owed: Option<Owed>, answer: Later) -> Later {
         let Some(ended) = self.0.clone() else { return answer };

@@ -15,21 +15,21 @@ use crate::env::Clock;
 use crate::frontend::callers::SEND_WAIT_MAX;
 use crate::proto::remoting::RawFrame;
 
-/// Above this the connection is not read, which slows a sender that does not wait for responses.
+/// Above this many queued bytes the connection is not read, which slows a sender that does not wait for responses.
 const BYTES_MAX: usize = 256 << 10;
 
 #[derive(Default)]
 pub(super) struct Paced {
     sends: VecDeque<Waiting>,
     bytes: usize,
-    /// For the first of them. The lock only keeps a connection `Sync`.
+    /// The timer of the first queued send. The lock only keeps a connection `Sync`.
     timer: Option<Mutex<BoxFuture<'static, ()>>>,
 }
 
 struct Waiting {
-    /// Monotonic.
+    /// When the send may proceed, by the monotonic clock.
     due: Duration,
-    /// It waits for longer than a send with a response may.
+    /// Whether the send waits longer than one that expects a response may.
     is_late: bool,
     sender: Arc<Meter>,
     frame: Vec<u8>,
@@ -72,7 +72,7 @@ impl Paced {
         });
     }
 
-    /// The first frame, whether it is due or not.
+    /// Removes the first frame, whether it is due or not.
     pub(super) fn pop(&mut self) -> Option<Vec<u8>> {
         let Waiting { frame, .. } = self.sends.pop_front()?;
         self.bytes -= frame.len();
@@ -80,7 +80,7 @@ impl Paced {
         Some(frame)
     }
 
-    /// The first frame if it is due. Otherwise the task is woken then.
+    /// Removes the first frame if it is due. Otherwise the task is woken when it is.
     pub(super) fn poll_due(&mut self, clock: &dyn Clock, cx: &mut Context<'_>) -> Option<Vec<u8>> {
         let left = self.sends.front()?.due.saturating_sub(clock.monotonic());
         let is_due = left.is_zero()

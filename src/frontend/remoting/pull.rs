@@ -29,7 +29,7 @@ thread_local! {
     static HEADER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Takes a pull: it gets its response at once, becomes a long poll, or waits for the device.
+/// Handles a pull: it gets its response at once, becomes a long poll, or waits for the disk.
 pub(super) fn take(
     backend: &Arc<Backend>,
     connection: &mut BrokerConnection,
@@ -71,7 +71,7 @@ pub(super) fn take(
     }
 }
 
-/// The first attempt, in the session's own turn.
+/// Makes the first attempt to read, inline in the session's task.
 fn serve(
     backend: &Arc<Backend>,
     connection: &BrokerConnection,
@@ -84,8 +84,8 @@ fn serve(
     let ticket = || admitted.map(|admitted| Box::new(admitted.ticket()));
     let out = &mut output.bytes;
     let start = out.len();
-    // The header comes first but tells what was found. One is written that is nearly always as long as the right
-    // one, so that records go straight behind it and need no copy on the way.
+    // The header precedes the records, but depends on them. So write a guessed header, which nearly always has the
+    // right length; the records can then follow it without a copy.
     let (next, min, max) = pull.expected_offsets(&backend.log);
     let answer = pull::Answer { code: response::SUCCESS, remark: ReadStatus::Found.name(), next, min, max };
     let frame = begin(out, reply, &Pulled { answer, suggested_broker_id: 0 });
@@ -195,7 +195,7 @@ fn begin(out: &mut Vec<u8>, reply: ReplyTo, Pulled { answer, suggested_broker_id
     })
 }
 
-/// A refused pull, with the reason of a forbidden one.
+/// The response to a refused pull, with `forbiddenType` if it was forbidden.
 fn pull_refusal(error: &BrokerError) -> Response {
     let response = refusal(error);
     match error.forbidden_type() {

@@ -6,50 +6,50 @@ use crate::broker::BrokerError;
 use crate::net::Answer;
 use crate::proto::remoting::{encode_response, request, Head, RawFrame, Response, Serialization};
 
-/// How a request is to be answered.
+/// What is needed to address the response to a request.
 #[derive(Clone, Copy, Debug)]
 pub struct ReplyTo {
-    /// The request's number.
+    /// The request's id, which the response repeats.
     pub opaque: i32,
-    /// The request's coding.
+    /// The request's header serialization, which the response uses too.
     pub serialization: Serialization,
-    /// Nobody waits for an answer.
+    /// Whether no response is to be sent.
     pub oneway: bool,
 }
 
 impl ReplyTo {
-    /// Of a request. A send-back whose client takes any response for a success counts as one-way, so that no refusal
-    /// reaches it. The client then times out, and keeps the message.
+    /// The addressing for any response to a request. A send-back counts as one-way if its client mistakes any response
+    /// for a success, so that no refusal reaches it. The client then times out, and keeps the message.
     pub fn new(head: &Head<'_>, frame: &RawFrame<'_>) -> Self {
         let hides_refusal =
             head.code == request::CONSUMER_SEND_MSG_BACK && Keeps::of(head.language) == Keeps::WithoutResponse;
         ReplyTo { oneway: head.is_oneway() || hides_refusal, ..ReplyTo::of_success(head, frame) }
     }
 
-    /// Of a request that has succeeded.
+    /// The addressing for a successful response, which a send-back gets too.
     pub(super) fn of_success(head: &Head<'_>, frame: &RawFrame<'_>) -> Self {
         ReplyTo { opaque: head.opaque, serialization: frame.serialization, oneway: head.is_oneway() }
     }
 
-    /// Writes the answer.
+    /// Appends the response to `out`, unless the request is one-way.
     pub fn write(self, out: &mut Vec<u8>, response: &Response) {
         if !self.oneway {
             encode_response(out, self.serialization, self.opaque, response);
         }
     }
 
-    /// The answer for later.
+    /// Wraps `response` to be written later; `None` for a one-way request.
     pub fn answer(self, response: Response) -> Option<Answer> {
         (!self.oneway).then(|| Box::new(move |out: &mut Vec<u8>| self.write(out, &response)) as Answer)
     }
 }
 
-/// An error as the answer to a request.
+/// The response for a broker error.
 pub fn refusal(error: &BrokerError) -> Response {
     Response::error(error.code(), error.to_string()).with_reason(error.reason())
 }
 
-/// The answer to a refused send: clients read region and trace switch from it too.
+/// The response to a refused send. Clients read the region and the trace switch from it too.
 pub fn send_refusal(rules: &SendRules, error: &BrokerError) -> Response {
     refusal(error)
         .with("MSG_REGION", rules.region.clone())

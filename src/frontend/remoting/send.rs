@@ -24,7 +24,7 @@ use crate::proto::remoting::requests::SendHeader;
 use crate::proto::remoting::{request, response, ExtSink, Head, RawFrame, Response, ResponseFrame};
 
 thread_local! {
-    /// The properties of the send at hand, their JSON escapes undone.
+    /// The properties of the current send, with their JSON escapes decoded.
     static UNESCAPED: RefCell<String> = const { RefCell::new(String::new()) };
     /// The message ids of the response being written.
     static MESSAGE_IDS: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
@@ -41,7 +41,7 @@ impl ReplyToken for ReplyTo {
     }
 }
 
-/// Takes a send. It gets its response with its batch, or is refused at once.
+/// Handles a send. It gets its response with its batch, or is refused at once.
 pub(super) fn take(
     backend: &Backend,
     connection: &mut BrokerConnection,
@@ -143,9 +143,9 @@ pub(super) fn message<'a>(
     }
 }
 
-/// Writes the responses of the batches that the log writer is done with; `false` if there is none.
+/// Writes the responses of the batches that the log writer has completed. Returns `false` if there is none.
 pub(super) fn respond(node: &Node, sends: &mut Sends<ReplyTo>, cx: &mut Context<'_>, output: &mut Output) -> bool {
-    // A session asks again after each submit, so an idle one needs no waker in the inbox.
+    // A session polls again after each submit, so an idle one needs no waker in the inbox.
     if sends.is_idle() {
         return false;
     }
@@ -157,7 +157,7 @@ pub(super) fn respond(node: &Node, sends: &mut Sends<ReplyTo>, cx: &mut Context<
     batches > 0
 }
 
-/// `scratch` is room for the message ids.
+/// Encodes the response to one send. `scratch` is a buffer for the message ids.
 #[inline]
 fn write(
     out: &mut Vec<u8>,

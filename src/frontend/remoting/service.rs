@@ -41,37 +41,37 @@ use crate::proto::remoting::{request, response, Command, Head, RawFrame, Respons
 pub struct BrokerService {
     backend: Arc<Backend>,
     budget: Arc<Budget>,
-    /// The lookup caches of all connections.
+    /// The memory of the lookup caches of all connections.
     cached: Arc<Gauge>,
     threads: Arc<SessionThreads>,
     end: RunEnd,
 }
 
-/// One connection and the handles it has looked up.
+/// The state of one remoting connection, with its lookup caches.
 pub struct BrokerConnection {
-    /// How to reach the peer.
+    /// The handle for sending requests to the peer.
     pub handle: ConnectionHandle,
     /// The peer's address.
     pub peer: SocketAddr,
-    /// Topics it uses.
+    /// The cache of the topics that the connection uses.
     pub topics: Cache<TopicView>,
-    /// Groups it uses.
+    /// The cache of the consumer groups that the connection uses.
     pub groups: Cache<GroupView>,
-    /// Queues it uses.
+    /// The cache of the queues that the connection uses.
     pub queues: QueueCache,
-    /// What is counted of the groups that pull over it.
+    /// The cache of the statistics counters of the groups that pull on this connection.
     pub consumed: ConsumedCache,
-    /// Filter expressions of its pulls.
+    /// The compiled filter expressions of the connection's pulls.
     pub expressions: Expressions,
-    /// Its budget of bytes of sends in flight.
+    /// The byte budget for sends in flight.
     pub flow: SessionFlow,
-    /// Its budget for other requests.
+    /// The byte budget for other requests.
     pub other_flow: SessionFlow,
-    /// Sends that are gathered or on their way.
+    /// The sends that are being batched, or wait for the log writer.
     pub sends: Sends<ReplyTo>,
-    /// What its lookup caches take of the memory for all.
+    /// This connection's share of the memory for lookup caches.
     charge: Option<Charge>,
-    /// Its way to the device.
+    /// The connection's queue for reads that may block on the disk.
     pub(super) lane: Lane,
     /// `None` if access control is off.
     gate: Option<Box<Gate>>,
@@ -79,23 +79,23 @@ pub struct BrokerConnection {
     callers: Callers,
     paced: Paced,
     has_named_namespace: bool,
-    /// It comes from a relay that responds to probes itself.
+    /// Whether the connection comes from a relay that responds to probes itself.
     pub(super) takes_probes: bool,
-    /// Another member of the replica group relays it.
+    /// Whether another member of the replica group relays the connection.
     pub(super) is_relayed: bool,
     has_sent_back: bool,
-    /// The address at which its client reaches this broker.
+    /// The address at which the client reaches this broker.
     pub(super) store_host: Arc<StoreHost>,
-    /// The users for which it is probed.
+    /// The meters of the users for which this link is probed.
     probed_for: Vec<Arc<Meter>>,
 }
 
 /// Memory for the lookup caches of all connections. Above it a connection keeps only [`CACHED_BYTES_ALWAYS`] between reads.
 const CACHED_BYTES_MAX: usize = 64 << 20;
-/// Enough for a client of a few topics.
+/// The cache memory that every connection may keep: enough for a client of a few topics.
 const CACHED_BYTES_ALWAYS: usize = 4 << 10;
 
-/// A sender that is far above its rate gets its refusal after this time, so that it does not repeat at once.
+/// How long the refusal of a sender far above its rate limit is delayed, so that it does not retry at once.
 const REFUSAL_DELAY: Duration = Duration::from_secs(1);
 
 pub(super) fn callers_of(handle: &ConnectionHandle) -> Callers {
@@ -107,22 +107,23 @@ fn is_send(code: i32) -> bool {
     matches!(code, SEND_MESSAGE | SEND_MESSAGE_V2 | SEND_BATCH_MESSAGE | SEND_REPLY_MESSAGE | SEND_REPLY_MESSAGE_V2)
 }
 
-/// Whether a send gives a message back. An orderly consumer does so, and any other after its send-back has failed.
+/// Whether a send goes to a retry topic. An orderly consumer returns a failed message that way, and so does any other
+/// after its send-back has failed.
 fn is_retry(head: &Head<'_>) -> bool {
     SendHeader::decode(head.code, &head.ext).is_ok_and(|header| names::is_retry_topic(&header.topic))
 }
 
 impl BrokerConnection {
-    /// Gives up the first send that waits for its user's rate.
+    /// Removes and returns the first send that waits for its user's rate limit.
     pub(super) fn pop_waiting(&mut self, output: &mut Output) -> Option<Vec<u8>> {
         self.paced.pop().inspect(|_| output.outstanding -= 1)
     }
 
-    /// Counts its lookup caches in `all`, or empties them if that is full. An empty cache costs only lookups.
+    /// Charges the lookup caches to `all`, or empties them if that is full. An empty cache costs only lookups.
     fn bound_caches(&mut self, all: &Arc<Gauge>) {
-        /// A name and its handles, about.
+        /// Approximate memory of a name and its handles.
         const ENTRY_BYTES: usize = 192;
-        /// A compiled expression for each byte of its text, about.
+        /// Approximate memory of a compiled expression, for each byte of its text.
         const EXPRESSION_BYTES: usize = 16;
         let entries = self.topics.capacity() + self.groups.capacity() + self.queues.capacity() + self.consumed.len();
         let bytes = entries * ENTRY_BYTES + self.expressions.text_bytes() * EXPRESSION_BYTES;
@@ -135,7 +136,7 @@ impl BrokerConnection {
     }
 }
 
-/// What a request under way costs besides its frame, about: its handler's state.
+/// Approximate memory of a request in progress besides its frame: its handler's state.
 pub(super) const REQUEST_BYTES: usize = 1024;
 
 impl BrokerService {
@@ -144,7 +145,7 @@ impl BrokerService {
         BrokerService::within(backend, budget, RunEnd::default())
     }
 
-    /// For one run of a broker whose connections outlive it.
+    /// Creates the service for one run of a broker whose connections outlive that run.
     pub(super) fn of_run(backend: Arc<Backend>, budget: Arc<Budget>) -> Self {
         BrokerService::within(backend, budget, RunEnd::new())
     }
@@ -168,7 +169,7 @@ impl BrokerService {
         &self.backend.node
     }
 
-    /// Ends all requests that are under way, but for sends that the log writer has.
+    /// Ends all requests in progress, except sends that are already at the log writer.
     pub(super) fn end_run(&self) {
         self.end.reach();
     }
@@ -194,7 +195,7 @@ impl BrokerService {
         Arc::clone(&self.budget)
     }
 
-    /// Counts a connection whose requests go to the master, once one of them shows whose it is.
+    /// Accounts a connection whose requests go to the master to its caller, once a request identifies that.
     pub(super) fn identify(
         &self,
         callers: &mut Callers,
@@ -208,7 +209,7 @@ impl BrokerService {
         }
     }
 
-    /// `caller` is `None` without access control.
+    /// Counts the connection for a caller, and returns its meter. `caller` is `None` without access control.
     #[cold]
     fn enter(
         &self,
@@ -227,7 +228,8 @@ impl BrokerService {
         }
     }
 
-    /// Counts a request for its caller. `false` if that has refused it, or put it among the sends that wait.
+    /// Counts a request against its caller's limits. Returns `false` if it was refused, or queued to wait for the rate
+    /// limit.
     #[inline]
     fn meter(
         &self,
@@ -308,7 +310,7 @@ impl BrokerService {
         }
     }
 
-    /// Serves a send that has waited.
+    /// Serves a send that has waited for its user's rate limit.
     fn resume(&self, connection: &mut BrokerConnection, bytes: &[u8], output: &mut Output) {
         output.outstanding -= 1;
         for (head, frame) in requests_in(bytes) {
@@ -321,7 +323,7 @@ impl BrokerService {
         }
     }
 
-    /// Has a request pass the gate, and if it `is_new` its user's limits.
+    /// Authorizes and serves a request. If it `is_new`, its user's limits are applied too.
     #[inline(always)]
     fn take(
         &self,
@@ -353,8 +355,8 @@ impl BrokerService {
         served
     }
 
-    /// Refuses a request that has not passed the gate. Health names the producer group of a one-way send only if its
-    /// signature is valid, so that a stranger cannot put words there.
+    /// Refuses a request that failed access control. Health reports name the producer group of a one-way send only if
+    /// its signature is valid, so that an unauthenticated peer cannot inject text.
     #[cold]
     fn deny(&self, peer: SocketAddr, head: &Head<'_>, frame: &RawFrame<'_>, refusal: &Response, output: &mut Output) {
         let node = &self.backend.node;
@@ -446,7 +448,8 @@ impl BrokerService {
     }
 }
 
-/// Producers go on, and consumers keep their queues, while pulls wait.
+/// Whether a request's response is always short. Such requests are served while the response budget is full, so that
+/// producers continue and consumers keep their queues while pulls wait.
 pub(super) fn has_short_response(code: i32) -> bool {
     matches!(
         code,
@@ -471,7 +474,8 @@ pub(super) fn has_short_response(code: i32) -> bool {
 impl Service for BrokerService {
     type Connection = BrokerConnection;
 
-    /// Other clients decide what is pushed to this one. More than its own answers can take.
+    /// A limit is needed because other clients decide what is pushed to this one. It exceeds what its own responses can
+    /// take.
     const UNREAD_BYTES_MAX: usize = 32 << 20;
 
     fn has_short_response(&self, code: i32) -> bool {
@@ -552,7 +556,8 @@ impl Service for BrokerService {
     }
 
     fn disconnected(&self, mut connection: Self::Connection) {
-        // A sender may close right after a one-way send. Its rate is charged already.
+        // Store the sends that still wait: a sender may close right after a one-way send, and its rate is already
+        // charged.
         let unread = &mut Output::default();
         while let Some(frame) = connection.paced.pop() {
             unread.outstanding += 1;

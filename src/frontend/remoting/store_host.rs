@@ -22,7 +22,7 @@ use crate::proto::message::encode::set_store_hosts;
 use crate::proto::message::names::{is_retry_topic, retry_topic};
 use crate::proto::remoting::Language;
 
-/// How long a guess is used before the next look-up. A NameServer that has just started hears of a client within 30 s.
+/// How long a guess is used before the next lookup. A NameServer that has just started sees each client within 30 s.
 const GUESS_MS: u64 = 10_000;
 const RESOLVE_LIMIT: Duration = Duration::from_secs(1);
 
@@ -44,7 +44,7 @@ pub(super) enum Host {
 pub(super) struct LookUp {
     of_connection: Arc<StoreHost>,
     client: IpAddr,
-    /// A topic whose route the client has asked for.
+    /// A topic whose route the client has requested.
     topic: String,
 }
 
@@ -67,7 +67,8 @@ impl Host {
         if extra.outside_address.is_empty() && extra.service_address.is_empty() {
             return Host::Known(backend.node.advertised);
         }
-        // Only this group's members ask for its retry topic, which tells clients behind one load balancer apart.
+        // Only this group's members request its retry topic's route, which distinguishes clients behind one load
+        // balancer.
         let retries = retry_topic(pull.group);
         let topic = if backend.tables.topic_directory.get(&retries).is_some() { retries } else { pull.topic.into() };
         let client = connection.peer.ip().to_canonical();
@@ -119,7 +120,7 @@ impl LookUp {
             Some(Sighting::Inside) | None => &extra.service_address,
         };
         let address = if routed.is_empty() { Some(node.advertised) } else { resolve(node, routed).await };
-        // Without a retry topic nothing is sent back, and NameServers note only the requests from outside.
+        // Without a retry topic nothing is sent back, and NameServers record only the requests from outside.
         let is_certain = address.is_some() && (sighting > Some(Sighting::GroupOutside) || !is_retry_topic(&self.topic));
         (address.unwrap_or(node.advertised), is_certain)
     }

@@ -25,7 +25,7 @@ use crate::proto::key_queues;
 use crate::proto::remoting::requests::NEW_SET;
 use crate::proto::remoting::{request, Command, Language};
 
-/// What a name takes in a set, about.
+/// Approximate memory of one name in a set.
 const NAME_BYTES: usize = 128;
 /// Displacements that wait for the client's next change. Masters repeat those that are dropped.
 const DISPLACED_MAX: usize = 4096;
@@ -33,19 +33,22 @@ const DISPLACED_MAX: usize = 4096;
 /// What this broker knows of one client's subscriptions.
 #[derive(Default)]
 pub(in super::super) struct LiteSet {
-    /// Its group and the parent topic.
+    /// The consumer group and the parent topic.
     of: (String, String),
     names: Names,
-    /// Those whose addition a master has missed. It gets them as an addition, which alone displaces another member.
+    /// Names whose addition a master has missed. They are sent to it as an addition, since only that displaces another
+    /// member.
     added: Names,
-    /// Those that another member has taken since the client's last whole set. They are not new in its next one.
+    /// Names that another member has taken since the client's last complete set. They do not count as new in its next
+    /// one.
     lost: Names,
-    /// The client has sent its whole set here. Before that, other names may have come through another broker.
+    /// Whether the client has sent its complete set here. Until then, it may have added other names through another
+    /// broker.
     is_complete: bool,
     _charge: Option<Charge>,
 }
 
-/// What masters and a client's [`LiteSet`] have yet to learn.
+/// The changes that masters and a client's [`LiteSet`] have not applied yet.
 #[derive(Default)]
 pub(in super::super) struct Behind {
     /// The broker names that have missed a change of the set.
@@ -54,8 +57,8 @@ pub(in super::super) struct Behind {
     displaced: Mutex<Names>,
 }
 
-/// It succeeds if a master has taken the change and none has refused it. One that cannot be reached gets it before its next receive.
-/// An offset option is not kept for that, so it needs every master.
+/// SyncLiteSubscription. It succeeds if a master has accepted the change and none has refused it. An unreachable master
+/// gets the change before its next receive. An offset option is not kept for that, so it needs every master.
 pub(in super::super) async fn sync(
     mut call: Call,
     request: SyncLiteSubscriptionRequest,
@@ -88,16 +91,17 @@ pub(in super::super) async fn sync(
         _ => (Names::new(), names),
     };
     let were_behind = lock(behind).clone();
-    // Until it is known that they have it: the call can be cancelled.
+    // Mark all masters as behind until they confirm, since the call can be cancelled.
     mark_all();
     let told = join_all(masters.iter().map(async |(name, place)| {
         let place = place.as_ref().ok_or_else(|| no_master(name))?;
         let had_set = tell(call, of, place, (action, start), &names).await?;
-        // Only an addition displaces. It comes second, when the names that have gone no longer count against the quota.
+        // Only an addition displaces another member. It is sent second, when the removed names no longer count against
+        // the quota.
         if !new.is_empty() {
             tell(call, of, place, (LiteAction::PartialAdd, None), &new).await?;
         }
-        // At once, so that receives there do not wait for a slower master.
+        // Clear the mark at once, so that receives at this master do not wait for a slower one.
         if is_whole || had_set && !were_behind.contains(*name) {
             lock(behind).remove(*name);
         }
@@ -131,8 +135,8 @@ pub(in super::super) async fn sync(
     Ok(StatusResponse { status: Some(Status::ok()) })
 }
 
-/// Whether an SDK sends each new name as PARTIAL_ADD. Then its whole set only repeats old names, also to a broker that has not
-/// seen them. Python's SDK adds names by its whole set.
+/// Whether an SDK sends each new name as PARTIAL_ADD. Its complete set then only repeats old names, even to a broker
+/// that has not seen them. Python's SDK adds names through its complete set.
 fn announces_additions(language: Language) -> bool {
     matches!(language, Language::Java | Language::Go | Language::NodeJs)
 }
@@ -151,7 +155,7 @@ async fn reach_all(
     }
     let asked = masters.iter().map(async |(name, place)| {
         let place = place.as_ref().ok_or_else(|| no_master(name))?;
-        // With a removal of nothing, a master that lacks the set gets an empty one, so it has to be repeated there.
+        // This empty removal creates an empty set at a master that lacks one, so the real set must be sent again.
         if !tell(call, of, place, (LiteAction::PartialRemove, None), &Names::new()).await? {
             lock(&call.client.lite_behind.brokers).insert((*name).clone());
         }
@@ -164,7 +168,7 @@ fn no_master(broker_name: &str) -> Status {
     Status::refusal(code::HA_NOT_AVAILABLE, format!("broker {broker_name} has no master"))
 }
 
-/// Gives a master the client's set if it has missed a change, or `is_unknown` there.
+/// Sends the client's set to a master that has missed a change, or where the client `is_unknown`.
 pub(in super::super) async fn catch_up(
     call: &Call,
     of: Consuming<'_>,
@@ -177,7 +181,7 @@ pub(in super::super) async fn catch_up(
         return Ok(());
     }
     let mut set = call.client.lite_set.lock().await;
-    // The change that was under way may have reached it.
+    // Check again: the change that held the lock may have reached this master.
     if is_unknown || lock(behind).contains(broker_name) {
         set.update(&call.client, of);
         crate::sometimes!("lite subscriptions were repeated to a master that lacked them");
@@ -187,7 +191,7 @@ pub(in super::super) async fn catch_up(
     Ok(())
 }
 
-/// Another member of the client's exclusive group has this name.
+/// Notifies the client that another member of its exclusive group has taken this lite topic.
 pub(in super::super) fn displaced(client: &Client, name: &str) -> Result<(), CallError> {
     let mut displaced = lock(&client.lite_behind.displaced);
     if displaced.len() < DISPLACED_MAX {
@@ -206,7 +210,8 @@ fn start_of(option: &OffsetOption) -> Option<Start> {
 }
 
 impl LiteSet {
-    /// To be called before each use. A name that was taken must not go to a new master, where the client could be the first.
+    /// Removes the displaced names; call it before each use of the set. A displaced name must not go to a new master,
+    /// where this client could claim it first.
     fn update(&mut self, client: &Client, Consuming { group, topic }: Consuming<'_>) {
         for name in std::mem::take(&mut *lock(&client.lite_behind.displaced)) {
             self.lost.extend(self.names.take(&name));
@@ -217,8 +222,8 @@ impl LiteSet {
         }
     }
 
-    /// Whether the client has come from another endpoint, and has changed nothing since. Its first whole set is then an old one.
-    /// Such a client sends heartbeats or receives, but no settings.
+    /// Whether the client has switched from another endpoint, and has changed nothing since. Its first complete set
+    /// then has no new names. Such a client sends heartbeats or receives, but no settings.
     fn is_resumed(&self, client: &Client) -> bool {
         let has_received = client.sources.is_lite_group(&self.of.0);
         let state = lock(&client.state);
@@ -246,7 +251,7 @@ impl LiteSet {
         self.names.extend(names);
     }
 
-    /// Holds as much of `charge` as the set takes.
+    /// Keeps `charge`, resized to the set's memory.
     fn keep(&mut self, mut charge: Charge) {
         charge.set((self.names.len() + self.lost.len()) * NAME_BYTES);
         self._charge = Some(charge);
@@ -261,7 +266,7 @@ impl LiteSet {
     }
 }
 
-/// `true` if that master had a set for the client.
+/// Sends one change of the set to a master. Returns `true` if that master already had a set for the client.
 async fn tell(
     call: &Call,
     of: Consuming<'_>,

@@ -25,10 +25,10 @@ use crate::proto::remoting::requests::{
 };
 use crate::proto::remoting::{request, response, Response};
 
-/// A field of a request that a slave has passed on.
+/// The field that marks a request which a slave has forwarded to its master.
 const PASSED_ON: &str = "passedOn";
 
-/// 17
+/// UPDATE_AND_CREATE_TOPIC (17): creates a topic or changes its settings.
 pub async fn update_topic(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = UpdateAndCreateTopic::decode(&ext)?;
@@ -45,13 +45,14 @@ pub async fn update_topic(call: &Call) -> Result<Response, Refused> {
     update_topics(call, vec![config]).await
 }
 
-/// 18
+/// UPDATE_AND_CREATE_TOPIC_LIST (18): creates or changes several topics.
 pub async fn update_topic_list(call: &Call) -> Result<Response, Refused> {
     let body: TopicConfigList = from_slice(&call.command.body)?;
     update_topics(call, body.topic_config_list).await
 }
 
-/// 513. The caller gets an ordinary topic, unless its mapping has moved a queue.
+/// UPDATE_AND_CREATE_STATIC_TOPIC (513): creates an ordinary topic in place of a static one. Refuses a mapping that has
+/// moved a queue.
 pub async fn update_static_topic(call: &Call) -> Result<Response, Refused> {
     if !from_slice::<QueueMapping>(&call.command.body)?.is_unmoved() {
         let why = "static topics are not supported: each queue needs one place, with generation 0 and offsets 0";
@@ -66,14 +67,15 @@ pub async fn update_static_topic(call: &Call) -> Result<Response, Refused> {
     Ok(response)
 }
 
-/// Some tools create a topic at every member of a cluster, so a slave passes request 17 on to its master.
+/// Forwards UPDATE_AND_CREATE_TOPIC from a slave to its master, because some tools create a topic at every broker of a
+/// cluster. `None` if the request is to be handled here.
 pub(super) fn pass_on_topic(call: &Call) -> Option<impl Future<Output = Response> + '_> {
     let Backend { node, routes, .. } = &*call.backend;
-    // Routes that are out of date must not send it in a circle.
+    // Forward only once, so that stale routes cannot cause a loop.
     let is_direct = || call.command.ext(PASSED_ON).is_none();
     (call.command.code == request::UPDATE_AND_CREATE_TOPIC && node.role.is_slave() && is_direct()).then_some(async {
         let settings = node.settings();
-        // Every broker has a topic of its cluster's name.
+        // Every broker has a topic named after its cluster, so that topic's route lists the master.
         let route = routes.of_own(node, &settings.config.broker_cluster_name).await;
         let own = route.broker_datas.iter().find(|broker| broker.broker_name == settings.config.broker_name);
         let Some(master) = own.and_then(|own| own.broker_addrs.get(&0)) else {
@@ -97,7 +99,7 @@ async fn update_topics(call: &Call, mut configs: Vec<TopicConfig>) -> Result<Res
     Ok(Response::success())
 }
 
-/// 215
+/// DELETE_TOPIC_IN_BROKER (215): deletes a topic at this broker.
 pub async fn delete_topic(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = DeleteTopicInBroker::decode(&ext)?;
@@ -105,7 +107,7 @@ pub async fn delete_topic(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 5002
+/// DELETE_TOPIC_IN_BROKER_LIST (5002): deletes several topics at this broker.
 pub async fn delete_topic_list(call: &Call) -> Result<Response, Refused> {
     let list: TopicList = from_slice(&call.command.body)?;
     let topics = Vec::from_iter(list.topic_list.iter().map(String::as_str));
@@ -113,13 +115,13 @@ pub async fn delete_topic_list(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 316
+/// CLEAN_UNUSED_TOPIC (316): deletes the stored queues of topics that no longer exist.
 pub async fn clean_unused_topics(call: &Call) -> Result<Response, Refused> {
     changes::delete_unused_queues(&call.backend.node, &call.backend.log, &call.backend.tables).await?;
     Ok(Response::success())
 }
 
-/// 351
+/// GET_TOPIC_CONFIG (351): returns a topic's settings.
 pub fn topic_config(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetTopicConfig::decode(&ext)?;
@@ -129,12 +131,12 @@ pub fn topic_config(call: &Call) -> Result<Response, Refused> {
     }
 }
 
-/// 200
+/// UPDATE_AND_CREATE_SUBSCRIPTIONGROUP (200): creates a consumer group or changes its settings.
 pub async fn update_group(call: &Call) -> Result<Response, Refused> {
     update_groups(call, vec![from_slice::<SubscriptionGroupConfig>(&call.command.body)?]).await
 }
 
-/// 225
+/// UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST (225): creates or changes several consumer groups.
 pub async fn update_group_list(call: &Call) -> Result<Response, Refused> {
     let body: SubscriptionGroupList = from_slice(&call.command.body)?;
     update_groups(call, body.group_config_list).await
@@ -145,7 +147,7 @@ async fn update_groups(call: &Call, configs: Vec<SubscriptionGroupConfig>) -> Re
     Ok(Response::success())
 }
 
-/// 207
+/// DELETE_SUBSCRIPTIONGROUP (207): deletes a consumer group, and optionally its offsets.
 pub async fn delete_group(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = DeleteSubscriptionGroup::decode(&ext)?;
@@ -154,7 +156,7 @@ pub async fn delete_group(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 5003
+/// DELETE_SUBSCRIPTION_GROUP_LIST (5003): deletes several consumer groups, and optionally their offsets.
 pub async fn delete_group_list(call: &Call) -> Result<Response, Refused> {
     let DeletedGroups { group_name_list, clean_offset } = from_slice(&call.command.body)?;
     let groups = Vec::from_iter(group_name_list.iter().map(String::as_str));
@@ -162,27 +164,28 @@ pub async fn delete_group_list(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 70045
+/// FORGET_OFFSETS (70045): deletes a consumer group's offsets in one topic.
 pub async fn forget_offsets(call: &Call) -> Result<Response, Refused> {
     let ForgetOffsets { group, topic } = ForgetOffsets::decode(&call.ext()?)?;
     changes::forget_offsets(&call.backend.node, &call.backend.tables, &group, &topic).await?;
     Ok(Response::success())
 }
 
-/// 70047
+/// END_MISSES (70047): clears ranges from the record of messages that a consumer group has missed.
 pub async fn end_misses(call: &Call) -> Result<Response, Refused> {
     misses::end(&call.backend.node, &call.backend.tables, &from_slice(&call.command.body)?).await?;
     Ok(Response::success())
 }
 
-/// 352
+/// GET_SUBSCRIPTIONGROUP_CONFIG (352): returns a consumer group's settings. It may create the group.
 pub async fn group_config(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetSubscriptionGroupConfig::decode(&ext)?;
     Ok(json(changes::find_or_create_group(&call.backend.node, &call.backend.tables, &header.group).await?.config()))
 }
 
-/// 353
+/// UPDATE_AND_GET_GROUP_FORBIDDEN (353): returns whether a consumer group may read a topic, and optionally changes
+/// that.
 pub async fn group_forbidden(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = UpdateAndGetGroupForbidden::decode(&ext)?;
@@ -193,7 +196,8 @@ pub async fn group_forbidden(call: &Call) -> Result<Response, Refused> {
     Ok(json(&GroupForbidden { group, readable, topic }))
 }
 
-/// 25. Saved before it is answered, and a new address is in the routes by then.
+/// UPDATE_BROKER_CONFIG (25): changes the broker's settings. They are saved, and a new address is registered, before
+/// the response is sent.
 pub async fn update_config(call: &Call) -> Result<Response, Refused> {
     let text = String::from_utf8_lossy(&call.command.body).into_owned();
     let node = &call.backend.node;
@@ -214,7 +218,7 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
             remarks.extend(used::remarks(&text, &update.changes));
             closing::await_sends(node, &call.backend.log, &update).await?;
             if address != old_address || update.now.iter().any(|key| key == "outsideAddress") {
-                // A NameServer that misses it is told again.
+                // If this fails, a later registration informs the NameServer.
                 let _ = tables.apply(vec![Effect::Register]).await;
             }
             if address != old_address {
@@ -243,7 +247,8 @@ fn check_min_in_sync(changes: &str, group: &Group) -> Result<(), String> {
     ))
 }
 
-/// 306, and 329 with `delete`. RocketMQ answers before it is done, and so does this.
+/// Starts a cleanup of expired consume queues (request 306) or, with `delete`, of expired commit log segments (request
+/// 329). As in RocketMQ, the response does not wait for it.
 pub fn clean(call: &Call, delete: bool) -> Result<Response, Refused> {
     if delete {
         call.backend.node.env.checked_clock.iter().for_each(|clock| clock.confirm());

@@ -20,20 +20,20 @@ use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
 use crate::proto::remoting::requests::{GetConsumerListByGroup, HeartbeatResponse, UnregisterClient, IS_GRPC};
 use crate::proto::remoting::Response;
 
-/// 34
+/// HEART_BEAT (34): registers a client with its producer groups, consumer groups and subscriptions.
 pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
     let data: HeartbeatData = from_slice(&call.command.body)?;
     let caller = call.ticket.as_ref().map(|ticket| &ticket.caller);
     let connection = Connection {
         id: call.connection.id(),
-        // As the born host of its messages, by which a half message finds its sender.
+        // The same address as the born host of the client's messages, by which a back-check finds the sender.
         peer: client_address(call.peer, caller, call.command.ext(CALLER_ADDRESS)),
         language: call.command.language,
         version: call.command.version,
     };
     let Backend { node, tables, peers, remoting, .. } = &*call.backend;
     if let Some(ticket) = &call.ticket {
-        // Replies go to the connection that has a client id.
+        // Replies are routed by client id, so one user must not take over the id of another's producer.
         let holder = tables.clients().producers.connection_of(&data.client_id).filter(|other| *other != connection.id);
         if holder.and_then(|other| peers.caller(other)).is_some_and(|other| other.name() != ticket.caller.name()) {
             crate::sometimes!("a client id of another user's producer was refused");
@@ -61,7 +61,7 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
         .with_ext(&HeartbeatResponse { is_support_heart_beat_v2: Some(true), is_sub_change: Some(reply.sub_change) }))
 }
 
-/// 35
+/// UNREGISTER_CLIENT (35): removes a client from a producer group or consumer group.
 pub async fn unregister(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = UnregisterClient::decode(&ext)?;
@@ -74,7 +74,7 @@ pub async fn unregister(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 38
+/// GET_CONSUMER_LIST_BY_GROUP (38): returns the client ids of a consumer group's members.
 pub fn consumer_list(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetConsumerListByGroup::decode(&ext)?;
@@ -83,7 +83,7 @@ pub fn consumer_list(call: &Call) -> Result<Response, Refused> {
     Ok(json(&GetConsumerListByGroupResponseBody { consumer_id_list }))
 }
 
-/// 41
+/// LOCK_BATCH_MQ (41): locks queues for an orderly consumer, and returns those that it holds.
 pub async fn lock_batch(call: &Call) -> Result<Response, Refused> {
     let body: LockBatchRequestBody = from_slice(&call.command.body)?;
     let Backend { node, tables, replication, .. } = &*call.backend;
@@ -97,7 +97,7 @@ pub async fn lock_batch(call: &Call) -> Result<Response, Refused> {
     Ok(json(&LockBatchResponseBody { lock_ok_mq_set: held.collect() }))
 }
 
-/// 42
+/// UNLOCK_BATCH_MQ (42): releases an orderly consumer's queue locks.
 pub fn unlock_batch(call: &Call) -> Result<Response, Refused> {
     groups::unlock(&call.backend.tables, &locks(call, &from_slice(&call.command.body)?));
     Ok(Response::success())
@@ -108,7 +108,7 @@ fn locks<'a>(call: &Call, body: &'a LockBatchRequestBody) -> Locks<'a> {
     Locks { group: &body.consumer_group, client: &body.client_id, connection: call.connection.id(), queues }
 }
 
-/// 46
+/// CHECK_CLIENT_CONFIG (46): validates a subscription's filter expression.
 pub fn check_config(call: &Call) -> Result<Response, Refused> {
     let body: CheckClientRequestBody = from_slice(&call.command.body)?;
     groups::check_subscription(&call.backend.node, &body.subscription_data)?;

@@ -5,13 +5,13 @@ use serde_json::{json, Value};
 use super::Call;
 use crate::proto::remoting::Response;
 
-/// 1007, with failover
+/// GET_BROKER_EPOCH_CACHE (1007): lists the log's epochs with their start and end offsets. Only with failover.
 pub fn list(call: &Call) -> Response {
     let node = &call.backend.node;
     let backend = &call.backend;
     let settings = node.settings();
     let epochs = backend.replication.ha.epochs();
-    // RocketMQ gives the last epoch the largest end.
+    // RocketMQ reports `i64::MAX` as the end of the last epoch.
     let ends = epochs.list().iter().skip(1).map(|next| next.start.0).chain([i64::MAX as u64]);
     let entries = epochs.list().iter().zip(ends);
     let entries: Vec<Value> = entries

@@ -15,7 +15,7 @@ use crate::proto::pages::{json_len, page_of, NumberedPage, ONLY_DECLARED, PAGE_B
 use crate::proto::remoting::requests::{GroupsFrom, NextPage, TablePage, TopicsFrom};
 use crate::proto::remoting::Response;
 
-/// 21
+/// GET_ALL_TOPIC_CONFIG (21): exports the topic table.
 pub fn topics(call: &Call) -> Result<Response, Refused> {
     let TopicsFrom { start, rows_max } = TopicsFrom::decode(&call.ext()?)?;
     let topics = call.backend.tables.topics();
@@ -26,7 +26,7 @@ pub fn topics(call: &Call) -> Result<Response, Refused> {
     table(call, || topics.snapshot(), |after, bytes| topics.page(after, bytes))
 }
 
-/// 43
+/// GET_ALL_CONSUMER_OFFSET (43): exports the committed offsets.
 pub fn consumer_offsets(call: &Call) -> Result<Response, Refused> {
     let mut offsets = call.backend.tables.offsets();
     let wall = call.backend.node.wall();
@@ -39,12 +39,12 @@ pub fn consumer_offsets(call: &Call) -> Result<Response, Refused> {
     }
 }
 
-/// 45
+/// GET_ALL_DELAY_OFFSET (45): exports the delivery progress of each delay level.
 pub fn delay_offsets(call: &Call) -> Response {
     body(&call.backend.tables.delays().snapshot(call.backend.node.wall()))
 }
 
-/// 201
+/// GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201): exports the consumer group table.
 pub fn groups(call: &Call) -> Result<Response, Refused> {
     let GroupsFrom { start, rows_max } = GroupsFrom::decode(&call.ext()?)?;
     let groups = call.backend.tables.groups();
@@ -65,7 +65,7 @@ pub fn groups(call: &Call) -> Result<Response, Refused> {
     table(call, || groups.snapshot(), page)
 }
 
-/// All of a table, or the page of it that was asked for.
+/// Responds with a whole table, or with the requested page of it.
 fn table<T: Serialize>(
     call: &Call,
     whole: impl FnOnce() -> T,
@@ -77,7 +77,7 @@ fn table<T: Serialize>(
     })
 }
 
-/// Leaves only the page that was asked for in `rows`, and returns the key it ends with unless it is the last one.
+/// Reduces `rows` to the requested page. Returns the page's last key, or `None` if it is the last page.
 pub fn keep_page<V: Clone + Serialize>(call: &Call, rows: &mut BTreeMap<String, V>) -> Result<Option<String>, Refused> {
     let Some((after, bytes)) = asked(call)? else { return Ok(None) };
     let (page, next) = page_of(&*rows, (after.as_deref(), bytes), json_len);
@@ -86,7 +86,7 @@ pub fn keep_page<V: Clone + Serialize>(call: &Call, rows: &mut BTreeMap<String, 
     Ok(next)
 }
 
-/// Behind which key, and how many bytes; `None` if all is wanted.
+/// The requested page: the key after which it starts, and its size in bytes. `None` if the whole table is requested.
 pub fn asked(call: &Call) -> Result<Option<(Option<String>, usize)>, Refused> {
     let ext = call.ext()?;
     let TablePage { page_bytes, after } = TablePage::decode(&ext)?;
@@ -95,7 +95,7 @@ pub fn asked(call: &Call) -> Result<Option<(Option<String>, usize)>, Refused> {
         .map(|bytes| (after.map(|after| after.into_owned()), usize::try_from(bytes).unwrap_or(1).min(bytes_max))))
 }
 
-/// A page, and the key it ends with unless it is the last one.
+/// Responds with a page and, unless it is the last page, the key with which it ends.
 pub fn page<T: Serialize>((table, next): (T, Option<String>)) -> Response {
     body(&table).with_ext(&NextPage { next_key: next.map(Into::into) })
 }

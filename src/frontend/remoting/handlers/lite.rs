@@ -19,7 +19,8 @@ use crate::proto::filter::ExpressionType;
 use crate::proto::remoting::requests::{GetLiteTopics, PopLiteMessage, PullHeader, LITE_TOPIC, NEW_SET};
 use crate::proto::remoting::{response, Response};
 
-/// 200071. The changes before one that is refused stay.
+/// LITE_SUBSCRIPTION_CTL (200071): changes a client's lite subscriptions. If one change is refused, the earlier ones
+/// stay in effect.
 pub(super) async fn subscribe(call: &Call) -> Result<Response, Refused> {
     let invalid = |error| BrokerError::LiteBody { what: format!("{error}") };
     let body: LiteSubscriptionBody = from_slice(&call.command.body).map_err(invalid)?;
@@ -39,7 +40,7 @@ pub(super) async fn subscribe(call: &Call) -> Result<Response, Refused> {
     Ok(if had_sets { Response::success() } else { Response::success().with(NEW_SET, "true") })
 }
 
-/// 70046
+/// GET_LITE_TOPICS (70046): reports on the lite topics of a parent topic.
 pub(super) async fn report(call: &Call) -> Result<Response, Refused> {
     let GetLiteTopics { topic, lite_topic, group } = GetLiteTopics::decode(&call.ext()?)?;
     let [name, group] = [lite_topic, group].map(|text| text.map(Cow::into_owned));
@@ -50,7 +51,7 @@ pub(super) async fn report(call: &Call) -> Result<Response, Refused> {
     Ok(json(&report))
 }
 
-/// 200070
+/// POP_LITE_MESSAGE (200070): leases messages of the lite topics to which the client subscribes.
 pub(super) async fn delivery(call: &Call) -> Result<Delivery, Refused> {
     let header = PopLiteMessage::decode(&call.ext()?)?;
     let wanted = ReceiveRequest {
@@ -70,7 +71,7 @@ pub(super) async fn delivery(call: &Call) -> Result<Delivery, Refused> {
     while_permitted(call, lite::receive(call.backend.pop_context(), &call.lane, &wanted, client)).await
 }
 
-/// 11 and 361 with the field `liteTopic`.
+/// PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361) with the field `liteTopic`: pulls from one lite topic.
 pub(super) async fn pull(call: &Call) -> Result<Response, Refused> {
     let header = PullHeader::decode(&call.ext()?)?;
     let request = LitePull {

@@ -14,7 +14,7 @@ use crate::proto::remoting::requests::{
 use crate::proto::remoting::{response, Response};
 use crate::store::index::KeyQuery;
 
-/// 12
+/// QUERY_MESSAGE (12): looks up messages in the key index.
 pub fn query(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryMessage::decode(&ext)?;
@@ -58,7 +58,7 @@ pub fn query(call: &Call) -> Result<Response, Refused> {
     }
 }
 
-/// 33
+/// VIEW_MESSAGE_BY_ID (33): returns the message at a commit log position.
 pub async fn view(call: &Call) -> Result<Response, Refused> {
     let offset = ViewMessageById::decode(&call.ext()?)?.offset;
     let record =
@@ -66,7 +66,7 @@ pub async fn view(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success().with_body(record))
 }
 
-/// 36
+/// CONSUMER_SEND_MSG_BACK (36): schedules a retry of a message that a consumer has failed, or dead-letters it.
 pub async fn send_back(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = ConsumerSendMsgBack::decode(&ext)?;
@@ -86,7 +86,7 @@ pub async fn send_back(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 370
+/// RECALL_MESSAGE (370): recalls a timed message before it is delivered.
 pub async fn recall(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = RecallMessage::decode(&ext)?;

@@ -49,19 +49,19 @@ use crate::proto::remoting::{own_request, request, response, Command, ExtFields,
 pub(crate) struct Call {
     /// The broker's state.
     pub backend: Arc<Backend>,
-    /// The connection it came over.
+    /// The connection on which the request arrived.
     pub connection: ConnectionHandle,
-    /// That connection's way to the device.
+    /// The connection's queue for reads that may block on the disk.
     pub lane: Lane,
     /// The peer's address.
     pub peer: SocketAddr,
-    /// Another member of the replica group has relayed it.
+    /// Whether another member of the replica group has relayed the request.
     pub is_relayed: bool,
-    /// It is the first send-back over its connection.
+    /// Whether this is the first send-back on its connection.
     pub is_first_send_back: bool,
     /// The request.
     pub command: Command,
-    /// What the request was let in with; `None` if access control is off.
+    /// The caller and the rights with which the request was authorized; `None` if access control is off.
     pub ticket: Option<Ticket>,
 }
 
@@ -89,7 +89,7 @@ pub(crate) fn json(body: &impl serde::Serialize) -> Response {
     Response::success().with_body(to_vec(body))
 }
 
-/// A request that is answered with an error.
+/// The error response to a request.
 #[derive(Debug)]
 pub struct Refused(pub Response);
 
@@ -141,13 +141,13 @@ impl From<String> for Refused {
     }
 }
 
-/// Runs a handler that may wait for the device.
+/// Runs a handler that may block on the disk, in the connection's lane.
 async fn blocking(call: Call, handler: fn(&Call) -> Result<Response, Refused>) -> Result<Response, Refused> {
     let lane = call.lane.clone();
     lane.run_for_response(move || handler(&call), |answer| answer.as_ref().map_or(0, |answer| answer.body.len())).await
 }
 
-/// Answers a request.
+/// Dispatches a request to its handler, and returns the response.
 pub(crate) async fn handle(call: Call) -> Response {
     if let Some(ticket) = &call.ticket {
         match ticket.check_messages(&call.backend.node, &call.backend.log, &call.lane).await {
@@ -262,7 +262,7 @@ pub(crate) async fn handle(call: Call) -> Response {
     answer.unwrap_or_else(|refused| refused.0)
 }
 
-/// The requests that [are recorded](is_recorded).
+/// Dispatches the requests that [go into the record of changes](is_recorded).
 async fn change(call: &Call) -> Result<Response, Refused> {
     match call.command.code {
         request::INVOKE_BROKER_TO_RESET_OFFSET => resets::reset(call).await,

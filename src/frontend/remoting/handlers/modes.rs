@@ -8,7 +8,8 @@ use crate::ops::assignment;
 use crate::proto::body::{from_slice, QueryAssignmentResponseBody, SetMessageRequestModeRequestBody};
 use crate::proto::remoting::Response;
 
-/// 400. Without a list, the client keeps its queues; with an empty one, it drops them.
+/// QUERY_ASSIGNMENT (400): returns the queues that the broker assigns to a consumer. Without a list, the client keeps
+/// its queues; with an empty one, it drops them.
 pub async fn assign(call: &Call) -> Result<Response, Refused> {
     let Backend { node, tables, routes, .. } = &*call.backend;
     Ok(match assignment::assign(node, tables, routes, &from_slice(&call.command.body)?).await? {
@@ -17,7 +18,7 @@ pub async fn assign(call: &Call) -> Result<Response, Refused> {
     })
 }
 
-/// 401
+/// SET_MESSAGE_REQUEST_MODE (401): sets whether a consumer group pulls a topic or receives it by POP.
 pub async fn set(call: &Call) -> Result<Response, Refused> {
     let set: SetMessageRequestModeRequestBody = from_slice(&call.command.body)?;
     let mode = Mode { request: set.mode, shared_with: set.pop_share_queue_num };
@@ -25,7 +26,7 @@ pub async fn set(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 402
+/// GET_ALL_MESSAGE_REQUEST_MODE (402): exports the pull or POP mode of each topic and consumer group.
 pub fn all(call: &Call) -> Result<Response, Refused> {
     let mut modes = call.backend.tables.modes().snapshot();
     let next = keep_page(call, &mut modes.by_topic)?;

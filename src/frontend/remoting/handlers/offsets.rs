@@ -17,7 +17,7 @@ use crate::proto::remoting::Response;
 use crate::proto::QueueOffset;
 use crate::store::Boundary;
 
-/// 14
+/// QUERY_CONSUMER_OFFSET (14): returns the offset from which a consumer group continues in a queue.
 pub async fn query(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryConsumerOffset::decode(&ext)?;
@@ -36,7 +36,7 @@ pub async fn query(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success().with_ext(&OffsetResponse { offset }))
 }
 
-/// 15
+/// UPDATE_CONSUMER_OFFSET (15): commits a consumer group's offset in a queue.
 pub fn update(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = UpdateConsumerOffset::decode(&ext)?;
@@ -56,7 +56,7 @@ pub fn update(call: &Call) -> Result<Response, Refused> {
     Ok(Response { remark, ..Response::success() })
 }
 
-/// 30
+/// GET_MAX_OFFSET (30): returns the end offset of a queue.
 pub fn max(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetMaxOffset::decode(&ext)?;
@@ -64,14 +64,14 @@ pub fn max(call: &Call) -> Result<Response, Refused> {
     Ok(tell(call, (&header.topic, header.queue_id), max))
 }
 
-/// 31
+/// GET_MIN_OFFSET (31): returns the oldest offset of a queue.
 pub fn min(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetMinOffset::decode(&ext)?;
     Ok(offset(offsets::min(&call.backend.log, &header.topic, header.queue_id)))
 }
 
-/// 29
+/// SEARCH_OFFSET_BY_TIMESTAMP (29): finds the offset for a timestamp, in a queue or a lite topic.
 pub async fn search(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = SearchOffsetByTimestamp::decode(&ext)?;
@@ -90,7 +90,7 @@ pub async fn search(call: &Call) -> Result<Response, Refused> {
     Ok(tell(call, (&header.topic, header.queue_id), found))
 }
 
-/// 32
+/// GET_EARLIEST_MSG_STORETIME (32): returns the store time of a queue's oldest message, or -1.
 pub async fn earliest_store_time(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetEarliestMsgStoretime::decode(&ext)?;
@@ -98,7 +98,7 @@ pub async fn earliest_store_time(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success().with_ext(&StoretimeResponse { timestamp: earliest.map_or(-1, |time| time.0) }))
 }
 
-/// Responds with an offset at which the client may go on to pull, whatever offsets were reused.
+/// Responds with an offset, and records that this connection may pull from it even if the queue's offsets were reused.
 fn tell(call: &Call, queue: (&str, i32), told: QueueOffset) -> Response {
     call.backend.tables.offsets().on_told(call.connection.id(), queue, told.0 as i64);
     offset(told)

@@ -28,7 +28,8 @@ use crate::proto::remoting::{request, response, Response, ResponseFrame};
 /// The most messages of one batch ack.
 const ACKS_MAX: usize = 65_536;
 
-/// 200050 and 200070. The messages stay leased only if the response is written.
+/// POP_MESSAGE (200050) and POP_LITE_MESSAGE (200070): leases messages to a consumer. They stay leased only if the
+/// response is written.
 pub(crate) async fn receive(call: Call, reply: ReplyTo) -> Option<Answer> {
     let nothing = |response: Response| reply.answer(nothing(response));
     let delivery = match call.command.code {
@@ -51,7 +52,7 @@ pub(crate) async fn receive(call: Call, reply: ReplyTo) -> Option<Answer> {
     }
 }
 
-/// A response to 200050 without messages. Java reads its fields whatever the code.
+/// Adds the fields of an empty POP result to a response. Java's client reads them whatever the response code.
 pub(crate) fn nothing(response: Response) -> Response {
     response.with_ext(&fields(&Delivery::default()))
 }
@@ -76,7 +77,7 @@ async fn delivery(call: &Call) -> Result<Delivery, Refused> {
     while_permitted(call, pop::receive(call.backend.pop_context(), &call.lane, &wanted)).await
 }
 
-/// The client with this id, of the caller's user.
+/// The lease holder for this client id and the caller's user.
 pub(super) fn holder(call: &Call, client_id: &str) -> Holder {
     Holder::of(client_id, call.ticket.as_ref().and_then(|ticket| ticket.caller.name()))
 }
@@ -86,7 +87,7 @@ pub(super) fn named_holder(call: &Call) -> Option<Holder> {
     call.command.ext(LEASE_HOLDER).map(|client_id| holder(call, client_id))
 }
 
-/// Ends a long poll whose user loses the right to it.
+/// Runs a long poll, and ends it with an error if its user loses the right to it.
 pub(super) async fn while_permitted<T>(
     call: &Call,
     poll: impl Future<Output = Result<T, BrokerError>>,
@@ -122,7 +123,8 @@ fn fields(delivery: &Delivery) -> PopResponse<'static> {
     }
 }
 
-/// 200051. A stale handle has no effect and no error, as at RocketMQ's broker.
+/// ACK_MESSAGE (200051): acknowledges a POP message. A stale handle has no effect and causes no error, as at RocketMQ's
+/// broker.
 pub(super) async fn ack(call: &Call) -> Result<Response, Refused> {
     let header = AckMessage::decode(&call.ext()?)?;
     let results = pop::ack(call.backend.pop_context(), &[(&header.consumer_group, handle(call, &header)?)]).await?;
@@ -132,7 +134,7 @@ pub(super) async fn ack(call: &Call) -> Result<Response, Refused> {
     })
 }
 
-/// 200151
+/// BATCH_ACK_MESSAGE (200151): acknowledges several POP messages.
 pub(super) async fn ack_batch(call: &Call) -> Result<Response, Refused> {
     let BatchAckBody { acks, .. } =
         if call.command.body.is_empty() { BatchAckBody::default() } else { from_slice(&call.command.body)? };
@@ -159,7 +161,8 @@ pub(super) async fn ack_batch(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 200053. A broker that forwards gRPC calls also uses it for what the protocol has no request for.
+/// CHANGE_MESSAGE_INVISIBLETIME (200053): changes how long a POP message stays hidden. A broker that forwards gRPC
+/// calls also uses it to renew a lease, release an undelivered message, or dead-letter one.
 pub(super) async fn change(call: &Call) -> Result<Response, Refused> {
     let header = AckMessage::decode(&call.ext()?)?;
     let hidden_ms = header.invisible_time.ok_or_else(|| "the field invisibleTime is missing".to_owned())?;
@@ -198,7 +201,7 @@ pub(super) async fn change(call: &Call) -> Result<Response, Refused> {
     }))
 }
 
-/// Checks in RocketMQ's order.
+/// Validates the request's receipt handle. The checks are in the same order as RocketMQ's.
 fn handle(
     call: &Call,
     AckMessage { consumer_group, topic, queue_id, extra_info, offset, .. }: &AckMessage<'_>,
@@ -241,7 +244,7 @@ fn illegal(what: impl Into<String>) -> Refused {
     Refused(Response::error(response::MESSAGE_ILLEGAL, what))
 }
 
-/// A receive of all messages, for the requests that lease nothing.
+/// An unfiltered receive request, for peeks and notifications, which lease nothing.
 fn unleased<'a>(header: &'a PopQueue<'a>) -> ReceiveRequest<'a> {
     ReceiveRequest {
         group: &header.consumer_group,
@@ -258,7 +261,7 @@ fn unleased<'a>(header: &'a PopQueue<'a>) -> ReceiveRequest<'a> {
     }
 }
 
-/// 200052
+/// PEEK_MESSAGE (200052): returns a group's next messages without leasing them.
 pub(super) async fn peek(call: &Call) -> Result<Response, Refused> {
     let header = PopQueue::decode(&call.ext()?)?;
     let (records, rest) = pop::peek(call.backend.pop_context(), &call.lane, &unleased(&header)).await?;
@@ -270,7 +273,7 @@ pub(super) async fn peek(call: &Call) -> Result<Response, Refused> {
     Ok(response.with_ext(&fields))
 }
 
-/// 200054
+/// NOTIFICATION (200054): a long poll that reports whether messages are available, without leasing them.
 pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
     let header = PopQueue::decode(&call.ext()?)?;
     let wanted = ReceiveRequest { from_first: call.command.ext(INIT_MODE) != Some("1"), ..unleased(&header) };
@@ -290,7 +293,7 @@ pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success().with("hasMsg", has_messages.to_string()).with("pollingFull", is_full.to_string()))
 }
 
-/// 200055
+/// POLLING_INFO (200055): returns the number of a group's POP long polls that wait on a queue.
 pub(super) fn polling_info(call: &Call) -> Result<Response, Refused> {
     let PopQueue { consumer_group, topic, queue_id, .. } = PopQueue::decode(&call.ext()?)?;
     let tables = &call.backend.tables;

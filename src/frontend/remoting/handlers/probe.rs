@@ -13,10 +13,10 @@ use crate::net::tls::is_about_certificate;
 use crate::proto::body::peers::{PeerRefusal, PeerReport, OF_MASTER, REPORT};
 use crate::proto::remoting::{response, Response};
 
-/// By the other server's address.
+/// The outcome of each probe, by server address.
 type Exchanges = BTreeMap<String, Exchange>;
 
-/// 70042.
+/// PROBE_PEERS (70042): probes the other servers, and reports the results.
 pub(super) async fn peers(call: &Call) -> Response {
     let node = &call.backend.node;
     match call.command.ext(REPORT) {
@@ -75,7 +75,7 @@ async fn exchanges(node: &Node) -> Exchanges {
     addresses.into_iter().zip(outcomes).collect()
 }
 
-/// A server that is down or slow is none of them.
+/// The servers that reject this broker's certificate or credentials. A server that is down or slow is not listed.
 fn refusals(node: &Node, exchanges: &Exchanges) -> Vec<PeerRefusal> {
     if node.env.identity.is_none() {
         return Vec::new();

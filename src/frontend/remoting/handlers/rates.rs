@@ -4,7 +4,7 @@ use super::{json, Call, Refused};
 use crate::proto::body::from_slice;
 use crate::proto::remoting::Response;
 
-/// 70051
+/// SHARE_RATES (70051): takes another broker's demand for each consumer group's rate, and responds with this broker's.
 pub fn share(call: &Call) -> Result<Response, Refused> {
     Ok(json(&call.backend.tables.throttles.on_demands(from_slice(&call.command.body)?)))
 }

@@ -21,7 +21,7 @@ use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
 use crate::proto::remoting::request::*;
 use crate::proto::remoting::{own_request, requests as header, response, Response};
 
-/// Records the request while `serve` runs.
+/// Runs `serve`, and adds the request with its outcome to the record of changes.
 pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Response, Refused>>) -> Response {
     // The handler refuses a request that cannot be read.
     let subjects = subjects(call).unwrap_or_default();
@@ -56,7 +56,8 @@ pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Respo
     }
 }
 
-/// Before a reset or a clone: where the group stands in the queues without an offset, so that an undo can go back there.
+/// The group's effective positions in queues without a stored offset. They are recorded before a reset or a clone, so
+/// that an undo can restore them.
 async fn unstored_offsets(call: &Call, subjects: &[Subject]) -> BTreeMap<String, Vec<(i32, i64)>> {
     let mut unstored = BTreeMap::new();
     if ![INVOKE_BROKER_TO_RESET_OFFSET, CLONE_GROUP_OFFSET].contains(&call.command.code) {
@@ -72,7 +73,7 @@ async fn unstored_offsets(call: &Call, subjects: &[Subject]) -> BTreeMap<String,
     unstored
 }
 
-/// It decodes a request with the types that its handler uses, so both see the same names.
+/// What a request changes. The request is decoded with the types that its handler uses, so both see the same names.
 fn subjects(call: &Call) -> Result<Vec<Subject>, Refused> {
     let ext = &call.ext()?;
     let body = &call.command.body;
@@ -154,7 +155,8 @@ fn subjects(call: &Call) -> Result<Vec<Subject>, Refused> {
     })
 }
 
-/// 70040. Without `Get` on the cluster, a user sees its own changes, and those of what it may change.
+/// GET_CHANGES (70040): lists the recorded changes. Without `Get` on the cluster, a user sees only its own changes, and
+/// those of topics and groups that it may update.
 pub(super) fn list(call: &Call) -> Result<Response, Refused> {
     let query: ChangeQuery = serde_json::from_slice(&call.command.body).map_err(|error| error.to_string())?;
     let sees_all = call.may(&Need::cluster(Actions::GET));

@@ -10,10 +10,10 @@ use crate::proto::message::ids;
 use crate::proto::remoting::requests::{ConsumeMessageDirectly, GetConsumerRunningInfo};
 use crate::proto::remoting::{request, response, version, Command, Response};
 
-/// How long a client may take for its answer.
+/// How long a client may take to respond.
 const LIMIT: Duration = Duration::from_secs(10);
 
-/// 307
+/// GET_CONSUMER_RUNNING_INFO (307): fetches a consumer's running state.
 pub async fn running_info(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetConsumerRunningInfo::decode(&ext)?;
@@ -22,7 +22,8 @@ pub async fn running_info(call: &Call) -> Result<Response, Refused> {
     relay(call, &header.consumer_group, &header.client_id, command).await
 }
 
-/// 309. The client gets the message's record with the request.
+/// CONSUME_MESSAGE_DIRECTLY (309): has a consumer process one message. The broker attaches the message's record to the
+/// request.
 pub async fn consume_directly(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = ConsumeMessageDirectly::decode(&ext)?;
@@ -45,7 +46,7 @@ pub async fn consume_directly(call: &Call) -> Result<Response, Refused> {
     relay(call, &header.consumer_group, header.client_id.as_deref().unwrap_or_default(), command).await
 }
 
-/// The client's answer as it is.
+/// Sends `command` to a consumer, and returns its response unchanged.
 async fn relay(call: &Call, group: &str, client: &str, mut command: Command) -> Result<Response, Refused> {
     command.remove_signature();
     command.remove_caller();

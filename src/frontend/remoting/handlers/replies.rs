@@ -1,4 +1,4 @@
-//! Replies of request-reply: pushed to the client that asked, and stored.
+//! Request-reply messaging: pushes a reply to the requesting client, and stores it.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -19,10 +19,11 @@ use crate::proto::remoting::requests::{PushReplyMessage, SendHeader, SendRespons
 use crate::proto::remoting::{request, response, Command, Response};
 use crate::store::AppendBatch;
 
-/// How long the client that asked may take to confirm.
+/// How long the requesting client may take to confirm a reply.
 const PUSH_LIMIT: Duration = Duration::from_secs(10);
 
-/// 324 and 325. A reply whose requester is not here is stored all the same; the one who replied is told.
+/// SEND_REPLY_MESSAGE (324) and its V2 (325): delivers a reply. If the requester is not connected, the reply is still
+/// stored, and its sender gets an error.
 pub async fn reply(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = SendHeader::decode(call.command.code, &ext)?;
@@ -103,7 +104,7 @@ fn encode(
     Ok((batch, plan.reply_queue_id))
 }
 
-/// 326: hands the reply to the client that waits for it. The error says why it did not get it.
+/// Pushes the reply to the requesting client (request 326). The error says why it was not delivered.
 async fn push(call: &Call, header: &SendHeader<'_>, text: &str) -> Result<(), String> {
     let backend = &call.backend;
     let Some(client) = properties::find(text, properties::REPLY_TO_CLIENT) else {

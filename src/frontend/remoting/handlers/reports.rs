@@ -14,10 +14,11 @@ use crate::proto::message::names::dlq_topic;
 use crate::proto::remoting::requests::{GetGroupReport, GetGroupSummaries, GetTopicReports, NameRange};
 use crate::proto::remoting::Response;
 
-/// About what a row takes, for the size of a page.
+/// Approximate size of a row, for sizing a page.
 const ROW_BYTES: usize = 512;
 
-/// The page that was asked for. `names` are sorted, and `row` gives `None` for what the caller may not see.
+/// Responds with the requested page of rows. `names` are sorted, and `row` returns `None` for what the caller may not
+/// see.
 fn rows<T: serde::Serialize>(
     call: &Call,
     names: &[Arc<str>],
@@ -32,7 +33,7 @@ fn rows<T: serde::Serialize>(
             Some(row) => rows.push(row),
             None => is_partial = true,
         }
-        // The key of the next page is a name that the caller has got.
+        // A page ends on a row that the caller may see, so its key reveals no other name.
         if rows.len() > bytes / ROW_BYTES && at + 1 < rest.len() {
             return Ok(page((Rows { rows, is_partial }, Some(name.to_string()))));
         }
@@ -40,7 +41,7 @@ fn rows<T: serde::Serialize>(
     Ok(page((Rows { rows, is_partial }, None)))
 }
 
-/// 70033
+/// GET_GROUP_SUMMARIES (70033): returns a summary of each consumer group, or the samples of the last hour.
 pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetGroupSummaries::decode(&ext)?;
@@ -58,7 +59,8 @@ pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
     rows(call, &names, |group| Ok(call.may(&Need::group(group, Actions::WATCH)).then(|| summary(group))))
 }
 
-/// `Get` on the cluster shows the broker's rates, and so the traffic of all topics.
+/// The last hour's samples that the caller may see. `Get` on the cluster shows the broker's rates, and so the traffic
+/// of all topics.
 fn visible_samples(call: &Call, wanted: &GetGroupSummaries<'_>) -> Vec<MinuteSample> {
     let backend = &call.backend;
     let sees_all_traffic = call.may(&Need::cluster(Actions::GET));
@@ -72,7 +74,7 @@ fn visible_samples(call: &Call, wanted: &GetGroupSummaries<'_>) -> Vec<MinuteSam
     }
 }
 
-/// 70034
+/// GET_GROUP_REPORT (70034): returns a detailed report on one consumer group.
 pub fn group_report(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetGroupReport::decode(&ext)?;
@@ -85,7 +87,7 @@ pub fn group_report(call: &Call) -> Result<Response, Refused> {
         report.start = call.backend.starts().known(&header.group, topic);
         report.clock_ms = Some(call.backend.node.wall().0);
     }
-    // A client that has named no group may be another team's.
+    // A failed login that named no group may come from another team's client.
     let own_name = call.ticket.as_ref().and_then(|ticket| ticket.caller.name());
     let sees_all = call.may(&Need::cluster(Actions::GET));
     report.failed_login.take_if(|login| !login.names_group && !sees_all && login.user.as_deref() != own_name);
@@ -100,7 +102,7 @@ pub fn group_report(call: &Call) -> Result<Response, Refused> {
     Ok(json(&report))
 }
 
-/// 70035
+/// GET_TOPIC_REPORTS (70035): returns the settings, and optionally the statistics, of one topic or of all.
 pub async fn topic_reports(call: Call) -> Result<Response, Refused> {
     let wants_waiting = GetTopicReports::decode(&call.ext()?)?.with_waiting == Some(true);
     let deletions = if wants_waiting { Some(call.backend.log.store.deletions().await) } else { None };
@@ -109,7 +111,7 @@ pub async fn topic_reports(call: Call) -> Result<Response, Refused> {
     lane.run_for_response(move || topic_rows(&call, deletions.as_ref()), size).await
 }
 
-/// With `deletions`, the rows count the waiting messages.
+/// Builds the rows of a topic report. With `deletions`, they also count the waiting messages.
 fn topic_rows(call: &Call, deletions: Option<&Deletions>) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let backend = &call.backend;
@@ -119,7 +121,7 @@ fn topic_rows(call: &Call, deletions: Option<&Deletions>) -> Result<Response, Re
         None => backend.tables.topics().iter().map(|topic| Arc::clone(topic.name())).collect(),
     };
     let count = |deletions| backend.waiting.count(backend.group_reporter(), &backend.half_messages, deletions);
-    // A list is of use also if the waiting messages cannot be read.
+    // The list is useful even if the waiting messages cannot be read.
     let waiting = deletions.and_then(|deletions| count(deletions).ok());
     let uses = Actions::WATCH | Actions::PUB;
     let lists_all = call.may(&Need::every(Kind::Topic, Actions::LIST));
@@ -134,7 +136,8 @@ fn topic_rows(call: &Call, deletions: Option<&Deletions>) -> Result<Response, Re
     })
 }
 
-/// 70041. Without `Get` on the cluster, a user sees its own row.
+/// GET_USAGE (70041): returns the usage of each user or address. Without `Get` on the cluster, a user sees only its own
+/// row.
 pub fn usage(call: &Call) -> Result<Response, Refused> {
     let is_partial = !call.may(&Need::cluster(Actions::GET));
     let own_name = call.ticket.as_ref().and_then(|ticket| ticket.caller.name());

@@ -24,12 +24,12 @@ use crate::proto::remoting::requests::{
 };
 use crate::proto::remoting::{request, response, Command, Language, Response};
 
-/// How long a member may take to tell its offsets.
+/// How long a member may take to report its offsets.
 const STATUS_LIMIT: Duration = Duration::from_secs(5);
-/// A member that has not pulled so long after a skip is taken to have a full cache.
+/// A member that has not pulled within this time after a skip is assumed to have a full cache.
 const NEXT_PULL_LIMIT: Duration = Duration::from_secs(1);
 
-/// 222
+/// INVOKE_BROKER_TO_RESET_OFFSET (222): resets a consumer group's offsets in a topic.
 pub async fn reset(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = ResetOffset::decode(&ext)?;
@@ -55,7 +55,7 @@ pub async fn reset(call: &Call) -> Result<Response, Refused> {
     Ok(json(&body))
 }
 
-/// 314
+/// CLONE_GROUP_OFFSET (314): copies one consumer group's offsets to another.
 pub async fn clone_offsets(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = CloneGroupOffset::decode(&ext)?;
@@ -67,7 +67,7 @@ pub async fn clone_offsets(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 70050
+/// SKIP_MESSAGE (70050): moves a consumer group past one message.
 pub async fn skip(call: &Call) -> Result<Response, Refused> {
     let SkipMessage { group, topic, queue_id, offset, position } = SkipMessage::decode(&call.ext()?)?;
     let request = Skip { group: group.into(), queue: QueueKey::new(&*topic, queue_id), offset, position };
@@ -86,8 +86,10 @@ pub async fn skip(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success().with(SKIPPED, is_skipped.to_string()))
 }
 
-/// A push consumer learns of a reset from its next pull, but stops pulling a queue once its cache is full behind a stuck
-/// message. The request that tells it is not sent at once, because Java then suspends all of its queues for 10 s.
+/// Sends the reset to the queue's owner, unless it pulls soon.
+///
+/// A push consumer learns of a reset from its next pull, but stops pulling a queue once its cache is full behind a
+/// stuck message. The reset is not sent at once, because Java's client then suspends all of its queues for 10 s.
 async fn tell_unless_it_pulls(backend: &Backend, Skip { group, queue, .. }: &Skip, owner: &str) {
     backend.node.env.clock.sleep(NEXT_PULL_LIMIT).await;
     let target = backend.tables.offsets().untold_reset(group, (&queue.topic, queue.queue_id));
@@ -97,7 +99,7 @@ async fn tell_unless_it_pulls(backend: &Backend, Skip { group, queue, .. }: &Ski
     }
 }
 
-/// Tells the members to move, as brokers before 5.2 do.
+/// Sends the new offsets to the group's members, as brokers before 5.2 do.
 fn tell_members(backend: &Backend, header: &ResetOffset<'_>, body: &ResetOffsetBody) -> Result<(), BrokerError> {
     let group = &*header.group;
     let name = &*header.topic;
@@ -117,7 +119,7 @@ fn send_reset(members: Vec<Member>, (group, topic): (&str, &str), timestamp: i64
             topic: topic.into(),
             group: group.into(),
             timestamp,
-            // The C++ client takes only numbers for true; the offsets in the body say it all.
+            // The C++ client parses only a number as true. The flag is not needed, since the body has the offsets.
             is_force: false,
             queue_id: -1,
         });
@@ -162,7 +164,8 @@ fn members(backend: &Backend, group: &str, client: Option<&str>) -> Vec<Member> 
         .collect()
 }
 
-/// 223: asks the members where they are (221) and puts their answers together. One that does not answer is left out.
+/// INVOKE_BROKER_TO_GET_CONSUMER_STATUS (223): collects the members' current offsets with request 221. A member that
+/// does not respond is left out.
 pub async fn consumer_status(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetConsumerStatus::decode(&ext)?;

@@ -31,8 +31,8 @@ pub(super) async fn of_receiver(call: &Call, header: &PopMessage<'_>) -> Option<
     Some(tables.clients().consumers.retry_limits.note(connection, group, told, node.now()))
 }
 
-/// After a reconnection, a receive can come before the heartbeat. Then only the request's shape tells its client from
-/// a proxy or a simple consumer.
+/// Whether a receive comes from Java's push consumer. After a reconnection it can precede the heartbeat; then only its
+/// fields distinguish that client from a proxy or a simple consumer.
 fn is_java_push_consumer(call: &Call, header: &PopMessage<'_>) -> bool {
     let has_shape =
         call.command.language == Language::Java && header.born_time > 0 && !header.order && header.attempt_id.is_none();

@@ -28,7 +28,8 @@ use crate::proto::remoting::requests::{
 use crate::proto::remoting::{request, Response};
 use crate::store::parked;
 
-/// 70001. Answered when something has changed that the slave does not have.
+/// WAIT_METADATA_CHANGE (70001): a slave's long poll, which returns when the master's tables or replica group have
+/// changed.
 pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
     let question = MetadataMarks::decode(&call.ext()?)?;
     let seen = marks(&question);
@@ -39,7 +40,7 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
     }
     let asked = backend.node.now();
     loop {
-        // Registered before the tables are looked at: whatever changes from then on wakes.
+        // Register for the notification before reading the tables, so that no change is missed.
         let changed = backend.replication.metadata_changed.notified();
         pin_mut!(changed);
         changed.as_mut().enable();
@@ -67,7 +68,7 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
     }
 }
 
-/// Brings a master's group up to date; its other slaves hear of a new one at once.
+/// Adds a slave to the master's replica group. The other slaves learn of it at once.
 async fn remember_slave(backend: &Backend, id: u64) {
     let nodes_needed = backend.replication.ha.quorum().needed();
     let state_version = backend.tables.topics().version().state_version;
@@ -79,12 +80,13 @@ async fn remember_slave(backend: &Backend, id: u64) {
     backend.replication.change_group(change).await;
 }
 
-/// 70002
+/// GET_KEPT_OFFSETS (70002): returns a page of the offsets that groups committed at this slave while the master was
+/// down, and how far its log is confirmed.
 pub fn kept_offsets(call: &Call) -> Result<Response, Refused> {
     let backend = &call.backend;
     let (after, bytes) = asked(call)?.unwrap_or((None, usize::MAX));
     let kept = backend.tables.offsets().kept(after.as_deref(), bytes, backend.node.now());
-    // What the master has confirmed may still wait for a sync here.
+    // Records that the master has confirmed may still await an fsync here.
     let told = backend.replication.ha.status().master_confirmed.min(backend.log.store.end().0);
     let answer = KeptOffsetsResponse {
         confirmed: backend.log.store.confirmed().0.max(told) as i64,
@@ -94,7 +96,7 @@ pub fn kept_offsets(call: &Call) -> Result<Response, Refused> {
     Ok(page(kept).with_ext(&answer))
 }
 
-/// 70005
+/// GET_DELETED_TOPICS (70005): lists the deleted topics, each with the log position of its deletion.
 pub async fn deleted_topics(call: &Call) -> Result<Response, Refused> {
     let backend = &call.backend;
     if backend.node.role.is_slave() {
@@ -107,14 +109,14 @@ pub async fn deleted_topics(call: &Call) -> Result<Response, Refused> {
     Ok(page((DeletedTopics { deleted, epoch }, next)))
 }
 
-/// 70009
+/// GET_EXPIRED_QUEUES (70009): lists the next offset of each queue whose messages have expired.
 pub fn expired_queues(call: &Call) -> Result<Response, Refused> {
     let mut expired = call.backend.log.store.expired_queues();
     let next = keep_page(call, &mut expired.next)?;
     Ok(page((expired, next)))
 }
 
-/// 70003
+/// PROMOTE_BROKER (70003): promotes this slave to master.
 pub async fn promote(call: &Call) -> Result<Response, Refused> {
     let header = PromoteBroker::decode(&call.ext()?)?;
     let promoted = call.backend.role.promote(header.despite_master, header.despite_others).await?;
@@ -122,7 +124,7 @@ pub async fn promote(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success().with_ext(&answer))
 }
 
-/// 70004
+/// LEAVE_MASTER (70004): makes this slave stop following its master. Returns its log's end and epochs.
 pub async fn leave_master(call: &Call) -> Result<Response, Refused> {
     let backend = &call.backend;
     let known = call.command.ext(KNOWN_STATE_VERSION).and_then(|version| version.parse().ok());
@@ -135,7 +137,7 @@ pub async fn leave_master(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success().with_ext(&answer).with_body(backend.replication.ha.epochs().encode()))
 }
 
-/// 70006
+/// GET_STANDING (70006): returns this broker's role, log end and state version.
 pub fn standing(call: &Call) -> Response {
     let backend = &call.backend;
     let echo = peers::echo(&call.command.body).unwrap_or_default();
@@ -145,13 +147,14 @@ pub fn standing(call: &Call) -> Response {
         end: backend.log.store.end().0 as i64,
         state_version: match backend.node.role.takes_writes() {
             true => backend.tables.topics().version().state_version,
-            // Not that of its tables, which a promotion that came to nothing has raised as well.
+            // Not the version of the slave's tables, which an abandoned promotion also raises.
             false => backend.replication.group.get().state_version,
         },
     })
 }
 
-/// 70007. Success says that this broker takes no messages. What is under way here already may still be answered.
+/// SUPERSEDE (70007): tells this broker that a newer master replaces it. Success means that it accepts no more
+/// messages. Sends that are already in progress may still get a response.
 pub async fn supersede(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let by = Supersede::decode(&ext)?;
@@ -165,7 +168,8 @@ pub async fn supersede(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 906, as a slave asks it of its master. Who its master is a slave learns from the NameServers, not from this request.
+/// EXCHANGE_BROKER_HA_INFO (906): returns this master's replication address to a slave. The opposite direction is not
+/// supported: a slave learns of its master from the NameServers.
 pub fn ha_info(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let asked = ExchangeBrokerHaInfo::decode(&ext)?;
@@ -180,7 +184,7 @@ pub fn ha_info(call: &Call) -> Result<Response, Refused> {
     }))
 }
 
-/// 907
+/// GET_BROKER_HA_STATUS (907): reports the state of replication, with each slave's lag.
 pub fn ha_status(call: &Call) -> Response {
     let status = call.backend.replication.ha.status();
     let slaves = status.slaves.iter().map(|slave| HaConnectionRuntimeInfo {

@@ -18,11 +18,11 @@ use crate::proto::remoting::requests::{
 };
 use crate::proto::remoting::{response, version, Response};
 
-/// 26
+/// GET_BROKER_CONFIG (26): returns the broker's settings as properties.
 pub fn config(call: &Call) -> Result<Response, Refused> {
     let version = call.backend.tables.topics().version();
     let mut settings = call.backend.node.settings().stored.clone();
-    // A slave may have taken its master's since the start.
+    // A slave may have adopted its master's segment size since it started.
     settings.config.mapped_file_size_commit_log = call.backend.log.store.segment_size();
     let mut response = settings_response(&settings, &version);
     let group = call.backend.node.member().and_then(|member| member.group());
@@ -40,7 +40,7 @@ pub(crate) fn settings_response(settings: &BrokerSettings, version: &DataVersion
     Response::success().with_ext(&version).with_body(settings.to_properties())
 }
 
-/// 28
+/// GET_BROKER_RUNTIME_INFO (28): returns the broker's runtime information as key-value pairs.
 pub fn runtime(call: &Call) -> Result<Response, Refused> {
     let status = call.backend.status();
     let mut table = status.runtime_info();
@@ -56,7 +56,7 @@ pub(crate) fn runtime_response(mut table: BTreeMap<String, String>) -> Response 
     json(&KvTable { table })
 }
 
-/// 202
+/// GET_TOPIC_STATS_INFO (202): returns the offset range of each queue of a topic.
 pub fn topic_stats(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetTopicStatsInfo::decode(&ext)?;
@@ -72,27 +72,27 @@ pub fn topic_stats(call: &Call) -> Result<Response, Refused> {
     )?))
 }
 
-/// 203
+/// GET_CONSUMER_CONNECTION_LIST (203): lists a consumer group's connections.
 pub fn consumer_connections(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetConsumerConnectionList::decode(&ext)?;
     Ok(json(&clients::consumer_connections(&header.consumer_group, &call.backend.tables.clients())?))
 }
 
-/// 204
+/// GET_PRODUCER_CONNECTION_LIST (204): lists a producer group's connections.
 pub fn producer_connections(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetProducerConnectionList::decode(&ext)?;
     Ok(json(&clients::producer_connections(&header.producer_group, &call.backend.tables.clients())?))
 }
 
-/// 328
+/// GET_ALL_PRODUCER_INFO (328): lists all connected producers.
 pub fn all_producers(call: &Call) -> Result<Response, Refused> {
     let backend = &call.backend;
     Ok(json(&clients::all_producers(&backend.tables.clients(), backend.node.now(), backend.node.wall())))
 }
 
-/// 208
+/// GET_CONSUME_STATS (208): returns a consumer group's progress in each queue.
 pub fn consume_stats(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetConsumeStats::decode(&ext)?;
@@ -103,7 +103,7 @@ pub fn consume_stats(call: &Call) -> Result<Response, Refused> {
     Ok(json(&consumption::consume_stats(broker, &backend.log.store, &backend.node.statistics, &found)?))
 }
 
-/// 317
+/// GET_BROKER_CONSUME_STATS (317): returns the progress of all consumer groups.
 pub fn broker_consume_stats(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetBrokerConsumeStats::decode(&ext)?;
@@ -123,7 +123,7 @@ pub fn broker_consume_stats(call: &Call) -> Result<Response, Refused> {
     )?))
 }
 
-/// 303
+/// QUERY_CONSUME_TIME_SPAN (303): returns a consumer group's progress in a topic as timestamps.
 pub fn consume_time_span(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryConsumeTimeSpan::decode(&ext)?;
@@ -136,14 +136,14 @@ pub fn consume_time_span(call: &Call) -> Result<Response, Refused> {
     Ok(json(&consumption::consume_time_span(broker, &backend.log.store, &found, backend.node.wall())?))
 }
 
-/// 300
+/// QUERY_TOPIC_CONSUME_BY_WHO (300): lists the consumer groups of a topic.
 pub fn groups_of_topic(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryTopicConsumeByWho::decode(&ext)?;
     Ok(json(&topics::all_groups_of_topic(&call.backend.tables, &header.topic)))
 }
 
-/// 343
+/// QUERY_TOPICS_BY_CONSUMER (343): lists the topics in which a consumer group has offsets.
 pub fn topics_of_group(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryTopicsByConsumer::decode(&ext)?;
@@ -154,7 +154,7 @@ pub fn topics_of_group(call: &Call) -> Result<Response, Refused> {
     )))
 }
 
-/// 345
+/// QUERY_SUBSCRIPTION_BY_CONSUMER (345): returns a consumer group's subscription to a topic.
 pub fn subscription(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QuerySubscriptionByConsumer::decode(&ext)?;
@@ -162,12 +162,12 @@ pub fn subscription(call: &Call) -> Result<Response, Refused> {
     Ok(json(&clients::subscription(&header.group, &topic, &call.backend.tables.clients())))
 }
 
-/// 305
+/// GET_SYSTEM_TOPIC_LIST_FROM_BROKER (305): lists the system topics.
 pub fn system_topics(call: &Call) -> Result<Response, Refused> {
     Ok(json(&topics::system_topics(&call.backend.tables.topics())))
 }
 
-/// 308
+/// QUERY_CORRECTION_OFFSET (308): compares one consumer group's offsets in a topic with those of the other groups.
 pub fn correction_offsets(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryCorrectionOffset::decode(&ext)?;
@@ -182,7 +182,7 @@ pub fn correction_offsets(call: &Call) -> Result<Response, Refused> {
     )))
 }
 
-/// 315
+/// VIEW_BROKER_STATS_DATA (315): returns one statistic, by name and key.
 pub fn stats(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = ViewBrokerStatsData::decode(&ext)?;
@@ -197,7 +197,7 @@ pub(crate) fn stats_response(name: &str, key: &str, cluster: &str, statistics: &
     }
 }
 
-/// 321
+/// QUERY_CONSUME_QUEUE (321): returns entries of a consume queue.
 pub fn queue_entries(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryConsumeQueue::decode(&ext)?;

@@ -9,21 +9,21 @@ use crate::proto::body::from_slice;
 use crate::proto::pages::PAGE_BYTES;
 use crate::proto::remoting::Response;
 
-/// 70030
+/// WAIT_TABLE_CHANGE (70030): a slave's long poll for changes of the master's tables.
 pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
     let Backend { node, log, tables, replication, .. } = &*call.backend;
     let question: TableChangeRequest = from_slice(&call.command.body)?;
     Ok(json(&stamps::news((node, log, tables, replication), &question, || call.connection.is_closed()).await?))
 }
 
-/// 70031
+/// GET_QUEUE_LOCKS (70031): returns a page of the queue locks.
 pub fn locks(call: &Call) -> Result<Response, Refused> {
     let (after, bytes) = asked(call)?.unwrap_or((None, PAGE_BYTES));
     let locks = call.backend.tables.locks().page(after.as_deref(), bytes, call.backend.node.now());
     Ok(page(locks))
 }
 
-/// 70032
+/// CHECK_MASTER (70032): checks that this broker is the master of the given epoch.
 pub fn check_master(call: &Call) -> Result<Response, Refused> {
     let Backend { node, log, replication, .. } = &*call.backend;
     let epoch = call.command.ext("epoch").and_then(|epoch| epoch.parse().ok());

@@ -10,7 +10,7 @@ use crate::proto::remoting::Response;
 use crate::proto::tier::TierOrder;
 use crate::store::tier::Origin;
 
-/// 70037
+/// GET_TIER_STATUS (70037): returns the status of object storage and of its jobs.
 pub fn status(call: &Call) -> Response {
     let mut status = call.backend.log.tier.get().map(|tier| tier.status()).unwrap_or_default();
     // The report is as old as the last round, and a request may have changed the setting since.
@@ -20,7 +20,7 @@ pub fn status(call: &Call) -> Response {
     json(&status)
 }
 
-/// 70038
+/// ORDER_TIER (70038): starts an object storage job, such as a flush, a check or a take-over.
 pub fn order(call: &Call) -> Result<Response, Refused> {
     let backend = &call.backend;
     let order = from_slice(&call.command.body)?;

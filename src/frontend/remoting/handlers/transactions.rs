@@ -9,7 +9,8 @@ use crate::proto::message::{ids, sys_flag};
 use crate::proto::remoting::requests::{EndTransaction, ResumeCheckHalfMessage};
 use crate::proto::remoting::{response, Response};
 
-/// 37. Clients send it one-way; it is answered if somebody waits for an answer.
+/// END_TRANSACTION (37): commits or rolls back a transaction. Clients usually send it one-way; otherwise it gets a
+/// response.
 pub async fn end(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = EndTransaction::decode(&ext)?;
@@ -29,7 +30,8 @@ pub async fn end(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 323. The message is named by where it lies in the topic for what is given up.
+/// RESUME_CHECK_HALF_MESSAGE (323): resumes the back-checks of a transaction that was given up. The message id names
+/// its position in the topic of given-up transactions.
 pub async fn resume(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = ResumeCheckHalfMessage::decode(&ext)?;
@@ -39,7 +41,7 @@ pub async fn resume(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 70008
+/// GET_RESUMED_TRANSACTIONS (70008): lists the log positions of the given-up transactions that were resumed.
 pub fn all_resumed(call: &Call) -> Result<Response, Refused> {
     let positions = resumed(&call.backend.log).map_err(|error| store_failure(&error))?;
     Ok(json(&positions))

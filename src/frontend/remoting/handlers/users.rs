@@ -33,7 +33,8 @@ impl From<ChangeError> for Refused {
 
 type Change = Box<dyn FnOnce(&mut Table) -> Result<(), ChangeError> + Send>;
 
-/// 3001 to 3003, 3006 to 3008, and 70012. The remark of a success names the slaves that lack the change.
+/// Creates, updates or deletes a user (3001 to 3003) or an ACL (3006 to 3008), or rotates a secret (70012). The remark
+/// of a success names the slaves that lack the change.
 pub async fn change(call: &Call) -> Result<Response, Refused> {
     let Backend { node, replication, .. } = &*call.backend;
     if !node.role.takes_writes() && node.access.has_members() && !node.access.is_from_file() {
@@ -60,12 +61,13 @@ pub async fn change(call: &Call) -> Result<Response, Refused> {
     Ok(Response { remark, ..Response::success() })
 }
 
-/// 70036. Secrets travel only between the two brokers, encrypted with the inner credentials.
+/// COPY_USERS (70036): copies users from another broker. Secrets travel only between the two brokers, encrypted with
+/// the inner credentials.
 pub async fn copy(call: &Call) -> Result<Response, Refused> {
     let Backend { node, replication, routes, .. } = &*call.backend;
     let UserCopy { from, users } = from_slice(&call.command.body)?;
     let caller = call.ticket.as_ref().map_or_else(|| Caller::trusted(call.peer), |ticket| ticket.caller.clone());
-    // Also where authorization is off.
+    // This check applies even if authorization is off.
     if !caller.is_super() {
         return Err(ChangeError::NeedsSuper.into());
     }
@@ -76,7 +78,7 @@ pub async fn copy(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// 70022: the slave's side of [`users_repeat`].
+/// REPEAT_ACCESS_CHANGE (70022): applies at a slave a change of users that its master replays. See [`users_repeat`].
 pub async fn repeated_change(call: &Call) -> Result<Response, Refused> {
     let Backend { node, replication, .. } = &*call.backend;
     let code = call.command.ext(users_repeat::CODE).and_then(|code| code.parse().ok()).filter(|it| changes_users(*it));
@@ -90,7 +92,7 @@ pub async fn repeated_change(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success())
 }
 
-/// What a request with this `code` is to change, in words without secrets, and the change.
+/// Decodes a change of users or ACLs. Returns a description without secrets, and the change.
 fn decode_change(call: &Call, code: i32, by_super: bool) -> Result<(String, Change), Refused> {
     match code {
         request::AUTH_CREATE_ACL | request::AUTH_UPDATE_ACL | request::AUTH_DELETE_ACL => policy_change(call, code),
@@ -149,7 +151,8 @@ fn policy_change(call: &Call, code: i32) -> Result<(String, Change), Refused> {
     Ok((what, Box::new(move |table| table.put_entries(&name, entries))))
 }
 
-/// Apache's tools send a change to every broker. The master checks the caller's signature and rights again.
+/// Forwards a change to the master, since Apache's tools send it to every broker. The master checks the caller's
+/// signature and rights again.
 pub(super) async fn forward(call: &Call, command: Command, master: &str) -> Result<Response, Refused> {
     let env = &call.backend.node.env;
     let until = env.clock.monotonic() + FORWARD_LIMIT;
@@ -171,7 +174,8 @@ fn users_in_force(call: &Call) -> Arc<Table> {
     Arc::clone(&call.backend.node.access.snapshot().rules.table)
 }
 
-/// 3004. As with all four reads, a success without a body means that there is none.
+/// AUTH_GET_USER (3004): returns one user. For all four reads of users and ACLs, a success without a body means that
+/// nothing was found.
 pub fn user(call: &Call) -> Result<Response, Refused> {
     let access = &call.backend.node.access;
     let ext = call.ext()?;
@@ -187,7 +191,7 @@ pub fn user(call: &Call) -> Result<Response, Refused> {
     Ok(json(&if is_inner && rules.mode.tells_secrets { user.info_with_secret() } else { user.info() }))
 }
 
-/// 3005
+/// AUTH_LIST_USER (3005): lists the users whose names contain the filter.
 pub fn list_users(call: &Call) -> Result<Response, Refused> {
     let filter = ListUsers::decode(&call.ext()?)?.filter.unwrap_or_default().into_owned();
     Ok(list(
@@ -200,7 +204,7 @@ pub fn list_users(call: &Call) -> Result<Response, Refused> {
     ))
 }
 
-/// 3009
+/// AUTH_GET_ACL (3009): returns one user's ACL.
 pub fn acl(call: &Call) -> Result<Response, Refused> {
     let subject = AclRequest::decode(&call.ext()?)?.subject.unwrap_or_default().into_owned();
     let name = subject_user(&subject).map_err(ChangeError::Invalid)?;
@@ -211,7 +215,7 @@ pub fn acl(call: &Call) -> Result<Response, Refused> {
         .map_or_else(Response::success, |acl| json(&acl)))
 }
 
-/// 3010
+/// AUTH_LIST_ACL (3010): lists the ACLs that match the subject and resource filters.
 pub fn list_acls(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let ListAcls { subject_filter, resource_filter } = ListAcls::decode(&ext)?;
@@ -230,7 +234,8 @@ fn list<T: serde::Serialize>(items: Vec<T>) -> Response {
     }
 }
 
-/// 70013. It needs the inner credentials, whatever the settings and the caller's rights say.
+/// WAIT_ACCESS_CHANGE (70013): a slave's long poll for the encrypted user table. It needs the inner credentials,
+/// whatever the settings and the caller's rights.
 pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
     let node = &call.backend.node;
     let ext = call.ext()?;
@@ -274,7 +279,7 @@ pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
     }
 }
 
-/// 70014. NameServers have no users, so they ask a broker about a change that a user has signed.
+/// CHECK_ACCESS (70014): authorizes a signed request for a NameServer, which has no user table.
 pub fn check_access(call: &Call) -> Result<Response, Refused> {
     let access = &call.backend.node.access;
     let peer =

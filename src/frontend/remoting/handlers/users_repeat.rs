@@ -53,7 +53,8 @@ async fn slaves(node: &Node, replication: &Replication) -> (BTreeSet<u64>, BTree
     (others().map(|(id, _)| *id).collect(), others().map(|(id, member)| (member.address.clone(), *id)).collect_map())
 }
 
-/// Not with access control, and not in plain text if the request may have come over TLS.
+/// Whether a change may be replayed at slaves: not with access control, and not in plain text if the request may have
+/// arrived over TLS.
 fn may_leave_the_master(BrokerSettings { security, access, .. }: &BrokerSettings) -> bool {
     let serves_tls = security.mode() == "enforcing" || !security.server_cert_path.is_empty();
     !access.is_on() && (security.client_tls || !serves_tls)

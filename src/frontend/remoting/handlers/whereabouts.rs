@@ -12,7 +12,7 @@ use crate::ops::messages::record_at;
 use crate::proto::remoting::requests::{GetMessageStates, GetWaitingMessages};
 use crate::proto::remoting::Response;
 
-/// 70043
+/// GET_MESSAGE_STATES (70043): finds messages by key or position, and reports their delivery state.
 pub async fn states(call: &Call) -> Result<Response, Refused> {
     let GetMessageStates { topic, key, position } = GetMessageStates::decode(&call.ext()?)?;
     let Backend { node, log, .. } = &*call.backend;
@@ -45,7 +45,7 @@ pub(super) fn may_see_group(call: &Call) -> impl Fn(&str) -> bool + use<> {
     }
 }
 
-/// 70044
+/// GET_WAITING_MESSAGES (70044): returns a page of a topic's messages that wait for later delivery.
 pub async fn waiting(call: &Call) -> Result<Response, Refused> {
     let GetWaitingMessages { topic, after } = GetWaitingMessages::decode(&call.ext()?)?;
     let parse = |(level, offset): (&str, &str)| level.parse().ok().zip(offset.parse().ok());
@@ -55,7 +55,7 @@ pub async fn waiting(call: &Call) -> Result<Response, Refused> {
     Ok(json(&find(call, &topic, move |finder| finder.waiting(from)).await?))
 }
 
-/// Runs `work` where it may wait for the device.
+/// Runs `work` in the connection's lane, where it may block on the disk.
 async fn find<T: Send + 'static>(
     call: &Call,
     topic: &str,

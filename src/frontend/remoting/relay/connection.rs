@@ -24,19 +24,19 @@ use crate::frontend::remoting::service::callers_of;
 use crate::net::{Charge, ConnectionHandle, Output};
 use crate::proto::remoting::{own_request, request, response, version, Head, RawFrame, Response};
 
-/// Bytes of one client's requests that are held or on their way, above which no more are read.
+/// The bytes of one client's held or relayed requests above which no more are read.
 const REQUEST_BYTES_MAX: usize = 4 << 20;
 const REOPENING: &str = "the broker is reopening its store";
 const CUT_OFF: &str = "this broker is cut off from its group";
 const STOPPING: &str = "this broker is stopping and is not the master";
 
-/// Who is at the other end.
+/// The kind of peer on a connection.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Origin {
     Client,
-    /// Another member. Its requests are never relayed again.
+    /// Another member that relays a client. Its requests are never relayed again.
     Relay,
-    /// The same, which gets its requests back from now on.
+    /// A relaying member whose requests are returned to it from now on.
     RelayThatLeaves,
 }
 
@@ -46,20 +46,21 @@ pub(crate) struct MemberConnection {
     peer: SocketAddr,
     origin: Origin,
     standing: Subscriber<Standing>,
-    /// [`MemberService::runs`] when it last looked.
+    /// The value of [`MemberService::runs`] at the last refresh.
     runs_seen: Option<u64>,
     handling: Handling,
-    /// This member is cut off, and a new connection to the service address may lead to one that is not.
+    /// Whether to make the client reconnect: this member is cut off, and the service address may lead to one that is
+    /// not.
     sends_client_on: bool,
     pub(super) local: Local,
-    /// For the requests that are not served here.
+    /// Accounts the connection for requests that are not served here.
     callers: Callers,
     upstream: Upstream,
     held: Held,
     introduction: Introduction,
-    /// The present run has not seen all of the introduction.
+    /// Whether the current run has yet to see the client's [`Introduction`].
     is_unknown_here: bool,
-    /// It has, in this round of the session. Those handlers run before the next round.
+    /// Whether the introduction was replayed in this round of the session. Its handlers run before the next round.
     is_being_introduced: bool,
     has_needed_master: bool,
     /// What the relay has added to [`Output::outstanding`].
@@ -99,7 +100,8 @@ impl MemberConnection {
         self.origin != Origin::Client
     }
 
-    /// Follows a change of run or standing. Each request looks first, so none is served here once the phase has changed.
+    /// Applies a change of run or standing. It runs before each request, so none is served here once the phase has
+    /// changed.
     #[inline]
     fn refresh(&mut self, member: &MemberService, output: &mut Output) {
         let runs = Some(member.runs.load(Ordering::Acquire));
@@ -206,7 +208,7 @@ impl MemberConnection {
         Ok(())
     }
 
-    /// RELAY_OPEN. The error is the response.
+    /// Handles RELAY_OPEN, which makes this connection another member's link. The error is the response to send.
     fn accept_relay(&mut self, member: &MemberService, head: &Head<'_>, frame: &RawFrame<'_>) -> Result<(), Response> {
         let refused = |remark: &str| Response::error(response::SYSTEM_ERROR, remark);
         let service = self.local.service().ok_or_else(|| refused(REOPENING))?;
@@ -229,7 +231,7 @@ impl MemberConnection {
         Ok(())
     }
 
-    /// Takes a request that is not served here now.
+    /// Relays, holds, returns or refuses a request that cannot be served here now.
     fn divert(&mut self, member: &MemberService, head: &Head<'_>, frame: &RawFrame<'_>, out: &mut Vec<u8>) {
         let reply = ReplyTo::new(head, frame);
         let now = member.now();
@@ -250,13 +252,14 @@ impl MemberConnection {
         }
     }
 
-    /// A client that knows GO_AWAY learns in time that the port will close, and that its request had no effect.
+    /// Whether to respond with GO_AWAY, which tells a client that supports it that the port will close and its request
+    /// had no effect.
     fn is_sent_away(&self, member: &MemberService, head: &Head<'_>) -> bool {
         self.is_told_to_leave(member) && head.version > version::V5_3_1 && !head.is_oneway()
     }
 
-    /// The port is about to close. Java's client can miss that, and would wait 30 s for a long poll. So long polls get an
-    /// error, after which it pauses.
+    /// Whether the port is about to close for this client. Java's client can miss the close, and would wait 30 s for a
+    /// long poll. So long polls get an error, after which it pauses.
     fn is_told_to_leave(&self, member: &MemberService) -> bool {
         member.is_stopping.load(Ordering::Relaxed) && !self.is_from_relay()
     }
@@ -297,7 +300,7 @@ impl MemberConnection {
         self.local.answer(cx, output) || progress
     }
 
-    /// Takes the next steps towards whoever is the master.
+    /// Moves the held requests on to the current master, local or remote. Returns whether there was progress.
     fn advance(&mut self, member: &MemberService, cx: &mut Context<'_>, output: &mut Output) -> bool {
         let now = member.now();
         let held_before = self.held.len();
@@ -344,7 +347,7 @@ impl MemberConnection {
         }
     }
 
-    /// Has the present run serve the client's last heartbeat.
+    /// Replays the client's last heartbeat to the current run.
     fn introduce(&mut self, now: Duration, output: &mut Output) {
         for (head, frame) in requests_in(self.introduction.frames(now)) {
             if head.is_oneway() && matches!(head.code, request::HEART_BEAT | request::UNREGISTER_CLIENT) {
@@ -368,7 +371,7 @@ impl MemberConnection {
     }
 
     /// Opens a link if one is needed. An idle client with a heartbeat needs one too, for the master's requests to it.
-    /// The result is the time of the next attempt, if it has to wait.
+    /// Returns the time of the next attempt, if that has to wait.
     fn open_link(&mut self, member: &MemberService, now: Duration) -> Option<Duration> {
         let (Handling::Relay(master), from) = (&self.handling, self.upstream.opens_from()?) else { return None };
         let introduction = self.introduction.frames(now);
@@ -383,7 +386,7 @@ impl MemberConnection {
         None
     }
 
-    /// Has the session woken at `time` or before. `true` if an earlier such time has come.
+    /// Arms the timer to wake the session no later than `time`. Returns `true` if the timer has fired.
     fn poll_timer(&mut self, member: &MemberService, time: Option<Duration>, cx: &mut Context<'_>) -> bool {
         if let Some(time) = time.filter(|time| self.timer.as_ref().is_none_or(|(at, _)| time < at)) {
             self.timer = Some((time, member.env.clock.sleep(time.saturating_sub(member.now()))));

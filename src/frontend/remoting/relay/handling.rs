@@ -15,7 +15,7 @@ pub(crate) struct Master {
     pub epoch: i32,
 }
 
-/// What becomes of requests that need the master.
+/// What a member does with requests that need the master.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Handling {
     Serve,
@@ -24,7 +24,7 @@ pub(crate) enum Handling {
 }
 
 impl Handling {
-    /// Of the member at `own_address`.
+    /// The handling at the member whose address is `own_address`.
     pub(crate) fn of(standing: &Standing, own_address: &str) -> Handling {
         if matches!(standing.phase, Phase::Master | Phase::Manual) {
             return Handling::Serve;
@@ -41,10 +41,10 @@ impl Handling {
     }
 }
 
-/// Who can serve a request.
+/// Which members can serve a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// It is about the member that it was sent to, or unknown.
+    /// The member that received it: the request is about that member, or has an unknown code.
     Own,
     /// Only the master.
     Master,
@@ -68,7 +68,7 @@ impl Kind {
             POP_MESSAGE | PEEK_MESSAGE | NOTIFICATION | POLLING_INFO => Kind::Master,
             POP_LITE_MESSAGE | LITE_SUBSCRIPTION_CTL => Kind::Master,
             ACK_MESSAGE | BATCH_ACK_MESSAGE | CHANGE_MESSAGE_INVISIBLETIME => Kind::Master,
-            // Clients are known where their heartbeats go.
+            // Only the master knows the clients, since it gets their heartbeats.
             GET_CONSUMER_LIST_BY_GROUP | GET_CONSUMER_CONNECTION_LIST | QUERY_SUBSCRIPTION_BY_CONSUMER => Kind::Master,
             GET_PRODUCER_CONNECTION_LIST | GET_ALL_PRODUCER_INFO => Kind::Master,
             GET_CONSUMER_RUNNING_INFO | CONSUME_MESSAGE_DIRECTLY => Kind::Master,
@@ -77,7 +77,7 @@ impl Kind {
             UPDATE_AND_CREATE_SUBSCRIPTIONGROUP | UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST => Kind::Master,
             DELETE_SUBSCRIPTIONGROUP | UPDATE_AND_GET_GROUP_FORBIDDEN | SET_MESSAGE_REQUEST_MODE => Kind::Master,
             DELETE_TOPIC_IN_BROKER_LIST | DELETE_SUBSCRIPTION_GROUP_LIST => Kind::Master,
-            // It creates the group.
+            // This read may create the group.
             GET_SUBSCRIPTIONGROUP_CONFIG => Kind::Master,
             AUTH_CREATE_USER..=AUTH_DELETE_USER | AUTH_CREATE_ACL..=AUTH_DELETE_ACL => Kind::Master,
             own_request::ROTATE_SECRET | own_request::COPY_USERS | own_request::END_MISSES => Kind::Master,

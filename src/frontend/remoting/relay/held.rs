@@ -9,9 +9,9 @@ use crate::net::{Charge, Gauge};
 use crate::proto::body::{from_slice, HeartbeatData};
 use crate::proto::remoting::{frame, request, Command, Head, RawFrame};
 
-/// What a kept request costs besides its frame, about.
+/// Approximate memory of a held request, besides its frame.
 pub(super) const ENTRY_BYTES: usize = 96;
-/// The longest introduction of one client.
+/// The maximum size of one client's [`Introduction`].
 const INTRODUCTION_BYTES_MAX: usize = 1 << 20;
 /// Clients send a heartbeat every 30 s. One that is much older may name groups that its client has left.
 const INTRODUCTION_AGE_MAX: Duration = Duration::from_secs(60);
@@ -35,7 +35,7 @@ pub(crate) fn requests_in(mut bytes: &[u8]) -> impl Iterator<Item = (Head<'_>, R
     })
 }
 
-/// A request that nobody has served.
+/// A request that has not been served yet.
 pub(super) struct Request {
     pub frame: Vec<u8>,
     pub owed: Owed,
@@ -49,7 +49,7 @@ impl Request {
     }
 }
 
-/// Requests in the order of their arrival, each with the time at which it is given up.
+/// The requests that wait for a master, in order of arrival, each with its deadline.
 #[derive(Default)]
 pub(super) struct Held {
     requests: VecDeque<(Request, Duration)>,
@@ -62,7 +62,7 @@ impl Held {
         self.requests.push_back((request, until));
     }
 
-    /// Puts requests that a master has returned before all others.
+    /// Puts the requests that a master has returned at the front of the queue.
     pub(super) fn put_back(&mut self, returned: Vec<Request>, until: Duration) {
         let until = self.first_until().unwrap_or(until);
         for request in returned.into_iter().rev() {
@@ -97,8 +97,8 @@ impl Held {
     }
 }
 
-/// What makes a client known to a new master: its last heartbeat and the goodbyes since, as one-way frames. They keep
-/// the client's signatures.
+/// The frames that register a client at a new master: its last heartbeat and later unregistrations, as one-way
+/// requests. They keep the client's signatures.
 pub(super) struct Introduction {
     frames: Vec<u8>,
     noted: Duration,
@@ -106,17 +106,17 @@ pub(super) struct Introduction {
 }
 
 impl Introduction {
-    /// An empty one, which counts in `memory`.
+    /// Creates an empty introduction, which is charged to `memory`.
     pub(super) fn new(memory: &Arc<Gauge>) -> Introduction {
         Introduction { frames: Vec::new(), noted: Duration::ZERO, charge: memory.charge(0) }
     }
 
-    /// Takes a HEART_BEAT or an UNREGISTER_CLIENT.
+    /// Records a HEART_BEAT or an UNREGISTER_CLIENT.
     pub(super) fn note(&mut self, head: &Head<'_>, frame: &RawFrame<'_>, now: Duration) {
         let mut frames = std::mem::take(&mut self.frames);
         if head.code == request::HEART_BEAT {
             self.noted = now;
-            // Such a heartbeat says that the last full one still holds.
+            // A heartbeat without subscriptions says that the last full one still holds.
             if from_slice(frame.body).is_ok_and(|data: HeartbeatData| data.without_sub) {
                 return self.keep(frames);
             }
@@ -130,13 +130,13 @@ impl Introduction {
         }
     }
 
-    /// Takes the one that a relay has brought.
+    /// Adopts the introduction that a relay has sent with RELAY_OPEN.
     pub(super) fn adopt(&mut self, frames: &[u8], now: Duration) {
         self.noted = now;
         self.keep(frames.to_vec());
     }
 
-    /// Without room the client stays unknown until its next heartbeat.
+    /// Stores `frames` if they fit the memory limits. Otherwise the client stays unknown until its next heartbeat.
     fn keep(&mut self, mut frames: Vec<u8>) {
         self.charge.set(0);
         if frames.len() > INTRODUCTION_BYTES_MAX || self.charge.gauge().is_full() {
@@ -147,7 +147,7 @@ impl Introduction {
         self.frames = frames;
     }
 
-    /// Empty if there is no recent heartbeat.
+    /// The frames to replay; empty if there is no recent heartbeat.
     pub(super) fn frames(&self, now: Duration) -> &[u8] {
         if now.saturating_sub(self.noted) > INTRODUCTION_AGE_MAX {
             &[]

@@ -22,7 +22,8 @@ use crate::proto::remoting::{frame, own_request, response, Command, Head, RawFra
 
 /// The field of RELAY_OPEN that holds the client's `ip:port`.
 pub(super) const CLIENT_ADDRESS: &str = "clientAddr";
-/// The field of RELAY_OPEN that says that the relay responds to a [`PROBE`]. Up to 0.4.0 it would ask its client.
+/// The field of RELAY_OPEN that says that the relay responds to a [`PROBE`] itself. Up to 0.4.0, it passed probes on to
+/// its client.
 pub(super) const TAKES_PROBES: &str = "takesProbes";
 /// Bytes in a client's buffer above which nothing more is fetched for it.
 pub(super) const OUTPUT_BYTES_MAX: usize = 1 << 20;
@@ -31,11 +32,11 @@ pub(super) const OUTPUT_BYTES_MAX: usize = 1 << 20;
 const OPEN_LIMIT: Duration = Duration::from_secs(2);
 /// How long a former master gets to send its last responses, and to return what it has not served.
 const LEAVE_LIMIT: Duration = Duration::from_millis(250);
-/// A master that owes a response and sends nothing for this long is out of reach.
+/// A master that has an outstanding request and sends nothing for this long counts as unreachable.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
-/// How long a client gets for a request of the master, which itself waits 10 s at most.
+/// How long a client may take to respond to a request of the master, which itself waits 10 s at most.
 const CALL_LIMIT: Duration = Duration::from_secs(15);
-/// Requests of the master that wait for one client.
+/// Maximum number of the master's requests that wait for one client.
 const CALLS_MAX: usize = 1024;
 const READ_BYTES: usize = 64 << 10;
 
@@ -52,15 +53,15 @@ pub(super) struct Link {
     stream: Box<dyn Stream>,
     unwritten: Vec<u8>,
     written: usize,
-    /// Read, and not yet passed on.
+    /// Bytes read from the master and not yet passed on.
     partial: Vec<u8>,
-    /// The client's requests at the master, by the client's numbers.
+    /// The client's requests that are outstanding at the master, by `opaque`.
     sent: BTreeMap<i32, Owed>,
-    /// How many of them are no long polls.
+    /// How many requests in `sent` are not long polls.
     awaited: usize,
     /// The master's requests at the client. Each yields the frame of its response.
     calls: FuturesUnordered<BoxFuture<'static, Vec<u8>>>,
-    /// The next frame is one of the client's own.
+    /// Whether the next frame is a request of the client that the master returns.
     is_returning: bool,
     returned: Vec<Request>,
     heard: Duration,
@@ -68,8 +69,8 @@ pub(super) struct Link {
 }
 
 impl Link {
-    /// Connects, and has the master accept the link. No request of the client is sent before that: a server that does
-    /// not know RELAY_OPEN would grant it the rights of this member's address.
+    /// Connects, and waits for the master to accept the link. No request of the client is sent before that: a server
+    /// that does not know RELAY_OPEN would grant it the rights of this member's address.
     pub(super) async fn open(env: Env, address: String, client: SocketAddr, introduction: Vec<u8>) -> io::Result<Link> {
         let mut open = Command::request(own_request::RELAY_OPEN)
             .with(CLIENT_ADDRESS, &client.to_string())
@@ -155,7 +156,7 @@ impl Link {
         }
     }
 
-    /// Responds to the long polls that are at the master.
+    /// Ends the long polls that are outstanding at the master, by sending `response` to the client.
     pub(super) fn end_long_polls(&mut self, out: &mut Vec<u8>, response: &Response) {
         self.sent.retain(|_, owed| {
             if owed.long_poll.is_some() {
@@ -173,12 +174,12 @@ impl Link {
         self.awaited > 0 || !self.unwritten.is_empty()
     }
 
-    /// When it is given up, unless something happens before.
+    /// When the link times out, unless there is progress before.
     pub(super) fn deadline(&self) -> Option<Duration> {
         self.leaves_by.or(self.is_waiting().then(|| self.heard + SILENCE_MAX))
     }
 
-    /// Requests that a session has to wait for before it closes.
+    /// The number of requests that a session must wait for before it closes.
     pub(super) fn awaited(&self) -> usize {
         self.awaited + self.returned.len()
     }
@@ -189,7 +190,8 @@ impl Link {
         self.unwritten.len() + returned + self.sent.len() * ENTRY_BYTES
     }
 
-    /// Moves frames both ways, and tells whether any moved. `responses` counts a frame that has arrived in part.
+    /// Moves frames in both directions, and returns whether any moved. A partly received frame is charged to
+    /// `responses`.
     pub(super) fn poll(
         &mut self,
         cx: &mut Context<'_>,
@@ -199,7 +201,7 @@ impl Link {
         responses: &mut Charge,
     ) -> io::Result<bool> {
         let mut progress = self.pass_on(now, client, out)?;
-        // A frame that was begun is finished in any case, or the frames of all links could block each other.
+        // A partly read frame is always finished; otherwise the partial frames of all links could deadlock the budget.
         if out.len() >= OUTPUT_BYTES_MAX || self.partial.is_empty() && responses.poll_full(cx) {
             self.heard = now;
         } else if self.read(cx)? {
@@ -212,7 +214,7 @@ impl Link {
             self.unwritten.extend_from_slice(&response);
         }
         match self.write(cx) {
-            // Responses that have arrived are read first.
+            // Defer a write error until the responses that have arrived are read.
             Err(_) if progress => Ok(true),
             wrote => Ok(wrote? || progress),
         }
@@ -294,7 +296,8 @@ impl Link {
         }
     }
 
-    /// Responds to the requests that are still at the master. The result is those that it has returned.
+    /// Sends fallback responses for the requests still outstanding at the master. Returns the requests that the master
+    /// has handed back.
     pub(super) fn end(mut self, out: &mut Vec<u8>) -> Vec<Request> {
         self.stream.reset_on_drop();
         for owed in std::mem::take(&mut self.sent).into_values() {
@@ -305,7 +308,7 @@ impl Link {
 }
 
 impl Drop for Link {
-    /// A client that leaves without its responses repeats those requests elsewhere, so they must not arrive later.
+    /// Resets a link with outstanding requests: the client repeats those elsewhere, so they must not arrive later.
     fn drop(&mut self) {
         if self.awaited > 0 {
             self.stream.reset_on_drop();

@@ -10,28 +10,28 @@ use crate::frontend::remoting::service::{BrokerConnection, BrokerService};
 use crate::net::{ConnectionHandle, Output, Service};
 use crate::proto::remoting::{Head, RawFrame};
 
-/// One opening of the store.
+/// The service of one run, which lasts from opening the store to closing it.
 pub(super) struct Run {
     pub service: Arc<BrokerService>,
-    /// Its sender learns when the last session has left the run.
+    /// Dropped with the run, which tells its sender that the last session has left.
     pub _entered: mpsc::Receiver<()>,
 }
 
 #[derive(Default)]
 pub(super) struct Local {
-    /// The connection comes from a relay that responds to probes itself.
+    /// Whether the connection comes from a relay that responds to probes itself.
     pub takes_probes: bool,
-    /// Another member relays the connection.
+    /// Whether another member relays the connection.
     pub is_relayed: bool,
     run: Option<Arc<Run>>,
-    /// Made by the first request that the run serves.
+    /// The connection's state in the current run, created by its first request there.
     connection: Option<BrokerConnection>,
-    /// Of runs that have ended, until their log writers have responded to all sends.
+    /// The connection's state in runs that have ended, kept until their log writers have responded to all sends.
     ending: Vec<(Arc<BrokerService>, BrokerConnection)>,
 }
 
 impl Local {
-    /// `None` between two runs.
+    /// The current run's service; `None` between two runs.
     pub(super) fn service(&self) -> Option<&BrokerService> {
         self.run.as_ref().map(|run| &*run.service)
     }
@@ -51,7 +51,7 @@ impl Local {
         self.connection.is_some()
     }
 
-    /// Moves to `run`. `false` if it is there already.
+    /// Switches to `run`. Returns `false` if that is already the current one.
     pub(super) fn enter(&mut self, run: Option<Arc<Run>>, output: &mut Output) -> bool {
         if self.run.as_ref().map(Arc::as_ptr) == run.as_ref().map(Arc::as_ptr) {
             return false;
@@ -63,7 +63,7 @@ impl Local {
         true
     }
 
-    /// Does nothing between two runs.
+    /// Passes a request to the current run. Does nothing between two runs.
     #[inline]
     pub(super) fn request(
         &mut self,

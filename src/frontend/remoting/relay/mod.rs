@@ -37,9 +37,9 @@ use crate::proto::remoting::{Head, RawFrame, Response};
 
 /// Memory for the last heartbeats of all clients.
 const INTRODUCTION_BYTES_MAX: usize = 64 << 20;
-/// How long a stopping member goes on for clients to turn to the master.
+/// How long a stopping member keeps serving, so that clients can switch to the master.
 const NOTICE: Duration = Duration::from_millis(200);
-/// How much longer it waits for other members to take their links away.
+/// How much longer it waits for other members to close their links.
 const LEAVE_LIMIT: Duration = Duration::from_millis(500);
 const LOG_EVERY: Duration = Duration::from_secs(10);
 
@@ -48,12 +48,12 @@ pub(crate) struct MemberService {
     env: Env,
     own_address: String,
     standing: Subscriber<Standing>,
-    /// The sender closes when the last session has left the run.
+    /// The current run, and a sender that closes when the last session has left it.
     run: Mutex<Option<(Arc<Run>, mpsc::Sender<()>)>>,
     /// Counts the changes of `run`.
     runs: AtomicU64,
     connections: Mutex<BTreeMap<ConnectionId, ConnectionHandle>>,
-    /// How many of them are links of other members.
+    /// How many connections are links from other members.
     relays: AtomicUsize,
     is_stopping: AtomicBool,
     budget: Arc<Budget>,
@@ -67,7 +67,7 @@ pub(crate) struct MemberService {
 }
 
 impl MemberService {
-    /// Serves with `backend`, its first run.
+    /// Creates the service, with `backend` as its first run.
     pub(crate) fn start(backend: &Arc<Backend>, failover: &Failover, threads: Arc<SessionThreads>) -> Arc<Self> {
         let node = &backend.node;
         let service = Arc::new(MemberService {
@@ -96,14 +96,14 @@ impl MemberService {
         Arc::clone(&self.budget)
     }
 
-    /// Serves with a new run.
+    /// Starts serving with `backend` as the new run.
     pub(crate) fn attach(&self, backend: &Arc<Backend>) {
         let service = Arc::new(BrokerService::of_run(Arc::clone(backend), self.shared_budget()));
         let (left, _entered) = mpsc::channel(1);
         self.replace_run(Some((Arc::new(Run { service, _entered }), left)));
     }
 
-    /// Returns once no session starts work in the present run any more.
+    /// Ends the current run, and returns once no session can start work in it.
     pub(crate) async fn detach(&self) {
         if let Some(left) = self.replace_run(None) {
             left.closed().await;
@@ -119,7 +119,8 @@ impl MemberService {
         Some(left)
     }
 
-    /// Before the ports close: gives clients and relays a moment to turn to another member that is the master.
+    /// Gives clients and relays a moment to switch to the master, if that is another member. Call it before the ports
+    /// close.
     pub(crate) async fn give_notice(&self) {
         if !matches!(self.handling(), Handling::Relay(_)) || lock(&self.connections).is_empty() {
             return;
@@ -152,7 +153,7 @@ impl MemberService {
     }
 
     /// Refuses a request that this member can neither serve nor relay. A one-way send is counted as lost, without its
-    /// producer group, since nobody has checked its signature.
+    /// producer group, since its signature is unchecked.
     fn refuse(&self, head: &Head<'_>, frame: &RawFrame<'_>, refusal: &Response, out: &mut Vec<u8>) {
         if is_one_way_send(head) {
             note_lost_one_way(&self.losses, "", &reason_of(refusal), self.env.clock.monotonic_ms());
@@ -167,7 +168,7 @@ impl MemberService {
     }
 }
 
-/// One task waits for all sessions.
+/// Wakes all sessions whenever the standing changes, so that they need not each watch it.
 async fn wake_at_changes(service: Weak<MemberService>, mut standing: Subscriber<Standing>) {
     while standing.changed_or_ended().await {
         let Some(service) = service.upgrade() else { return };

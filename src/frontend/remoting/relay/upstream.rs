@@ -23,7 +23,7 @@ enum State {
 
 pub(super) struct Upstream {
     state: State,
-    /// Of the link, or of the last failure.
+    /// The master of the link, or of the last failure.
     master: Option<Master>,
     pause: Duration,
     opens_from: Duration,
@@ -33,7 +33,7 @@ pub(super) struct Upstream {
 }
 
 impl Upstream {
-    /// `responses` is its part of the memory for unwritten responses.
+    /// Creates a closed upstream. `responses` is its share of the memory for unwritten responses.
     pub(super) fn new(responses: Charge) -> Upstream {
         let pause = PAUSE_MIN;
         let opens_from = Duration::ZERO;
@@ -59,7 +59,7 @@ impl Upstream {
         }
     }
 
-    /// Leaves a master that `handling` does not name.
+    /// Starts closing the link, unless `handling` still names its master.
     pub(super) fn follow(&mut self, handling: &Handling, now: Duration) {
         if matches!(handling, Handling::Relay(master) if Some(master) == self.master.as_ref()) {
             return;
@@ -84,7 +84,7 @@ impl Upstream {
         self.state = State::Opening(opening);
     }
 
-    /// Whether anything happened. The error is why a link could not be opened.
+    /// Polls the link, and returns whether there was progress. The error says why a link could not be opened.
     pub(super) fn poll(
         &mut self,
         cx: &mut Context<'_>,
