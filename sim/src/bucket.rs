@@ -16,7 +16,7 @@ use crate::disk::Drive;
 use crate::faults::BucketFault;
 use crate::marks;
 use crate::random::Stream;
-use crate::trace::Trace;
+use crate::trace::{Trace, What};
 use crate::world::{Life, NodeId};
 
 /// Objects on one page of a listing.
@@ -165,7 +165,7 @@ struct BucketClient {
 impl BucketClient {
     fn call<T: Send + 'static>(
         &self,
-        (what, name): (&'static str, &str),
+        (what, name): (What, &str),
         work: impl FnOnce(&mut State, Duration, Option<BucketFault>) -> Result<T, BucketError> + Send + 'static,
     ) -> BucketCall<'_, T> {
         let bucket = self.bucket.clone();
@@ -221,7 +221,7 @@ impl Bucket for BucketClient {
             self.bucket.lock().seen.wrong_upload.get_or_insert(format!("{name} was sent before its log was fsynced"));
         }
         let own = name.to_owned();
-        self.call(("bucket put", name), move |state, _, _| {
+        self.call((What::BucketPut, name), move |state, _, _| {
             state.put(own, bytes);
             Ok(())
         })
@@ -229,12 +229,12 @@ impl Bucket for BucketClient {
 
     fn get<'a>(&'a self, name: &'a str, part: Range<u64>) -> BucketCall<'a, Bytes> {
         let own = name.to_owned();
-        self.call(("bucket get", name), move |state, _, fault| state.get(&own, part, fault))
+        self.call((What::BucketGet, name), move |state, _, fault| state.get(&own, part, fault))
     }
 
     fn delete<'a>(&'a self, name: &'a str) -> BucketCall<'a, ()> {
         let own = name.to_owned();
-        self.call(("bucket delete", name), move |state, now, _| {
+        self.call((What::BucketDelete, name), move |state, now, _| {
             state.delete(own, now);
             Ok(())
         })
@@ -242,6 +242,6 @@ impl Bucket for BucketClient {
 
     fn list<'a>(&'a self, prefix: &'a str, token: Option<String>) -> BucketCall<'a, (Vec<Listed>, Option<String>)> {
         let own = prefix.to_owned();
-        self.call(("bucket list", prefix), move |state, _, _| Ok(state.list(&own, token)))
+        self.call((What::BucketList, prefix), move |state, _, _| Ok(state.list(&own, token)))
     }
 }

@@ -26,6 +26,7 @@ use crate::history::{Event, Queue};
 use crate::inspect::Masters;
 use crate::plan::{broker_name, Plan};
 use crate::replicas::quorum::QuorumWatch;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 use crate::{security, sometimes};
 
@@ -466,7 +467,7 @@ fn run_nameserver(world: &World, node: NodeId, settings: NameServerSettings) {
         };
         match start.await {
             Ok(_running) => {
-                world.note(node, "nameserver serves", &[], "");
+                world.note(node, What::NameserverServes, &[], "");
                 pending().await
             }
             Err(error) => ended(&world, node, Violation::new("a NameServer starts", format!("{error:#}"))),
@@ -492,7 +493,7 @@ fn run_broker(world: &World, node: NodeId, settings: BrokerSettings) {
             Err(error) => return ended(&world, node, Violation::new("a broker starts", format!("{error:#}"))),
         };
         world.set_pop_probe(node, running.pop_probe());
-        world.note(node, "broker serves", &[], "");
+        world.note(node, What::BrokerServes, &[], "");
         world.history().add(node, Event::Up(world.name(node).as_str().into()));
         if let Some(reason) = failure_before_stop(&running, asked_to_stop).await {
             return ended(&world, node, Violation::new("a broker keeps running", reason));
@@ -540,7 +541,7 @@ pub(crate) fn ended(world: &World, node: NodeId, violation: Violation) {
         return world.violated(violation);
     }
     sometimes!("a process that may fail ended by itself");
-    world.note(node, "ended", &[], &violation.to_string());
+    world.note(node, What::Ended, &[], &violation.to_string());
     let incarnation = world.incarnation(node);
     let same = move |world: &World| world.incarnation(node) == incarnation && world.is_alive(node);
     world.later(Duration::ZERO, move |world| {

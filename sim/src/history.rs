@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 pub use metaq::audit::history::{Event, Message, Place, Queue, Timed};
 
-use crate::trace::Trace;
+use crate::trace::{Trace, What};
 use crate::world::NodeId;
 
 /// The client-visible events of one run, which the checkers examine.
@@ -34,25 +34,25 @@ impl History {
     /// Records an event of `client`.
     pub fn add(&self, client: NodeId, mut event: Event) {
         match &mut event {
-            Event::Sending(message) => self.trace.note(client, "sending", &[*message], ""),
-            Event::Refused(message) => self.trace.note(client, "refused", &[*message], ""),
+            Event::Sending(message) => self.trace.note(client, What::Sending, &[*message], ""),
+            Event::Refused(message) => self.trace.note(client, What::Refused, &[*message], ""),
             Event::Scheduled(message, delay) => {
-                self.trace.note(client, "scheduled", &[*message, delay.as_millis() as u64], "");
+                self.trace.note(client, What::Scheduled, &[*message, delay.as_millis() as u64], "");
             }
-            Event::Unknown(message) => self.trace.note(client, "unknown", &[*message], ""),
-            Event::Prepared(message) => self.trace.note(client, "prepared", &[*message], ""),
+            Event::Unknown(message) => self.trace.note(client, What::Unknown, &[*message], ""),
+            Event::Prepared(message) => self.trace.note(client, What::Prepared, &[*message], ""),
             Event::Deciding(message, commit) => {
-                self.trace.note(client, "deciding", &[*message, u64::from(*commit)], "");
+                self.trace.note(client, What::Deciding, &[*message, u64::from(*commit)], "");
             }
             Event::Decided(message, commit) => {
-                self.trace.note(client, "decided", &[*message, u64::from(*commit)], "");
+                self.trace.note(client, What::Decided, &[*message, u64::from(*commit)], "");
             }
-            Event::KeptAside(message) => self.trace.note(client, "kept aside", &[*message], ""),
-            Event::HandedBack(_, message) => self.trace.note(client, "handed back", &[*message], ""),
-            Event::Acknowledged(message, place) => self.note_place(client, "acknowledged", *message, place),
-            Event::Consumed(_, message, place) => self.note_place(client, "consumed", *message, place),
-            Event::Found(message, place) => self.note_place(client, "found", *message, place),
-            other => self.trace.note(client, "history", &[], &words(other)),
+            Event::KeptAside(message) => self.trace.note(client, What::KeptAside, &[*message], ""),
+            Event::HandedBack(_, message) => self.trace.note(client, What::HandedBack, &[*message], ""),
+            Event::Acknowledged(message, place) => self.note_place(client, What::Acknowledged, *message, place),
+            Event::Consumed(_, message, place) => self.note_place(client, What::Consumed, *message, place),
+            Event::Found(message, place) => self.note_place(client, What::Found, *message, place),
+            other => self.trace.note(client, What::History, &[], &words(other)),
         }
         for watcher in self.watchers.lock().unwrap_or_else(PoisonError::into_inner).iter_mut() {
             watcher(&event);
@@ -76,7 +76,7 @@ impl History {
         judge(&self.events.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn note_place(&self, client: NodeId, what: &'static str, message: Message, (queue, offset): &mut Place) {
+    fn note_place(&self, client: NodeId, what: What, message: Message, (queue, offset): &mut Place) {
         let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((known, words)) = queues.get_key_value(queue) {
             queue.clone_from(known);

@@ -16,6 +16,7 @@ use crate::inspect::{at_risk, without_lost, Records};
 use crate::plan::{Client, Expect, Plan};
 use crate::random::Stream;
 use crate::scenarios::Verdict;
+use crate::trace::What;
 use crate::world::World;
 
 /// The time for two fsyncs: the one in progress when a message is written, and the next. Each may cover several
@@ -81,12 +82,12 @@ pub(crate) fn promised(plan: &Plan, world: &World) -> Vec<Timed> {
         // Data that is written after a failed fsync is at risk until the process has ended.
         let mut has_failed = false;
         let crashes = world.noted(node, |noted| match noted.what {
-            "power cut" | "os crash" => Some(noted.at),
-            "disk sync failed" | "disk write-back failed" => {
+            What::PowerCut | What::OsCrash => Some(noted.at),
+            What::DiskSyncFailed | What::DiskWriteBackFailed => {
                 has_failed = true;
                 Some(noted.at)
             }
-            "killed" => std::mem::take(&mut has_failed).then_some(noted.at),
+            What::Killed => std::mem::take(&mut has_failed).then_some(noted.at),
             _ => None,
         });
         let drive = world.disk(node);

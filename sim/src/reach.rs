@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::faults::Fault;
-use crate::trace::{Noted, Recording};
+use crate::trace::{Noted, Recording, What};
 use crate::world::NodeId;
 use crate::{marks, sometimes};
 
@@ -48,7 +48,7 @@ pub fn reach(recording: &Recording) {
     sometimes!(marks::all_mattered().contains_key("clog"), "a clogged link held bytes back");
     let lost = reader.unclear.len();
     sometimes!(
-        lost > 0 && recording.events.iter().any(|event| event.what == "found"),
+        lost > 0 && recording.events.iter().any(|event| event.what == What::Found),
         "an unclear send was not stored"
     );
 }
@@ -71,13 +71,15 @@ impl Reader<'_> {
         let node = event.node;
         let is_broker = self.is(event.node, "broker-");
         sometimes!(
-            matches!(event.what, "killed" | "power cut" | "paused") && self.connected.contains(&node),
+            matches!(event.what, What::Killed | What::PowerCut | What::Paused) && self.connected.contains(&node),
             "a connected client died or stood still"
         );
         match event.what {
-            "healing" => self.is_healed = true,
-            "net connect" if self.is(node, "producer") || self.is(node, "consumer") => _ = self.connected.insert(node),
-            "killed" | "power cut" | "os crash" => {
+            What::Healing => self.is_healed = true,
+            What::NetConnect if self.is(node, "producer") || self.is(node, "consumer") => {
+                _ = self.connected.insert(node)
+            }
+            What::Killed | What::PowerCut | What::OsCrash => {
                 sometimes!(is_broker && self.starting.contains(&node), "a broker died before it served");
                 self.down.insert(node);
                 self.starting.remove(&node);
@@ -89,14 +91,14 @@ impl Reader<'_> {
                     "all NameServers were down at once"
                 );
             }
-            "restarted" => {
+            What::Restarted => {
                 self.down.remove(&node);
                 if is_broker {
                     self.starting.insert(node);
                     self.restarts += 1;
                 }
             }
-            "broker serves" => {
+            What::BrokerServes => {
                 self.starting.remove(&node);
                 sometimes!(!self.served.insert(node), "a broker served again");
             }
@@ -107,18 +109,18 @@ impl Reader<'_> {
     /// Handles the events of faults, the network and disks.
     fn world(&mut self, event: &Noted) {
         match event.what {
-            "fault" => {
+            What::Fault => {
                 sometimes!(event.at < self.faults_until, "a fault struck while another was on");
                 if let Ok(fault) = serde_json::from_str::<Fault>(&event.words) {
                     self.faults_until = self.faults_until.max(event.at + fault.lasts());
                 }
             }
-            "net gave up" => sometimes!("a connection was given up"),
-            "net reset" => sometimes!("a connection was reset"),
-            "net unwanted" => sometimes!("bytes came for a connection that nobody holds"),
-            "disk sync failed" => sometimes!("a sync failed"),
-            "disk full" => sometimes!("a write found the disk full"),
-            "disk create" => {
+            What::NetGaveUp => sometimes!("a connection was given up"),
+            What::NetReset => sometimes!("a connection was reset"),
+            What::NetUnwanted => sometimes!("bytes came for a connection that nobody holds"),
+            What::DiskSyncFailed => sometimes!("a sync failed"),
+            What::DiskFull => sometimes!("a write found the disk full"),
+            What::DiskCreate => {
                 let later = event.words.rsplit('/').next().is_some_and(|name| name.bytes().any(|byte| byte != b'0'));
                 sometimes!(later && event.words.contains("/commitlog/"), "the log got another segment");
                 sometimes!(later && event.words.contains("/consumequeue/"), "a queue got another file");
@@ -131,24 +133,24 @@ impl Reader<'_> {
     fn client(&mut self, event: &Noted) {
         let Some(message) = event.numbers.first().copied() else { return };
         match event.what {
-            "sending" => {
+            What::Sending => {
                 self.sending.insert(message, (self.deaths, event.at));
             }
-            "acknowledged" | "scheduled" | "unknown" | "refused" => {
+            What::Acknowledged | What::Scheduled | What::Unknown | What::Refused => {
                 let began = self.sending.remove(&message);
                 sometimes!(
                     began.is_some_and(|(deaths, _)| deaths < self.deaths),
                     "a broker died while a send was under way"
                 );
                 match event.what {
-                    "acknowledged" => {
+                    What::Acknowledged => {
                         let nameserver_down = self.count(&self.down, "ns-") > 0;
                         sometimes!(nameserver_down, "a send was acknowledged while a NameServer was down");
                         sometimes!(self.seen.contains(&message), "a consumer got a message before its sender heard");
                         self.stored.insert(message, self.restarts);
                     }
-                    "scheduled" => drop(self.scheduled.insert(message, self.restarts)),
-                    "unknown" => {
+                    What::Scheduled => drop(self.scheduled.insert(message, self.restarts)),
+                    What::Unknown => {
                         // A one-way send has an unknown outcome at once, which is not a timeout.
                         let has_waited = began.is_some_and(|(_, at)| event.at >= at + Duration::from_secs(1));
                         sometimes!(has_waited && event.at < self.faults_until, "a send timed out while a fault was on");
@@ -157,9 +159,9 @@ impl Reader<'_> {
                     _ => {}
                 }
             }
-            "handed back" => drop(self.handed_back.insert(message)),
-            "consumed" => self.consumed(event.node, message),
-            "found" => sometimes!(self.unclear.remove(&message), "an unclear send was stored"),
+            What::HandedBack => drop(self.handed_back.insert(message)),
+            What::Consumed => self.consumed(event.node, message),
+            What::Found => sometimes!(self.unclear.remove(&message), "an unclear send was stored"),
             _ => {}
         }
     }
@@ -179,11 +181,11 @@ impl Reader<'_> {
 mod tests {
     use super::*;
 
-    fn reached(events: &[(u64, u32, &'static str, &[u64], &str)]) -> BTreeSet<&'static str> {
-        let noted = |(at, node, what, numbers, words): &(u64, u32, &'static str, &[u64], &str)| Noted {
+    fn reached(events: &[(u64, u32, What, &[u64], &str)]) -> BTreeSet<&'static str> {
+        let noted = |(at, node, what, numbers, words): &(u64, u32, What, &[u64], &str)| Noted {
             at: Duration::from_millis(*at),
             node: NodeId(*node),
-            what,
+            what: *what,
             numbers: (*numbers).into(),
             words: (*words).into(),
         };
@@ -195,16 +197,16 @@ mod tests {
     #[test]
     fn states_are_read_from_events() {
         let marks = reached(&[
-            (1, 3, "sending", &[10_000], ""),
-            (2, 0, "fault", &[], r#"{"power_cut":{"machine":"broker-0","down_us":5000}}"#),
-            (2, 2, "power cut", &[], ""),
-            (3, 0, "fault", &[], r#"{"kill":{"machine":"ns-0","down_us":5000}}"#),
-            (3, 1, "killed", &[], ""),
-            (4, 3, "unknown", &[10_000], ""),
-            (7, 2, "restarted", &[], ""),
-            (7, 2, "disk create", &[7], "/data/store/commitlog/00000000000000032768"),
-            (8, 2, "broker serves", &[], ""),
-            (9, 4, "found", &[10_000, 0], "broker-0/orders/0"),
+            (1, 3, What::Sending, &[10_000], ""),
+            (2, 0, What::Fault, &[], r#"{"power_cut":{"machine":"broker-0","down_us":5000}}"#),
+            (2, 2, What::PowerCut, &[], ""),
+            (3, 0, What::Fault, &[], r#"{"kill":{"machine":"ns-0","down_us":5000}}"#),
+            (3, 1, What::Killed, &[], ""),
+            (4, 3, What::Unknown, &[10_000], ""),
+            (7, 2, What::Restarted, &[], ""),
+            (7, 2, What::DiskCreate, &[7], "/data/store/commitlog/00000000000000032768"),
+            (8, 2, What::BrokerServes, &[], ""),
+            (9, 4, What::Found, &[10_000, 0], "broker-0/orders/0"),
         ]);
         for mark in [
             "a broker died before it served",

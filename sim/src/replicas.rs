@@ -23,6 +23,7 @@ use crate::cluster::{Cluster, Slave, BROKER_PORT, HA_PORT, STORE};
 use crate::disk::SimDisk;
 use crate::history::Message;
 use crate::inspect::{same_log, Segments};
+use crate::trace::What;
 use crate::world::{Life, NodeId, World};
 
 pub(crate) const LOG: &str = "/data/store/commitlog";
@@ -46,7 +47,7 @@ pub async fn logs_become_equal(cluster: &Cluster, limit: Duration) -> Result<(),
             world.sleep(Duration::from_millis(500)).await;
         }
     }
-    world.note(NodeId::WORLD, "logs are equal", &[], "");
+    world.note(NodeId::WORLD, What::LogsAreEqual, &[], "");
     Ok(())
 }
 

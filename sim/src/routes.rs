@@ -7,6 +7,7 @@ use crate::client::{ClientError, Routes};
 use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT, TOPIC};
 use crate::sometimes;
 use crate::stage::Bounds;
+use crate::trace::What;
 use crate::world::NodeId;
 
 /// The checker that a NameServer keeps the route of a reachable broker. A TCP connection that timed out excuses a
@@ -142,6 +143,6 @@ pub async fn routes_are_true(cluster: &Cluster, limit: Duration) -> Result<(), V
             world.sleep(Duration::from_secs(1)).await;
         }
     }
-    world.note(NodeId::WORLD, "routes are true", &[], "");
+    world.note(NodeId::WORLD, What::RoutesAreTrue, &[], "");
     Ok(())
 }

@@ -23,7 +23,7 @@ use crate::reach::reach;
 use crate::scenarios::{Scenario, Verdict};
 use crate::trace::tap::{self, Observed};
 use crate::trace::transcript::{replay_watched, Filter};
-use crate::trace::Recording;
+use crate::trace::{Recording, What};
 use crate::world::{current_machine, NodeId, Options, World};
 
 /// A run that takes longer in simulated time has failed.
@@ -215,7 +215,7 @@ async fn play(scenario: &'static Scenario, world: World, plan: Plan) -> Verdict 
     };
     let verdict = world.violation().map_or(verdict, Err);
     if let (Err(violation), None) = (&verdict, world.violation()) {
-        world.note(NodeId::WORLD, "violated", &[], &violation.to_string());
+        world.note(NodeId::WORLD, What::Violated, &[], &violation.to_string());
     }
     verdict
 }

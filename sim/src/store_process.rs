@@ -17,6 +17,7 @@ use crate::client::{body_of, properties_of};
 use crate::history::{Event, Message, Queue};
 use crate::plan::Send;
 use crate::scenarios::store::store_crash::{read_one, GROUP, QUEUES, TOPIC};
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// The maximum number of messages in a batch.
@@ -96,7 +97,7 @@ impl StoreProcess {
         let mut writer = match open(&self.env, self.options.clone()).await {
             Ok(opened) => {
                 for repair in &opened.report.repairs {
-                    self.world.note(self.node, "repair", &[], &repair.to_string());
+                    self.world.note(self.node, What::Repair, &[], &repair.to_string());
                 }
                 opened.writer
             }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::faults::{role, Fault};
-use crate::trace::Noted;
+use crate::trace::{Noted, What};
 use crate::world::{NodeId, World};
 
 /// The event that sets off a fault. Events are counted from the fault's time in the plan on.
@@ -86,30 +86,30 @@ impl Moment {
     fn is(&self, event: &Noted, segments: &Segments) -> bool {
         let what = event.what;
         let words = &*event.words;
-        let is_mark = |name: &str| what == "mark" && words == name;
+        let is_mark = |name: &str| what == What::Mark && words == name;
         let in_log = || event.numbers.first().is_some_and(|file| segments.contains(&(event.node, *file)));
         let is_numbered = || words.rsplit('/').next().is_some_and(|name| name.bytes().all(|b| b.is_ascii_digit()));
         match self {
-            Moment::Acknowledged => what == "acknowledged",
-            Moment::Consumed => what == "consumed",
-            Moment::Prepared => what == "prepared",
-            Moment::Commit => what == "deciding" && event.numbers.get(1) == Some(&1),
-            Moment::Decision => what == "deciding",
+            Moment::Acknowledged => what == What::Acknowledged,
+            Moment::Consumed => what == What::Consumed,
+            Moment::Prepared => what == What::Prepared,
+            Moment::Commit => what == What::Deciding && event.numbers.get(1) == Some(&1),
+            Moment::Decision => what == What::Deciding,
             Moment::Check => is_mark("a producer is asked about a transaction"),
             Moment::Delivery => is_mark("due messages are delivered"),
-            Moment::LogWrite => matches!(what, "disk write" | "disk store") && in_log(),
-            Moment::OtherWrite => what == "disk write" && !in_log(),
-            Moment::LogSync => what == "disk sync" && in_log(),
-            Moment::OtherSync => what == "disk sync" && !in_log(),
-            Moment::Save(path) => what == "disk rename" && words.contains(path.as_str()),
+            Moment::LogWrite => matches!(what, What::DiskWrite | What::DiskStore) && in_log(),
+            Moment::OtherWrite => what == What::DiskWrite && !in_log(),
+            Moment::LogSync => what == What::DiskSync && in_log(),
+            Moment::OtherSync => what == What::DiskSync && !in_log(),
+            Moment::Save(path) => what == What::DiskRename && words.contains(path.as_str()),
             Moment::SegmentRoll => is_new_segment(event),
-            Moment::FileRoll => what == "disk create" && !is_new_segment(event) && is_numbered(),
-            Moment::Removal => what == "disk remove",
-            Moment::Restart => what == "restarted",
-            Moment::Serving => what == "broker serves",
+            Moment::FileRoll => what == What::DiskCreate && !is_new_segment(event) && is_numbered(),
+            Moment::Removal => what == What::DiskRemove,
+            Moment::Restart => what == What::Restarted,
+            Moment::Serving => what == What::BrokerServes,
             Moment::RoleChange => is_mark("a promotion takes a step"),
             Moment::Mark(name) => is_mark(name),
-            Moment::Step(name) => what == "step" && words == name,
+            Moment::Step(name) => what == What::Step && words == name,
         }
     }
 }
@@ -118,7 +118,7 @@ impl Moment {
 type Segments = BTreeSet<(NodeId, u64)>;
 
 fn is_new_segment(event: &Noted) -> bool {
-    event.what == "disk create" && event.words.contains("/commitlog/")
+    event.what == What::DiskCreate && event.words.contains("/commitlog/")
 }
 
 struct Armed {
@@ -230,15 +230,15 @@ mod tests {
     #[test]
     fn a_fault_strikes_after_the_nth_event_on_its_machine() {
         in_world(|world, a, b| async move {
-            world.note(b, "disk create", &[7], "/data/store/commitlog/00000000000000000000");
+            world.note(b, What::DiskCreate, &[7], "/data/store/commitlog/00000000000000000000");
             let (trigger, fault) = kill_after(Moment::LogSync, Some("b"), 2);
             arm(&world, trigger, fault);
             for (node, file) in [(b, 7), (a, 7), (b, 8)] {
-                world.note(node, "disk sync", &[file, 0], "");
+                world.note(node, What::DiskSync, &[file, 0], "");
             }
             world.sleep(Duration::from_millis(10)).await;
             assert!(world.is_alive(a), "only one of them was an fsync of b's commit log");
-            world.note(b, "disk sync", &[7, 0], "");
+            world.note(b, What::DiskSync, &[7, 0], "");
             let fired = world.now();
             world.sleep(Duration::from_millis(1)).await;
             assert!(world.is_alive(a), "the delay has not passed");

@@ -161,6 +161,7 @@ mod tests {
     use crate::plan::Timed;
     use crate::scenarios;
     use crate::trace::Recording;
+    use crate::trace::What;
     use crate::world::NodeId;
 
     /// A run with a kill from the plan at 2 s, and a power cut from the scenario's code at 5 s.
@@ -175,7 +176,8 @@ mod tests {
             words: words.into(),
         };
         let json = serde_json::to_string(&fault).unwrap();
-        let events = vec![noted(2, 0, "fault", &json), noted(2, 1, "killed", ""), noted(5, 1, "power cut", "")];
+        let events =
+            vec![noted(2, 0, What::Fault, &json), noted(2, 1, What::Killed, ""), noted(5, 1, What::PowerCut, "")];
         plan.faults = vec![Timed { at_us: 999_999, after: None, fault }];
         let recording = Recording { names: vec!["world".into(), "broker-0".into()], events };
         let began = Duration::from_secs(1);
@@ -186,7 +188,7 @@ mod tests {
     #[test]
     fn faults_in_code_are_those_that_the_plan_lacks() {
         let (plan, outcome) = failed_run();
-        assert_eq!(Vec::from_iter(faults_in_code(&plan, &outcome).iter().map(|event| event.what)), ["power cut"]);
+        assert_eq!(Vec::from_iter(faults_in_code(&plan, &outcome).iter().map(|event| event.what)), [What::PowerCut]);
     }
 
     #[test]

@@ -22,6 +22,7 @@ use crate::kit::hosts::{Hosts, GROUPS};
 use crate::kit::requests::{self, SendMessage};
 use crate::plan::broker_name;
 use crate::scenarios::Verdict;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 use crate::{manual, security};
 
@@ -83,7 +84,7 @@ impl Operator {
     }
 
     pub fn note(&self, text: &str) {
-        self.hosts.world.note(self.node, "history", &[], text);
+        self.hosts.world.note(self.node, What::History, &[], text);
     }
 
     /// Runs a line undisturbed, as the administrator.
@@ -101,7 +102,7 @@ impl Operator {
         let world = self.hosts.world.clone();
         let terminal = self.terminal;
         let line = self.expand(line);
-        world.note(terminal, "history", &[], &format!("metaq {line}"));
+        world.note(terminal, What::History, &[], &format!("metaq {line}"));
 
         let mut env = world.env(terminal);
         let tap = Tap::new(Arc::clone(&env.net));
@@ -113,7 +114,7 @@ impl Operator {
         let last_line = Arc::new(Mutex::new(String::new()));
         let printed = Arc::clone(&last_line);
         let note = move |text: &str| {
-            world.note(terminal, "history", &[], text);
+            world.note(terminal, What::History, &[], text);
             *printed.lock().expect("no holder panics") = text.to_owned();
         };
         let (done, outcome) = oneshot::channel();

@@ -28,6 +28,7 @@ use crate::stage::failover::checkers::{Watched, LIVELY};
 use crate::stage::failover::machines::NAMESERVER_DATA;
 use crate::stage::failover::WHOLE_WITHIN;
 use crate::stage::Stage;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 pub const SERVES: &str = "sends go on while a new member copies the log";
@@ -130,7 +131,7 @@ async fn wrong_order(world: World, plan: Arc<Plan>) -> Verdict {
     world.excuse(first);
     world.boot(first);
     let says_why = |words: &str| words.contains("another history").then_some(());
-    let refusals = || world.noted(first, |noted| says_why(&noted.words).filter(|()| noted.what == "ended"));
+    let refusals = || world.noted(first, |noted| says_why(&noted.words).filter(|()| noted.what == What::Ended));
     stage.wait(WHOLE_WITHIN, UNTOUCHED, || refusals().pop().ok_or("it is not refused".to_owned())).await?;
     sometimes!("a store of another history was refused");
     // Its service manager gives up.

@@ -19,6 +19,7 @@ use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::run_faults_and_heal;
+use crate::trace::What;
 use crate::triggers::Moment;
 use crate::world::World;
 
@@ -203,7 +204,8 @@ async fn storm(world: World, plan: Arc<Plan>, listening: Listening) -> Verdict {
     if stored < COUNT / 4 {
         return Err(Violation::new("producers go on", format!("only {stored} of {COUNT} were stored")));
     }
-    let queues_of = |member: &Member| world.noted(member.node, |it| (it.what == "consumed").then(|| it.words.clone()));
+    let queues_of =
+        |member: &Member| world.noted(member.node, |it| (it.what == What::Consumed).then(|| it.words.clone()));
     let first = queues_of(&members[0]);
     let others = members[1..].iter().flat_map(queues_of).collect::<Vec<_>>();
     sometimes!(

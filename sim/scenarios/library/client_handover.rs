@@ -22,6 +22,7 @@ use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::begin_faults;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// Hand-overs to the second.
@@ -141,7 +142,10 @@ impl Group {
 
     /// Who consumed which message so far, in the order of time.
     fn calls(&self) -> Vec<(NodeId, Message)> {
-        self.cluster.world.trace().collect(|noted| (noted.what == "consumed").then(|| (noted.node, noted.numbers[0])))
+        self.cluster
+            .world
+            .trace()
+            .collect(|noted| (noted.what == What::Consumed).then(|| (noted.node, noted.numbers[0])))
     }
 
     async fn under_load(&mut self, change: Change) -> Verdict {

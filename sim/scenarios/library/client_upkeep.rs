@@ -19,6 +19,7 @@ use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::begin_faults;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// A lease that is renewed, and one that runs out.
@@ -111,7 +112,8 @@ async fn lease(world: World, plan: Arc<Plan>) -> Verdict {
 
     world.sleep(QUIET / 2 + Duration::from_millis(world.random("lease").below(10_000))).await;
     let to_broker = |port: Option<&u64>| port == Some(&u64::from(BROKER_PORT));
-    let connects = world.noted(node, |it| (it.what == "net connect" && to_broker(it.numbers.last())).then_some(it.at));
+    let connects =
+        world.noted(node, |it| (it.what == What::NetConnect && to_broker(it.numbers.last())).then_some(it.at));
     if connects.len() != 1 || !matches!(seen()[..], [(_, None)]) {
         let finding = format!("member connected at {connects:.1?}; its calls began and ended at {:.1?}", seen());
         return Err(Violation::new(KEPT, finding));

@@ -22,6 +22,7 @@ use crate::kit::requests;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// Every response of a NameServer is that of the model.
@@ -205,7 +206,7 @@ impl Lockstep {
         }
         let told = self.processes[index].registration(&mut self.random);
         let is_intact = self.random.chance(970);
-        self.world.note(NodeId::WORLD, "asked", &[connection], &format!("{told:?}"));
+        self.world.note(NodeId::WORLD, What::Asked, &[connection], &format!("{told:?}"));
         let expected = is_intact.then(|| self.model.register(self.world.now(), connection, &told)).flatten();
         let command = register(&told, self.random.chance(500), is_intact);
         let answer = self.call(connection, command).await?;

@@ -22,6 +22,7 @@ use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::{begin_faults, TCP_TIMEOUT};
+use crate::trace::What;
 use crate::triggers::{self, Moment};
 use crate::world::{NodeId, World};
 
@@ -264,7 +265,7 @@ impl Operator {
     async fn outlast_faults(&mut self) -> Option<Duration> {
         let world = &self.cluster.world;
         let faults =
-            world.noted(NodeId::WORLD, |noted| (noted.what == "fault").then(|| (noted.at, noted.words.clone())));
+            world.noted(NodeId::WORLD, |noted| (noted.what == What::Fault).then(|| (noted.at, noted.words.clone())));
         let mut patience = None;
         for (at, words) in &faults[std::mem::replace(&mut self.faults_seen, faults.len())..] {
             let fault: Fault = serde_json::from_str(words).expect("a fault is noted as JSON");

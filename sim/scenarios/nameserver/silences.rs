@@ -13,6 +13,7 @@ use crate::routes::{watch_routes, STAYS};
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::{begin_faults, Bounds, TCP_TIMEOUT};
+use crate::trace::What;
 use crate::workload::{all_take_messages, Workload};
 use crate::world::World;
 
@@ -85,7 +86,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             return Err(Violation::new("a NameServer without faults answers", "it does not tell the route"));
         };
         if known.is_empty() && !std::mem::replace(&mut was_gone, true) {
-            let gave_up = world.noted(cluster.nameservers[0], |noted| (noted.what == "net gave up").then_some(()));
+            let gave_up = world.noted(cluster.nameservers[0], |noted| (noted.what == What::NetGaveUp).then_some(()));
             silence.loses_connection |= !gave_up.is_empty();
         }
         sometimes!(was_gone && !known.is_empty(), "a living broker left the route and came back");

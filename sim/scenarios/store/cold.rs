@@ -22,6 +22,7 @@ use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::{self, Stage};
+use crate::trace::What;
 use crate::world::World;
 
 /// Every reader of the store meets cold pages, and all other promises hold meanwhile.
@@ -133,7 +134,7 @@ async fn warm(world: &World, mut peer: Peer) -> Verdict {
         let pulled = peer.pull(pull_one(GROUP, WARM_QUEUE, offset)).await?;
         // Its own page may have been evicted in between.
         let was_evicted = world.noted(world.find("broker-0").expect("it runs"), |noted| {
-            (noted.what == "disk fault" && noted.at >= began).then_some(())
+            (noted.what == What::DiskFault && noted.at >= began).then_some(())
         });
         let took = world.now() - began;
         if pulled.messages != [(offset, message)] || took > READ / 2 + READ * 2 * was_evicted.len() as u32 {

@@ -23,6 +23,7 @@ use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
 use crate::store_process::{StoreProcess, StoreWork};
+use crate::trace::What;
 use crate::triggers::{self, Moment};
 use crate::world::{NodeId, World};
 
@@ -191,7 +192,7 @@ async fn contents(world: &World, env: Env, options: &StoreOptions) -> Result<Vec
     let opened =
         open(&env, options.clone()).await.map_err(|error| Violation::new("the store opens", error.to_string()))?;
     for repair in &opened.report.repairs {
-        world.note(NodeId::WORLD, "repair", &[], &repair.to_string());
+        world.note(NodeId::WORLD, What::Repair, &[], &repair.to_string());
     }
     let mut events = Vec::new();
     for id in 0..QUEUES {

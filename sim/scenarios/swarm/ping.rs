@@ -15,6 +15,7 @@ use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::begin_faults;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// The scenario.
@@ -127,7 +128,7 @@ async fn ask(env: Env, world: World, node: NodeId) -> Result<u64, Violation> {
                 }
                 _ => break,
             }
-            world.note(node, "answered", &[number], "");
+            world.note(node, What::Answered, &[number], "");
             env.clock.sleep(Duration::from_millis(20)).await;
         }
     }
@@ -143,6 +144,6 @@ async fn run(world: World, plan: Arc<Plan>) -> Verdict {
     let asking = world.spawn(client, ask(world.env(client), world.clone(), client));
     let connections = asking.await.map_err(|_| Violation::new("ping", "the client was killed"))??;
     sometimes!(connections > 1, "a ping needed a second connection");
-    world.note(client, "done", &[connections], "");
+    world.note(client, What::Done, &[connections], "");
     Ok(())
 }

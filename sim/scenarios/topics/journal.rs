@@ -3,6 +3,7 @@
 use crate::cluster::Cluster;
 use crate::draft::Draft;
 use crate::kit::draws::crash;
+use crate::trace::What;
 use crate::triggers::Moment;
 
 /// The step after each change.
@@ -30,10 +31,10 @@ pub(super) fn reach_mark(cluster: &Cluster, file: &str) {
     let journal = format!("{file}.changes");
     let mut exists = false;
     let restarts = cluster.world.noted(cluster.brokers[0], |noted| {
-        if matches!(noted.what, "disk create" | "disk remove") && noted.words.ends_with(&journal) {
-            exists = noted.what == "disk create";
+        if matches!(noted.what, What::DiskCreate | What::DiskRemove) && noted.words.ends_with(&journal) {
+            exists = noted.what == What::DiskCreate;
         }
-        (noted.what == "restarted" && exists).then_some(())
+        (noted.what == What::Restarted && exists).then_some(())
     });
     crate::sometimes!(!restarts.is_empty(), "a broker restarted with changes in a journal");
 }

@@ -20,6 +20,7 @@ use crate::scenarios::{Scenario, Verdict};
 use crate::security::Security;
 use crate::sometimes;
 use crate::stage::{begin_faults, Stage};
+use crate::trace::What;
 use crate::world::World;
 
 /// INV-MOVE-1 to 4.
@@ -169,7 +170,7 @@ fn launch(stage: &Stage, operator: &Arc<Mutex<Operator>>) {
                 let told = Arc::clone(&operator);
                 let random = Arc::clone(&random);
                 let note = move |line: &str| {
-                    teller.note(node, "history", &[], line);
+                    teller.note(node, What::History, &[], line);
                     let mut told = told.lock().unwrap();
                     let mut random = random.lock().unwrap();
                     if told.kills < KILLS_MAX && !line.starts_with(' ') && random.chance(400) {
@@ -205,7 +206,7 @@ fn launch(stage: &Stage, operator: &Arc<Mutex<Operator>>) {
                         return operator.lock().unwrap().outcome = Some(Ok(()))
                     }
                     Ok(()) => return operator.lock().unwrap().outcome = Some(Ok(())),
-                    Err(error) => world.note(node, "history", &[], &error),
+                    Err(error) => world.note(node, What::History, &[], &error),
                 }
                 world.sleep(Duration::from_secs(15)).await;
             }

@@ -24,6 +24,7 @@ use crate::plan::{Plan, Quality};
 use crate::routes::routes_are_true;
 use crate::scenarios::Verdict;
 use crate::stage::{begin_faults, Bounds};
+use crate::trace::What;
 use crate::world::{NodeId, World};
 use crate::{sometimes, triggers};
 
@@ -171,7 +172,7 @@ fn wall_clock(world: &World, broker: NodeId) -> impl Fn(Duration) -> i64 + Copy 
 
 fn reach_marks(world: &World, broker: NodeId, account: &Account) {
     let wall = wall_clock(world, broker);
-    let starts = world.noted(broker, |noted| (noted.what == "restarted").then(|| wall(noted.at)));
+    let starts = world.noted(broker, |noted| (noted.what == What::Restarted).then(|| wall(noted.at)));
     for transaction in &account.transactions {
         let was_open = |at: &i64| transaction.prepared_at < *at && transaction.ended_at > Some(*at);
         sometimes!(starts.iter().any(was_open), "an open transaction outlived its broker's process");
@@ -187,7 +188,8 @@ fn judge_checks(cluster: &Cluster, broker: NodeId, account: &Account, database: 
     let is_async = cluster.config.flush_disk_type == FlushDiskType::AsyncFlush;
     let unsynced_ms = if is_async { cluster.config.flush_interval_commit_log as i64 + 100 } else { 0 };
     let faults = world.noted(NodeId::WORLD, |noted| {
-        let fault: Fault = serde_json::from_str(if noted.what == "fault" { &noted.words } else { return None }).ok()?;
+        let fault: Fault =
+            serde_json::from_str(if noted.what == What::Fault { &noted.words } else { return None }).ok()?;
         Some(wall(noted.at) - unsynced_ms..wall(noted.at + fault.lasts()))
     });
     let timeout_ms = cluster.config.transaction_time_out;
@@ -218,9 +220,9 @@ fn losses(cluster: &Cluster) -> Vec<Duration> {
         let mut down_since = None;
         cluster.world.noted(*broker, move |noted| {
             match noted.what {
-                "broker serves" => down_since = None,
-                "killed" => drop(down_since.get_or_insert(noted.at)),
-                "power cut" | "os crash" => return Some(*down_since.get_or_insert(noted.at)),
+                What::BrokerServes => down_since = None,
+                What::Killed => drop(down_since.get_or_insert(noted.at)),
+                What::PowerCut | What::OsCrash => return Some(*down_since.get_or_insert(noted.at)),
                 _ => {}
             }
             None

@@ -19,6 +19,7 @@ use super::pages::PAGE;
 use super::tree::{lock, FileRef};
 use crate::agenda::Sleep;
 use crate::marks;
+use crate::trace::What;
 
 /// Deleting a file of at least this length takes time while the page cache is cold.
 pub(super) const LARGE_FILE: u64 = 16 << 10;
@@ -88,7 +89,7 @@ impl Drive {
             crate::sometimes!("a page was read from the device");
             let mut inode = lock(file);
             inode.warm(at, len);
-            self.trace.note(self.node, "disk read", &[inode.id, at, len as u64], "");
+            self.trace.note(self.node, What::DiskRead, &[inode.id, at, len as u64], "");
         }
         was_cold
     }
@@ -122,7 +123,7 @@ impl Drive {
             return;
         }
         let blocked = Blocked { at: self.agenda.now(), path: path() };
-        self.trace.note(self.node, "disk blocks", &[], &blocked.path.display().to_string());
+        self.trace.note(self.node, What::DiskBlocks, &[], &blocked.path.display().to_string());
         let cache = &mut self.lock().cache;
         cache.blocked.push(blocked);
         cache.on_blocked.iter().for_each(|stop| stop(cache.read_time));

@@ -13,6 +13,7 @@ use super::faults::Call;
 use super::pages::PAGE;
 use super::tree::{lock, Entry, FileRef};
 use crate::trace::tap::{self, Observed};
+use crate::trace::What;
 use crate::world::Life;
 
 /// A machine's disk as one process sees it.
@@ -53,7 +54,7 @@ impl Disk for SimDisk {
             OpenMode::CreateNew | OpenMode::CreateOrOpen | OpenMode::Truncate if missing => {
                 let inode = state.tree.create(path, now)?;
                 let id = lock(&inode).id;
-                self.drive.trace.note(self.drive.node, "disk create", &[id], &path.display().to_string());
+                self.drive.trace.note(self.drive.node, What::DiskCreate, &[id], &path.display().to_string());
                 inode
             }
             OpenMode::Truncate => {
@@ -114,13 +115,13 @@ impl Disk for SimDisk {
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         self.life.check()?;
         self.drive.check_call(Call::Rename)?;
-        self.drive.trace.note(self.drive.node, "disk rename", &[], &format!("{} {}", from.display(), to.display()));
+        self.drive.trace.note(self.drive.node, What::DiskRename, &[], &format!("{} {}", from.display(), to.display()));
         self.drive.lock().tree.rename(from, to)
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
         self.life.check()?;
-        self.drive.trace.note(self.drive.node, "disk remove", &[], &path.display().to_string());
+        self.drive.trace.note(self.drive.node, What::DiskRemove, &[], &path.display().to_string());
         if self.drive.len_of(path)? >= LARGE_FILE {
             self.drive.free(path);
         }
@@ -129,7 +130,7 @@ impl Disk for SimDisk {
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
         self.life.check()?;
-        self.drive.trace.note(self.drive.node, "disk remove", &[], &path.display().to_string());
+        self.drive.trace.note(self.drive.node, What::DiskRemove, &[], &path.display().to_string());
         self.drive.lock().tree.directory(path)?;
         self.drive.free(path);
         self.drive.lock().tree.remove(path)
@@ -151,7 +152,7 @@ impl Disk for SimDisk {
                 return Ok(());
             }
             drive.lock().tree.settle(mark);
-            drive.trace.note(drive.node, "disk sync dir", &[mark.1], &path.display().to_string());
+            drive.trace.note(drive.node, What::DiskSyncDir, &[mark.1], &path.display().to_string());
             Ok(())
         })
     }
@@ -255,7 +256,7 @@ impl File for SimFile {
         inode.write(at, bytes);
         inode.modified = self.drive.now();
         tap::payload(bytes, inode.mark());
-        self.drive.trace.note(self.drive.node, "disk write", &[inode.id, at, bytes.len() as u64], "");
+        self.drive.trace.note(self.drive.node, What::DiskWrite, &[inode.id, at, bytes.len() as u64], "");
         Ok(())
     }
 
@@ -273,7 +274,7 @@ impl File for SimFile {
         let mut inode = lock(&self.inode);
         inode.set_len(len);
         inode.modified = self.drive.now();
-        self.drive.trace.note(self.drive.node, "disk length", &[inode.id, len], "");
+        self.drive.trace.note(self.drive.node, What::DiskLength, &[inode.id, len], "");
         Ok(())
     }
 
@@ -292,7 +293,7 @@ impl File for SimFile {
             let mut inode = lock(&inode);
             inode.set_len(len);
             inode.cache.fill_holes();
-            drive.trace.note(drive.node, "disk allocate", &[inode.id, len], "");
+            drive.trace.note(drive.node, What::DiskAllocate, &[inode.id, len], "");
             Ok(())
         })
     }
@@ -377,7 +378,7 @@ impl Mapping for SimMapping {
         inode.write(at as u64, bytes);
         inode.modified = self.drive.now();
         tap::payload(bytes, inode.mark());
-        self.drive.trace.note(self.drive.node, "disk store", &[inode.id, at as u64, bytes.len() as u64], "");
+        self.drive.trace.note(self.drive.node, What::DiskStore, &[inode.id, at as u64, bytes.len() as u64], "");
     }
 
     fn prefault(&self, at: usize, len: usize) {

@@ -16,7 +16,7 @@ use super::tree::{lock, FileRef, Tree};
 use crate::agenda::Agenda;
 use crate::ledger::Ledger;
 use crate::random::Stream;
-use crate::trace::Trace;
+use crate::trace::{Trace, What};
 use crate::world::NodeId;
 
 /// The speed and size of a simulated disk.
@@ -114,13 +114,13 @@ impl Drive {
 
     /// Lets every sync wait until `duration` has passed.
     pub fn stall(&self, duration: Duration) {
-        self.trace.note(self.node, "disk stalls", &[duration.as_millis() as u64], "");
+        self.trace.note(self.node, What::DiskStalls, &[duration.as_millis() as u64], "");
         self.lock().stalled_until = self.agenda.now() + duration;
     }
 
     /// Changes the disk's size; writes that need space beyond it fail.
     pub fn set_capacity(&self, bytes: u64) {
-        self.trace.note(self.node, "disk capacity", &[bytes], "");
+        self.trace.note(self.node, What::DiskCapacity, &[bytes], "");
         self.lock().settings.capacity = bytes;
     }
 
@@ -132,7 +132,7 @@ impl Drive {
 
     /// Changes one bit of a file, on the device and in memory.
     pub fn flip_bit(&self, path: &Path, at: u64, bit: u8) -> io::Result<()> {
-        self.trace.note(self.node, "disk rots", &[at, u64::from(bit)], &path.display().to_string());
+        self.trace.note(self.node, What::DiskRots, &[at, u64::from(bit)], &path.display().to_string());
         let file = self.lock().tree.file(path)?;
         lock(&file).flip_bit(at, bit);
         self.lock().tree.is_corrupt = true;
@@ -223,7 +223,7 @@ impl Drive {
         if inode.errors > *reported_errors {
             *reported_errors = inode.errors;
             inode.is_error_reported = true;
-            self.trace.note(self.node, "disk sync tells of a failure", &[inode.id], "");
+            self.trace.note(self.node, What::DiskSyncTellsOfAFailure, &[inode.id], "");
             return Err(eio("write-back"));
         }
         if faults.syncs > 0 {
@@ -241,18 +241,18 @@ impl Drive {
                 }
                 FailedPages::Dirty => {}
             }
-            self.trace.note(self.node, "disk sync failed", &[inode.id, mark], "");
+            self.trace.note(self.node, What::DiskSyncFailed, &[inode.id, mark], "");
             return Err(eio("sync"));
         }
         if faults.lies {
             if inode.dirty_bytes() > 0 {
                 crate::marks::mattered("lying_disk");
             }
-            self.trace.note(self.node, "disk sync", &[inode.id, mark], "a lie");
+            self.trace.note(self.node, What::DiskSync, &[inode.id, mark], "a lie");
             return Ok(());
         }
         inode.settle_by(mark, &mut faults.device());
-        self.trace.note(self.node, "disk sync", &[inode.id, mark], "");
+        self.trace.note(self.node, What::DiskSync, &[inode.id, mark], "");
         Ok(())
     }
 
@@ -270,7 +270,7 @@ impl Drive {
         }
         if self.available() < pages * PAGE as u64 {
             crate::marks::mattered("disk_full");
-            self.trace.note(self.node, "disk full", &[pages], "");
+            self.trace.note(self.node, What::DiskFull, &[pages], "");
             return Err(io::ErrorKind::StorageFull.into());
         }
         Ok(())

@@ -16,6 +16,7 @@ use super::inode::Landing;
 use super::pages::SECTOR;
 use super::tree::{lock, Tree};
 use crate::marks;
+use crate::trace::What;
 
 /// A copy of a disk at one moment.
 pub(crate) struct Snapshot {
@@ -133,7 +134,7 @@ pub(super) fn take(left: &mut u32, kind: &'static str) -> bool {
 impl Drive {
     /// Makes the next `count` syncs of files fail; `pages` says what they leave in the page cache.
     pub fn fail_syncs_with(&self, count: u32, pages: FailedPages) {
-        self.trace.note(self.node, "disk will fail", &[u64::from(count)], &format!("{pages:?}"));
+        self.trace.note(self.node, What::DiskWillFail, &[u64::from(count)], &format!("{pages:?}"));
         let mut state = self.lock();
         state.faults.syncs = count;
         state.faults.failed_pages = pages;
@@ -158,7 +159,7 @@ impl Drive {
         if count > 0 {
             marks::mattered("write_back_fails");
         }
-        self.trace.note(self.node, "disk write-back failed", &[count as u64], "");
+        self.trace.note(self.node, What::DiskWriteBackFailed, &[count as u64], "");
         count
     }
 
@@ -274,13 +275,13 @@ impl Drive {
         let id = lock(&file).id;
         state.tree.is_corrupt = true;
         state.faults.bad_sectors.insert((id, at / SECTOR as u64));
-        self.trace.note(self.node, "disk sector bad", &[id, at], &path.display().to_string());
+        self.trace.note(self.node, What::DiskSectorBad, &[id, at], &path.display().to_string());
         Ok(())
     }
 
     /// Deletes a file durably, as a fault. No process may run on the machine.
     pub fn lose_file(&self, path: &Path) -> io::Result<()> {
-        self.trace.note(self.node, "disk lost a file", &[], &path.display().to_string());
+        self.trace.note(self.node, What::DiskLostAFile, &[], &path.display().to_string());
         self.ledger().on_file_lost(path);
         let mut state = self.lock();
         state.tree.remove(path)?;
@@ -290,7 +291,7 @@ impl Drive {
 
     /// Truncates a file to half its length, rounded down to a sector. No process may run on the machine.
     pub fn lose_second_half(&self, path: &Path) -> io::Result<()> {
-        self.trace.note(self.node, "disk lost half a file", &[], &path.display().to_string());
+        self.trace.note(self.node, What::DiskLostHalfAFile, &[], &path.display().to_string());
         let mut state = self.lock();
         let file = state.tree.file(path)?;
         let mut inode = lock(&file);
@@ -303,7 +304,7 @@ impl Drive {
 
     /// Replaces the disk with an empty one. No process may run on the machine.
     pub fn wipe(&self) {
-        self.trace.note(self.node, "disk replaced", &[], "");
+        self.trace.note(self.node, What::DiskReplaced, &[], "");
         let mut state = self.lock();
         state.tree = Tree::new();
         state.tree.has_lied = state.faults.lies;
@@ -330,7 +331,7 @@ impl Drive {
 
     /// Swaps the disks of two machines. No process may run on either.
     pub fn swap_with(&self, other: &Drive) {
-        self.trace.note(self.node, "disks swapped", &[u64::from(other.node.0)], "");
+        self.trace.note(self.node, What::DisksSwapped, &[u64::from(other.node.0)], "");
         let mine = std::mem::replace(&mut self.lock().tree, Tree::new());
         let theirs = std::mem::replace(&mut other.lock().tree, mine);
         self.lock().tree = theirs;
@@ -363,7 +364,7 @@ impl Drive {
     }
 
     pub(super) fn note_fault(&self, what: &str, count: u32) {
-        self.trace.note(self.node, "disk fault", &[u64::from(count)], what);
+        self.trace.note(self.node, What::DiskFault, &[u64::from(count)], what);
     }
 
     /// Returns an injected error if failures of this kind of call are pending.
@@ -378,7 +379,7 @@ impl Drive {
         if !take(left, kind) {
             return Ok(());
         }
-        self.trace.note(self.node, "disk error", &[], kind);
+        self.trace.note(self.node, What::DiskError, &[], kind);
         Err(eio(kind))
     }
 
@@ -386,7 +387,7 @@ impl Drive {
     pub(super) fn check_name(&self) -> io::Result<()> {
         if self.lock().faults.no_names {
             marks::mattered("no_inodes");
-            self.trace.note(self.node, "disk error", &[], "no inodes");
+            self.trace.note(self.node, What::DiskError, &[], "no inodes");
             return Err(io::ErrorKind::StorageFull.into());
         }
         Ok(())
@@ -398,7 +399,7 @@ impl Drive {
         let count: usize = faults.open.values().sum();
         if faults.files_max.is_some_and(|most| count >= most) {
             marks::mattered("few_files");
-            self.trace.note(self.node, "disk error", &[], "too many open files");
+            self.trace.note(self.node, What::DiskError, &[], "too many open files");
             return Err(io::Error::from_raw_os_error(24));
         }
         *faults.open.entry(id).or_default() += 1;
@@ -422,7 +423,7 @@ impl Drive {
         let sectors = (id, at / SECTOR as u64)..(id, (at + len as u64).div_ceil(SECTOR as u64));
         if len > 0 && !faults.bad_sectors.is_empty() && faults.bad_sectors.range(sectors).next().is_some() {
             marks::mattered("bad_sector");
-            self.trace.note(self.node, "disk error", &[id, at], "bad sector");
+            self.trace.note(self.node, What::DiskError, &[id, at], "bad sector");
             return Err(eio("bad sector"));
         }
         Ok(())

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::may_share_log;
 use crate::history::{Event, Timed};
 use crate::plan::{broker_name, Plan};
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 type Period = RangeInclusive<Duration>;
@@ -14,8 +15,8 @@ type Period = RangeInclusive<Duration>;
 /// The periods in which a machine's clock was set or disturbed.
 pub(crate) fn clock_faults(world: &World, node: NodeId) -> Vec<Period> {
     world.noted(node, |it| match it.what {
-        "clock shifted" => Some(it.at..=it.at),
-        "clock disturbed" => Some(it.at..=it.at + Duration::from_micros(it.numbers[0])),
+        What::ClockShifted => Some(it.at..=it.at),
+        What::ClockDisturbed => Some(it.at..=it.at + Duration::from_micros(it.numbers[0])),
         _ => None,
     })
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::may_share_log;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// The last moment at which a fault may have destroyed data on this machine, if any did.
@@ -11,10 +12,10 @@ use crate::world::{NodeId, World};
 /// [`Duration::MAX`].
 pub(crate) fn harmed_until(world: &World, node: NodeId) -> Option<Duration> {
     let times = world.noted(node, |noted| match (noted.what, &*noted.words) {
-        ("power cut" | "os crash" | "disk replaced" | "disk lost a file" | "disk lost half a file", _)
-        | ("disk rots" | "disk sector bad", _) => Some(noted.at),
-        ("disk sync failed" | "disk write-back failed" | "disks swapped", _)
-        | ("disk fault", "lies" | "misdirected" | "lost writes") => Some(Duration::MAX),
+        (What::PowerCut | What::OsCrash | What::DiskReplaced | What::DiskLostAFile | What::DiskLostHalfAFile, _)
+        | (What::DiskRots | What::DiskSectorBad, _) => Some(noted.at),
+        (What::DiskSyncFailed | What::DiskWriteBackFailed | What::DisksSwapped, _)
+        | (What::DiskFault, "lies" | "misdirected" | "lost writes") => Some(Duration::MAX),
         _ => None,
     });
     times.into_iter().max()

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Draw, Fault, Harm, Kind};
 use crate::marks;
-use crate::trace::Noted;
+use crate::trace::{Noted, What};
 use crate::world::{NodeId, World};
 
 const DAY_MS: i64 = 86_400_000;
@@ -113,7 +113,7 @@ impl ClockFault {
             }
             ClockFault::ClockFreeze { .. } => oscillator.freeze(true),
         }
-        world.note(node, "clock disturbed", &[self.lasts_us()], Fault::Clock(self.clone()).kind().name);
+        world.note(node, What::ClockDisturbed, &[self.lasts_us()], Fault::Clock(self.clone()).kind().name);
         let fault = self.clone();
         world.later(Duration::from_micros(self.lasts_us()), move |_| match fault {
             ClockFault::ClockJump { .. } => {}
@@ -162,9 +162,9 @@ impl ClockEvent {
     /// wrong, so that is no event.
     fn of(noted: &Noted) -> Option<ClockEvent> {
         match (noted.what, &*noted.words) {
-            ("clock shifted", "stepped") => Some(ClockEvent::Step(noted.numbers[0] as i64)),
-            ("mark", CHECKED) => Some(ClockEvent::Checked),
-            ("restarted", _) => Some(ClockEvent::Restart),
+            (What::ClockShifted, "stepped") => Some(ClockEvent::Step(noted.numbers[0] as i64)),
+            (What::Mark, CHECKED) => Some(ClockEvent::Checked),
+            (What::Restarted, _) => Some(ClockEvent::Restart),
             _ => None,
         }
     }
@@ -198,7 +198,7 @@ mod tests {
             assert!(!is_ahead(), "time has passed");
             world.step_clock(node, DAY_MS - 1);
             assert!(!is_ahead(), "less than a day");
-            world.note(node, "mark", &[], CHECKED);
+            world.note(node, What::Mark, &[], CHECKED);
             world.step_clock(node, 1);
             assert!(!is_ahead(), "the controllers overrule the step");
 

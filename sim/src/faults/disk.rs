@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Draw, Fault, Harm, Kind};
 use crate::disk::{Drive, DriveSettings, FailedPages};
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -312,9 +313,12 @@ pub(crate) fn restart_after_failed_write_backs(world: &World) -> bool {
 /// Whether an fsync has reported an injected write-back error to the process that now runs on `node`. The data that
 /// failed to be written may stem from before that process started.
 fn got_write_back_error(world: &World, node: NodeId) -> bool {
-    const REPORTED: &str = "disk sync tells of a failure";
-    let events = || world.noted(node, |noted| matches!(noted.what, "restarted" | REPORTED).then_some(noted.what));
-    world.is_alive(node) && world.is_excused(node) && events().last() == Some(&REPORTED)
+    let events = || {
+        world.noted(node, |noted| {
+            matches!(noted.what, What::Restarted | What::DiskSyncTellsOfAFailure).then_some(noted.what)
+        })
+    };
+    world.is_alive(node) && world.is_excused(node) && events().last() == Some(&What::DiskSyncTellsOfAFailure)
 }
 
 /// Ends all faults of disks. Restarts each broker that is still allowed to fail because of a disk fault, since it may
@@ -339,7 +343,7 @@ mod tests {
     fn the_operator_restarts_only_a_process_that_heard_of_a_failed_write_back() {
         simulate(0, |world| async move {
             let node = world.add_node("broker-0");
-            let tell = || world.note(node, "disk sync tells of a failure", &[1], "");
+            let tell = || world.note(node, What::DiskSyncTellsOfAFailure, &[1], "");
             let is_restarted = || got_write_back_error(&world, node);
             tell();
             assert!(!is_restarted(), "no fault excuses it");

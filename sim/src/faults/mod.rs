@@ -52,6 +52,7 @@ pub use wire::WireFault;
 pub(crate) use wire::{FramesOf, REPEATED};
 
 use crate::marks;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// One fault. As text it is its kind and its parameters: `{"power_cut": {"machine": "broker-0", "down_us": 1200}}`.
@@ -233,7 +234,7 @@ impl Fault {
     }
 
     fn strike(&self, world: &World) {
-        world.note(NodeId::WORLD, "fault", &[], &serde_json::to_string(self).expect("faults are plain data"));
+        world.note(NodeId::WORLD, What::Fault, &[], &serde_json::to_string(self).expect("faults are plain data"));
         let happened = match self {
             Fault::Process(fault) => fault.apply(world),
             Fault::Net(fault) => fault.apply(world),

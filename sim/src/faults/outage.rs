@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{data, Draw, Fault, Harm, Kind};
 use crate::replicas::{disk_of, LOG};
+use crate::trace::What;
 use crate::world::{NodeId, World};
 use crate::{marks, sometimes};
 
@@ -244,7 +245,7 @@ fn lose_tail(world: &World, node: NodeId, segment: &Path) -> Option<()> {
     let lengths = Vec::from_iter(iterate(&bytes, BodyCrc::Trust).map_while(Result::ok).map(|it| it.bytes().len()));
     lengths.first()?;
     let kept: usize = lengths[..lengths.len() / 2].iter().sum();
-    world.note(node, "disk lost a file", &[], &segment.display().to_string());
+    world.note(node, What::DiskLostAFile, &[], &segment.display().to_string());
     drive.ledger().on_file_lost(segment);
     let file = disk_of(world, node).open(segment, OpenMode::Write).ok()?;
     let written = file.write_at(kept as u64, &vec![0; bytes.len() - kept]);

@@ -12,6 +12,7 @@ use crate::disk::DriveSettings;
 use crate::marks;
 use crate::net::LinkState;
 use crate::replicas::disk_of;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// The size of the file that fills a disk. It is so large that the log's growth changes the disk's usage little.
@@ -116,14 +117,15 @@ impl SiteFault {
 }
 
 fn was_just_emptied(world: &World, node: NodeId) -> bool {
-    let emptied_at = world.noted(node, |noted| (noted.what == "disk replaced").then_some(noted.at));
+    let emptied_at = world.noted(node, |noted| (noted.what == What::DiskReplaced).then_some(noted.at));
     emptied_at.last().is_some_and(|at| world.now() < *at + JOINS_WITHIN)
 }
 
 /// Whether a host name resolves to the wrong machine, or did so a moment ago.
 pub(crate) fn has_stale_names(world: &World) -> bool {
     world.nodes_by_name().into_values().any(|node| {
-        let changes = world.noted(node, |noted| (noted.what == "name misleads").then(|| (noted.at, noted.numbers[0])));
+        let changes =
+            world.noted(node, |noted| (noted.what == What::NameMisleads).then(|| (noted.at, noted.numbers[0])));
         changes.last().is_some_and(|(at, to)| *to != u64::from(node.0) || world.now() < *at + NAMES_SETTLE_WITHIN)
     })
 }
@@ -139,7 +141,7 @@ pub(crate) async fn fill(world: &World, node: NodeId, percent: u64) {
     let Ok(file) = disk.open(path, OpenMode::CreateOrOpen) else { return };
     let Ok(space) = file.allocate(FOREIGN_BYTES).await.and_then(|()| disk.space(path)) else { return };
     world.disk(node).set_capacity((space.total - space.available) * 100 / percent.max(1));
-    world.note(node, "a foreign file fills the disk", &[percent], "");
+    world.note(node, What::AForeignFileFillsTheDisk, &[percent], "");
     marks::mattered("disk_fills");
 }
 

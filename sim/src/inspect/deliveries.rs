@@ -14,6 +14,7 @@ use crate::disk::DriveSettings;
 use crate::ledger::{Process, Record};
 use crate::scenarios::Verdict;
 use crate::sometimes;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// The checker that delayed and timed messages are written to their real topic neither early nor late. A clock fault
@@ -68,14 +69,14 @@ pub(super) fn check(world: &World, node: NodeId) -> Verdict {
     let mut machine = Machine { records: &ledger.records, processes: &ledger.processes, ..Machine::default() };
     world.noted(node, |noted| {
         match noted.what {
-            "broker serves" => machine.starts.push(noted.at),
-            "killed" | "power cut" | "os crash" | "asked to stop" => machine.ends.push(noted.at),
-            "stopped" => machine.stops.push(noted.at),
-            "clock shifted" => machine.clock_faults.push((noted.at, noted.at)),
-            "clock disturbed" => {
+            What::BrokerServes => machine.starts.push(noted.at),
+            What::Killed | What::PowerCut | What::OsCrash | What::AskedToStop => machine.ends.push(noted.at),
+            What::Stopped => machine.stops.push(noted.at),
+            What::ClockShifted => machine.clock_faults.push((noted.at, noted.at)),
+            What::ClockDisturbed => {
                 machine.clock_faults.push((noted.at, noted.at + Duration::from_micros(noted.numbers[0])))
             }
-            "disk capacity" if noted.numbers[0] < DriveSettings::SSD.capacity => {
+            What::DiskCapacity if noted.numbers[0] < DriveSettings::SSD.capacity => {
                 machine.small_disk_from.get_or_insert(noted.at);
             }
             _ => {}

@@ -39,11 +39,9 @@ use crate::exemptions::{harmed_until, log_harmed_until, may_be_corrupt, may_shar
 use crate::history::{Event, Queue, Timed};
 use crate::plan::{broker_name, Plan};
 use crate::scenarios::Verdict;
+use crate::trace::What;
 use crate::workload::Work;
 use crate::world::{NodeId, World};
-
-/// The trace event that is recorded before the brokers are stopped for the checks of their stores.
-pub(crate) const LAST_STOP: &str = "the run ends";
 
 /// The final checks of every run, whatever its scenario: the history agrees with the reference model, no server
 /// reconnects in a busy loop or leaks sockets or files, and the running brokers stop cleanly and leave consistent
@@ -61,7 +59,7 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
         reconnects::have_pauses(world, *server, plan.workloads.iter().map(Work::clients).sum())?;
         world.holdings(*server).are_bounded(&world.name(*server), brokers.len() + nameservers.len())?;
     }
-    world.note(NodeId::WORLD, LAST_STOP, &[], "");
+    world.note(NodeId::WORLD, What::TheRunEnds, &[], "");
     let stopped = stores::stop(world, &brokers).await?;
     world.lesser_violation().map_or(Ok(()), Err)?;
     // Skip stores that may stay corrupt after a disk fault, including those of the brokers that may have copied the
@@ -108,7 +106,7 @@ fn topics_were_saved(world: &World) -> Verdict {
 /// Adjusts the history for the reference model, by the losses and the corruption that the run allows.
 fn as_promised(world: &World, plan: &Plan, brokers: &[NodeId]) -> Vec<Event> {
     let was_cut = |node: &NodeId| {
-        !world.noted(*node, |noted| matches!(noted.what, "power cut" | "os crash").then_some(())).is_empty()
+        !world.noted(*node, |noted| matches!(noted.what, What::PowerCut | What::OsCrash).then_some(())).is_empty()
     };
     let loses = |node: &&NodeId| plan.may_lose() || !plan.is_sync_flush() && was_cut(node);
     let losers = brokers.iter().filter(loses).filter_map(|node| Some((world.name(*node), harmed_until(world, *node)?)));

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// The shortest allowed average pause between a server's connection attempts to one port number. Up to three machines
@@ -24,8 +25,8 @@ const BURST_PER_CLIENT: u32 = 10;
 /// connect to all of its peers at once.
 pub(super) fn have_pauses(world: &World, server: NodeId, clients: usize) -> Verdict {
     let attempts = world.noted(server, |noted| match noted.what {
-        "net connect" | "net refused" | "net no answer" => Some(Some((noted.at, *noted.numbers.last()?))),
-        "restarted" => Some(None),
+        What::NetConnect | What::NetRefused | What::NetNoAnswer => Some(Some((noted.at, *noted.numbers.last()?))),
+        What::Restarted => Some(None),
         _ => None,
     });
     let mut lives = attempts.split(Option::is_none);

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::Process;
 use crate::faults::{PAUSED, REFUSED};
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// When one process had fsyncs or file allocations in progress.
@@ -51,13 +52,13 @@ impl Process {
     /// before the end of `period`.
     pub fn was_hindered(&self, world: &World, node: NodeId, period: RangeInclusive<Duration>) -> bool {
         let hindrances = world.noted(node, |noted| match noted.what {
-            "paused" | "resumed" => period.contains(&noted.at).then_some(()),
+            What::Paused | What::Resumed => period.contains(&noted.at).then_some(()),
             // These injected faults delay the process for up to 2 s: a refused append is retried after a backoff, and a
             // task is paused for a second at most.
-            "mark" if [PAUSED, REFUSED].contains(&&*noted.words) => {
+            What::Mark if [PAUSED, REFUSED].contains(&&*noted.words) => {
                 (noted.at <= *period.end() && *period.start() <= noted.at + Duration::from_secs(2)).then_some(())
             }
-            "disk error" | "disk full" | "disk sync failed" | "disk sync tells of a failure" => {
+            What::DiskError | What::DiskFull | What::DiskSyncFailed | What::DiskSyncTellsOfAFailure => {
                 (self.started_at..=*period.end()).contains(&noted.at).then_some(())
             }
             _ => None,

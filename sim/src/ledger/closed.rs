@@ -60,6 +60,7 @@ mod tests {
     use super::*;
     use crate::ledger::watch;
     use crate::testing::simulate;
+    use crate::trace::What;
 
     /// Whether the checker accepts a process that has taken these `steps` with the file `name`: it writes, syncs,
     /// begins an fsync, closes, removes, or meets a disk error.
@@ -77,7 +78,7 @@ mod tests {
                     "begin" => drop(file.as_ref().unwrap().sync()),
                     "close" => file = None,
                     "remove" => disk.remove_file(&path).unwrap(),
-                    "error" => world.note(node, "disk error", &[], ""),
+                    "error" => world.note(node, What::DiskError, &[], ""),
                     _ => unreachable!("{step} is no step"),
                 }
             }

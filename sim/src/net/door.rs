@@ -15,6 +15,7 @@ use super::faults::{Barred, PortFilter};
 use super::network::{Network, Port};
 use crate::marks;
 use crate::trace::tap::{self, Observed};
+use crate::trace::What;
 use crate::world::{Life, NodeId};
 
 /// The first delay before a SYN is retransmitted. It doubles with each further attempt.
@@ -50,7 +51,7 @@ impl SimNet {
                 match self.attempt(peer, address).await {
                     Attempt::Silence => {}
                     Attempt::Refused => {
-                        network.trace.note(self.node, "net refused", &[u64::from(address.port())], "");
+                        network.trace.note(self.node, What::NetRefused, &[u64::from(address.port())], "");
                         return Err(io::ErrorKind::ConnectionRefused.into());
                     }
                     Attempt::TooMany => return Err(too_many_files()),
@@ -60,7 +61,7 @@ impl SimNet {
             let now = network.agenda.now();
             if now + pause >= deadline {
                 network.agenda.sleep(deadline.saturating_sub(now)).await;
-                network.trace.note(self.node, "net no answer", &[u64::from(address.port())], "");
+                network.trace.note(self.node, What::NetNoAnswer, &[u64::from(address.port())], "");
                 return Err(io::ErrorKind::TimedOut.into());
             }
             network.agenda.sleep(pause).await;
@@ -128,7 +129,7 @@ impl SimNet {
         connection.ways[1].window = inner.window(self.node);
         let id = inner.connections.add(connection);
         tap::send(|| Observed::Connected { connection: id, ends: [self.node, peer] });
-        network.trace.note(self.node, "net connect", &[id, u64::from(local.port()), u64::from(address.port())], "");
+        network.trace.note(self.node, What::NetConnect, &[id, u64::from(local.port()), u64::from(address.port())], "");
         let at = network.agenda.now() + network.link(&mut inner, self.node, peer).latency();
         let server = network.clone();
         network.agenda.at(at, move || server.established(id, peer, address));
@@ -198,7 +199,7 @@ impl Net for SimNet {
                 return Err(io::ErrorKind::AddrInUse.into());
             }
             host.ports.insert(address.port(), Port { address, queue: Default::default(), waker: None });
-            self.network.trace.note(self.node, "net listen", &[u64::from(address.port())], "");
+            self.network.trace.note(self.node, What::NetListen, &[u64::from(address.port())], "");
             let net = SimNet::new(self.network.clone(), self.node, self.life.clone());
             Ok(Box::new(SimListener { net, address }) as Box<dyn Listener>)
         })
@@ -241,7 +242,7 @@ impl SimListener {
         let mut inner = self.net.network.lock();
         let waits = inner.port(self.net.node, self.address).is_some_and(|port| !port.queue.is_empty());
         if waits && inner.lacks_sockets(self.net.node, 0) {
-            self.net.network.trace.note(self.net.node, "net no socket", &[], "");
+            self.net.network.trace.note(self.net.node, What::NetNoSocket, &[], "");
             return Poll::Ready(Err(too_many_files()));
         }
         loop {
@@ -254,7 +255,7 @@ impl SimListener {
             };
             if let Some(connection) = inner.connections.get(id) {
                 let [client, server] = [connection.ends[0].address, connection.ends[1].address];
-                self.net.network.trace.note(self.net.node, "net accept", &[id], "");
+                self.net.network.trace.note(self.net.node, What::NetAccept, &[id], "");
                 let stream = self.net.stream(id, 1, [server, client]);
                 return Poll::Ready(Ok((Box::new(stream), client)));
             }

@@ -9,7 +9,7 @@ use super::connection::{
 use super::link::LinkState;
 use super::network::{Inner, Network};
 use crate::marks;
-use crate::trace::tap;
+use crate::trace::{tap, What};
 
 /// The longest segment that passes a link that loses large packets.
 const SMALL_PACKET_BYTES: u64 = 1_400;
@@ -94,18 +94,18 @@ impl Network {
             }
             match segment {
                 Segment::Data(bytes) if receiver.socket == Socket::Open => {
-                    self.trace.note(to, "net data", &numbers, "");
+                    self.trace.note(to, What::NetData, &numbers, "");
                     receiver.input.extend(bytes);
                 }
                 // The receiving socket is no longer open, so its kernel responds with a reset.
                 Segment::Data(_) => {
-                    self.trace.note(to, "net unwanted", &numbers, "");
+                    self.trace.note(to, What::NetUnwanted, &numbers, "");
                     connection.ways[id.1].segments.clear();
                     self.send_reset(inner, id.0, 1 - id.1);
                     return inner.connections.reap(id.0);
                 }
                 Segment::Fin => {
-                    self.trace.note(to, "net end", &numbers, "");
+                    self.trace.note(to, What::NetEnd, &numbers, "");
                     receiver.ended = true;
                     connection.ways[id.1].consumed += 1;
                 }
@@ -199,7 +199,7 @@ impl Network {
             if !network.link(inner, from, to).is_open() || !inner.is_powered(to) || inner.is_filtered((id, end)) {
                 return;
             }
-            network.trace.note(to, "net reset", &[id], "");
+            network.trace.note(to, What::NetReset, &[id], "");
             let Some(connection) = inner.connections.get_mut(id) else { return };
             connection.ends[1 - end].fail(io::ErrorKind::ConnectionReset);
             connection.ways[1 - end].segments.clear();
@@ -224,7 +224,7 @@ impl Network {
             });
             return;
         }
-        self.trace.note(sender.node, "net gave up", &[id.0, id.1 as u64], "");
+        self.trace.note(sender.node, What::NetGaveUp, &[id.0, id.1 as u64], "");
         sender.fail(io::ErrorKind::TimedOut);
         way.segments.clear();
         inner.connections.reap(id.0);

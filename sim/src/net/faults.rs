@@ -9,7 +9,7 @@ use super::link::{LinkSettings, LinkState};
 use super::names::NameFaults;
 use super::network::{Inner, Network};
 use crate::marks;
-use crate::trace::tap;
+use crate::trace::{tap, What};
 use crate::world::NodeId;
 
 /// The default accept backlog of a port. Further SYNs are dropped.
@@ -105,7 +105,7 @@ impl Network {
     /// Adds a rule that drops, delays, duplicates or corrupts frames, until [`Network::heal`].
     pub fn add_frame_rule(&self, rule: FrameRule) {
         let node = rule.from.or(rule.to).unwrap_or(NodeId::WORLD);
-        self.trace.note(node, "frame rule", &[u64::from(rule.left)], &rule.to_string());
+        self.trace.note(node, What::FrameRule, &[u64::from(rule.left)], &rule.to_string());
         self.lock().rules.add(rule);
     }
 
@@ -129,7 +129,7 @@ impl Network {
             Some((settings, kind)) => (settings, Some(kind)),
             None => (link.healthy, None),
         };
-        self.trace.note(from, "link quality", &[u64::from(to.0)], link.degraded.unwrap_or("healthy"));
+        self.trace.note(from, What::LinkQuality, &[u64::from(to.0)], link.degraded.unwrap_or("healthy"));
     }
 
     /// The original settings of one direction of a link, without any fault.
@@ -145,7 +145,7 @@ impl Network {
             Some(Barred::Silent) => "ignores connections",
             None => "open",
         };
-        self.trace.note(node, "port barred", &[u64::from(port)], state);
+        self.trace.note(node, What::PortBarred, &[u64::from(port)], state);
         if let Some(host) = self.lock().hosts.get_mut(&node) {
             host.faults.barred.remove(&port);
             host.faults.barred.extend(barred.map(|barred| (port, barred)));
@@ -155,19 +155,19 @@ impl Network {
     /// Adds a firewall rule, which lasts until [`Network::heal`].
     pub(crate) fn add_filter(&self, filter: PortFilter) {
         let direction = if filter.drops_responses { "responses" } else { "requests" };
-        self.trace.note(filter.client, "port filtered", &[filter.server.0.into(), filter.port.into()], direction);
+        self.trace.note(filter.client, What::PortFiltered, &[filter.server.0.into(), filter.port.into()], direction);
         self.lock().filters.insert(filter);
     }
 
     /// Makes a link lose its large packets, as a wrong MTU does, until [`Network::heal`].
     pub(crate) fn lose_large_packets(&self, from: NodeId, to: NodeId) {
-        self.trace.note(from, "large packets lost", &[to.0.into()], "");
+        self.trace.note(from, What::LargePacketsLost, &[to.0.into()], "");
         self.lock().narrow_links.insert((from, to));
     }
 
     /// Makes name resolution fail on `node`, or work again. IP addresses are not affected.
     pub fn fail_names(&self, node: NodeId, failing: bool) {
-        self.trace.note(node, "names fail", &[u64::from(failing)], "");
+        self.trace.note(node, What::NamesFail, &[u64::from(failing)], "");
         if let Some(host) = self.lock().hosts.get_mut(&node) {
             host.faults.no_names = failing;
         }
@@ -175,7 +175,7 @@ impl Network {
 
     /// Limits the process on `node` to `most` connections. Further ones fail with "too many open files".
     pub fn limit_sockets(&self, node: NodeId, most: usize) {
-        self.trace.note(node, "sockets limited", &[most as u64], "");
+        self.trace.note(node, What::SocketsLimited, &[most as u64], "");
         if let Some(host) = self.lock().hosts.get_mut(&node) {
             host.faults.sockets_max = most;
         }
@@ -184,7 +184,7 @@ impl Network {
     /// Limits the accept backlog on `node`, beyond which SYNs are dropped. `None` restores the default.
     pub fn limit_backlog(&self, node: NodeId, most: Option<usize>) {
         let most = most.unwrap_or(BACKLOG);
-        self.trace.note(node, "backlog limited", &[most as u64], "");
+        self.trace.note(node, What::BacklogLimited, &[most as u64], "");
         if let Some(host) = self.lock().hosts.get_mut(&node) {
             host.faults.backlog = most;
         }
@@ -193,7 +193,7 @@ impl Network {
     /// Limits the receive window of `node`, so that writes to it block early. `None` restores the default.
     pub fn limit_window(&self, node: NodeId, bytes: Option<u64>) {
         let bytes = bytes.unwrap_or(WINDOW).max(1);
-        self.trace.note(node, "window limited", &[bytes], "");
+        self.trace.note(node, What::WindowLimited, &[bytes], "");
         let mut inner = self.lock();
         if let Some(host) = inner.hosts.get_mut(&node) {
             host.faults.window = bytes;
@@ -219,7 +219,7 @@ impl Network {
             connection.forgotten = true;
             count += 1;
         }
-        self.trace.note(a, "net forgotten", &[u64::from(b.0), count as u64], "");
+        self.trace.note(a, What::NetForgotten, &[u64::from(b.0), count as u64], "");
         count
     }
 
@@ -237,7 +237,7 @@ impl Network {
         if !ids.is_empty() {
             marks::mattered("reset_connections");
         }
-        self.trace.note(a, "net reset both", &[u64::from(b.0), ids.len() as u64], "");
+        self.trace.note(a, What::NetResetBoth, &[u64::from(b.0), ids.len() as u64], "");
         ids.iter().for_each(|id| inner.connections.reap(*id));
         ids.len()
     }
@@ -272,18 +272,18 @@ impl Network {
         let numbers = [id.0, id.1 as u64, code as u64];
         tap::payload(&frame, 0);
         match fault {
-            FrameFault::Drop => self.trace.note(nodes.0, "frame dropped", &numbers, ""),
+            FrameFault::Drop => self.trace.note(nodes.0, What::FrameDropped, &numbers, ""),
             FrameFault::Delay(wait) => {
-                self.trace.note(nodes.0, "frame delayed", &numbers, "");
+                self.trace.note(nodes.0, What::FrameDelayed, &numbers, "");
                 self.send_later(wait, id, frame);
             }
             FrameFault::Duplicate(wait) => {
-                self.trace.note(nodes.0, "frame doubled", &numbers, "");
+                self.trace.note(nodes.0, What::FrameDoubled, &numbers, "");
                 self.send(inner, id, &frame);
                 self.send_later(wait, id, frame);
             }
             FrameFault::Damage => {
-                self.trace.note(nodes.0, "frame damaged", &numbers, "");
+                self.trace.note(nodes.0, What::FrameDamaged, &numbers, "");
                 rules.corrupt(&mut frame);
                 self.send(inner, id, &frame);
             }

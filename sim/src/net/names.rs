@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
 use super::network::{Inner, Network};
+use crate::trace::What;
 use crate::world::NodeId;
 
 /// The active faults and special entries of the simulated DNS.
@@ -22,19 +23,19 @@ pub(super) struct NameFaults {
 impl Network {
     /// Makes each name look-up of the product take `delay`, until [`Network::heal`].
     pub fn slow_names(&self, delay: Duration) {
-        self.trace.note(NodeId::WORLD, "names slow", &[delay.as_millis() as u64], "");
+        self.trace.note(NodeId::WORLD, What::NamesSlow, &[delay.as_millis() as u64], "");
         self.lock().names.delay = delay;
     }
 
     /// Makes `name` resolve to all of `nodes`, until [`Network::heal`].
     pub fn share_name(&self, name: &str, nodes: &[NodeId]) {
-        self.trace.note(NodeId::WORLD, "name shared", &[nodes.len() as u64], name);
+        self.trace.note(NodeId::WORLD, What::NameShared, &[nodes.len() as u64], name);
         self.lock().names.shared.insert(name.to_owned(), nodes.to_vec());
     }
 
     /// Makes the name of `node` resolve to the machine `to`, until [`Network::heal`].
     pub fn mislead_name(&self, node: NodeId, to: NodeId) {
-        self.trace.note(node, "name misleads", &[u64::from(to.0)], "");
+        self.trace.note(node, What::NameMisleads, &[u64::from(to.0)], "");
         self.lock().names.misled.insert(node, to);
     }
 }

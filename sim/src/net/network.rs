@@ -14,7 +14,7 @@ use super::link::{Link, LinkSettings, LinkState};
 use super::names::NameFaults;
 use crate::agenda::Agenda;
 use crate::random::Stream;
-use crate::trace::Trace;
+use crate::trace::{Trace, What};
 use crate::world::NodeId;
 
 /// The first ephemeral port.
@@ -101,7 +101,7 @@ impl Network {
 
     /// Like [`Network::set_link`], and records the kind of fault that is the cause.
     pub fn set_link_because(&self, from: NodeId, to: NodeId, state: LinkState, cause: Option<&'static str>) {
-        self.trace.note(from, "link", &[u64::from(to.0)], &format!("{state:?}"));
+        self.trace.note(from, What::Link, &[u64::from(to.0)], &format!("{state:?}"));
         let mut inner = self.lock();
         let link = self.link(&mut inner, from, to);
         link.state = state;

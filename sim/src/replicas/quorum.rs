@@ -11,6 +11,7 @@ use std::time::Duration;
 use super::log_index::{segments, LogIndex, Stored};
 use crate::checkers::Violation;
 use crate::history::{Event, Message};
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 /// The name of the replica checker. Messages are exempt if they were sent before a promotion, a change of the quorum,
@@ -129,10 +130,10 @@ impl QuorumWatch {
 
     /// Whether a fault has destroyed data at or after `since`: a disk, a segment, or under ASYNC_FLUSH a page cache.
     fn may_have_lost_a_copy(&self, world: &World, since: Duration) -> bool {
-        let destroys = |what: &str, words: &str| match what {
-            "disk lost a file" => words.starts_with(super::LOG),
-            "power cut" | "os crash" | "disk sync failed" => !self.is_sync_flush,
-            what => matches!(what, "disk replaced" | "disks swapped"),
+        let destroys = |what: What, words: &str| match what {
+            What::DiskLostAFile => words.starts_with(super::LOG),
+            What::PowerCut | What::OsCrash | What::DiskSyncFailed => !self.is_sync_flush,
+            what => matches!(what, What::DiskReplaced | What::DisksSwapped),
         };
         let is_hit = |node: &NodeId| {
             !world

@@ -8,7 +8,7 @@ use crate::history::Message;
 use crate::report::numbers;
 use crate::stage::failover::steps::ELECTED;
 use crate::trace::transcript::{messages_of, strikes, Strike, Transcript};
-use crate::trace::Recording;
+use crate::trace::{Recording, What};
 
 const MESSAGES_MAX: usize = 2;
 /// The maximum number of events shown for each message.
@@ -39,8 +39,8 @@ pub(crate) fn matters(recording: &Recording, finding: &str) -> Matters {
     }
     let mut chosen: BTreeSet<usize> = life.iter().chain(&faults).copied().collect();
     chosen.extend(elections(recording, life.iter().min().copied()));
-    chosen.extend(events.iter().rposition(|event| event.what == "healing"));
-    chosen.extend(events.iter().position(|event| event.what == "violated"));
+    chosen.extend(events.iter().rposition(|event| event.what == What::Healing));
+    chosen.extend(events.iter().position(|event| event.what == What::Violated));
     let mut transcript = Transcript::new(&recording.names);
     let line = |index: &usize| {
         let line = transcript.event(&events[*index]);
@@ -66,8 +66,10 @@ pub(crate) fn matters(recording: &Recording, finding: &str) -> Matters {
 /// `from`, the latest ones.
 fn elections(recording: &Recording, from: Option<usize>) -> Vec<usize> {
     let events = &recording.events;
-    let steps = (0..events.len()).filter(|index| events[*index].what == "step" && *events[*index].words == *ELECTED);
-    let all = Vec::from_iter(steps.filter_map(|step| events[..step].iter().rposition(|event| event.what == "group:")));
+    let steps =
+        (0..events.len()).filter(|index| events[*index].what == What::Step && *events[*index].words == *ELECTED);
+    let all =
+        Vec::from_iter(steps.filter_map(|step| events[..step].iter().rposition(|event| event.what == What::Group)));
     let first = match from {
         Some(from) => all.partition_point(|index| *index < from).saturating_sub(1),
         None => all.len().saturating_sub(ELECTIONS_MAX),
@@ -84,7 +86,7 @@ fn lives(recording: &Recording, finding: &str) -> BTreeMap<Message, Vec<usize>> 
     let mut lives: BTreeMap<Message, Vec<usize>> = BTreeMap::new();
     for (index, event) in recording.events.iter().enumerate() {
         let may_name = event.numbers.first().is_some_and(|first| named.contains(first)) || event.words.contains('#');
-        if may_name && event.what != "violated" {
+        if may_name && event.what != What::Violated {
             for message in messages_of(event).into_iter().filter(|message| named.contains(message)) {
                 lives.entry(message).or_default().push(index);
             }
@@ -106,7 +108,7 @@ fn mentions(recording: &Recording, finding: &str) -> Vec<usize> {
     let names: Vec<&str> = finding.split([' ', ',', ':']).filter(is_name).collect();
     let until = times_in(finding).min().map_or(Duration::MAX, |at| at + Duration::from_millis(1));
     let mentions = recording.events.iter().enumerate().filter(|(_, event)| {
-        event.what == "history" && event.at <= until && event.words.split(' ').any(|word| names.contains(&word))
+        event.what == What::History && event.at <= until && event.words.split(' ').any(|word| names.contains(&word))
     });
     shortened(recording, &Vec::from_iter(mentions.map(|(index, _)| index))).into_iter().collect()
 }
@@ -117,7 +119,7 @@ fn shortened(recording: &Recording, life: &[usize]) -> BTreeSet<usize> {
     let mut sorts = BTreeSet::new();
     let is_first = |index: &&usize| {
         let event = &recording.events[**index];
-        let decision = event.numbers.get(1).filter(|_| event.what.starts_with("decid"));
+        let decision = event.numbers.get(1).filter(|_| matches!(event.what, What::Deciding | What::Decided));
         sorts.insert((event.what, event.words.split(' ').next(), decision))
     };
     let mut kept = BTreeSet::new();
@@ -138,7 +140,7 @@ fn ranked<'a>(recording: &Recording, strikes: &'a [Strike], life: &[usize], find
         moments.push(event.at);
         let base = if event.words.contains("due in") { event.at } else { Duration::ZERO };
         moments.extend(times_in(&event.words).map(|time| base + time));
-        if let ("scheduled", Some(delay_ms)) = (event.what, event.numbers.get(1)) {
+        if let (What::Scheduled, Some(delay_ms)) = (event.what, event.numbers.get(1)) {
             moments.push(event.at + Duration::from_millis(*delay_ms));
         }
     }
@@ -200,15 +202,15 @@ mod tests {
     const OTHER_BROKER: u32 = 2;
     const PRODUCER: u32 = 3;
 
-    fn noted(ms: u64, node: u32, what: &'static str, numbers: &[u64], words: &str) -> Noted {
+    fn noted(ms: u64, node: u32, what: What, numbers: &[u64], words: &str) -> Noted {
         Noted { at: Duration::from_millis(ms), node: NodeId(node), what, numbers: numbers.into(), words: words.into() }
     }
 
     /// Builds the report's lines for `events`, mixed with a hundred irrelevant faults.
     fn among_noise(mut events: Vec<Noted>, finding: &str) -> Matters {
-        events.extend((0..50).map(|index| noted(1_000 * index + 1, OTHER_BROKER, "paused", &[], "")));
-        events.extend((0..50).map(|index| noted(1_000 * index + 2, BROKER, "disk stalls", &[5], "")));
-        events.extend((0..1_000).map(|index| noted(index, BROKER, "net data", &[10_001, 0, 9], "")));
+        events.extend((0..50).map(|index| noted(1_000 * index + 1, OTHER_BROKER, What::Paused, &[], "")));
+        events.extend((0..50).map(|index| noted(1_000 * index + 2, BROKER, What::DiskStalls, &[5], "")));
+        events.extend((0..1_000).map(|index| noted(index, BROKER, What::NetData, &[10_001, 0, 9], "")));
         events.sort_by_key(|event| event.at);
         let names = ["world", "broker-0", "broker-1", "producer-0"].map(str::to_owned).to_vec();
         let matters = matters(&Recording { names, events }, finding);
@@ -225,16 +227,16 @@ mod tests {
     }
 
     fn power_cuts(node: u32) -> impl Iterator<Item = Noted> {
-        (1..40).map(move |second| noted(1_000 * second + 500, node, "power cut", &[], ""))
+        (1..40).map(move |second| noted(1_000 * second + 500, node, What::PowerCut, &[], ""))
     }
 
     #[test]
     fn the_first_power_cut_of_its_broker_after_the_acknowledgement_matters() {
         let mut events = vec![
-            noted(7_100, PRODUCER, "sending", &[10_001], ""),
-            noted(7_200, PRODUCER, "acknowledged", &[10_001, 20_000], "broker-0/orders/1"),
-            noted(7_300, PRODUCER, "sending", &[10_002], ""),
-            noted(60_000, WORLD, "violated", &[], "10001 is lost"),
+            noted(7_100, PRODUCER, What::Sending, &[10_001], ""),
+            noted(7_200, PRODUCER, What::Acknowledged, &[10_001, 20_000], "broker-0/orders/1"),
+            noted(7_300, PRODUCER, What::Sending, &[10_002], ""),
+            noted(60_000, WORLD, What::Violated, &[], "10001 is lost"),
         ];
         events.extend(power_cuts(OTHER_BROKER).chain(power_cuts(BROKER)));
         let matters = among_noise(events, "10001 was acknowledged at 20000 of broker-0/orders/1 and is lost");
@@ -248,10 +250,12 @@ mod tests {
 
     #[test]
     fn the_power_cut_after_a_commit_matters() {
-        let mut events =
-            vec![noted(100, PRODUCER, "sending", &[9_000_001], ""), noted(200, PRODUCER, "prepared", &[9_000_001], "")];
-        events.extend((0..30).map(|again| noted(20_100 + again, PRODUCER, "deciding", &[9_000_001, 1], "")));
-        events.push(noted(20_200, PRODUCER, "decided", &[9_000_001, 1], ""));
+        let mut events = vec![
+            noted(100, PRODUCER, What::Sending, &[9_000_001], ""),
+            noted(200, PRODUCER, What::Prepared, &[9_000_001], ""),
+        ];
+        events.extend((0..30).map(|again| noted(20_100 + again, PRODUCER, What::Deciding, &[9_000_001, 1], "")));
+        events.push(noted(20_200, PRODUCER, What::Decided, &[9_000_001, 1], ""));
         events.extend(power_cuts(BROKER));
         let matters = among_noise(events, "9000001 was committed and never came");
         assert_has(
@@ -262,7 +266,7 @@ mod tests {
 
     #[test]
     fn a_timed_message_is_due_after_its_delay() {
-        let mut events = vec![noted(10_000, PRODUCER, "history", &[], "timed #10001, due in 2.300 s")];
+        let mut events = vec![noted(10_000, PRODUCER, What::History, &[], "timed #10001, due in 2.300 s")];
         events.extend(power_cuts(BROKER));
         assert_has(
             &among_noise(events, "10001 was accepted and is lost"),
@@ -272,7 +276,7 @@ mod tests {
 
     #[test]
     fn a_finding_about_a_topic_shows_what_clients_saw_of_it_and_the_next_power_cut() {
-        let mut events = vec![noted(3_100, PRODUCER, "history", &[], "created topic made-1")];
+        let mut events = vec![noted(3_100, PRODUCER, What::History, &[], "created topic made-1")];
         events.extend(power_cuts(BROKER));
         let matters = among_noise(events, "made-1 was made and is not there");
         assert_has(&matters, &["created topic made-1", "3.500000 broker-0 power cut"]);
@@ -280,10 +284,10 @@ mod tests {
 
     #[test]
     fn a_report_shows_the_elections_around_the_message() {
-        let mut events = vec![noted(5_100, PRODUCER, "sending", &[10_001], "")];
+        let mut events = vec![noted(5_100, PRODUCER, What::Sending, &[10_001], "")];
         for epoch in 1..20 {
-            events.push(noted(epoch * 1_000, BROKER, "group:", &[], &format!("epoch {epoch},")));
-            events.push(noted(epoch * 1_000, WORLD, "step", &[], ELECTED));
+            events.push(noted(epoch * 1_000, BROKER, What::Group, &[], &format!("epoch {epoch},")));
+            events.push(noted(epoch * 1_000, WORLD, What::Step, &[], ELECTED));
         }
         assert_has(&among_noise(events.clone(), "10001 is lost"), &["epoch 5,", "epoch 6,"]);
         assert_has(&among_noise(events, "no master"), &["epoch 19,"]);
@@ -298,10 +302,10 @@ mod tests {
     #[test]
     fn a_fault_of_the_plan_is_one_line_and_one_of_the_code_another() {
         let events = vec![
-            noted(1, WORLD, "fault", &[], r#"{"power_cut":{"machine":"broker-0","down_us":5000}}"#),
-            noted(1, BROKER, "power cut", &[], ""),
-            noted(6, BROKER, "restarted", &[], ""),
-            noted(9, BROKER, "clock shifted", &[-2_000i64 as u64], ""),
+            noted(1, WORLD, What::Fault, &[], r#"{"power_cut":{"machine":"broker-0","down_us":5000}}"#),
+            noted(1, BROKER, What::PowerCut, &[], ""),
+            noted(6, BROKER, What::Restarted, &[], ""),
+            noted(9, BROKER, What::ClockShifted, &[-2_000i64 as u64], ""),
         ];
         let matters = matters(&Recording { names: vec!["world".into(), "broker-0".into()], events }, "no end");
         assert_has(&matters, &["fault power_cut: broker-0 loses power for 5 ms", "broker-0 clock shifted by -2000 ms"]);

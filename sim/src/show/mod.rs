@@ -11,7 +11,7 @@ use crate::plan::Plan;
 use crate::report::{commit, flags, matters};
 use crate::runner::Outcome;
 use crate::trace::transcript::{lasts_and_machines, replay, Filter, Line, Transcript};
-use crate::trace::{Noted, Recording};
+use crate::trace::{Noted, Recording, What};
 
 const PAGE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
@@ -96,15 +96,15 @@ fn faults(recording: &Recording) -> Vec<Value> {
         let (kind, lasts, machines) = lasts_and_machines(&event.words)?;
         Some(json!([kind, event.at.as_secs_f64(), (event.at + lasts).as_secs_f64(), machines]))
     };
-    recording.events.iter().filter(|event| event.what == "fault").filter_map(episode).collect()
+    recording.events.iter().filter(|event| event.what == What::Fault).filter_map(episode).collect()
 }
 
 /// For each queue, its acknowledged and its consumed offsets over time, as pairs of microseconds and offset.
 fn offsets(recording: &Recording) -> BTreeMap<&str, [Vec<[u64; 2]>; 2]> {
     let mut queues: BTreeMap<&str, [Vec<[u64; 2]>; 2]> = BTreeMap::new();
     for event in &recording.events {
-        if let ("acknowledged" | "consumed", Some(offset)) = (event.what, event.numbers.get(1)) {
-            let steps = &mut queues.entry(&event.words).or_default()[usize::from(event.what == "consumed")];
+        if let (What::Acknowledged | What::Consumed, Some(offset)) = (event.what, event.numbers.get(1)) {
+            let steps = &mut queues.entry(&event.words).or_default()[usize::from(event.what == What::Consumed)];
             steps.push([event.at.as_micros() as u64, *offset]);
         }
     }
@@ -142,7 +142,7 @@ mod tests {
         let event = |index: usize| Noted {
             at: Duration::from_micros(index as u64 * 300),
             node: NodeId(index as u32 % 6),
-            what: ["net data", "disk write", "acknowledged"][index % 3],
+            what: [What::NetData, What::DiskWrite, What::Acknowledged][index % 3],
             numbers: [index as u64, 0, 132][..].into(),
             words: ["", "broker-0/orders/1"][index % 2].into(),
         };

@@ -14,6 +14,7 @@ use crate::judge::{judge, promised};
 use crate::plan::{Client, Plan};
 use crate::routes::routes_are_true;
 use crate::scenarios::Verdict;
+use crate::trace::What;
 use crate::triggers;
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
@@ -75,7 +76,7 @@ impl Stage {
         workload.finished().await;
         world.sleep(faults_end.saturating_sub(world.now())).await;
         triggers::end(world).await;
-        world.note(NodeId::WORLD, "healing", &[], "");
+        world.note(NodeId::WORLD, What::Healing, &[], "");
         faults::heal(world);
         catch_up_clocks(world, plan);
         if !lasting.is_empty() {
@@ -129,7 +130,7 @@ async fn go_on_without(cluster: &Cluster, lasting: &[Fault], bounds: Bounds) -> 
     let living = cluster.brokers.iter().enumerate().filter(|(_, node)| world.is_alive(**node));
     let living: Vec<usize> = living.map(|(index, _)| index).collect();
     all_take_messages(cluster, &living, bounds.registered, "the rest goes on without a lost machine").await?;
-    world.note(NodeId::WORLD, "healing", &[], "the rest");
+    world.note(NodeId::WORLD, What::Healing, &[], "the rest");
     faults::heal(world);
     Ok(())
 }

@@ -17,6 +17,7 @@ use crate::faults::{self, Fault};
 use crate::plan::Plan;
 use crate::routes::{routes_are_true, watch_routes};
 use crate::scenarios::Verdict;
+use crate::trace::What;
 use crate::triggers;
 use crate::workload::{self, Tiering, Work, Workload};
 use crate::world::{NodeId, World};
@@ -187,7 +188,7 @@ pub async fn run_faults_and_heal(cluster: &Cluster, plan: &Plan) -> Verdict {
 
 /// Schedules the plan's faults, with their times counted from now.
 pub fn begin_faults(world: &World, plan: &Plan) {
-    world.note(NodeId::WORLD, "workload begins", &[], "");
+    world.note(NodeId::WORLD, What::WorkloadBegins, &[], "");
     world.begun();
     for timed in &plan.faults {
         let at = Duration::from_micros(timed.at_us);

@@ -2,6 +2,7 @@
 
 pub(crate) mod tap;
 pub mod transcript;
+mod what;
 
 use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
@@ -11,6 +12,7 @@ use smallvec::SmallVec;
 
 use self::tap::Observed;
 use self::transcript::Transcript;
+pub use self::what::What;
 use crate::world::NodeId;
 
 /// FNV-1a, 64 bits: fast, and the same on every machine.
@@ -67,8 +69,8 @@ pub struct Noted {
     pub at: Duration,
     /// The machine on which the event happened.
     pub node: NodeId,
-    /// The name of the event, such as `disk write`.
-    pub what: &'static str,
+    /// The kind of event.
+    pub what: What,
     /// The event's numeric arguments.
     pub numbers: Numbers,
     /// The event's text argument.
@@ -136,14 +138,14 @@ impl Trace {
         tap::send(|| Observed::Machine(name.to_owned()));
     }
 
-    /// Records an event on `node`, with its name and its numeric and text arguments.
-    pub fn note(&self, node: NodeId, what: &'static str, numbers: &[u64], words: &str) {
+    /// Records an event on `node`, with its kind and its numeric and text arguments.
+    pub fn note(&self, node: NodeId, what: What, numbers: &[u64], words: &str) {
         let now = self.time.elapsed();
         let mut inner = self.inner.lock().expect("trace");
         inner.events += 1;
         inner.hash.number(now.as_nanos() as u64);
         inner.hash.number(u64::from(node.0));
-        inner.hash.text(what);
+        inner.hash.text(what.name());
         for number in numbers {
             inner.hash.number(*number);
         }

@@ -9,11 +9,12 @@ use super::{Life, NodeId, World};
 use crate::disk::{Choose, Drive};
 use crate::history::Event;
 use crate::sometimes;
+use crate::trace::What;
 
 impl World {
     /// Kills a machine's process. The kernel survives: it keeps the page cache, and closes the connections.
     pub fn kill(&self, node: NodeId) {
-        self.note(node, "killed", &[], "");
+        self.note(node, What::Killed, &[], "");
         self.0.network.kill(node);
         self.end_life(node);
         self.disk(node).kill();
@@ -21,7 +22,7 @@ impl World {
 
     /// Cuts a machine's power. Unsynced data is lost or torn, and peers get no FIN or reset.
     pub fn power_cut(&self, node: NodeId) {
-        self.note(node, "power cut", &[], "");
+        self.note(node, What::PowerCut, &[], "");
         self.0.network.power_off(node);
         self.end_life(node);
         self.disk(node).showing_losses(Drive::power_cut);
@@ -29,7 +30,7 @@ impl World {
 
     /// Crashes a machine's kernel. Unsynced data is lost, but no write is torn. Peers get no FIN or reset.
     pub fn os_crash(&self, node: NodeId) {
-        self.note(node, "os crash", &[], "");
+        self.note(node, What::OsCrash, &[], "");
         self.0.network.power_off(node);
         self.end_life(node);
         self.disk(node).showing_losses(Drive::os_crash);
@@ -37,7 +38,7 @@ impl World {
 
     /// Like [`World::power_cut`], but `choose` decides which unsynced changes survive.
     pub fn power_cut_by(&self, node: NodeId, choose: &mut dyn Choose) {
-        self.note(node, "power cut", &[], "");
+        self.note(node, What::PowerCut, &[], "");
         self.0.network.power_off(node);
         self.end_life(node);
         self.disk(node).showing_losses(|disk| disk.power_cut_by(choose));
@@ -55,14 +56,14 @@ impl World {
             n.stopped = false;
             n.machine
         };
-        self.note(node, "restarted", &[], "");
+        self.note(node, What::Restarted, &[], "");
         self.0.network.power_on(node);
         self.0.runtime.restart(machine);
     }
 
     /// Suspends all tasks of a node, as a long garbage collection or SIGSTOP does. Its kernel keeps running.
     pub fn pause(&self, node: NodeId) {
-        self.note(node, "paused", &[], "");
+        self.note(node, What::Paused, &[], "");
         let (machine, pauses) = self.change(node, |n| {
             n.pauses += 1;
             (n.machine, n.pauses)
@@ -78,7 +79,7 @@ impl World {
             (n.machine, n.pauses)
         });
         if left == 0 {
-            self.note(node, "resumed", &[], "");
+            self.note(node, What::Resumed, &[], "");
             self.0.runtime.resume(machine);
         }
     }
@@ -135,7 +136,7 @@ impl World {
     /// Asks a process to stop, as SIGTERM does. Returns false if it has no stop channel, or was asked before.
     pub fn ask_to_stop(&self, node: NodeId) -> bool {
         let stop = self.change(node, |n| n.stop.take());
-        self.note(node, "asked to stop", &[], "");
+        self.note(node, What::AskedToStop, &[], "");
         stop.is_some_and(|stop| stop.send(()).is_ok())
     }
 
@@ -146,7 +147,7 @@ impl World {
 
     /// Records that a node's process has finished a requested shutdown.
     pub fn stopped(&self, node: NodeId) {
-        self.note(node, "stopped", &[], "");
+        self.note(node, What::Stopped, &[], "");
         self.change(node, |n| n.stopped = true);
     }
 

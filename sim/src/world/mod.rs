@@ -33,7 +33,7 @@ use crate::net::{LinkSettings, Network, SimNet};
 use crate::plan::Quality;
 use crate::random::{SimRng, Stream};
 use crate::thresholds::Thresholds;
-use crate::trace::{Noted, Recording, Trace};
+use crate::trace::{Noted, Recording, Trace, What};
 use crate::triggers::Triggers;
 
 /// A machine of the simulated world. 0 is the world itself, on which scenarios run.
@@ -242,7 +242,7 @@ impl World {
 
     /// Names a point of the scenario that faults of the plan can wait for: [`crate::triggers::Moment::Step`].
     pub fn step(&self, name: &str) {
-        self.note(NodeId::WORLD, "step", &[], name);
+        self.note(NodeId::WORLD, What::Step, &[], name);
     }
 
     /// Adds a machine with an empty disk, and a clock that is off by up to half a second.
@@ -320,14 +320,14 @@ impl World {
 
     /// Moves a node's wall clock as if the time had passed.
     pub fn shift_clock(&self, node: NodeId, millis: i64) {
-        self.note(node, "clock shifted", &[millis as u64], "");
+        self.note(node, What::ClockShifted, &[millis as u64], "");
         self.oscillator(node).pass(millis);
     }
 
     /// Steps a node's wall clock, as a wrong time server does. Its steady clock does not move, so a process can detect
     /// the step.
     pub fn step_clock(&self, node: NodeId, millis: i64) {
-        self.note(node, "clock shifted", &[millis as u64], "stepped");
+        self.note(node, What::ClockShifted, &[millis as u64], "stepped");
         self.oscillator(node).shift(millis);
     }
 
@@ -435,7 +435,7 @@ impl World {
     }
 
     /// Notes an event of the scenario in the trace.
-    pub fn note(&self, node: NodeId, what: &'static str, numbers: &[u64], words: &str) {
+    pub fn note(&self, node: NodeId, what: What, numbers: &[u64], words: &str) {
         self.0.trace.note(node, what, numbers, words);
     }
 

@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::sync::{Arc, Weak};
 
 use super::current_machine;
-use crate::trace::Trace;
+use crate::trace::{Trace, What};
 
 thread_local! {
     /// The trace of the current run. It is a thread-local because the product's listener for marks is a plain function,
@@ -21,6 +21,6 @@ pub(super) fn note_in(trace: &Arc<Trace>) {
 fn reached(mark: &'static str) {
     crate::marks::reach(mark);
     if let Some(trace) = TRACE.with_borrow(Weak::upgrade) {
-        trace.note(current_machine().0, "mark", &[], mark);
+        trace.note(current_machine().0, What::Mark, &[], mark);
     }
 }

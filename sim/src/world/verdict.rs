@@ -6,6 +6,7 @@ use std::task::{Poll, Waker};
 
 use super::{NodeId, World};
 use crate::checkers::Violation;
+use crate::trace::What;
 
 /// The first violation of a run, and the task that waits for it.
 #[derive(Default)]
@@ -19,7 +20,7 @@ pub(super) struct Verdict {
 impl World {
     /// Reports a violation from anywhere in the run. The first one is kept, and ends the run.
     pub fn violated(&self, violation: Violation) {
-        self.note(NodeId::WORLD, "violated", &[], &violation.to_string());
+        self.note(NodeId::WORLD, What::Violated, &[], &violation.to_string());
         let mut verdict = self.verdict();
         verdict.violation.get_or_insert(violation);
         if let Some(waker) = verdict.waker.take() {

@@ -25,6 +25,7 @@ use crate::cluster::{BROKER_PORT, NAMESERVER_PORT};
 use crate::plan::{broker_name, Plan};
 use crate::random::SimRng;
 use crate::security;
+use crate::trace::What;
 use crate::world::{NodeId, World};
 
 pub const GROUPS: usize = 2;
@@ -115,7 +116,7 @@ impl Nodes {
         let options = options.fold(security::client_options(), ClientOptions::credentials);
         let words = Vec::from_iter(words.split_whitespace());
         let env = world.env(node);
-        let note = move |line: &str| world.note(node, "history", &[], line);
+        let note = move |line: &str| world.note(node, What::History, &[], line);
         metaq::simulated::run(env, (self.addresses(peers), options), (command, &words), note).await
     }
 
@@ -149,7 +150,7 @@ impl Nodes {
 
     async fn run(self, node: NodeId) {
         let reason = self.serve(node).await.unwrap_or_else(|error| format!("{error:#}"));
-        self.world.note(node, "ended", &[], &reason);
+        self.world.note(node, What::Ended, &[], &reason);
         let own = self.clone();
         let incarnation = self.world.incarnation(node);
         self.world.later(Duration::ZERO, move |world| {

@@ -20,6 +20,7 @@ use crate::scenarios::failover::recovery::wait;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::standby::TRUE_LAG;
+use crate::trace::What;
 use crate::world::NodeId;
 
 /// About as many waits for the disk as the take-over of one store has.
@@ -181,8 +182,8 @@ impl Operator {
             let is_listed = brokers.contains(&format!("{}:", self.world.ip(*host)));
             ensure(!is_listed, HARMLESS, format!("the new cluster lists {name}: {brokers}"))?;
             let changes = self.world.noted(*host, |it| {
-                let is_change = ["bucket put", "bucket delete"].contains(&it.what) && it.at > returned_at;
-                is_change.then(|| format!("{} {}", it.what, it.words))
+                let is_change = matches!(it.what, What::BucketPut | What::BucketDelete) && it.at > returned_at;
+                is_change.then(|| format!("{} {}", it.what.name(), it.words))
             });
             ensure(changes.is_empty(), HARMLESS, format!("{name} has changed the bucket: {changes:?}"))?;
             self.world.power_cut(*host);

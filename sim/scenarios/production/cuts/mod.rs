@@ -23,6 +23,7 @@ use crate::net::{LinkState, PortFilter};
 use crate::plan::{broker_name, Plan};
 use crate::scenarios::{Scenario, Verdict};
 use crate::security::{self, Security};
+use crate::trace::What;
 use crate::world::{NodeId, World};
 use crate::{manual, sometimes};
 
@@ -142,7 +143,7 @@ impl Trial {
 
     /// Runs a command as the administrator, and returns its rows.
     async fn metaq(&self, command: &str, words: &[&str]) -> Result<Vec<Value>> {
-        self.world.note(self.node, "history", &[], &format!("metaq {command} {}", words.join(" ")));
+        self.world.note(self.node, What::History, &[], &format!("metaq {command} {}", words.join(" ")));
         let env = self.world.env(self.node);
         let running = metaq::simulated::run(env, self.hosts.connection(), (command, words), |_: &str| {});
         let result = Box::pin(running).await.with_context(|| format!("`{command}` fails"))?;

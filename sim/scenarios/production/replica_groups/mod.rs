@@ -27,6 +27,7 @@ use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::security::{self, Security};
 use crate::sometimes;
+use crate::trace::What;
 use crate::workload::generated::model::{Edit, Model, Reading, Server, DEFAULT_RETRIES};
 use crate::workload::generated::read_back::read_back;
 use crate::world::{NodeId, World};
@@ -77,7 +78,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 async fn run(hosts: &Hosts, node: NodeId, options: ClientOptions, command: &str, words: &str) -> anyhow::Result<Value> {
     let world = hosts.world.clone();
     let words = Vec::from_iter(words.split_whitespace());
-    let note = move |line: &str| world.note(node, "history", &[], line);
+    let note = move |line: &str| world.note(node, What::History, &[], line);
     metaq::simulated::run(hosts.world.env(node), (hosts.nameservers(), options), (command, &words), note).await
 }
 
@@ -144,7 +145,7 @@ impl Operator {
             8..=11 => {
                 let runs = &mut self.hosts.wanted()[group].runs;
                 *runs = !*runs;
-                self.hosts.world.note(self.node, "history", &[], &format!("{} runs: {runs}", broker_name(group)));
+                self.hosts.world.note(self.node, What::History, &[], &format!("{} runs: {runs}", broker_name(group)));
                 return Ok(());
             }
             12..=14 if self.spare.contains(&group) => return self.fill_or_retire(group, traffic).await,
@@ -166,13 +167,13 @@ impl Operator {
 
     async fn command(&self, command: &str, words: &str) -> anyhow::Result<Value> {
         let world = &self.hosts.world;
-        world.note(self.node, "history", &[], &format!("metaq {command} {words}"));
+        world.note(self.node, What::History, &[], &format!("metaq {command} {words}"));
         let running = run(&self.hosts, self.node, self.hosts.connection().1, command, words).boxed_local();
         let outcome = match select(running, world.sleep(COMMAND_LIMIT)).await {
             Either::Left((outcome, _)) => outcome,
             Either::Right(_) => Err(anyhow::anyhow!("it does not end")),
         };
-        outcome.inspect_err(|error| world.note(self.node, "history", &[], &format!("error: {error:#}")))
+        outcome.inspect_err(|error| world.note(self.node, What::History, &[], &format!("error: {error:#}")))
     }
 
     /// Repeats `check` until it passes. After [`HEALTHY_WITHIN`], its last objection is a finding of `checker`.

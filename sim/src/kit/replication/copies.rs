@@ -17,6 +17,7 @@ use crate::replicas::wipe_corrupt_slaves;
 use crate::routes::routes_are_true;
 use crate::scenarios::Verdict;
 use crate::stage::{begin_faults, Bounds, TCP_TIMEOUT};
+use crate::trace::What;
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
 use crate::{faults, sometimes, triggers};
@@ -45,7 +46,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     // slave whose disk has faked fsyncs.
     let needs_repair = world.has_corrupt_data() || cluster.slaves.iter().any(|it| world.disk(it.node).has_lied());
     slaves_are_copies(&cluster, if needs_repair { COPIED_WITHIN + bounds.delivered } else { COPIED }).await?;
-    let was_wiped = |node| !world.noted(node, |noted| (noted.what == "disk replaced").then_some(())).is_empty();
+    let was_wiped = |node| !world.noted(node, |noted| (noted.what == What::DiskReplaced).then_some(())).is_empty();
     sometimes!(cluster.slaves.iter().any(|it| was_wiped(it.node)), "a slave copied the log to an empty disk");
     on_duty.abort();
     if !world.random("replaced").chance(500) {
@@ -79,7 +80,7 @@ pub(crate) async fn heal_after(world: &World, plan: &Plan, workload: &Workload) 
     workload.finished().await;
     world.sleep(faults_end.saturating_sub(world.now())).await;
     triggers::end(world).await;
-    world.note(NodeId::WORLD, "healing", &[], "");
+    world.note(NodeId::WORLD, What::Healing, &[], "");
     faults::heal(world);
 }
 

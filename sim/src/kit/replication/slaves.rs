@@ -27,6 +27,7 @@ use crate::routes::routes_are_true;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Bounds;
+use crate::trace::What;
 use crate::workload::all_take_messages;
 use crate::world::{NodeId, World};
 
@@ -181,7 +182,7 @@ pub(crate) async fn promote_despite(cluster: &mut Cluster, slave: Slave, despite
 }
 
 pub(crate) fn has_been_promoted(cluster: &mut Cluster, slave: Slave) {
-    cluster.world.note(slave.node, "promoted", &[], "");
+    cluster.world.note(slave.node, What::Promoted, &[], "");
     cluster.quorum().set_promoting(false);
     cluster.masters(slave.broker).promoted();
     cluster.promoted(slave);

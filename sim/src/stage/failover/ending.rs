@@ -20,6 +20,7 @@ use crate::replicas::files;
 use crate::replicas::log_index::segments;
 use crate::scenarios::Verdict;
 use crate::stage::Stage;
+use crate::trace::What;
 use crate::workload::Workload;
 use crate::world::NodeId;
 use crate::{faults, sometimes, triggers};
@@ -51,7 +52,7 @@ impl Stage {
             lasting.iter().for_each(|fault| fault.apply(world));
             self.recover().await?;
         }
-        world.note(NodeId::WORLD, "healing", &[], "");
+        world.note(NodeId::WORLD, What::Healing, &[], "");
         faults::heal(world);
         self.recover().await?;
         world.history().add(NodeId::WORLD, Event::Healed);

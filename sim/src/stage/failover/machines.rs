@@ -20,6 +20,7 @@ use crate::history::Event;
 use crate::scenarios::Verdict;
 use crate::security;
 use crate::stage::Stage;
+use crate::trace::What;
 use crate::world::NodeId;
 
 /// A NameServer's data folder. The files of its controller are in the subfolder `controller/`.
@@ -140,7 +141,7 @@ impl Stage {
         let running =
             NameServerHandle::start_observed(&env, settings, &secured.security, &controller, address, data, observer)
                 .await?;
-        self.world.note(node, "nameserver serves", &[], "");
+        self.world.note(node, What::NameserverServes, &[], "");
         Ok(running)
     }
 
@@ -158,7 +159,7 @@ impl Stage {
         let running = Arc::new(running);
         self.machines().brokers.insert(node, (world.incarnation(node), Arc::downgrade(&running)));
         world.set_pop_probe(node, running.pop_probe());
-        world.note(node, "broker serves", &[], "");
+        world.note(node, What::BrokerServes, &[], "");
         world.history().add(node, Event::Up(world.name(node).as_str().into()));
         if let Some(reason) = failure_before_stop(&running, stop).await {
             return Err(Violation::new("a broker keeps running", reason));

@@ -24,6 +24,7 @@ use crate::replicas::disk_of;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
+use crate::trace::What;
 use crate::world::NodeId;
 
 impl Operator for Stage {
@@ -228,7 +229,7 @@ impl Stage {
     /// member has to be trusted, and no other voter may lack the entries that this one loses.
     async fn return_from_snapshot(&self, node: NodeId, age: Duration, down: Duration) {
         let world = &self.world;
-        let replacements = || world.noted(node, |noted| (noted.what == "disk replaced").then_some(())).len();
+        let replacements = || world.noted(node, |noted| (noted.what == What::DiskReplaced).then_some(())).len();
         let before = replacements();
         let snapshot = world.disk(node).snapshot();
         world.sleep(age).await;

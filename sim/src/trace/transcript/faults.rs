@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 
 use super::{events, fill, remoting, span, Kind};
 use crate::faults::Fault;
-use crate::trace::{Noted, Recording};
+use crate::trace::{Noted, Recording, What};
 
 /// The text template of each kind of fault. Placeholders name the fault's fields. In a fault that has an unnamed value
 /// besides its named fields, `{amount}` stands for that value.
@@ -176,12 +176,12 @@ pub(crate) fn strikes(recording: &Recording) -> Vec<Strike> {
         let at = event.at;
         let what = event.what;
         let machine = recording.names.get(event.node.0 as usize).cloned().unwrap_or_default();
-        let kills = matches!(what, "killed" | "power cut" | "os crash" | "asked to stop" | "ended");
+        let kills = matches!(what, What::Killed | What::PowerCut | What::OsCrash | What::AskedToStop | What::Ended);
         let loses_data = LOSES_DATA.contains(&what);
-        let is_reaction = what == "ended";
+        let is_reaction = what == What::Ended;
         let mut strike =
             Strike { index, at, until: at, machines: vec![machine], kills, loses_data, fault: None, is_reaction };
-        if what == "fault" {
+        if what == What::Fault {
             let (_, lasts, machines) = lasts_and_machines(&event.words).unwrap_or_default();
             let fault: Option<Fault> = serde_json::from_str(&event.words).ok();
             let loses_data = fault.as_ref().is_some_and(|fault| fault.kind().harm.takes_unsynced());
@@ -190,7 +190,7 @@ pub(crate) fn strikes(recording: &Recording) -> Vec<Strike> {
         }
         let is_part_of = |last: &&mut Strike| {
             let first = recording.events[last.index].what;
-            last.at == at && (matches!(first, "fault" | "ended") || (first == what && !kills))
+            last.at == at && (matches!(first, What::Fault | What::Ended) || (first == what && !kills))
         };
         if let Some(last) = strikes.last_mut().filter(is_part_of) {
             last.machines.append(&mut strike.machines);
@@ -207,18 +207,18 @@ pub(crate) fn strikes(recording: &Recording) -> Vec<Strike> {
     strikes
 }
 
-const LOSES_DATA: [&str; 11] = [
-    "power cut",
-    "os crash",
-    "promoted",
-    "disk replaced",
-    "disks swapped",
-    "disk rots",
-    "disk sector bad",
-    "disk lost a file",
-    "disk lost half a file",
-    "disk will fail",
-    "disk write-back failed",
+const LOSES_DATA: [What; 11] = [
+    What::PowerCut,
+    What::OsCrash,
+    What::Promoted,
+    What::DiskReplaced,
+    What::DisksSwapped,
+    What::DiskRots,
+    What::DiskSectorBad,
+    What::DiskLostAFile,
+    What::DiskLostHalfAFile,
+    What::DiskWillFail,
+    What::DiskWriteBackFailed,
 ];
 
 impl Strike {
@@ -226,16 +226,20 @@ impl Strike {
     fn goes_on_with(&self, event: &Noted, machine: &str) -> bool {
         let Some(fault) = self.fault.as_ref().filter(|_| event.at <= self.until) else { return false };
         let is_here = self.machines.iter().any(|name| name == machine);
-        let is_process = matches!(event.what, "killed" | "power cut" | "asked to stop");
+        let is_process = matches!(event.what, What::Killed | What::PowerCut | What::AskedToStop);
         match fault {
             Fault::Net(_) | Fault::Wire(_) => {
-                event.what.starts_with("link") || (is_here && event.what.ends_with("limited"))
+                let is_limit = matches!(event.what, What::SocketsLimited | What::BacklogLimited | What::WindowLimited);
+                matches!(event.what, What::Link | What::LinkQuality) || (is_here && is_limit)
             }
-            Fault::Disk(_) | Fault::Data(_) => is_here && (is_process || event.what.starts_with("disk")),
+            Fault::Disk(_) | Fault::Data(_) => is_here && (is_process || event.what.name().starts_with("disk")),
             _ => {
                 let step = (fault.kind().name, event.what);
                 is_here
-                    && matches!(step, ("stutter", "paused") | ("crash_loop", "killed") | ("clean_stop", "power cut"))
+                    && matches!(
+                        step,
+                        ("stutter", What::Paused) | ("crash_loop", What::Killed) | ("clean_stop", What::PowerCut)
+                    )
             }
         }
     }
@@ -245,16 +249,16 @@ impl Strike {
 fn begins_harm(recording: &Recording, index: usize) -> bool {
     let event = &recording.events[index];
     match event.what {
-        "net data" | "disk write" | "disk store" | "disk sync" => false,
-        "violated" | "healing" | "restarted" | "resumed" | "stopped" => false,
+        What::NetData | What::DiskWrite | What::DiskStore | What::DiskSync => false,
+        What::Violated | What::Healing | What::Restarted | What::Resumed | What::Stopped => false,
         // Every run stops its brokers at its end, to check their stores. So a stop is a fault only if a restart
         // follows.
-        "asked to stop" => {
-            recording.events[index..].iter().any(|later| later.node == event.node && later.what == "restarted")
+        What::AskedToStop => {
+            recording.events[index..].iter().any(|later| later.node == event.node && later.what == What::Restarted)
         }
-        "link" => &*event.words != "Open",
-        "link quality" | "port barred" => !matches!(&*event.words, "healthy" | "open"),
-        "names fail" | "disk fault" | "disk will fail" | "sockets limited" => {
+        What::Link => &*event.words != "Open",
+        What::LinkQuality | What::PortBarred => !matches!(&*event.words, "healthy" | "open"),
+        What::NamesFail | What::DiskFault | What::DiskWillFail | What::SocketsLimited => {
             event.numbers.first().is_some_and(|amount| (1..u64::from(u32::MAX)).contains(amount))
         }
         _ => events::kind_of(event) == Kind::Fault,

@@ -32,7 +32,7 @@ use crate::history::Message;
 use crate::plan::Plan;
 use crate::runner::{self, Outcome, Watch};
 use crate::trace::tap::Observed;
-use crate::trace::Noted;
+use crate::trace::{Noted, What};
 use crate::world::NodeId;
 
 /// The titles of the columns of [`Line`].
@@ -160,42 +160,50 @@ impl Transcript {
     /// Formats an event as a trace line, without decoding any payload.
     pub(crate) fn event(&mut self, event: &Noted) -> Line {
         let (mut kind, text) = events::describe(event, self);
-        if event.what == "fault" {
+        if event.what == What::Fault {
             if let Ok(fault @ (Fault::Net(_) | Fault::Wire(_))) = serde_json::from_str(&event.words) {
                 self.links_until = self.links_until.max(Some(event.at + fault.lasts()));
             }
-        } else if event.what.starts_with("link") && Some(event.at) <= self.links_until {
+        } else if matches!(event.what, What::Link | What::LinkQuality) && Some(event.at) <= self.links_until {
             kind = Kind::Net;
         }
         let messages = self.storage.follow(event);
-        let mut line =
-            self.line(event.at, event.node, event.what, kind, Phrase { head: text, messages, tail: String::new() });
+        let mut line = self.line(
+            event.at,
+            event.node,
+            event.what.name(),
+            kind,
+            Phrase { head: text, messages, tail: String::new() },
+        );
         line.messages.extend(messages_of(event));
         line
     }
 
     fn carrying(&mut self, event: &Noted, bytes: &[u8], mark: u64) -> Vec<Line> {
-        let line = |this: &Transcript, kind, phrase| this.line(event.at, event.node, event.what, kind, phrase);
+        let line = |this: &Transcript, kind, phrase| this.line(event.at, event.node, event.what.name(), kind, phrase);
         match (event.what, &event.numbers[..]) {
-            ("disk write" | "disk store", &[file, offset, ..]) => {
+            (What::DiskWrite | What::DiskStore, &[file, offset, ..]) => {
                 let phrase = self.storage.written(event.node, file, offset, bytes, mark);
                 vec![line(self, Kind::Disk, phrase)]
             }
-            ("net data" | "net unwanted", &[connection, way, ..]) => {
+            (What::NetData | What::NetUnwanted, &[connection, way, ..]) => {
                 let sender = self.connections.end(connection, way).map(|sender| self.name(sender));
                 let phrases = self.connections.arrived(connection, way, bytes, &self.storage);
                 let frame = |mut phrase: Phrase| {
-                    if event.what == "net unwanted" {
+                    if event.what == What::NetUnwanted {
                         phrase.tail.push_str(" (not read: the socket is closed)");
                     }
                     Line { sender: sender.clone(), ..line(self, Kind::Net, phrase) }
                 };
                 phrases.into_iter().map(frame).collect()
             }
-            (what, &[connection, way, ..]) if what.starts_with("frame ") => {
+            (
+                What::FrameDropped | What::FrameDelayed | What::FrameDoubled | What::FrameDamaged,
+                &[connection, way, ..],
+            ) => {
                 let mut phrase = self.connections.struck(connection, way, bytes, &self.storage);
                 let receiver = self.connections.end(connection, 1 - way).map_or("?".into(), |node| self.name(node));
-                phrase.head = format!("{what} on its way to {receiver}: {}", phrase.head);
+                phrase.head = format!("{} on its way to {receiver}: {}", event.what.name(), phrase.head);
                 vec![line(self, Kind::Net, phrase)]
             }
             _ => vec![self.event(event)],

@@ -10,7 +10,7 @@ use metaq::store::timer::{Unit, UNIT_SIZE};
 
 use super::{excerpt, message_in, Phrase};
 use crate::history::Message;
-use crate::trace::Noted;
+use crate::trace::{Noted, What};
 use crate::world::NodeId;
 
 /// The size of a consume queue entry, which begins with its record's physical offset.
@@ -94,7 +94,7 @@ impl Storage {
     /// Updates the tracked files for an event without a payload, and returns the messages that the event makes durable,
     /// removes or corrupts.
     pub(super) fn follow(&mut self, event: &Noted) -> Vec<Message> {
-        if let ("disks swapped", Some(other)) = (event.what, event.numbers.first()) {
+        if let (What::DisksSwapped, Some(other)) = (event.what, event.numbers.first()) {
             let other = NodeId(*other as u32);
             let disks = [(other, self.0.remove(&event.node)), (event.node, self.0.remove(&other))];
             self.0.extend(disks.map(|(node, disk)| (node, disk.unwrap_or_default())));
@@ -102,10 +102,10 @@ impl Storage {
         let disk = self.0.entry(event.node).or_default();
         let words = &*event.words;
         match (event.what, &event.numbers[..]) {
-            ("disk create", &[file]) => {
+            (What::DiskCreate, &[file]) => {
                 drop(disk.files.insert(file, File { path: words.to_owned(), unsynced: Vec::new() }))
             }
-            ("disk rename", _) => {
+            (What::DiskRename, _) => {
                 let (from, to) = words.split_once(' ').unwrap_or_default();
                 for file in disk.files.values_mut() {
                     let rest = file.path.strip_prefix(from).filter(|rest| rest.is_empty() || rest.starts_with('/'));
@@ -114,17 +114,17 @@ impl Storage {
                     }
                 }
             }
-            ("disk sync", &[file, mark]) => {
+            (What::DiskSync, &[file, mark]) => {
                 let unsynced =
                     disk.files.get_mut(&file).map(|file| file.unsynced.extract_if(.., |(write, _)| *write <= mark));
                 return unsynced.into_iter().flatten().flat_map(|(_, messages)| messages).collect();
             }
-            ("disk remove" | "disk lost a file", _) => return disk.remove_segment(words),
-            ("disk rots", &[offset, _]) | ("disk sector bad", &[_, offset]) => {
+            (What::DiskRemove | What::DiskLostAFile, _) => return disk.remove_segment(words),
+            (What::DiskRots, &[offset, _]) | (What::DiskSectorBad, &[_, offset]) => {
                 return segment_of(words).map_or(Vec::new(), |base| disk.carried(base + offset..base + offset + 1));
             }
-            ("power cut" | "os crash", _) => disk.files.values_mut().for_each(|file| file.unsynced.clear()),
-            ("disk replaced", _) => return std::mem::take(disk).carried(0..u64::MAX),
+            (What::PowerCut | What::OsCrash, _) => disk.files.values_mut().for_each(|file| file.unsynced.clear()),
+            (What::DiskReplaced, _) => return std::mem::take(disk).carried(0..u64::MAX),
             _ => {}
         }
         Vec::new()

@@ -9,7 +9,7 @@ use super::*;
 use crate::client::body_of;
 use crate::faults::{kinds, Draw, Roster};
 use crate::random::Stream;
-use crate::trace::Recording;
+use crate::trace::{Recording, What};
 
 const BROKER: u32 = 1;
 const PRODUCER: u32 = 2;
@@ -20,7 +20,7 @@ fn names() -> Vec<String> {
     ["world", "broker-0", "producer-1", "slave"].map(str::to_owned).to_vec()
 }
 
-fn noted(ms: u64, node: u32, what: &'static str, numbers: &[u64], words: &str) -> Noted {
+fn noted(ms: u64, node: u32, what: What, numbers: &[u64], words: &str) -> Noted {
     Noted { at: Duration::from_millis(ms), node: NodeId(node), what, numbers: numbers.into(), words: words.into() }
 }
 
@@ -48,7 +48,7 @@ impl Run {
         let mut run = Run(Transcript::new(&names()));
         run.see(Observed::Connected { connection: 1, ends: [NodeId(PRODUCER), NodeId(BROKER)] });
         run.see(Observed::Connected { connection: 2, ends: [NodeId(SLAVE), NodeId(BROKER)] });
-        run.event("disk create", &[9], SEGMENT);
+        run.event(What::DiskCreate, &[9], SEGMENT);
         run
     }
 
@@ -58,19 +58,19 @@ impl Run {
         Vec::from_iter(self.0.read(observed).iter().map(plain)).join("\n")
     }
 
-    fn event(&mut self, what: &'static str, numbers: &[u64], words: &str) -> String {
+    fn event(&mut self, what: What, numbers: &[u64], words: &str) -> String {
         self.see(Observed::Event(noted(0, BROKER, what, numbers, words)))
     }
 
     fn arrives(&mut self, node: u32, connection: u64, bytes: &[u8]) -> String {
         self.see(Observed::Payload { bytes: bytes.to_vec(), mark: 0 });
         let numbers = [connection, u64::from(node != BROKER), bytes.len() as u64];
-        self.see(Observed::Event(noted(0, node, "net data", &numbers, "")))
+        self.see(Observed::Event(noted(0, node, What::NetData, &numbers, "")))
     }
 
     fn write(&mut self, offset: u64, bytes: &[u8], mark: u64) -> String {
         self.see(Observed::Payload { bytes: bytes.to_vec(), mark });
-        self.event("disk write", &[9, offset, bytes.len() as u64], "")
+        self.event(What::DiskWrite, &[9, offset, bytes.len() as u64], "")
     }
 }
 
@@ -134,7 +134,7 @@ fn an_fsync_names_what_it_covers_and_a_power_cut_what_it_loses() {
     let mut run = Run::new();
     run.write(0, &record("orders", &body_of(10_001, 8)), 1);
     run.write(105, &record("orders", &body_of(10_002, 8)), 2);
-    assert_eq!(run.event("disk sync", &[9, 1], ""), "broker-0 fsync commitlog/000…32768 #10001");
+    assert_eq!(run.event(What::DiskSync, &[9, 1], ""), "broker-0 fsync commitlog/000…32768 #10001");
     let lost = |ranges| Observed::Lost { at: Duration::ZERO, node: NodeId(BROKER), path: SEGMENT.into(), ranges };
     assert_eq!(
         run.see(lost(vec![110..120, 200..208])),
@@ -146,15 +146,15 @@ fn an_fsync_names_what_it_covers_and_a_power_cut_what_it_loses() {
 #[test]
 fn a_file_keeps_its_name_through_a_rename() {
     let mut run = Run::new();
-    run.event("disk create", &[4], "/data/store/config/topics.json.tmp");
-    run.event("disk rename", &[], "/data/store/config/topics.json.tmp /data/store/config/topics.json");
-    assert_eq!(run.event("disk sync", &[4, 0], ""), "broker-0 fsync config/topics.json");
+    run.event(What::DiskCreate, &[4], "/data/store/config/topics.json.tmp");
+    run.event(What::DiskRename, &[], "/data/store/config/topics.json.tmp /data/store/config/topics.json");
+    assert_eq!(run.event(What::DiskSync, &[4, 0], ""), "broker-0 fsync config/topics.json");
 }
 
 #[test]
 fn an_event_without_a_template_shows_all_it_has() {
-    let line = Run::new().event("lease renewed", &[3, 4], "by 10.0.0.2:10911, not 110.0.0.2 or 10.0.0.99");
-    assert_eq!(line, "broker-0 lease renewed 3 4 by producer-1:10911, not 110.0.0.2 or 10.0.0.99");
+    let line = Run::new().event(What::Asked, &[3, 4], "by 10.0.0.2:10911, not 110.0.0.2 or 10.0.0.99");
+    assert_eq!(line, "broker-0 asked 3 4 by producer-1:10911, not 110.0.0.2 or 10.0.0.99");
 }
 
 #[test]
@@ -185,14 +185,14 @@ fn every_kind_of_fault_is_a_sentence() {
 #[test]
 fn later_steps_of_a_fault_are_told_from_faults_in_code() {
     let events = vec![
-        noted(0, 0, "fault", &[], r#"{"crash_loop":{"machine":"broker-0","times":2,"life_us":5000}}"#),
-        noted(0, BROKER, "killed", &[], ""),
-        noted(10, BROKER, "killed", &[], ""),
-        noted(12, BROKER, "power cut", &[], ""),
-        noted(30, BROKER, "link", &[2], "Cut"),
-        noted(30, PRODUCER, "link", &[1], "Cut"),
-        noted(40, BROKER, "link", &[2], "Open"),
-        noted(50, BROKER, "asked to stop", &[], ""),
+        noted(0, 0, What::Fault, &[], r#"{"crash_loop":{"machine":"broker-0","times":2,"life_us":5000}}"#),
+        noted(0, BROKER, What::Killed, &[], ""),
+        noted(10, BROKER, What::Killed, &[], ""),
+        noted(12, BROKER, What::PowerCut, &[], ""),
+        noted(30, BROKER, What::Link, &[2], "Cut"),
+        noted(30, PRODUCER, What::Link, &[1], "Cut"),
+        noted(40, BROKER, What::Link, &[2], "Open"),
+        noted(50, BROKER, What::AskedToStop, &[], ""),
     ];
     let strikes = strikes(&Recording { names: names(), events });
     let told = Vec::from_iter(strikes.iter().map(|strike| (strike.index, strike.fault.is_some(), strike.loses_data)));
@@ -203,11 +203,11 @@ fn later_steps_of_a_fault_are_told_from_faults_in_code() {
 fn filters_choose_by_node_message_and_time() {
     let mut transcript = Transcript::new(&names());
     let events = [
-        noted(1, PRODUCER, "sending", &[10_001], ""),
-        noted(2, PRODUCER, "history", &[], "recalled #10002"),
-        noted(3, BROKER, "disk write", &[10_001, 0, 9], ""),
-        noted(4, 0, "fault", &[], r#"{"kill":{"machine":"broker-0","down_us":5}}"#),
-        noted(5, 0, "violated", &[], "something"),
+        noted(1, PRODUCER, What::Sending, &[10_001], ""),
+        noted(2, PRODUCER, What::History, &[], "recalled #10002"),
+        noted(3, BROKER, What::DiskWrite, &[10_001, 0, 9], ""),
+        noted(4, 0, What::Fault, &[], r#"{"kill":{"machine":"broker-0","down_us":5}}"#),
+        noted(5, 0, What::Violated, &[], "something"),
     ];
     let lines = Vec::from_iter(events.iter().map(|event| transcript.event(event)));
     let passing = |filter: Filter| {
@@ -295,7 +295,7 @@ fn lost_writes_of_the_timer_log_name_their_messages() {
     const PATH: &str = "/data/store/timer/00000000000000000000";
     let mut run = Run::new();
     run.write(0, &record("rmq_sys_wheel_timer", &body_of(10_017, 8)), 1);
-    run.event("disk create", &[9], PATH);
+    run.event(What::DiskCreate, &[9], PATH);
     let record = PhysicalOffset(32_768);
     let number = QueueOffset(0);
     let pending = Pending { kind: PendingKind::Deliver, second: 5, previous: None, record, size: 118, number };

@@ -10,6 +10,7 @@ use crate::checkers::Violation;
 use crate::client::body_of;
 use crate::history::Message;
 use crate::kit::calls;
+use crate::trace::What;
 use crate::workload::{Filter, Flow, Sends};
 
 const WHOLE: &str = "consumers get whole messages";
@@ -105,7 +106,7 @@ impl App {
     /// Records that a consumer received a message from `offset` of `queue`, and reports a violation if the message is
     /// unknown or corrupt.
     pub(super) fn got(&self, content: &Content, queue: &str, offset: u64) {
-        self.stage.world.note(self.node, "consumed", &[content.number, offset], queue);
+        self.stage.world.note(self.node, What::Consumed, &[content.number, offset], queue);
         let mut shared = self.shared();
         match shared.book.messages_sent.get_mut(&content.number) {
             Some(life) if *content == Content::new(&self.flow, content.number) => {

@@ -19,6 +19,7 @@ use crate::manual::{GRPC_GOES_ON, REMOTING_GOES_ON, REMOTING_GOES_ON_AFTER_WRONG
 use crate::plan::Plan;
 use crate::scenarios::Verdict;
 use crate::stage::lasting::Phase;
+use crate::trace::What;
 use crate::workload::pop::checkers;
 use crate::workload::{Consumes, Sends, Via};
 use crate::world::NodeId;
@@ -171,7 +172,8 @@ fn keys_stay_until(app: &App) -> Duration {
     let world = &app.stage.world;
     let resized_at = app.flow.resized.then(|| world.began() + FIRST_RESIZE);
     // A broker that is down leaves the route, and keys move to another one.
-    let faults = world.noted(NodeId::WORLD, |it| (it.what == "fault" && app.stage.plan.brokers > 1).then_some(it.at));
+    let faults =
+        world.noted(NodeId::WORLD, |it| (it.what == What::Fault && app.stage.plan.brokers > 1).then_some(it.at));
     faults.into_iter().chain(resized_at).min().unwrap_or(Duration::MAX)
 }
 

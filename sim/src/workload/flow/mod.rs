@@ -30,6 +30,7 @@ use crate::scenarios::Verdict;
 use crate::security::{self, Security};
 use crate::stage::lasting::Phase;
 use crate::stage::Stage;
+use crate::trace::What;
 use crate::world::NodeId;
 
 /// The number of queues of a flow's topic at each broker, unless the topic is resized.
@@ -149,7 +150,7 @@ impl App {
 
     /// Adds a line to the run's trace.
     fn trace(&self, words: &str) {
-        self.stage.world.note(self.node, "history", &[], words);
+        self.stage.world.note(self.node, What::History, &[], words);
     }
 
     /// The client id, which differs after each restart of the client's process.

@@ -18,6 +18,7 @@ use crate::kit::requests::{self, SendMessage};
 use crate::random::Stream;
 use crate::sometimes;
 use crate::stage::lasting::Phase;
+use crate::trace::What;
 use crate::workload::Sends;
 
 /// After the servers have recovered from the last fault, the producer goes on until it has successfully sent this many
@@ -72,7 +73,7 @@ async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
     let contents: Vec<Content> = (0..count).map(|_| Content::new(flow, world.next_message())).collect();
     let delay = (flow.sends == Sends::Timed).then(|| Duration::from_millis(random.between(1_500, 5_000)));
     for &Content { number, .. } in &contents {
-        world.note(app.node, "sending", &[number], "");
+        world.note(app.node, What::Sending, &[number], "");
         let is_filtered_out = !flow.matches(number);
         let key = flow.key_of(number);
         let not_before = asked + delay.map_or(Duration::ZERO, |delay| delay - CLOCKS_DIFFER);
@@ -86,7 +87,7 @@ async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
     };
     for &Content { number, .. } in &contents {
         let Some(receipt) = receipts.iter().flatten().find(|receipt| receipt.message == number) else {
-            world.note(app.node, "unknown", &[number], "");
+            world.note(app.node, What::Unknown, &[number], "");
             transactions::roll_back_undecided(app);
             continue;
         };
@@ -94,7 +95,7 @@ async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
         match (flow.sends, delay) {
             (Sends::Transactional, _) => transactions::decide(app, link, receipt, random).await,
             (_, Some(delay)) => {
-                world.note(app.node, "scheduled", &[number, delay.as_millis() as u64], "");
+                world.note(app.node, What::Scheduled, &[number, delay.as_millis() as u64], "");
                 app.shared().book.life(number).fate = Fate::Required;
                 if random.chance(300) {
                     app.sleep(delay * *random.pick(&[0, 0, 0, 1, 4]) / 4).await;
@@ -102,7 +103,7 @@ async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
                 }
             }
             _ => {
-                world.note(app.node, "acknowledged", &[number, receipt.offset], &flow.topic);
+                world.note(app.node, What::Acknowledged, &[number, receipt.offset], &flow.topic);
                 let mut shared = app.shared();
                 let life = shared.book.life(number);
                 life.fate = Fate::Required;

@@ -17,6 +17,7 @@ use crate::history::{Event, Queue};
 use crate::kit::requests::{self, Pull};
 use crate::plan::broker_name;
 use crate::stage::lasting::Phase;
+use crate::trace::What;
 use crate::workload::pop::checkers::ATTEMPTS as COUNTED;
 use crate::workload::Consumes;
 
@@ -101,7 +102,7 @@ impl Puller<'_> {
             let request = requests::send_back(group, group, record.physical_offset().0, 1, Some(ATTEMPTS - 1));
             let asked = app.now();
             self.client.ask(&self.queue.broker, request).await?;
-            app.stage.world.note(app.node, "handed back", &[message], "");
+            app.stage.world.note(app.node, What::HandedBack, &[message], "");
             app.stage.must_keep(asked, message, None);
         }
         Some(())

@@ -18,6 +18,7 @@ use crate::kit::{calls, requests};
 use crate::plan::broker_name;
 use crate::random::Stream;
 use crate::sometimes;
+use crate::trace::What;
 use crate::workload::{Sends, Via};
 
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(3);
@@ -36,7 +37,7 @@ pub(super) fn roll_back_undecided(app: &App) {
 /// to resolve it.
 pub(super) async fn decide(app: &App, link: &mut Link, half: &Receipt, random: &mut Stream) {
     let message = half.message;
-    app.stage.world.note(app.node, "prepared", &[message], "");
+    app.stage.world.note(app.node, What::Prepared, &[message], "");
     app.sleep(Duration::from_millis(random.below(50))).await;
     let commits = random.chance(700);
     let asked = app.now();
@@ -52,7 +53,7 @@ async fn end(app: &App, link: &mut Link, half: &Receipt, commits: bool, is_check
     let world = &app.stage.world;
     let topic = &app.flow.topic;
     let message = half.message;
-    world.note(app.node, "deciding", &[message, commits.into()], "");
+    world.note(app.node, What::Deciding, &[message, commits.into()], "");
     let is_done = match link {
         Link::Remoting(client) => {
             let id = calls::id_of(message);
@@ -64,7 +65,7 @@ async fn end(app: &App, link: &mut Link, half: &Receipt, commits: bool, is_check
         Link::Grpc(sdk) => sdk.is_ok(&calls::end_transaction(topic, message, &half.handle, commits, is_checked)).await,
     };
     if is_done {
-        world.note(app.node, "decided", &[message, commits.into()], "");
+        world.note(app.node, What::Decided, &[message, commits.into()], "");
     }
     is_done
 }

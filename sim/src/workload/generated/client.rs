@@ -26,6 +26,7 @@ use crate::random::Stream;
 use crate::scenarios::Verdict;
 use crate::stage::lasting::Phase;
 use crate::stage::Bounds;
+use crate::trace::What;
 use crate::world::NodeId;
 use crate::{marks, security};
 
@@ -304,7 +305,7 @@ impl Client {
         intent
             .sends
             .iter()
-            .for_each(|((_, number), _)| self.run.stage.world.note(self.node, "sending", &[*number], ""));
+            .for_each(|((_, number), _)| self.run.stage.world.note(self.node, What::Sending, &[*number], ""));
         let mut pending = Pending { call, intent, node, master: None, calm_since };
         pending.master = self.master_of(&pending);
         pending
@@ -414,7 +415,7 @@ impl Client {
 
     /// Adds a line to the run's trace.
     pub fn trace(&self, words: &str) {
-        self.run.stage.world.note(self.node, "history", &[], words);
+        self.run.stage.world.note(self.node, What::History, &[], words);
     }
 
     fn choose(&mut self, to: To, broker: usize) -> NodeId {

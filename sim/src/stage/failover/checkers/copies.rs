@@ -21,6 +21,7 @@ use crate::replicas::parked_on;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
+use crate::trace::What;
 use crate::world::NodeId;
 
 /// A member's clock may be ahead of the others by this much without being treated as wrong.
@@ -188,9 +189,9 @@ impl Stage {
     /// only under ASYNC_FLUSH.
     pub(in crate::stage) fn has_lost_data(&self, node: NodeId, since: Duration) -> bool {
         let is_async = !self.plan.is_sync_flush();
-        let destroys = |what: &str| match what {
-            "power cut" | "os crash" | "disk sync failed" | "disk write-back failed" => is_async,
-            what => matches!(what, "disk replaced" | "disk lost a file" | "disk rots"),
+        let destroys = |what: What| match what {
+            What::PowerCut | What::OsCrash | What::DiskSyncFailed | What::DiskWriteBackFailed => is_async,
+            what => matches!(what, What::DiskReplaced | What::DiskLostAFile | What::DiskRots),
         };
         !self.world.noted(node, |noted| (noted.at >= since && destroys(noted.what)).then_some(())).is_empty()
     }

@@ -29,6 +29,7 @@ use crate::history::{Event, Message};
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
+use crate::trace::What;
 use crate::world::NodeId;
 
 /// The name of the checker that only one process of one member acts as the master of each epoch (INV-FO-1).
@@ -153,7 +154,7 @@ impl Stage {
     pub(super) fn observe(&self, node: NodeId, observation: Observation) {
         let verdict = self.watch().voters.see(node, &observation);
         match verdict {
-            Ok(Some(step)) => self.world.note(node, "step", &[], step),
+            Ok(Some(step)) => self.world.note(node, What::Step, &[], step),
             Ok(None) => {}
             Err(finding) => {
                 self.world.violated(Violation::new(VOTERS, format!("{}: {finding}", self.world.name(node))))
@@ -211,7 +212,7 @@ impl Stage {
             watched.applied_at = self.world.now();
             (before.unwrap_or_default(), is_adoption)
         };
-        self.world.note(node, "group:", &[], &self.describe(&group));
+        self.world.note(node, What::Group, &[], &self.describe(&group));
         let is_election = group.master.is_some() && group.epoch != before.epoch;
         if !is_adoption {
             self.judge_change(broker, &before, &group)?;
@@ -261,12 +262,12 @@ impl Stage {
     /// True from the start of the workload until the final shutdown. Elections and changes of the in-sync set outside
     /// this time are routine, and must not hit coverage marks.
     fn is_under_way(&self) -> bool {
-        let ends = self.world.noted(NodeId::WORLD, |it| (it.what == crate::inspect::LAST_STOP).then_some(()));
+        let ends = self.world.noted(NodeId::WORLD, |it| (it.what == What::TheRunEnds).then_some(()));
         self.world.began() > Duration::ZERO && ends.is_empty()
     }
 
     fn has_run_since(&self, node: NodeId, since: Duration) -> bool {
-        let starts = || self.world.noted(node, |it| (it.what == "broker serves" && it.at >= since).then_some(()));
+        let starts = || self.world.noted(node, |it| (it.what == What::BrokerServes && it.at >= since).then_some(()));
         self.world.is_alive(node) || !starts().is_empty()
     }
 

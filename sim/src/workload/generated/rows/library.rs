@@ -17,6 +17,7 @@ use crate::client::body_of;
 use crate::history::Message;
 use crate::plan::broker_name;
 use crate::scenarios::Verdict;
+use crate::trace::What;
 use crate::world::NodeId;
 
 /// The name of the checker that push consumers get every message. It covers messages sent after the consumer was
@@ -80,7 +81,7 @@ pub async fn produce(c: &mut Client) -> Taken {
 
     let sent = sent.expect("it is done");
     let place = place_of(&c.run, &sent.queue, sent.offset);
-    world.note(c.node, "acknowledged", &[number, place.offset], topic.name);
+    world.note(c.node, What::Acknowledged, &[number, place.offset], topic.name);
     if has_ended {
         all.iter().for_each(|topic| topics::settle_creation(c, &call, *topic, false));
     }
@@ -175,7 +176,7 @@ impl Run {
         let read = Call { master: None, ..self.look(0) };
         self.note_masters();
         let shared = &mut *self.shared();
-        self.stage.world.note(shared.subscribers[index].process.0, "consumed", &[number, place.offset], topic);
+        self.stage.world.note(shared.subscribers[index].process.0, What::Consumed, &[number, place.offset], topic);
         shared.subscribers[index].got.insert(number);
         shared.model.saw_message(&read, topic, number, place)
     }

@@ -28,6 +28,7 @@ use crate::kit::requests::{self, Pull};
 use crate::manual::RECOVERY;
 use crate::plan::broker_name;
 use crate::scenarios::Verdict;
+use crate::trace::What;
 use crate::workload::{all_take_messages, tier};
 use crate::{marks, sometimes};
 
@@ -216,7 +217,7 @@ pub async fn replace(c: &mut Client) -> Taken {
         let is_watching = Rc::new(Cell::new(false));
         let (tracer, watching, node) = (world.clone(), Rc::clone(&is_watching), c.node);
         let note = move |line: &str| {
-            tracer.note(node, "history", &[], line);
+            tracer.note(node, What::History, &[], line);
             watching.set(watching.get() || line.starts_with("watching"));
         };
         let words = [&old, "--with", &new, "--plan", file, "--ordered", "ignore"];

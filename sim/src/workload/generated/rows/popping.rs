@@ -17,6 +17,7 @@ use crate::kit::calls;
 use crate::kit::requests::{self, Pop};
 use crate::plan::broker_name;
 use crate::sometimes;
+use crate::trace::What;
 
 pub const INVISIBLE_MS: [u64; 2] = [2_000, 4_000];
 /// The response field with which metaq reports that a remoting ack had no effect.
@@ -61,7 +62,7 @@ fn got(c: &Client, batch: Vec<Delivery>) -> Taken<Vec<usize>> {
     let first = c.model(|model| model.deliveries.len());
     let count = batch.len();
     for delivery in batch {
-        c.run.stage.world.note(c.node, "consumed", &[delivery.number, delivery.place.offset], delivery.topic);
+        c.run.stage.world.note(c.node, What::Consumed, &[delivery.number, delivery.place.offset], delivery.topic);
         sometimes!(delivery.attempts > 1, "a POP message came again");
         c.model(|model| model.saw_delivery(delivery))?;
     }

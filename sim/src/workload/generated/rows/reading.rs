@@ -19,6 +19,7 @@ use crate::cluster::AUDITORS;
 use crate::history::Message;
 use crate::kit::requests::{self, Pull};
 use crate::manual::RECOVERY;
+use crate::trace::What;
 
 const ANSWERS: [i32; 3] = [response::PULL_NOT_FOUND, response::PULL_RETRY_IMMEDIATELY, response::PULL_OFFSET_MOVED];
 
@@ -60,7 +61,9 @@ pub async fn pull_with(
     }
     let next = number(&answer, "nextBeginOffset") as u64;
     let found = records(topic.broker, &answer)?;
-    found.iter().for_each(|(it, place)| c.run.stage.world.note(c.node, "consumed", &[*it, place.offset], topic.name));
+    found
+        .iter()
+        .for_each(|(it, place)| c.run.stage.world.note(c.node, What::Consumed, &[*it, place.offset], topic.name));
     let passed = match answer.code {
         response::PULL_OFFSET_MOVED => 0..0,
         response::PULL_NOT_FOUND => pull.from..u64::MAX,

@@ -18,6 +18,7 @@ use crate::client::sdk::Sdk;
 use crate::history::Message;
 use crate::kit::calls;
 use crate::kit::requests::{self, SendMessage};
+use crate::trace::What;
 
 const SELLERS: &str = "sellers";
 /// The group that sends messages back for a retry, and its retry topic. `DEAD_LETTERS` is the same for dead letters.
@@ -146,7 +147,7 @@ async fn over_remoting(c: &mut Client, SendVariant { kind, is_batch, creates, is
 }
 
 fn acknowledged(c: &Client, call: &Call, number: Message, (position, offset, handle): (Option<u64>, u64, &str)) {
-    c.run.stage.world.note(c.node, "acknowledged", &[number, offset], c.topic.name);
+    c.run.stage.world.note(c.node, What::Acknowledged, &[number, offset], c.topic.name);
     c.run.stage.must_keep(call.requested_at, number, None);
     c.model(|model| {
         let sent = model.messages.get_mut(&(c.topic.name, number)).expect("its intent has entered it");
@@ -242,7 +243,7 @@ pub async fn decide(c: &mut Client) -> Taken {
     let Some((number, half)) = choose(c, |_, sent| sent.kind == Kind::Half) else { return Ok(()) };
     let commits = c.dice.chance(700);
     let intent = decides(c, (number, &half), commits).to(To::AnyMember);
-    c.run.stage.world.note(c.node, "deciding", &[number, commits.into()], "");
+    c.run.stage.world.note(c.node, What::Deciding, &[number, commits.into()], "");
     if let Some(position) = half.position {
         let decision = if commits { TRANSACTION_COMMIT } else { TRANSACTION_ROLLBACK };
         let id = calls::id_of(number);

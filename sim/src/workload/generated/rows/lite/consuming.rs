@@ -18,6 +18,7 @@ use crate::kit::lite::Member;
 use crate::kit::{calls, requests};
 use crate::plan::broker_name;
 use crate::sometimes;
+use crate::trace::What;
 
 const MEMBERS: [&str; 2] = ["left", "right"];
 /// The one member id that the model uses for all gRPC clients. The brokers that these clients connect to resend the
@@ -198,7 +199,7 @@ fn got(c: &Client, (group, id): (Name, &'static str), batch: Vec<Delivery>) -> T
     let first = c.model(|model| model.deliveries.len());
     let indexes = Vec::from_iter(first..first + batch.len());
     for delivery in &batch {
-        c.run.stage.world.note(c.node, "consumed", &[delivery.number, delivery.place.offset], PARENT);
+        c.run.stage.world.note(c.node, What::Consumed, &[delivery.number, delivery.place.offset], PARENT);
         sometimes!(delivery.attempts > 1, "a message of a lite topic came again");
     }
     c.model(|model| model.saw_lite_batch((group.name != WILDCARD).then_some(id), batch))?;

@@ -19,6 +19,7 @@ use crate::history::Message;
 use crate::kit::{calls, lite, requests};
 use crate::manual::RECOVERY;
 use crate::sometimes;
+use crate::trace::What;
 
 pub const PARENT: &str = "chat";
 pub const NAMES: [&str; 3] = ["ann", "bob", "eve"];
@@ -72,7 +73,7 @@ pub async fn send(c: &mut Client) -> Taken {
     let sent = Sent { broker: Some(parent.broker), queue: Some(name), ..Sent::default() };
     let intent = Intent::new().to(To::AnyMember).needs_writable(parent).sends(PARENT, number, sent);
     let (call, _) = c.ask(intent, lite::send(PARENT, NAMES[name as usize], number)).await?;
-    c.run.stage.world.note(c.node, "acknowledged", &[number], PARENT);
+    c.run.stage.world.note(c.node, What::Acknowledged, &[number], PARENT);
     c.run.stage.must_keep(call.requested_at, number, None);
     Ok(())
 }
