@@ -49,9 +49,9 @@ pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
 pub(crate) use disk::{offload, offload_if_many, MANY_ROWS};
 pub use disk::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 pub(crate) use failures::Failures;
+pub use faults::Faults;
 #[doc(hidden)]
 pub use faults::{BuggifySite, Canaries, Canary};
-pub use faults::Faults;
 pub(crate) use file_cache::{FileCache, FileKey};
 pub use futures::future::BoxFuture;
 pub use identity::Credentials;

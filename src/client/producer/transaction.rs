@@ -117,7 +117,7 @@ impl TransactionProducer {
     /// Sends a half message, runs the local transaction, and sends its outcome to the broker.
     ///
     /// The local transaction runs only after `SEND_OK`. If the half message is stored but its fsync or replication
-    /// timed out, it is rolled back and `local` is not called. A delay level on the message is ignored. Dropping the
+    /// timed out, it is rolled back and `local` is not called. A message with a delay level is refused. Dropping the
     /// future leaves the outcome to a back-check.
     ///
     /// # Errors

@@ -166,7 +166,7 @@ mod tests {
         queue.done(7);
         assert_eq!((queue.progress(), queue.bytes(), queue.count()), (9, 0, 0), "8 was not wanted");
         queue.put([], 20);
-        assert_eq!(queue.progress(), 20, "SUB-2: what is filtered away counts as consumed");
+        assert_eq!(queue.progress(), 20, "what is filtered away counts as consumed");
         queue.put([8, 20].map(message), 21);
         assert_eq!(offsets(&queue.take(9)), [20], "an answer from before changes nothing");
     }

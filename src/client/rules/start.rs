@@ -60,7 +60,7 @@ mod tests {
         for policy in [ConsumeFrom::Last, ConsumeFrom::First, time] {
             assert_eq!(start(policy, Some(5), false), Start::At(5));
             assert_eq!(start(policy, Some(5), true), Start::At(5));
-            assert_eq!(start(policy, None, true), Start::At(0), "RTY-7");
+            assert_eq!(start(policy, None, true), Start::At(0));
         }
         assert_eq!(start(ConsumeFrom::Last, None, false), Start::End);
         assert_eq!(start(ConsumeFrom::First, None, false), Start::At(0));
