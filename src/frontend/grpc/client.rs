@@ -13,7 +13,6 @@ use bytes::Bytes;
 use futures::future::{join5, select};
 use tokio::sync::{mpsc, Notify};
 
-use super::all_masters::Sources;
 use super::avoided::Avoided;
 use super::connection::{Connection, REQUEST_BYTES_MAX};
 use super::detours::Detours;
@@ -22,8 +21,8 @@ use super::group_start::Starts;
 use super::links::Links;
 use super::listener::LOG_EVERY;
 use super::lite::{self, Behind, LiteSet};
-use super::lost_attempts::LostAttempts;
 use super::places::Facts;
+use super::receive::Receives;
 use super::relays::{self, Questions};
 use super::renewal::Renewals;
 use super::{members, renewal};
@@ -176,9 +175,8 @@ pub(super) struct Client {
     /// The lite subscriptions. Locked while masters are updated, so that they get the changes in order.
     pub lite_set: tokio::sync::Mutex<LiteSet>,
     pub lite_behind: Behind,
-    pub sources: Sources,
+    pub receives: Receives,
     pub starts: Starts,
-    pub lost_attempts: LostAttempts,
     pub questions: Questions,
     _charge: Charge,
 }
@@ -266,9 +264,8 @@ impl Visit {
             renewals: Renewals::default(),
             lite_set: Default::default(),
             lite_behind: Behind::default(),
-            sources: Sources::default(),
+            receives: Receives::default(),
             starts: Starts::default(),
-            lost_attempts: LostAttempts::default(),
             questions: Questions::default(),
         });
         all.by_id.insert(client.id, Arc::downgrade(&client));

@@ -103,7 +103,7 @@ pub(super) async fn on_subscription(call: &Call, of: Consuming<'_>) {
 fn note(client: &Client, of: Consuming<'_>) -> bool {
     let key = (of.group.to_owned(), of.topic.to_owned());
     let mut all = lock(&client.starts.all);
-    if all.contains_key(&key) || all.len() >= TOPICS_MAX || client.sources.is_lite_group(of.group) {
+    if all.contains_key(&key) || all.len() >= TOPICS_MAX || client.receives.is_lite_group(of.group) {
         return false;
     }
     let Ok(_charge) = client.backend.grpc.keep(START_BYTES) else { return false };

@@ -5,21 +5,17 @@
 //! caller's own credentials.
 
 mod acks;
-mod all_masters;
-mod arrival;
 mod avoided;
 mod calls;
 mod client;
 mod connection;
 mod detours;
 mod exchange;
-mod forwarded_receive;
 mod group_start;
 mod keys;
 mod links;
 mod listener;
 mod lite;
-mod lost_attempts;
 mod members;
 mod places;
 mod receive;

@@ -39,13 +39,13 @@ const ROUTES_EVERY: Duration = Duration::from_secs(1);
 
 /// The master of another broker name, or of this one's if this is a slave.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Master {
+pub(crate) struct Master {
     pub name: String,
     pub address: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(crate) enum Place {
     Here,
     There(Master),
 }
@@ -326,8 +326,8 @@ pub(super) async fn group_config(
 }
 
 /// How a group consumes.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum ConsumeKind {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ConsumeKind {
     Plain,
     Fifo,
     Lite,

@@ -209,7 +209,7 @@ async fn consumer(
         _ => refuse_lite_group(&config, NEEDS_LITE_CONSUMER).map(|()| None)?,
     };
     if lite_quota.is_some() {
-        call.client.sources.note_lite_group(group);
+        call.client.receives.note_lite_group(group);
     }
     let topics = data.consumer_data_set[0].subscription_data_set.iter().map(|it| it.topic.clone()).collect();
     Box::pin(group_start::on_settings(call, group, topics)).await;

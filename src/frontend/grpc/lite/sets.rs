@@ -225,7 +225,7 @@ impl LiteSet {
     /// Whether the client has switched from another endpoint, and has changed nothing since. Its first complete set
     /// then has no new names. Such a client sends heartbeats or receives, but no settings.
     fn is_resumed(&self, client: &Client) -> bool {
-        let has_received = client.sources.is_lite_group(&self.of.0);
+        let has_received = client.receives.is_lite_group(&self.of.0);
         let state = lock(&client.state);
         let is_running = state.commands.is_none() && (has_received || state.membership.is_some());
         is_running && !self.is_complete && self.names.is_empty()

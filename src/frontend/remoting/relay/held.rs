@@ -11,10 +11,10 @@ use crate::proto::remoting::{frame, request, Command, Head, RawFrame};
 
 /// Approximate memory of a held request, besides its frame.
 pub(super) const ENTRY_BYTES: usize = 96;
-/// The maximum size of one client's [`Introduction`].
-const INTRODUCTION_BYTES_MAX: usize = 1 << 20;
+/// The maximum size of one client's [`LastHeartbeat`].
+const HEARTBEAT_BYTES_MAX: usize = 1 << 20;
 /// Clients send a heartbeat every 30 s. One that is much older may name groups that its client has left.
-const INTRODUCTION_AGE_MAX: Duration = Duration::from_secs(60);
+const HEARTBEAT_AGE_MAX: Duration = Duration::from_secs(60);
 
 /// Appends a frame as it was received.
 pub(crate) fn put(out: &mut Vec<u8>, frame: &RawFrame<'_>) {
@@ -80,6 +80,14 @@ impl Held {
         Some(request)
     }
 
+    /// Takes the first request if its wait ends at `now` or before.
+    pub(super) fn pop_due(&mut self, now: Duration) -> Option<Request> {
+        if self.first_until()? > now {
+            return None;
+        }
+        self.pop()
+    }
+
     pub(super) fn first_until(&self) -> Option<Duration> {
         self.requests.front().map(|(_, until)| *until)
     }
@@ -99,16 +107,16 @@ impl Held {
 
 /// The frames that register a client at a new master: its last heartbeat and later unregistrations, as one-way
 /// requests. They keep the client's signatures.
-pub(super) struct Introduction {
+pub(super) struct LastHeartbeat {
     frames: Vec<u8>,
     noted: Duration,
     charge: Charge,
 }
 
-impl Introduction {
-    /// Creates an empty introduction, which is charged to `memory`.
-    pub(super) fn new(memory: &Arc<Gauge>) -> Introduction {
-        Introduction { frames: Vec::new(), noted: Duration::ZERO, charge: memory.charge(0) }
+impl LastHeartbeat {
+    /// Creates an empty record, which is charged to `memory`.
+    pub(super) fn new(memory: &Arc<Gauge>) -> LastHeartbeat {
+        LastHeartbeat { frames: Vec::new(), noted: Duration::ZERO, charge: memory.charge(0) }
     }
 
     /// Records a HEART_BEAT or an UNREGISTER_CLIENT.
@@ -130,7 +138,7 @@ impl Introduction {
         }
     }
 
-    /// Adopts the introduction that a relay has sent with RELAY_OPEN.
+    /// Adopts the frames that a relay has sent with RELAY_OPEN.
     pub(super) fn adopt(&mut self, frames: &[u8], now: Duration) {
         self.noted = now;
         self.keep(frames.to_vec());
@@ -139,7 +147,7 @@ impl Introduction {
     /// Stores `frames` if they fit the memory limits. Otherwise the client stays unknown until its next heartbeat.
     fn keep(&mut self, mut frames: Vec<u8>) {
         self.charge.set(0);
-        if frames.len() > INTRODUCTION_BYTES_MAX || self.charge.gauge().is_full() {
+        if frames.len() > HEARTBEAT_BYTES_MAX || self.charge.gauge().is_full() {
             frames.clear();
         }
         frames.shrink_to_fit();
@@ -149,7 +157,7 @@ impl Introduction {
 
     /// The frames to replay; empty if there is no recent heartbeat.
     pub(super) fn frames(&self, now: Duration) -> &[u8] {
-        if now.saturating_sub(self.noted) > INTRODUCTION_AGE_MAX {
+        if now.saturating_sub(self.noted) > HEARTBEAT_AGE_MAX {
             &[]
         } else {
             &self.frames

@@ -13,6 +13,7 @@ use futures::future::{select, BoxFuture, Either};
 use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::held::{put, Request, ENTRY_BYTES};
+use super::rules::CLIENT_ADDRESS;
 use crate::env::{Env, Party, Stream};
 use crate::frontend::remoting::link_probes::PROBE;
 use crate::frontend::remoting::owed::Owed;
@@ -20,8 +21,6 @@ use crate::frontend::remoting::responses::ReplyTo;
 use crate::net::{self, Charge, ConnectionHandle};
 use crate::proto::remoting::{frame, own_request, response, Command, Head, RawFrame, Response, Serialization};
 
-/// The field of RELAY_OPEN that holds the client's `ip:port`.
-pub(super) const CLIENT_ADDRESS: &str = "clientAddr";
 /// The field of RELAY_OPEN that says that the relay responds to a [`PROBE`] itself. Up to 0.4.0, it passed probes on to
 /// its client.
 pub(super) const TAKES_PROBES: &str = "takesProbes";
@@ -64,18 +63,20 @@ pub(super) struct Link {
     /// Whether the next frame is a request of the client that the master returns.
     is_returning: bool,
     returned: Vec<Request>,
+    /// When the master last sent something, or the link began to wait for it.
     heard: Duration,
+    /// When a link that is being closed ends at the latest.
     leaves_by: Option<Duration>,
 }
 
 impl Link {
     /// Connects, and waits for the master to accept the link. No request of the client is sent before that: a server
     /// that does not know RELAY_OPEN would grant it the rights of this member's address.
-    pub(super) async fn open(env: Env, address: String, client: SocketAddr, introduction: Vec<u8>) -> io::Result<Link> {
+    pub(super) async fn open(env: Env, address: String, client: SocketAddr, heartbeat: Vec<u8>) -> io::Result<Link> {
         let mut open = Command::request(own_request::RELAY_OPEN)
             .with(CLIENT_ADDRESS, &client.to_string())
             .with(TAKES_PROBES, "true");
-        open.body = introduction;
+        open.body = heartbeat;
         if let Some(credentials) = env.identity.as_ref().and_then(|identity| identity.credentials()) {
             open = open.signed(&credentials);
         }
@@ -96,22 +97,18 @@ impl Link {
     }
 
     fn over(stream: Box<dyn Stream>) -> Link {
-        let written = 0;
-        let awaited = 0;
-        let is_returning = false;
-        let leaves_by = None;
         Link {
             stream,
             unwritten: Default::default(),
-            written,
+            written: 0,
             partial: Default::default(),
             sent: Default::default(),
-            awaited,
+            awaited: 0,
             calls: Default::default(),
-            is_returning,
+            is_returning: false,
             returned: Default::default(),
             heard: Default::default(),
-            leaves_by,
+            leaves_by: None,
         }
     }
 
@@ -298,7 +295,7 @@ impl Link {
 
     /// Sends fallback responses for the requests still outstanding at the master. Returns the requests that the master
     /// has handed back.
-    pub(super) fn end(mut self, out: &mut Vec<u8>) -> Vec<Request> {
+    pub(super) fn end(&mut self, out: &mut Vec<u8>) -> Vec<Request> {
         self.stream.reset_on_drop();
         for owed in std::mem::take(&mut self.sent).into_values() {
             owed.reply.write(out, &owed.stand_in("the master was lost; the request may have taken effect"));

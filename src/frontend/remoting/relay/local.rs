@@ -17,8 +17,10 @@ pub(super) struct Run {
     pub _entered: mpsc::Receiver<()>,
 }
 
-#[derive(Default)]
 pub(super) struct Local {
+    pub handle: ConnectionHandle,
+    /// The client's address, also behind a relay.
+    pub peer: SocketAddr,
     /// Whether the connection comes from a relay that responds to probes itself.
     pub takes_probes: bool,
     /// Whether another member relays the connection.
@@ -31,6 +33,10 @@ pub(super) struct Local {
 }
 
 impl Local {
+    pub(super) fn new(handle: ConnectionHandle, peer: SocketAddr) -> Local {
+        Local { handle, peer, takes_probes: false, is_relayed: false, run: None, connection: None, ending: Vec::new() }
+    }
+
     /// The current run's service; `None` between two runs.
     pub(super) fn service(&self) -> Option<&BrokerService> {
         self.run.as_ref().map(|run| &*run.service)
@@ -51,29 +57,23 @@ impl Local {
         self.connection.is_some()
     }
 
-    /// Switches to `run`. Returns `false` if that is already the current one.
-    pub(super) fn enter(&mut self, run: Option<Arc<Run>>, output: &mut Output) -> bool {
-        if self.run.as_ref().map(Arc::as_ptr) == run.as_ref().map(Arc::as_ptr) {
-            return false;
-        }
+    pub(super) fn is_in(&self, run: Option<&Arc<Run>>) -> bool {
+        self.run.as_ref().map(Arc::as_ptr) == run.map(Arc::as_ptr)
+    }
+
+    /// Switches to `run`, which is `None` between two runs.
+    pub(super) fn enter(&mut self, run: Option<Arc<Run>>, output: &mut Output) {
         self.submit(output);
         if let (Some(old), Some(connection)) = (std::mem::replace(&mut self.run, run), self.connection.take()) {
             self.ending.push((Arc::clone(&old.service), connection));
         }
-        true
     }
 
     /// Passes a request to the current run. Does nothing between two runs.
     #[inline]
-    pub(super) fn request(
-        &mut self,
-        (handle, peer): (&ConnectionHandle, SocketAddr),
-        head: &Head<'_>,
-        frame: &RawFrame<'_>,
-        output: &mut Output,
-    ) -> Result<(), String> {
+    pub(super) fn request(&mut self, head: &Head<'_>, frame: &RawFrame<'_>, output: &mut Output) -> Result<(), String> {
         let Some(Run { service, .. }) = self.run.as_deref() else { return Ok(()) };
-        let connection = self.connection.get_or_insert_with(|| service.connected(handle.clone(), peer));
+        let connection = self.connection.get_or_insert_with(|| service.connected(self.handle.clone(), self.peer));
         connection.takes_probes = self.takes_probes;
         connection.is_relayed = self.is_relayed;
         service.request(connection, head, frame, output)
@@ -89,9 +89,10 @@ impl Local {
         let mut progress = false;
         for (service, mut connection) in std::mem::take(&mut self.ending) {
             progress |= service.answer(&mut connection, cx, output);
-            match connection.sends.is_idle() {
-                true => service.forget(&connection),
-                false => self.ending.push((service, connection)),
+            if connection.sends.is_idle() {
+                service.forget(&connection);
+            } else {
+                self.ending.push((service, connection));
             }
         }
         if let (Some(run), Some(connection)) = (&self.run, &mut self.connection) {
@@ -101,7 +102,9 @@ impl Local {
     }
 
     pub(super) fn disconnected(self) {
-        self.ending.iter().for_each(|(service, connection)| service.forget(connection));
+        for (service, connection) in &self.ending {
+            service.forget(connection);
+        }
         if let (Some(run), Some(connection)) = (self.run, self.connection) {
             run.service.disconnected(connection);
         }

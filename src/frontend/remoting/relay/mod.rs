@@ -5,10 +5,10 @@
 //! stay open while the broker reopens its store.
 
 mod connection;
-mod handling;
 pub(super) mod held;
 mod link;
 mod local;
+mod rules;
 mod upstream;
 
 use std::collections::BTreeMap;
@@ -21,8 +21,8 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 use self::connection::MemberConnection;
-pub(crate) use self::handling::{Handling, HOLD};
 use self::local::Run;
+pub(crate) use self::rules::handling::{Handling, HOLD};
 use super::responses::ReplyTo;
 use super::send::{is_one_way_send, reason_of};
 use super::service::{has_short_response, BrokerService};
@@ -36,7 +36,7 @@ use crate::ops::send::note_lost_one_way;
 use crate::proto::remoting::{Head, RawFrame, Response};
 
 /// Memory for the last heartbeats of all clients.
-const INTRODUCTION_BYTES_MAX: usize = 64 << 20;
+const HEARTBEAT_BYTES_MAX: usize = 64 << 20;
 /// How long a stopping member keeps serving, so that clients can switch to the master.
 const NOTICE: Duration = Duration::from_millis(200);
 /// How much longer it waits for other members to close their links.
@@ -59,7 +59,8 @@ pub(crate) struct MemberService {
     budget: Arc<Budget>,
     /// Requests that are held, or on their way to the master.
     requests: Arc<Gauge>,
-    introductions: Arc<Gauge>,
+    /// The last heartbeats of all clients.
+    heartbeats: Arc<Gauge>,
     threads: Arc<SessionThreads>,
     entrance: Option<Arc<Entrance>>,
     logged: Mutex<LogLimit<()>>,
@@ -81,7 +82,7 @@ impl MemberService {
             is_stopping: AtomicBool::new(false),
             budget: BrokerService::budget_of(node),
             requests: Gauge::new(node.settings().config.in_flight_bytes_per_broker),
-            introductions: Gauge::new(INTRODUCTION_BYTES_MAX),
+            heartbeats: Gauge::new(HEARTBEAT_BYTES_MAX),
             threads,
             entrance: node.entrance.clone(),
             logged: Mutex::new(LogLimit::new(LOG_EVERY)),
@@ -145,7 +146,9 @@ impl MemberService {
     }
 
     fn wake_all(&self) {
-        lock(&self.connections).values().for_each(ConnectionHandle::wake);
+        for connection in lock(&self.connections).values() {
+            connection.wake();
+        }
     }
 
     fn now(&self) -> Duration {
@@ -226,8 +229,8 @@ impl Service for MemberService {
 
     fn disconnected(&self, mut connection: MemberConnection) {
         connection.refuse_held(self, Duration::MAX, &mut Vec::new());
-        lock(&self.connections).remove(&connection.handle.id());
-        self.relays.fetch_sub(usize::from(connection.is_from_relay()), Ordering::Relaxed);
+        lock(&self.connections).remove(&connection.local.handle.id());
+        self.relays.fetch_sub(usize::from(connection.router.is_from_relay()), Ordering::Relaxed);
         connection.local.disconnected();
     }
 }

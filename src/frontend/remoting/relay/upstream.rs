@@ -1,4 +1,4 @@
-//! Keeps a client's relay connection pointed at the current master.
+//! Opens, polls and closes a client's link to the master.
 
 use std::io;
 use std::task::{Context, Poll};
@@ -6,14 +6,10 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 
-use super::handling::{Handling, Master, HOLD};
-use super::held::Held;
+use super::held::Request;
 use super::link::Link;
+use super::rules::messages::LinkState;
 use crate::net::{Charge, ConnectionHandle};
-
-/// The pause after a link has failed. It doubles up to [`PAUSE_MAX`].
-const PAUSE_MIN: Duration = Duration::from_millis(25);
-const PAUSE_MAX: Duration = Duration::from_millis(400);
 
 enum State {
     Closed,
@@ -21,27 +17,37 @@ enum State {
     Open(Box<Link>),
 }
 
+/// The result of polling an [`Upstream`].
+pub(super) enum Polled {
+    Idle,
+    /// Frames have moved over the link.
+    Moved,
+    Opened,
+    NotOpened(io::Error),
+    /// The link has ended. `returned` has the requests that the master has handed back.
+    Ended {
+        error: io::Error,
+        returned: Vec<Request>,
+    },
+}
+
 pub(super) struct Upstream {
     state: State,
-    /// The master of the link, or of the last failure.
-    master: Option<Master>,
-    pause: Duration,
-    opens_from: Duration,
-    /// Why that master could not be used.
-    pub failure: Option<String>,
     responses: Charge,
 }
 
 impl Upstream {
     /// Creates a closed upstream. `responses` is its share of the memory for unwritten responses.
     pub(super) fn new(responses: Charge) -> Upstream {
-        let pause = PAUSE_MIN;
-        let opens_from = Duration::ZERO;
-        Upstream { state: State::Closed, master: None, pause, opens_from, failure: None, responses }
+        Upstream { state: State::Closed, responses }
     }
 
-    pub(super) fn is_closed(&self) -> bool {
-        matches!(self.state, State::Closed)
+    pub(super) fn state(&self) -> LinkState {
+        match &self.state {
+            State::Closed => LinkState::Closed,
+            State::Open(link) if !link.is_leaving() => LinkState::Usable,
+            State::Open(_) | State::Opening(_) => LinkState::Changing,
+        }
     }
 
     pub(super) fn link(&self) -> Option<&Link> {
@@ -51,79 +57,63 @@ impl Upstream {
         }
     }
 
-    /// The link, if it takes requests.
-    pub(super) fn usable(&mut self) -> Option<&mut Link> {
+    /// The link, for a command that the router gives only with [`LinkState::Usable`].
+    pub(super) fn usable_link(&mut self) -> &mut Link {
         match &mut self.state {
-            State::Open(link) if !link.is_leaving() => Some(link),
-            _ => None,
+            State::Open(link) => link,
+            State::Closed | State::Opening(_) => unreachable!("the router relays only over a usable link"),
         }
     }
 
-    /// Starts closing the link, unless `handling` still names its master.
-    pub(super) fn follow(&mut self, handling: &Handling, now: Duration) {
-        if matches!(handling, Handling::Relay(master) if Some(master) == self.master.as_ref()) {
-            return;
-        }
-        self.master = None;
-        self.failure = None;
-        self.pause = PAUSE_MIN;
-        self.opens_from = Duration::ZERO;
+    pub(super) fn open(&mut self, opening: BoxFuture<'static, io::Result<Link>>) {
+        self.state = State::Opening(opening);
+    }
+
+    /// Starts closing the link.
+    pub(super) fn leave(&mut self, now: Duration) {
         match &mut self.state {
             State::Open(link) => link.leave(now),
             State::Closed | State::Opening(_) => self.state = State::Closed,
         }
     }
 
-    /// When a link may be opened; `None` while there is one.
-    pub(super) fn opens_from(&self) -> Option<Duration> {
-        self.is_closed().then_some(self.opens_from)
-    }
-
-    pub(super) fn open(&mut self, master: &Master, opening: BoxFuture<'static, io::Result<Link>>) {
-        self.master = Some(master.clone());
-        self.state = State::Opening(opening);
-    }
-
-    /// Polls the link, and returns whether there was progress. The error says why a link could not be opened.
+    /// Polls the link, and appends the responses for the client to `out`.
     pub(super) fn poll(
         &mut self,
         cx: &mut Context<'_>,
         now: Duration,
         client: &ConnectionHandle,
-        held: &mut Held,
         out: &mut Vec<u8>,
-    ) -> io::Result<bool> {
+    ) -> Polled {
         match &mut self.state {
-            State::Closed => return Ok(false),
+            State::Closed => Polled::Idle,
             State::Opening(opening) => match opening.as_mut().poll(cx) {
-                Poll::Pending => return Ok(false),
-                Poll::Ready(Ok(link)) => (self.state, self.failure) = (State::Open(Box::new(link)), None),
+                Poll::Pending => Polled::Idle,
+                Poll::Ready(Ok(link)) => {
+                    self.state = State::Open(Box::new(link));
+                    Polled::Opened
+                }
                 Poll::Ready(Err(error)) => {
-                    self.close(&error, now);
-                    return Err(error);
+                    self.close();
+                    Polled::NotOpened(error)
                 }
             },
             State::Open(link) => {
                 let error = match link.poll(cx, now, client, out, &mut self.responses) {
                     Ok(_) if link.deadline().is_some_and(|deadline| deadline <= now) => io::ErrorKind::TimedOut.into(),
-                    Ok(progress) => return Ok(progress),
+                    Ok(true) => return Polled::Moved,
+                    Ok(false) => return Polled::Idle,
                     Err(error) => error,
                 };
-                if let State::Open(link) = self.close(&error, now) {
-                    held.put_back(link.end(out), now + HOLD);
-                }
+                let returned = link.end(out);
+                self.close();
+                Polled::Ended { error, returned }
             }
         }
-        Ok(true)
     }
 
-    fn close(&mut self, error: &io::Error, now: Duration) -> State {
-        if let Some(master) = &self.master {
-            self.failure = Some(format!("cannot reach the master at {}: {error}", master.address));
-            self.opens_from = now + self.pause;
-            self.pause = PAUSE_MAX.min(2 * self.pause);
-        }
+    fn close(&mut self) {
         self.responses.set(0);
-        std::mem::replace(&mut self.state, State::Closed)
+        self.state = State::Closed;
     }
 }

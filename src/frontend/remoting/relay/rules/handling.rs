@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::actors::failover::{Phase, Standing};
+use crate::ha::member::standing::{Phase, Standing};
 use crate::proto::remoting::{own_request, request::*};
 
 /// How long a request waits for a master. Java's producers give up after 3 s.
@@ -30,13 +30,20 @@ impl Handling {
             return Handling::Serve;
         }
         let is_manual = standing.group.as_ref().is_some_and(|group| group.manual);
+        if is_manual || standing.is_cut_off {
+            return Handling::Hold;
+        }
         // After a restart the group may still name an earlier start of this member.
-        match standing
-            .other_master()
-            .filter(|master| master.address != own_address && !is_manual && !standing.is_cut_off)
-        {
+        match standing.other_master().filter(|master| master.address != own_address) {
             Some(master) => Handling::Relay(Master { address: master.address.clone(), epoch: standing.epoch() }),
             None => Handling::Hold,
+        }
+    }
+
+    pub(super) fn other_master(&self) -> Option<&Master> {
+        match self {
+            Handling::Relay(master) => Some(master),
+            Handling::Serve | Handling::Hold => None,
         }
     }
 }

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
-use super::calls::Call;
-use super::exchange::Responder;
 use crate::broker::pop::HELD_AFTER_LOSS_MS;
 use crate::env::Canary;
+use crate::frontend::grpc::calls::Call;
+use crate::frontend::grpc::exchange::Responder;
 
 /// Calls `on_read` on drop if the response was read. The drop also happens when the connection closes.
 struct Verdict<F: FnMut()> {

@@ -10,96 +10,110 @@ use std::sync::Arc;
 use futures::future::{join_all, select, Either};
 use tokio::sync::oneshot;
 
-use super::acks::Consuming;
-use super::arrival;
-use super::calls::Call;
-use super::exchange::Responder;
-use super::links::{successful, unreadable, Forwarder, Link, WRITE_LIMIT_MS};
-use super::places::{self, ConsumeKind, Master};
-use super::receive::{deliver, nothing, while_wanted, Attempt};
+use super::rules::forwarded::{self as rule, Event, Forwarded};
+use super::rules::{no_message, Source};
+use super::{arrival, response, while_wanted, Attempt, Receive};
 use crate::actors::state::lock;
 use crate::broker::pop::{Hide, HELD_AFTER_LOSS_MS};
 use crate::env::spawn;
+use crate::frontend::grpc::acks::Consuming;
+use crate::frontend::grpc::exchange::Responder;
+use crate::frontend::grpc::links::{unreadable, Forwarder, Link, WRITE_LIMIT_MS};
+use crate::frontend::grpc::places::{self, ConsumeKind, Master};
 use crate::net::Charge;
-use crate::ops::pop::ReceiveRequest;
 use crate::proto::grpc::handles::ReceiptHandle;
-use crate::proto::grpc::{code, Status};
+use crate::proto::grpc::Status;
 use crate::proto::message::receipt::{Origin, Receipt};
 use crate::proto::message::{lite, properties, record, BodyCrc, RecordView};
 use crate::proto::remoting::requests::{PopLiteMessage, PopMessage, PopResponse, LEASE_HOLDER, UNDELIVERED};
-use crate::proto::remoting::{request, response, Command, Reason};
+use crate::proto::remoting::{request, Command};
 
 /// Approximate memory of a poll's task, besides its filter.
 const POLL_BYTES: usize = 2 << 10;
 
-pub(super) async fn receive(
-    call: &Call,
-    of: Consuming<'_>,
-    wanted: &ReceiveRequest<'_>,
-    consume_kind: ConsumeKind,
+pub(super) async fn attempt(
+    receive: &Receive<'_>,
     master: &Master,
     responder: &mut Responder,
 ) -> Result<Attempt, Status> {
+    let Receive { call, pop, kind } = receive;
     let client = &call.client;
-    let responses = &call.connection.responses;
     let (answer, answered) = oneshot::channel();
     let (delivered, is_delivered) = oneshot::channel();
-    // Simple consumers send no attempt id.
-    let own_id = || (consume_kind != ConsumeKind::Lite).then(|| format!("{:016x}", call.node().env.rng.next_u64()));
-    let attempt_id = wanted.attempt_id.filter(|id| !id.is_empty()).map(str::to_owned).or_else(own_id);
+    let attempt_id = match pop.attempt_id {
+        Some(id) if !id.is_empty() => Some(id.to_owned()),
+        _ if *kind == ConsumeKind::Lite => None,
+        // Simple consumers send no attempt id.
+        _ => Some(format!("{:016x}", call.node().env.rng.next_u64())),
+    };
     let is_sent = AtomicBool::new(false);
-    let polled = async {
-        let link = responses.with_room(true, client.link(master)).await?;
-        spawn(Poll::new(call, wanted, attempt_id.as_deref(), consume_kind, master)?.run(link, answer, is_delivered));
+    let polled = pin!(async {
+        let link = call.connection.responses.with_room(true, client.link(master)).await?;
+        spawn(Poll::new(receive, attempt_id.as_deref(), master)?.run(link, answer, is_delivered));
         is_sent.store(true, Ordering::Relaxed);
-        answered.await.map_err(|_| nothing())?
-    };
-    let polled = pin!(polled);
-    let replaced = pin!(places::replaced(call.backend(), master));
-    let outcome = while_wanted(call, responder, select(polled, replaced)).await?;
-    let is_clear = matches!(&outcome, Either::Left((Ok(answer), _)) if answer.code != response::SYSTEM_ERROR);
-    let may_have_leased = is_sent.load(Ordering::Relaxed) && !is_clear && consume_kind != ConsumeKind::Lite;
-    if let Some(attempt_id) = attempt_id.as_deref().filter(|_| may_have_leased) {
-        crate::sometimes!("the attempt id of a failed forwarded receive was kept");
-        client.lost_attempts.note(call, of, &master.name, attempt_id);
-    }
-    // After "no new message" the consumer polls again at once, and that receive goes to the next master.
-    let response = match outcome {
-        Either::Left((Err(status), _)) if status.code == code::HA_NOT_AVAILABLE => return Err(nothing()),
-        Either::Left((response, _)) => response?,
-        Either::Right(_) => return Err(nothing()),
-    };
-    if matches!(response.code, response::POLLING_TIMEOUT | response::PULL_NOT_FOUND) {
-        return Err(nothing());
-    }
-    let is_refused = response.code != response::SUCCESS;
-    if is_refused && consume_kind == ConsumeKind::Lite && response.reason() == Some(Reason::LiteNotSubscribed) {
-        return Ok(Attempt::NotSubscribed);
-    }
-    let response = successful(response)?;
-    let permit = call.connection.requests.acquire(0).map(|mut permit| {
-        permit.overdraw(response.body.len());
-        permit
+        answered.await.map_err(|_| no_message())?
     });
-    let messages = messages(of, consume_kind, &master.name, &response)?;
-    let written = deliver(call, wanted, &messages, responder).await?;
+    let replaced = pin!(places::replaced(call.backend(), master));
+    let event = match while_wanted(call, responder, select(polled, replaced)).await? {
+        Either::Left((Ok(answer), _)) => Event::Responded(answer),
+        Either::Left((Err(status), _)) => Event::Failed(status),
+        Either::Right(_) => Event::MasterReplaced,
+    };
+
+    let forwarded = Forwarded { kind: *kind, is_sent: is_sent.load(Ordering::Relaxed) };
+    if let (true, Some(id)) = (forwarded.is_lost(&event), &attempt_id) {
+        crate::sometimes!("the attempt id of a failed forwarded receive was kept");
+        let source = Source::new(pop.group, pop.topic, &master.name);
+        lock(&client.receives.lost_attempts).note(&source, id, call.connection.peer, call.node().now());
+    }
+    match forwarded.on(event) {
+        rule::Command::Deliver(answer) => deliver(receive, master, answer, delivered, responder).await,
+        rule::Command::Resubscribe => Ok(Attempt::NotSubscribed),
+        rule::Command::Finish(status) => Err(status),
+    }
+}
+
+/// Passes the messages of a master's response on to the client. Without a signal to `delivered`, they are released.
+async fn deliver(
+    receive: &Receive<'_>,
+    master: &Master,
+    answer: Command,
+    delivered: oneshot::Sender<()>,
+    responder: &mut Responder,
+) -> Result<Attempt, Status> {
+    let Receive { call, pop, kind } = receive;
+    let client = &call.client;
+    let of = receive.consuming();
+    let mut permit = call.connection.requests.acquire(0);
+    if let Ok(permit) = &mut permit {
+        permit.overdraw(answer.body.len());
+    }
+    let messages = messages(of, *kind, &master.name, &answer)?;
+    let written = response::deliver(receive, &messages, responder).await?;
     let _ = delivered.send(());
     let receipts: Vec<_> = messages.into_iter().map(|(handle, _)| handle.receipt).collect();
-    drop((response, permit));
-    if let Hide::WhileAlive(_) = wanted.hide {
+    drop((answer, permit));
+    if let Hide::WhileAlive(_) = pop.hide {
         // Register the renewals now, so that an ack which overtakes the proof of arrival ends them.
-        receipts.iter().for_each(|receipt| client.renewals.begin(client, of, master, receipt, wanted.attempt_id));
-        let confirm = || receipts.iter().for_each(|receipt| client.renewals.confirm(of, receipt));
+        for receipt in &receipts {
+            client.renewals.begin(client, of, master, receipt, pop.attempt_id);
+        }
+        let confirm = || {
+            for receipt in &receipts {
+                client.renewals.confirm(of, receipt);
+            }
+        };
         arrival::once_read(call, written, responder, confirm).await;
     }
     Ok(Attempt::Delivered)
 }
 
+/// One long poll at another master.
 struct Poll {
     by: Forwarder,
     master: Master,
     header: PopMessage<'static>,
-    consume_kind: ConsumeKind,
+    kind: ConsumeKind,
     is_renewed: bool,
     /// Whether the attempt id came from the client, and was not generated by this broker.
     has_clients_id: bool,
@@ -107,39 +121,34 @@ struct Poll {
 }
 
 impl Poll {
-    fn new(
-        call: &Call,
-        wanted: &ReceiveRequest<'_>,
-        attempt_id: Option<&str>,
-        consume_kind: ConsumeKind,
-        master: &Master,
-    ) -> Result<Poll, Status> {
-        let _charge = call.backend().grpc.keep(POLL_BYTES + wanted.expression.1.len())?;
-        let (is_renewed, hidden_ms) = match wanted.hide {
+    fn new(receive: &Receive<'_>, attempt_id: Option<&str>, master: &Master) -> Result<Poll, Status> {
+        let Receive { call, pop, kind } = receive;
+        let _charge = call.backend().grpc.keep(POLL_BYTES + pop.expression.1.len())?;
+        let (is_renewed, hidden_ms) = match pop.hide {
             Hide::For(ms) => (false, ms),
             Hide::WhileAlive(_) => (true, HELD_AFTER_LOSS_MS),
         };
         let owned = |text: &str| text.to_owned().into();
         let header = PopMessage {
-            consumer_group: owned(wanted.group),
-            topic: owned(wanted.topic),
+            consumer_group: owned(pop.group),
+            topic: owned(pop.topic),
             queue_id: -1,
-            max_msg_nums: wanted.messages_max,
+            max_msg_nums: pop.messages_max,
             invisible_time: hidden_ms as i64,
-            poll_time: wanted.wait_ms as i64,
+            poll_time: pop.wait_ms as i64,
             born_time: call.node().wall().0,
             init_mode: 1,
-            exp_type: Some(owned(wanted.expression.0.name())),
-            exp: Some(owned(wanted.expression.1)),
-            order: wanted.is_ordered,
+            exp_type: Some(owned(pop.expression.0.name())),
+            exp: Some(owned(pop.expression.1)),
+            order: pop.is_ordered,
             attempt_id: attempt_id.map(owned),
         };
-        let has_clients_id = wanted.attempt_id.is_some_and(|id| !id.is_empty());
+        let has_clients_id = pop.attempt_id.is_some_and(|id| !id.is_empty());
         Ok(Poll {
             by: call.forwarder(),
             master: master.clone(),
             header,
-            consume_kind,
+            kind: *kind,
             is_renewed,
             has_clients_id,
             _charge,
@@ -162,13 +171,12 @@ impl Poll {
                 command = command.with(LEASE_HOLDER, &by.client.name);
             }
             let response = link.call(by, command, header.poll_time as u64 + WRITE_LIMIT_MS).await;
-            let leased =
-                response.iter().flat_map(|response| messages(of, self.consume_kind, &master.name, response)).flatten();
+            let leased = response.iter().flat_map(|response| messages(of, self.kind, &master.name, response)).flatten();
             let receipts: Vec<_> = leased.map(|(handle, _)| handle.receipt).collect();
             drop(answer.send(response));
             if is_delivered.await.is_err() {
                 // If this fails, the leases expire by themselves.
-                join_all(receipts.iter().map(|it| link.call(by, self.handing_back(of, it), WRITE_LIMIT_MS))).await;
+                join_all(receipts.iter().map(|it| link.call(by, self.release_request(of, it), WRITE_LIMIT_MS))).await;
             }
         };
         select(Box::pin(work), pin!(by.client.until_closed())).await;
@@ -176,7 +184,7 @@ impl Poll {
 
     fn command(&self) -> Command {
         let header = &self.header;
-        if self.consume_kind != ConsumeKind::Lite {
+        if self.kind != ConsumeKind::Lite {
             return Command::request(request::POP_MESSAGE).with_ext(header);
         }
         Command::request(request::POP_LITE_MESSAGE).with_ext(&PopLiteMessage {
@@ -193,7 +201,7 @@ impl Poll {
 
     /// The request that releases an undelivered message. A client that repeats its attempt id may have received the
     /// same batch by now, unless it has terminated. A master that cannot detect that keeps the message invisible.
-    fn handing_back(&self, of: Consuming<'_>, receipt: &Receipt) -> Command {
+    fn release_request(&self, of: Consuming<'_>, receipt: &Receipt) -> Command {
         let attempt_id = self.header.attempt_id.as_deref();
         let may_repeat = self.has_clients_id && lock(&self.by.client.state).membership.is_some();
         let hidden_ms = if may_repeat { self.header.invisible_time } else { 0 };
@@ -204,7 +212,7 @@ impl Poll {
 /// The records of a POP response with their handles.
 fn messages<'a>(
     of: Consuming<'_>,
-    consume_kind: ConsumeKind,
+    kind: ConsumeKind,
     broker_name: &str,
     response: &'a Command,
 ) -> Result<Vec<(ReceiptHandle, RecordView<'a>)>, Status> {
@@ -212,7 +220,7 @@ fn messages<'a>(
     let starts = fields.start_offset_info.as_deref().unwrap_or_default();
     let message = |record: RecordView<'a>| {
         let stored_in = record.topic();
-        let lite = lite::place_of(&record).filter(|_| consume_kind == ConsumeKind::Lite);
+        let lite = lite::place_of(&record).filter(|_| kind == ConsumeKind::Lite);
         let (queue_id, offset) = lite.map_or((record.queue_id(), record.queue_offset().0), |place| (0, place.offset));
         let is_origin = |origin: &Origin| origin.topic(of.group, of.topic) == stored_in;
         let origin = [Origin::RetryV1, Origin::RetryV2].into_iter().find(is_origin).unwrap_or(Origin::Topic);
