@@ -56,14 +56,17 @@ impl Cluster {
                 if !is_passing(&error) && has_failover && listed.routed_master() != Some(&master) {
                     error = replaced(name, &master);
                 }
-                let is_over = match has_failover {
-                    true if can_defer() || known.leader().is_none() => election.is_over(),
-                    true => retry.is_over(),
-                    false => is_repeat,
+                let is_over = if !has_failover {
+                    is_repeat
+                } else if can_defer() || known.leader().is_none() {
+                    election.is_over()
+                } else {
+                    retry.is_over()
                 };
-                let Some(now) = listed.routed.as_ref().filter(|_| is_passing(&error) && !is_over) else {
+                if is_over || !is_passing(&error) {
                     return Err(error);
-                };
+                }
+                let Some(now) = &listed.routed else { return Err(error) };
                 if has_failover && retry.is_new_reason(&story(&error)) {
                     note!(self, "note: repeating the change at {name}: {}", story(&error));
                 }

@@ -160,7 +160,12 @@ impl Session {
     /// Runs `work` on this thread, which must be free to block.
     pub fn run<T, F: Future<Output = Result<T>>>(self, work: impl FnOnce(Cluster) -> F) -> Result<T> {
         let mut result = None;
-        self.run_boxed(Box::new(|cluster| Box::pin(async { work(cluster).await.map(|done| result = Some(done)) })))?;
+        self.run_boxed(Box::new(|cluster| {
+            Box::pin(async {
+                result = Some(work(cluster).await?);
+                anyhow::Ok(())
+            })
+        }))?;
         Ok(result.expect("the work has succeeded"))
     }
 
@@ -177,7 +182,9 @@ impl Session {
                 if !cluster.session.awaits_brokers {
                     cluster.check_scope().await?;
                 }
-                work(cluster.clone()).await.inspect(|()| cluster.finish())
+                work(cluster.clone()).await?;
+                cluster.finish();
+                anyhow::Ok(())
             };
             let outcome = match select(pin!(operation), limit).await {
                 Either::Left((outcome, _)) => outcome,
@@ -217,7 +224,9 @@ impl Cluster {
     }
 
     pub(super) fn finish(&self) {
-        self.closing_notes.take().iter().for_each(|text| self.caller().note(text));
+        for text in self.closing_notes.take() {
+            self.caller().note(&text);
+        }
         let missed = self.admin.missed_masters();
         for broker in &missed.read_from_slave {
             note!(
@@ -400,7 +409,9 @@ impl Cluster {
     /// The error to report instead of "not found" while a replica group is down or no broker is registered, since the
     /// name may still exist.
     async fn may_be_elsewhere(&self, kind: &str, name: &str) -> Option<Failure> {
-        let Some(down) = self.admin.lost_brokers().await.pop_first().filter(|_| !self.accepts_partial()) else {
+        let mut lost = self.admin.lost_brokers().await;
+        let down = if self.accepts_partial() { None } else { lost.pop_first() };
+        let Some(down) = down else {
             let Err(error @ Error::NoBroker { .. }) = self.admin.brokers().await else { return None };
             let failure = Failure::unreachable(error.to_string());
             return Some(super::failure::hints(&error.into()).into_iter().fold(failure, Failure::hint));

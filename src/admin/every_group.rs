@@ -202,7 +202,10 @@ impl Cluster {
         let mut refusal = None;
         for (name, outcome) in join_all(reached.into_iter().map(change_at)).await {
             match outcome {
-                Ok(has_rows) => missed.holders.extend(has_rows.then_some(name)),
+                Ok(true) => {
+                    missed.holders.insert(name);
+                }
+                Ok(false) => {}
                 Err(error) if is_passing(&error) => {
                     missed.lacking.insert(name);
                     first_error.get_or_insert(error);
@@ -279,12 +282,12 @@ impl Cluster {
             listed.managed.is_some() && known.leader().is_some() && (has_room || has_shared_room)
         };
         let undeferrable = missed.lacking.iter().find(|name| !is_deferrable(&known.roster[*name]));
-        match undeferrable.filter(|_| !self.accepts_partial()) {
-            Some(name) => {
+        match undeferrable {
+            Some(name) if !self.accepts_partial() => {
                 Err(self
                     .incomplete(format!("nothing was changed: {name} has no master, and would keep what is deleted")))
             }
-            None => Ok(()),
+            _ => Ok(()),
         }
     }
 
@@ -313,12 +316,13 @@ impl Cluster {
             note!(self, "warning: {what}");
             return Ok(());
         }
-        let repeat = match left.first().filter(|_| missed.edits.iter().all(|(_, edit)| *edit == Edit::Add)) {
-            Some(name) => format!("when it has a master, repeat the command with `--broker {name}`"),
-            None if missed.edits.iter().any(|(row, _)| row.is_about_users()) => {
+        let only_adds = missed.edits.iter().all(|(_, edit)| *edit == Edit::Add);
+        let repeat = match left.first() {
+            Some(name) if only_adds => format!("when it has a master, repeat the command with `--broker {name}`"),
+            _ if missed.edits.iter().any(|(row, _)| row.is_about_users()) => {
                 "when it has a master, repeat the command; give a user whose secret has changed a new one with `--reset-secret`".to_owned()
             }
-            None => "when it has a master, repeat the command".to_owned(),
+            _ => "when it has a master, repeat the command".to_owned(),
         };
         Err(self.incomplete(what).hint(repeat).into())
     }

@@ -93,9 +93,10 @@ pub(super) async fn confirm(cluster: &Cluster, master: &str, user: &str, asked: 
         return Ok(());
     }
     let (users, _) = cluster.admin.users_at(master).await?;
-    match users.iter().any(|it| it.username.as_deref() == Some(user) && it.limits.is_empty()) {
-        true => Err(Failure::refused(format!("{master} does not support limits for users")).hint("upgrade it").into()),
-        false => Ok(()),
+    if users.iter().any(|it| it.username.as_deref() == Some(user) && it.limits.is_empty()) {
+        Err(Failure::refused(format!("{master} does not support limits for users")).hint("upgrade it").into())
+    } else {
+        Ok(())
     }
 }
 

@@ -59,8 +59,10 @@ pub async fn entries(cluster: Cluster, args: EntriesArgs) -> Result<Vec<QueueEnt
         consumer_group: args.group.as_deref().map(Into::into),
     };
     let found = cluster.admin.read_with(broker, |address| cluster.admin.queue_entries(address, &query)).await?;
-    if let Some(filter) = found.filter_data.filter(|_| args.group.is_some()) {
-        cluster.closing_note(format!("note: {filter}"));
+    if args.group.is_some() {
+        if let Some(filter) = &found.filter_data {
+            cluster.closing_note(format!("note: {filter}"));
+        }
     }
     let entries = (0..).zip(&found.queue_data).map(|(at, entry)| QueueEntry {
         broker: broker.broker_name.clone(),

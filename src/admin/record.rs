@@ -200,7 +200,9 @@ impl Listing {
     pub fn without(mut self, key: &str) -> Listing {
         let at = self.position(key).expect("the record has this field");
         self.columns.remove(at);
-        self.rows.iter_mut().for_each(|row| drop(row.remove(at)));
+        for row in &mut self.rows {
+            row.remove(at);
+        }
         self
     }
 

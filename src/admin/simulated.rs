@@ -203,7 +203,8 @@ async fn tail(cluster: Cluster, args: read::ReadMessages) -> Result<Vec<messages
 }
 
 async fn rotate(cluster: Cluster, Rotation { user, secret, finish }: Rotation) -> Result<()> {
-    users::rotate(&cluster, user, secret.filter(|_| !finish).map(Secret::Given)).await
+    let secret = if finish { None } else { secret.map(Secret::Given) };
+    users::rotate(&cluster, user, secret).await
 }
 
 async fn redrive(cluster: Cluster, args: dead_letters::redrive::RedriveArgs) -> Result<()> {

@@ -46,15 +46,21 @@ record! {
 pub async fn list(cluster: Cluster) -> Result<Vec<Controller>> {
     let Some(all) = cluster.admin.controllers().await? else { return Ok(Vec::new()) };
     require_inside(&all)?;
-    if let Some(trouble) =
-        if all.have_majority() { all.overview.trouble.clone() } else { Some(no_majority(&all).to_string()) }
-    {
-        cluster.closing_note(format!("warning: {trouble}"));
-    }
-    for controller in all.overview.controllers.iter().filter(|_| all.have_majority()) {
-        if let Some(defect) = &controller.defect {
-            cluster.closing_note(format!("warning: {} does not count: {}", controller.address, defect.escape_debug()));
+    if all.have_majority() {
+        if let Some(trouble) = &all.overview.trouble {
+            cluster.closing_note(format!("warning: {trouble}"));
         }
+        for controller in &all.overview.controllers {
+            if let Some(defect) = &controller.defect {
+                cluster.closing_note(format!(
+                    "warning: {} does not count: {}",
+                    controller.address,
+                    defect.escape_debug()
+                ));
+            }
+        }
+    } else {
+        cluster.closing_note(format!("warning: {}", no_majority(&all)));
     }
     let controllers = all.overview.controllers.iter().map(|controller| Controller {
         address: controller.address.clone(),
@@ -109,11 +115,14 @@ pub async fn change(cluster: Cluster, args: ControllersArgs) -> Result<Plan<Vec<
 }
 
 pub(super) fn role(all: &Controllers, controller: &ControllerReport) -> &'static str {
-    match controller.votes {
-        _ if all.is_leader(controller) => "leader",
-        true => "voter",
-        false if controller.id == 0 => "peer",
-        false => "learner",
+    if all.is_leader(controller) {
+        "leader"
+    } else if controller.votes {
+        "voter"
+    } else if controller.id == 0 {
+        "peer"
+    } else {
+        "learner"
     }
 }
 

@@ -231,7 +231,9 @@ async fn set_writable(
     let confirms = broker.id == Some(0) && settings.get("enableFailover").is_some_and(|it| it == "true");
     if after != before || cancels || confirms {
         let mut text = format!("{KEY}={after}\n");
-        text.extend(cancels.then(|| retirement::setting("")));
+        if cancels {
+            text.push_str(&retirement::setting(""));
+        }
         cluster.admin.change_with(&broker.address, request::UPDATE_BROKER_CONFIG, text.into_bytes()).await?;
     }
     Ok(())

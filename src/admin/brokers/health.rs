@@ -258,8 +258,10 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
 /// leader's report is ignored if a broker did not respond, since a host may have died after the report.
 fn running_nameservers(survey: &Survey, reach: &Reach) -> BTreeSet<String> {
     let mut running = reach.responding.clone();
-    if let Some(all) = survey.controllers.as_ref().filter(|_| survey.all.iter().all(|broker| broker.state.is_ok())) {
-        running.extend(all.voters().filter(|it| all.reaches(it) == Some(true)).map(|it| it.address.clone()));
+    if survey.all.iter().all(|broker| broker.state.is_ok()) {
+        if let Some(all) = &survey.controllers {
+            running.extend(all.voters().filter(|it| all.reaches(it) == Some(true)).map(|it| it.address.clone()));
+        }
     }
     running
 }
@@ -270,9 +272,10 @@ fn clock_rows(all: &[Broker], asked: Range<Millis>) -> Vec<HealthCheck> {
         let time = broker.text(CLOCK)?.parse::<i64>().ok()?;
         let skew = time.saturating_sub(time.max(asked.start.0).min(asked.end.0));
         let seconds = (skew.unsigned_abs() / 1_000) as i64;
-        let what = match skew > 0 {
-            true => sentence!("its clock is {0} s ahead of that of this command: correct one of the clocks", seconds),
-            false => sentence!("its clock is {0} s behind that of this command: correct one of the clocks", seconds),
+        let what = if skew > 0 {
+            sentence!("its clock is {0} s ahead of that of this command: correct one of the clocks", seconds)
+        } else {
+            sentence!("its clock is {0} s behind that of this command: correct one of the clocks", seconds)
         };
         (skew.unsigned_abs() > SKEW_MS_MAX)
             .then(|| HealthCheck::new("broker", Some(&broker.name), &broker.address, (State::Warning, what)))
@@ -316,9 +319,10 @@ fn nameserver_rows(
                 1 => sentence!("1 broker registered"),
                 brokers => sentence!("{0} brokers registered", brokers as i64),
             };
-            match best == Some(info) {
-                true => (State::Ok, registered),
-                false => (State::Warning, sentence!("{0}; differs from other NameServers", registered)),
+            if best == Some(info) {
+                (State::Ok, registered)
+            } else {
+                (State::Warning, sentence!("{0}; differs from other NameServers", registered))
             }
         }
     };

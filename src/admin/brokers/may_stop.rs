@@ -113,7 +113,9 @@ async fn refuse_fewer_groups(cluster: &Cluster, name: &str, groups: u16) -> Resu
 pub(super) async fn objections(cluster: &Cluster, name: &str, no_balancers: &[IpAddr]) -> Result<Vec<String>> {
     let mut table = cluster.admin.clusters().await?.broker_addr_table;
     let controllers = cluster.admin.controllers().await?;
-    controllers.iter().try_for_each(require_inside)?;
+    if let Some(all) = &controllers {
+        require_inside(all)?;
+    }
     let mut lacking = Vec::new();
     if controllers.is_none() {
         let answers = cluster.admin.each_nameserver().await.into_iter();
@@ -139,8 +141,12 @@ pub(super) async fn objections(cluster: &Cluster, name: &str, no_balancers: &[Ip
         None => of_nameservers(&responding, &lacking, &host),
     });
     let mut groups = BTreeMap::<&str, Vec<&Broker>>::new();
-    survey.all.iter().for_each(|broker| groups.entry(&broker.name).or_default().push(broker));
-    survey.unlisted.iter().for_each(|member| _ = groups.entry(&member.name).or_default());
+    for broker in &survey.all {
+        groups.entry(&broker.name).or_default().push(broker);
+    }
+    for member in &survey.unlisted {
+        groups.entry(&member.name).or_default();
+    }
     for (name, brokers) in groups {
         objections.extend(match survey.controllers.as_ref().and_then(|all| all.managed(name)) {
             Some(_) if cluster.env.canary(Canary::MayStopIgnoresSet) => None,

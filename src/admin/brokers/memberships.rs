@@ -82,10 +82,13 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
         members.sort_by_key(|(id, _)| std::cmp::Reverse((report.living.contains_key(id), **id)));
         for (id, member) in members {
             let membership = group.map(|group| Membership::of(group, report, *id));
-            let is_it = |broker: &Broker| match controllers.is_outside {
-                // At an outside port the routes have other addresses than the controllers, so match by id.
-                true => broker.id == *id as i64 || broker.id == 0 && membership.as_ref().is_some_and(|it| it.is_master),
-                false => broker.address == member.address,
+            let is_it = |broker: &Broker| {
+                if controllers.is_outside {
+                    // At an outside port the routes have other addresses than the controllers, so match by id.
+                    broker.id == *id as i64 || broker.id == 0 && membership.as_ref().is_some_and(|it| it.is_master)
+                } else {
+                    broker.address == member.address
+                }
             };
             // Search from the end: a new master that is still registered as a slave is not yet the master in the
             // routes.
@@ -102,7 +105,10 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
                 }
             }
         }
-        for address in report.applicants.iter().filter(|_| !controllers.is_outside) {
+        if controllers.is_outside {
+            continue;
+        }
+        for address in &report.applicants {
             if all.iter().all(|broker| broker.address != *address) && unlisted.iter().all(|it| it.address != *address) {
                 let cluster = cluster.clone();
                 let name = name.clone();

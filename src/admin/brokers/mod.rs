@@ -120,10 +120,13 @@ impl Broker {
 
     /// For a master: how many slaves are in sync, and how many there should be.
     fn slave_counts(&self, all: &[Broker]) -> Option<[i64; 2]> {
-        if let Some(membership) = &self.membership {
-            return (self.id == 0).then_some(membership.slaves);
+        if self.id != 0 {
+            return None;
         }
-        let state = self.replication.as_ref().filter(|_| self.id == 0)?;
+        if let Some(membership) = &self.membership {
+            return Some(membership.slaves);
+        }
+        let state = self.replication.as_ref()?;
         Some([i64::from(state.in_sync_slave_nums), self.slave_ids(all).len() as i64])
     }
 
@@ -224,7 +227,9 @@ async fn survey_of(
     };
     let brokers = join_all(all.iter_mut().map(|broker| broker.ask(cluster, silent)));
     let (_, (controllers, unlisted)) = join(brokers, members).await;
-    all.iter_mut().zip(placed).for_each(|(broker, placed)| broker.membership = placed.membership);
+    for (broker, placed) in all.iter_mut().zip(placed) {
+        broker.membership = placed.membership;
+    }
     Survey { all, unlisted, controllers }
 }
 

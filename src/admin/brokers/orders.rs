@@ -107,7 +107,9 @@ async fn elect(cluster: &Cluster, name: &str, id: Option<u64>, force: bool, plan
     let has_master = async || {
         if group.master.is_none() {
             let all = cluster.admin.controllers().await.ok().flatten();
-            all.iter().filter_map(|all| all.managed(name)).for_each(|(now, _)| group.clone_from(now));
+            if let Some((now, _)) = all.as_ref().and_then(|all| all.managed(name)) {
+                group.clone_from(now);
+            }
         }
         group.master.is_some()
     };

@@ -89,7 +89,10 @@ pub async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<Plan<Candida
 }
 
 async fn refuse_second_master(cluster: &Cluster, data: &BrokerData, args: &PromoteArgs) -> Result<()> {
-    let Some(address) = data.broker_addrs.get(&0).filter(|_| !args.force) else { return Ok(()) };
+    if args.force {
+        return Ok(());
+    }
+    let Some(address) = data.broker_addrs.get(&0) else { return Ok(()) };
     if cluster.admin.replication(address).await.is_ok() {
         crate::sometimes!("a promotion beside a running master was refused");
         let failure = Failure::refused(format!("the master of {} is still responding at {address}", args.broker));

@@ -32,7 +32,9 @@ record! {
 
 pub async fn list(cluster: Cluster, _: NoArgs) -> Result<Vec<ReplicaGroup>> {
     let known = cluster.admin.known_groups().await?;
-    known.controllers.iter().try_for_each(require_inside)?;
+    if let Some(all) = &known.controllers {
+        require_inside(all)?;
+    }
     Ok(known.roster.iter().map(|(name, listed)| row(&known, name, listed)).collect())
 }
 

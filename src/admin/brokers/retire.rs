@@ -51,7 +51,9 @@ impl RetireArgs {
     /// The command with the flags that its check needs.
     fn line(&self) -> String {
         let mut line = words!("broker retire {}", self.broker);
-        line.extend(self.abandon.then_some(" --abandon"));
+        if self.abandon {
+            line.push_str(" --abandon");
+        }
         line.extend(self.ignore_group.iter().map(|group| words!(" --ignore-group {}", group)));
         line
     }
@@ -167,9 +169,10 @@ async fn finish(cluster: &Cluster, known: &KnownGroups, name: &str) -> Result<()
     }
     let at_nameservers = cluster.admin.key_queues_by_topic().await?;
     for (topic, list) in keyed.iter().filter(|(topic, _)| at_nameservers.contains_key(*topic)) {
-        match list.is_empty() {
-            true => cluster.admin.delete_order_entry(topic).await?,
-            false => cluster.admin.put_order_entry(topic, list).await?,
+        if list.is_empty() {
+            cluster.admin.delete_order_entry(topic).await?;
+        } else {
+            cluster.admin.put_order_entry(topic, list).await?;
         }
     }
     keyed.retain(|_, list| !list.is_empty());

@@ -7,7 +7,10 @@ use crate::config::properties;
 /// If it is another host or port, the command goes on connecting to `typed`. An address from an HTTP request is never
 /// contacted.
 pub async fn registered_address(cluster: &Cluster, typed: &str) -> Option<String> {
-    let (host, port) = typed.rsplit_once(':').filter(|_| cluster.caller().is_at_terminal())?;
+    if !cluster.caller().is_at_terminal() {
+        return None;
+    }
+    let (host, port) = typed.rsplit_once(':')?;
     let brokers = cluster.admin.all_clusters().await.ok()?.broker_addr_table;
     let all = Vec::from_iter(brokers.values().flat_map(|broker| broker.broker_addrs.values()));
     if all.iter().any(|address| *address == typed) {
@@ -33,7 +36,8 @@ pub async fn registered_address(cluster: &Cluster, typed: &str) -> Option<String
     let advertised = setting("brokerIP1").map(|ip| format!("{ip}:{}", advertised_port.map_or(port, String::as_str)));
     let own = broker.broker_addrs.values().find(|address| Some(*address) == advertised.as_ref());
     // With failover, the id in the routes is not that of the settings.
-    let id = setting("brokerId").filter(|_| setting("enableFailover").is_none_or(|it| it != "true"));
+    let has_failover = setting("enableFailover").is_some_and(|it| it == "true");
+    let id = if has_failover { None } else { setting("brokerId") };
     let registered = own.or_else(|| broker.broker_addrs.get(&id?.parse().ok()?))?;
     // Do not keep using a service address: the balancer may send the next connection to another member.
     #[cfg(feature = "tokio")]

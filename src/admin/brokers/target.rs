@@ -54,9 +54,10 @@ impl Target {
 pub(super) async fn nameservers(cluster: &Cluster, word: &str) -> Result<Vec<Target>> {
     let all = word == NAMESERVERS && !cluster.admin.all_clusters().await?.broker_addr_table.contains_key(word);
     let listed = cluster.admin.nameservers();
-    let meant = match all {
-        true => cluster.admin.working_nameservers().await?,
-        false => listed.iter().filter(|address| *address == word).cloned().collect(),
+    let meant = if all {
+        cluster.admin.working_nameservers().await?
+    } else {
+        listed.iter().filter(|address| *address == word).cloned().collect()
     };
     for address in listed.iter().filter(|address| all && !meant.contains(address)) {
         note!(cluster, "warning: the NameServer {address} is down or cut off, and is left out; it keeps its settings");

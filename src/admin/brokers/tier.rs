@@ -84,11 +84,9 @@ pub struct CheckTier {
 pub async fn status(cluster: Cluster, _: NoArgs) -> Result<Vec<BucketStatus>> {
     let mut rows = Vec::new();
     for (master, status) in masters(&cluster).await? {
-        status
-            .errors
-            .iter()
-            .chain(&status.notices)
-            .for_each(|error| cluster.closing_note(format!("warning: {}: {error}", master.name)));
+        for error in status.errors.iter().chain(&status.notices) {
+            cluster.closing_note(format!("warning: {}: {error}", master.name));
+        }
         rows.push(row(&master, status));
     }
     Ok(rows)
@@ -146,7 +144,9 @@ pub async fn check(cluster: Cluster, args: CheckTier) -> Result<Partial<Vec<Buck
         if report.is_rebuilt {
             note!(cluster, "{}: the catalog was corrupt, and has been rebuilt from the objects", master.name);
         }
-        report.findings.iter().for_each(|finding| note!(cluster, "warning: {}: {finding}", master.name));
+        for finding in &report.findings {
+            note!(cluster, "warning: {}: {finding}", master.name);
+        }
         rows.push(BucketCheck {
             broker: master.name,
             objects: report.objects,

@@ -59,7 +59,9 @@ impl FilterArgs {
 
     /// Resolves the times of the filters to timestamps.
     pub fn resolve(&self, cluster: &Cluster) -> Result<Filter> {
-        self.key.as_deref().map(refuse_blank_in).transpose()?;
+        if let Some(key) = &self.key {
+            refuse_blank_in(key)?;
+        }
         let from = self.from.map_or(Ok(Millis(i64::MIN)), |when| cluster.start_time(when))?;
         let to = self.to.map_or(Ok(Millis(i64::MAX)), |when| cluster.time(when))?;
         Ok(Filter { from, to, args: self.clone() })

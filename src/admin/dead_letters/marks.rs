@@ -97,7 +97,9 @@ impl DeadQueue {
             let counts =
                 |change: &StateChange| change.queue == dead.queue.queue_id && Some(message.physical_offset) > first;
             if let Some(StateChange { state, offsets, .. }) = change.filter(counts) {
-                offsets.into_iter().for_each(|(from, to)| set(from..to, state));
+                for (from, to) in offsets {
+                    set(from..to, state);
+                }
             }
         }
         Ok(dead)

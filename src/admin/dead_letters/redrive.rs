@@ -79,7 +79,9 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<Plan<Vec<Mes
         groups::limit::mention_rate(&cluster, &args.of.group, found as i64).await;
     }
     let mut origins = Origins::default();
-    listed.iter().for_each(|letter| origins.add(&cluster, &args, &letter.topic));
+    for letter in &listed {
+        origins.add(&cluster, &args, &letter.topic);
+    }
     let what = format!("send {} to {to}", count(found as i64, "dead letter"));
     Ok(Plan::new(what, listed, Redrive { cluster, args, letters, found, to, origins }.apply()))
 }
@@ -107,7 +109,10 @@ struct Origins(BTreeSet<String>);
 
 impl Origins {
     fn add(&mut self, cluster: &Cluster, args: &RedriveArgs, topic: &str) {
-        let Some(to) = args.to_topic.as_ref().filter(|_| self.0.len() < 2) else { return };
+        let Some(to) = &args.to_topic else { return };
+        if self.0.len() >= 2 {
+            return;
+        }
         self.0.insert(topic.to_owned());
         if let [first, second] = Vec::from_iter(&self.0)[..] {
             note!(

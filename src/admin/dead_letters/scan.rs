@@ -35,7 +35,11 @@ impl Letters {
             None => self.queues.iter().flat_map(|dead| ranges_of(dead, states)).collect(),
         };
         let names = self.names();
-        after.into_iter().for_each(|after| ranges.iter_mut().for_each(|range| after.narrow(&names, range)));
+        if let Some(after) = after {
+            for range in &mut ranges {
+                after.narrow(&names, range);
+            }
+        }
         let Some(topic) = names.first().map(|queue| &queue.topic) else { return Ok(true) };
         let mut progress =
             cluster.progress("reading dead letters", ranges.iter().map(|range| range.len() as u64).sum());

@@ -144,7 +144,10 @@ impl Change {
                 new: field.and_then(|field| after.get(field)).cloned(),
                 brokers: vec![broker.to_owned()],
             };
-            self.rows.extend(keys.is_empty().then(|| row(None)).into_iter().chain(keys.into_iter().map(Some).map(row)));
+            if keys.is_empty() {
+                self.rows.push(row(None));
+            }
+            self.rows.extend(keys.into_iter().map(Some).map(row));
             differing.push((name.as_str(), old, new));
         }
         differing
@@ -158,8 +161,9 @@ impl Change {
         new: &Attributes,
     ) -> Attributes {
         let signed = changes(old, new);
-        self.refusals
-            .extend(alter(known, old, &signed).err().map(|error| format!("an attribute of {noun} `{name}`: {error}")));
+        if let Err(error) = alter(known, old, &signed) {
+            self.refusals.push(format!("an attribute of {noun} `{name}`: {error}"));
+        }
         signed
     }
 

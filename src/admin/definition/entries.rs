@@ -52,9 +52,8 @@ pub trait Entry: Clone + Default + PartialEq + Serialize {
 
     /// The keys to write in an export: those whose values are not the defaults.
     fn written(&self) -> Map<String, Value> {
-        let (Value::Object(mut own), defaults) = (json!(self), json!(Self::default())) else {
-            unreachable!("it is a struct")
-        };
+        let Value::Object(mut own) = json!(self) else { unreachable!("it is a struct") };
+        let defaults = json!(Self::default());
         own.retain(|key, value| *value != defaults[key]);
         own
     }
@@ -92,7 +91,9 @@ pub(super) fn name<'de, D: serde::Deserializer<'de>>(input: D) -> Result<String,
 }
 
 fn merged(old: Attributes, named: &Attributes, prunes: bool) -> Attributes {
-    old.into_iter().filter(|_| !prunes).chain(named.clone()).collect_map()
+    let mut attributes = if prunes { Attributes::new() } else { old };
+    attributes.extend(named.clone());
+    attributes
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
@@ -295,7 +296,9 @@ impl Entry for GroupEntry {
         let pause = old.attributes.remove_entry(PAUSED);
         let mut attributes = merged(old.attributes, &self.attributes, prunes);
         attributes.extend(pause);
-        attributes.extend((self.rate > 0).then(|| (RATE.to_owned(), self.rate.to_string())));
+        if self.rate > 0 {
+            attributes.insert(RATE.to_owned(), self.rate.to_string());
+        }
         attributes.extend(self.start_policy()?.map(|policy| (start::ATTRIBUTE.to_owned(), policy.to_string())));
         let config = SubscriptionGroupConfig {
             attributes,
@@ -340,7 +343,9 @@ impl GroupEntry {
             check_range("maxMs", backoff.max_ms, i64::MAX)?;
             check_range("multiplier", backoff.multiplier, i64::MAX)?;
         }
-        self.retry_waits_ms.iter().try_for_each(|wait| check_range("retryWaitsMs", *wait, i64::MAX))?;
+        for wait in &self.retry_waits_ms {
+            check_range("retryWaitsMs", *wait, i64::MAX)?;
+        }
         Ok(match (self.retry_backoff, self.retry_waits_ms.clone()) {
             (None, next) => GroupRetryPolicy {
                 customized_retry_policy: (!next.is_empty()).then_some(CustomizedRetryPolicy { next }),

@@ -42,7 +42,11 @@ pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
         }
         all.push((broker.broker_name, has));
     }
-    all.iter_mut().filter(|_| !has_users).for_each(|(_, has)| has.users.clear());
+    if !has_users {
+        for (_, has) in &mut all {
+            has.users.clear();
+        }
+    }
     let all: Vec<_> = all.iter().map(|(broker, has)| (broker.as_str(), has)).collect();
     let each = || all.iter().map(|(_, has)| has);
     let text = match args.kind {

@@ -98,9 +98,12 @@ impl Definition {
             return Err(wrong(format!("it has more than {} MiB; split it", FILE_BYTES_MAX >> 20)).into());
         }
         let text = Encoding::decode_lossy(bytes).map_err(wrong)?;
-        let documents = yaml::read_all(&text, VALUES_MAX).map_err(|error| match ["topicConfigTable", "subscriptionGroupTable"].iter().any(|key| text.contains(key)) {
-            true => wrong("it is a file of RocketMQ's; read it with `metaq cluster import topics FILE` and `metaq cluster import groups FILE`".to_owned()),
-            false => wrong(error.to_string()),
+        let documents = yaml::read_all(&text, VALUES_MAX).map_err(|error| {
+            if ["topicConfigTable", "subscriptionGroupTable"].iter().any(|key| text.contains(key)) {
+                wrong("it is a file of RocketMQ's; read it with `metaq cluster import topics FILE` and `metaq cluster import groups FILE`".to_owned())
+            } else {
+                wrong(error.to_string())
+            }
         })?;
         let mut lists = documents.into_iter().fold(Definition::default(), Definition::with);
         if lists.topics.is_none() && lists.groups.is_none() && lists.users.is_none() {
@@ -111,9 +114,9 @@ impl Definition {
         let source = Arc::new(Source { name: source.to_owned(), text });
         let sources = lists.topics.iter_mut().flatten().map(|it| &mut it.source);
         let sources = sources.chain(lists.groups.iter_mut().flatten().map(|it| &mut it.source));
-        sources
-            .chain(lists.users.iter_mut().flatten().map(|it| &mut it.source))
-            .for_each(|it| *it = Arc::clone(&source));
+        for entry_source in sources.chain(lists.users.iter_mut().flatten().map(|it| &mut it.source)) {
+            *entry_source = Arc::clone(&source);
+        }
         Definition::join([lists])
     }
 
@@ -283,7 +286,9 @@ fn section<E: Entry>(
     }
     let write = |(entry, brokers): (E, Vec<&str>)| {
         let mut keys = entry.written();
-        keys.extend((brokers.len() < all.len()).then(|| ("brokers".to_owned(), json!(brokers))));
+        if brokers.len() < all.len() {
+            keys.insert("brokers".to_owned(), json!(brokers));
+        }
         keys
     };
     variants.into_values().flatten().map(write).collect()

@@ -75,7 +75,9 @@ impl Inventory {
         let all_topics = topics.len();
         let system_topics = of_broker(name, admin.system_topics_on(broker).await)?;
         topics.retain(|topic, _| kinds.kind(topic) != "system" && !system_topics.contains(topic) && !is_proxys(topic));
-        topics.values_mut().for_each(|topic| drop(topic.attributes.remove(ATTRIBUTE_CREATOR)));
+        for topic in topics.values_mut() {
+            topic.attributes.remove(ATTRIBUTE_CREATOR);
+        }
         let lists = topics
             .iter_mut()
             .filter_map(|(name, topic)| Some((name.clone(), topic.attributes.remove(key_queues::ATTRIBUTE)?)));
@@ -110,7 +112,9 @@ impl Inventory {
     pub fn before_pauses(mut self) -> Inventory {
         for (name, pause) in std::mem::take(&mut self.pauses) {
             self.topics.entry(name.clone()).and_modify(|topic| pause.restore(topic));
-            self.key_queues.extend((!pause.from.is_empty()).then_some((name, pause.from)));
+            if !pause.from.is_empty() {
+                self.key_queues.insert(name, pause.from);
+            }
         }
         self
     }
@@ -141,7 +145,9 @@ pub async fn users_of(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap
         policy.entries.retain(|entry| !entry.resource.starts_with("Namespace:"));
     }
     let mut entries = BTreeMap::<_, Vec<_>>::new();
-    entries_in(name, acls, None)?.into_iter().for_each(|(user, entry)| entries.entry(user).or_default().push(entry));
+    for (user, entry) in entries_in(name, acls, None)? {
+        entries.entry(user).or_default().push(entry);
+    }
     let is = |text: &Option<String>, word: &str| text.as_deref().is_some_and(|text| text.eq_ignore_ascii_case(word));
     let mut users = BTreeMap::new();
     for info in infos {

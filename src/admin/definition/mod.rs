@@ -178,7 +178,9 @@ async fn plan(
         }
         keep_backlogs(&cluster, name, &has, &mut wants).await?;
         let change = Change::of(name, &has, &wants).checked()?;
-        change.topics.iter().for_each(|topic| warn_of_unread_queues(&cluster, name, topic));
+        for topic in &change.topics {
+            warn_of_unread_queues(&cluster, name, topic);
+        }
         note_keys(&mut ordered, name, &has, &wants);
         let excluded = named(definition.excluded_at(&has, &wants));
         if !excluded.is_empty() {
@@ -214,9 +216,10 @@ async fn plan(
     let mut rows = merge_brokers(rows, |row| &mut row.brokers);
     rows.extend(keys.moving().map(Difference::of_keys));
     if rows.is_empty() {
-        match surplus.is_empty() {
-            true => note!(cluster, "nothing to change: the cluster is as the file says"),
-            false => note!(cluster, "nothing to change without `--prune-rights`"),
+        if surplus.is_empty() {
+            note!(cluster, "nothing to change: the cluster is as the file says");
+        } else {
+            note!(cluster, "nothing to change without `--prune-rights`");
         }
         return Ok(Planned { plan: Plan::without_change(async { Ok(rows) }), has_drifted: !surplus.is_empty() });
     }
@@ -241,7 +244,9 @@ async fn plan(
 /// Summarizes a plan, as in `create 2 topics, update 1 group`.
 pub(super) fn summary(rows: &[Difference]) -> String {
     let mut names = BTreeMap::<_, BTreeSet<_>>::new();
-    rows.iter().for_each(|row| _ = names.entry((row.action, row.kind)).or_default().insert(&row.name));
+    for row in rows {
+        names.entry((row.action, row.kind)).or_default().insert(&row.name);
+    }
     Vec::from_iter(names.iter().map(|((action, kind), names)| format!("{action} {}", count(names.len() as i64, kind))))
         .join(", ")
 }
@@ -298,11 +303,11 @@ async fn warn_of_shorter_retentions(cluster: &Cluster, masters: &[Master]) -> Re
 fn refuse_lockout(cluster: &Cluster, masters: &[Master]) -> Result<(), Failure> {
     let Some(own) = cluster.user() else { return Ok(()) };
     let changes = masters.iter().filter_map(|master| master.has.users.get(own).zip(master.change.users.get(own)));
-    match changes.into_iter().any(|(old, new)| !new.enabled || old.is_super && !new.is_super) {
-        true => Err(Failure::refused(format!("the file would disable or demote user `{own}`, who runs this command"))
-            .hint("apply it as another super user")),
-        false => Ok(()),
+    if changes.into_iter().any(|(old, new)| !new.enabled || old.is_super && !new.is_super) {
+        return Err(Failure::refused(format!("the file would disable or demote user `{own}`, who runs this command"))
+            .hint("apply it as another super user"));
     }
+    Ok(())
 }
 
 /// Adds one broker's desired topics to `all`, from which the key queues are planned.
@@ -358,7 +363,9 @@ async fn free_key_queues(cluster: &Cluster, masters: &[Master]) -> Result<()> {
         |master: &Master, topic: &TopicConfig| master.has.topics.get(&topic.topic_name).is_some_and(|old| old.order);
     let mut freed: BTreeSet<&String> =
         changed().filter(|(master, new)| was_ordered(master, new)).map(|(_, new)| &new.topic_name).collect();
-    changed().filter(|(_, new)| new.order).for_each(|(_, new)| _ = freed.remove(&new.topic_name));
+    for (_, new) in changed().filter(|(_, new)| new.order) {
+        freed.remove(&new.topic_name);
+    }
     for topic in freed {
         cluster.admin.drop_key_queues(topic).await?;
     }

@@ -148,7 +148,9 @@ async fn add_affected(cluster: &Cluster, master: &Master, row: &mut Difference) 
 
 pub(super) async fn delete(cluster: &Cluster, rows: &[Difference]) -> Result<()> {
     let mut doomed = BTreeMap::<&str, BTreeSet<String>>::new();
-    rows.iter().for_each(|row| _ = doomed.entry(row.kind).or_default().insert(row.name.clone()));
+    for row in rows {
+        doomed.entry(row.kind).or_default().insert(row.name.clone());
+    }
     let total: u64 = doomed.values().map(|names| names.len() as u64).sum();
     let mut progress = cluster.progress("deleting", total);
     let mut done = 0;

@@ -9,9 +9,12 @@ use crate::config::properties;
 
 /// Checks one master's limits. Entries that `--prune` deletes still count, because they are deleted last.
 pub(super) async fn check(cluster: &Cluster, Master { broker, address, has, change }: &Master) -> Result<()> {
-    let refuse_above = |what: &str, count: usize, (limit, max): (&str, usize)| match count > max {
-        true => Err(Failure::usage(format!("{} would have {count} {what}, and {limit} is {max}", broker.broker_name))),
-        false => Ok(()),
+    let refuse_above = |what: &str, count: usize, (limit, max): (&str, usize)| {
+        if count > max {
+            Err(Failure::usage(format!("{} would have {count} {what}, and {limit} is {max}", broker.broker_name)))
+        } else {
+            Ok(())
+        }
     };
     let new_users = change.users.keys().filter(|user| !has.users.contains_key(*user)).count();
     refuse_above("users", has.users.len() + new_users, ("the limit", USERS_MAX))?;
@@ -25,11 +28,15 @@ pub(super) async fn check(cluster: &Cluster, Master { broker, address, has, chan
     let limit = |key: &'static str| {
         settings.iter().find(|(name, _)| name == key).and_then(|(_, max)| Some((key, max.parse().ok()?)))
     };
-    if let Some(limit) = limit("topicsMax").filter(|_| new_topics > 0) {
-        refuse_above("topics", has.all_topics + new_topics, limit)?;
+    if new_topics > 0 {
+        if let Some(limit) = limit("topicsMax") {
+            refuse_above("topics", has.all_topics + new_topics, limit)?;
+        }
     }
-    if let Some(limit) = limit("groupsMax").filter(|_| new_groups > 0) {
-        refuse_above("groups", has.groups.len() + new_groups, limit)?;
+    if new_groups > 0 {
+        if let Some(limit) = limit("groupsMax") {
+            refuse_above("groups", has.groups.len() + new_groups, limit)?;
+        }
     }
     Ok(())
 }

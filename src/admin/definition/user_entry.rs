@@ -166,13 +166,18 @@ impl Entry for UserEntry {
 
     fn applied_to(&self, old: Option<&User>, prunes: bool) -> Result<User> {
         access::User::check_name(&self.name).map_err(|reason| anyhow!(reason))?;
-        let mut policy = old.filter(|_| !prunes).map_or_else(Policy::default, |old| old.policy.clone());
+        let mut policy = match old {
+            Some(old) if !prunes => old.policy.clone(),
+            _ => Policy::default(),
+        };
         let mut entries = Vec::new();
         for (index, right) in self.rights.iter().flatten().enumerate() {
             let entry = right.entry().map_err(|reason| wrong_item("rights", index, reason))?;
-            let is_new = || old.is_none_or(|old| !old.policy.entries().contains(&entry));
-            if let Some(why) = entry.resource.idle_reason().filter(|_| is_new()) {
-                return Err(wrong_item("rights", index, format!("`{entry}` would have no effect: {why}")));
+            if let Some(why) = entry.resource.idle_reason() {
+                let is_new = old.is_none_or(|old| !old.policy.entries().contains(&entry));
+                if is_new {
+                    return Err(wrong_item("rights", index, format!("`{entry}` would have no effect: {why}")));
+                }
             }
             entries.push(entry);
         }

@@ -158,8 +158,12 @@ impl CreateGroup {
         if let Some(parent) = &self.lite {
             config.consume_message_orderly = true;
             config.attributes.insert(lite::BIND_TOPIC.to_owned(), parent.clone());
-            config.attributes.extend(self.wildcard.then(|| (lite::WILDCARD.to_owned(), "true".to_owned())));
-            config.attributes.extend(self.exclusive.then(|| (lite::MODEL.to_owned(), lite::EXCLUSIVE.to_owned())));
+            if self.wildcard {
+                config.attributes.insert(lite::WILDCARD.to_owned(), "true".to_owned());
+            }
+            if self.exclusive {
+                config.attributes.insert(lite::MODEL.to_owned(), lite::EXCLUSIVE.to_owned());
+            }
         }
         self.settings.apply(&mut config);
         config
@@ -187,9 +191,10 @@ pub async fn create(cluster: Cluster, mut args: CreateGroup) -> Result<()> {
         refuse_existing(&cluster, &args).await?;
     }
     let put = async |broker: &BrokerData, master: &str| {
-        let old = match args.replace {
-            true => cluster.admin.group_settings(&only_master(broker), &args.group).await?.config,
-            false => None,
+        let old = if args.replace {
+            cluster.admin.group_settings(&only_master(broker), &args.group).await?.config
+        } else {
+            None
         };
         let old = old.unwrap_or_default().attributes;
         let mut config = args.config(&old);
@@ -279,9 +284,9 @@ pub(super) async fn change_settings(
     if changed.is_empty() {
         return Err(cluster.no_group(group).await.into());
     }
-    match limited.into_inner().filter(|_| is_missing.get()) {
-        Some(config) => add_where_missing(cluster, config).await,
-        None => Ok(changed.len() as i64),
+    match limited.into_inner() {
+        Some(config) if is_missing.get() => add_where_missing(cluster, config).await,
+        _ => Ok(changed.len() as i64),
     }
 }
 

@@ -94,7 +94,7 @@ async fn routed_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
 /// their topics, so that a repeat of an interrupted command still finds them.
 async fn delete_batch(cluster: &Cluster, groups: &[String], args: &DeleteIdle) -> Result<usize> {
     let routed = async |group: &String| anyhow::Ok((group.clone(), routed_topics(cluster, group).await?));
-    let routed = Vec::from_iter(groups.iter().filter(|_| args.scope.with_topics).map(routed));
+    let routed = if args.scope.with_topics { Vec::from_iter(groups.iter().map(routed)) } else { Vec::new() };
     let mut routed: BTreeMap<_, _> = stream::iter(routed).buffered(ROUTES_IN_FLIGHT).try_collect().await?;
 
     let names = NameRange { first: groups.first().map(Into::into), last: groups.last().map(Into::into) };

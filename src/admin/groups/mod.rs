@@ -78,9 +78,10 @@ fn is_known(report: &GroupReport) -> bool {
 }
 
 async fn require_known(cluster: &Cluster, group: &str, reports: &[(String, GroupReport)]) -> Result<()> {
-    match reports.iter().any(|(_, report)| is_known(report)) {
-        true => Ok(()),
-        false => Err(cluster.no_group(group).await.into()),
+    if reports.iter().any(|(_, report)| is_known(report)) {
+        Ok(())
+    } else {
+        Err(cluster.no_group(group).await.into())
     }
 }
 
@@ -135,7 +136,7 @@ pub async fn list(cluster: Cluster, args: ListGroups) -> Result<Vec<Group>> {
     }
     let row = |(group, parts): (String, Vec<GroupSummary>)| {
         let members = parts.iter().flat_map(|part| &part.members).collect::<BTreeSet<_>>().len();
-        let idle_ms = parts.iter().map(|part| part.idle_ms).min().flatten().filter(|_| members == 0);
+        let idle_ms = if members == 0 { parts.iter().map(|part| part.idle_ms).min().flatten() } else { None };
         let is_paused = parts.iter().any(|part| part.is_paused);
         let limit = Limit { is_paused, rate: parts.iter().find_map(|part| part.rate) };
         Group {

@@ -144,9 +144,10 @@ pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<
         cluster.context()
     );
     Ok(Plan::new(what, changes, async move {
-        match args.scope.with_topics {
-            true => delete_with_topics(&cluster, &args, &topics).await?,
-            false => delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.scope.keep_offsets).await?,
+        if args.scope.with_topics {
+            delete_with_topics(&cluster, &args, &topics).await?;
+        } else {
+            delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.scope.keep_offsets).await?;
         }
         note!(cluster, "deleted group {}{also}{}", args.group, cluster.place());
         if members_count > 0 {

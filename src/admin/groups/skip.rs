@@ -121,7 +121,9 @@ impl SkipArgs {
         match meant.len() {
             0 => self.explain_none(cluster, &others, &silent)?,
             1 => {
-                silent.iter().for_each(|broker| note!(cluster, "warning: the data of {broker} is missing: it is down"))
+                for broker in &silent {
+                    note!(cluster, "warning: the data of {broker} is missing: it is down");
+                }
             }
             queues => {
                 let what = format!("group {group} waits at a message in {}; choose one", count(queues as i64, "queue"));
@@ -156,7 +158,9 @@ impl SkipArgs {
                     _ => format!("group {group} waits at offset {} of {name}, not at {offset}", progress.oldest),
                 }));
             }
-            selected.iter().for_each(|head| note_past(cluster, group, &head.queue, offset));
+            for head in selected {
+                note_past(cluster, group, &head.queue, offset);
+            }
             return Ok(());
         }
         if let Some(doubt) = selected.iter().find_map(|head| head.doubt) {

@@ -52,7 +52,10 @@ impl LastMove {
     async fn is_in_force(&self, cluster: &Cluster, group: &str, wholes: &[Range]) -> Result<bool> {
         for Range { queue, from, to } in wholes {
             let key = (queue.broker_name.clone(), queue.queue_id);
-            let Some(&Some(before)) = self.before.get(&key).filter(|_| self.moved.contains(&key)) else { continue };
+            if !self.moved.contains(&key) {
+                continue;
+            }
+            let Some(&Some(before)) = self.before.get(&key) else { continue };
             if cluster.admin.position(group, queue).await? != Some(before.clamp(*from, *to)) {
                 return Ok(true);
             }

@@ -34,7 +34,9 @@ pub(super) async fn add_parts(
                 }
             }
         }
-        report.topics.iter_mut().for_each(|it| it.is_new &= !begun.contains(&it.topic));
+        for progress in &mut report.topics {
+            progress.is_new &= !begun.contains(&progress.topic);
+        }
     }
     Ok(())
 }
@@ -55,7 +57,11 @@ pub(super) async fn lags(
     let mut lags = BTreeMap::new();
     for (name, outcome) in join_all(asked).await {
         match outcome {
-            Ok(parts) => parts.into_iter().for_each(|(group, lag)| *lags.entry(group).or_default() += lag),
+            Ok(parts) => {
+                for (group, lag) in parts {
+                    *lags.entry(group).or_default() += lag;
+                }
+            }
             Err(error) => note!(cluster, "warning: the lag at {name} may be incomplete: {error}"),
         }
     }

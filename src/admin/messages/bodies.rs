@@ -33,7 +33,10 @@ impl BodyArg {
         if message.is_deferred() {
             let len = max as u64 + 1;
             match in_turn(|| read_all(decoder(message.sys_flag, &message.body)?.take(len), len)) {
-                Ok(start) => (message.body, message.body_error) = (start, None),
+                Ok(start) => {
+                    message.body = start;
+                    message.body_error = None;
+                }
                 Err(error) => message.body_error = Some(error),
             }
         }
@@ -89,5 +92,7 @@ pub fn packed_warning(message: &Received) -> Option<String> {
 }
 
 pub fn warn_if_packed(cluster: &Cluster, message: &Received) {
-    packed_warning(message).inspect(|warning| cluster.caller().note(warning));
+    if let Some(warning) = packed_warning(message) {
+        cluster.caller().note(&warning);
+    }
 }

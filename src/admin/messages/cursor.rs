@@ -52,7 +52,10 @@ impl Cursor {
 impl fmt::Display for Cursor {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{:08x}.{}", self.checksum, self.pass)?;
-        self.offsets.iter().try_for_each(|offset| write!(out, ".{offset}"))
+        for offset in &self.offsets {
+            write!(out, ".{offset}")?;
+        }
+        Ok(())
     }
 }
 

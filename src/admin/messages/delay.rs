@@ -26,7 +26,9 @@ pub async fn delayed(cluster: &Cluster, message: Message, text: &str) -> Result<
     };
     let mut tables = tables(cluster, message.topic()).await?;
     let is_assumed = tables.is_empty();
-    tables.extend(is_assumed.then(DelayLevels::default));
+    if is_assumed {
+        tables.push(DelayLevels::default());
+    }
     let fits = |level: &u8| tables.iter().all(|table| table.delay_ms((*level).into()) == Some(delay));
     let Some(level) = (1..=u8::MAX).find(fits) else { return Ok(message.delay(Duration::from_millis(delay as u64))) };
     if is_assumed {

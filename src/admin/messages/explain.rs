@@ -87,7 +87,9 @@ pub async fn explain(cluster: Cluster, args: ExplainMessage) -> Result<Vec<Messa
             Err(_) => silent.push(broker),
         }
     }
-    silent.iter().for_each(|broker| note!(cluster, "warning: the data of {broker} is missing: it is down"));
+    for broker in &silent {
+        note!(cluster, "warning: the data of {broker} is missing: it is down");
+    }
     cluster.hint_if_partial(all.iter().any(|(_, states)| states.is_partial), "groups");
     if all.iter().any(|(_, states)| states.is_cut) {
         note!(cluster, "warning: there may be more messages or groups than a broker has returned");
@@ -121,9 +123,12 @@ impl Wanted {
         };
         // A unique message id can look like an offset message id.
         let Ok((host, at)) = parse_offset_message_id(id) else { return Ok(Wanted { key: id.clone(), position: None }) };
-        let of_record = |it: Received| Wanted {
-            key: it.keys().next().filter(|_| it.message_id() == *id).map_or_else(|| it.message_id(), str::to_owned),
-            position: Some((it.physical_offset, Some(it.queue.broker_name.clone()))),
+        let of_record = |it: Received| {
+            let key = match it.keys().next() {
+                Some(key) if it.message_id() == *id => key.to_owned(),
+                _ => it.message_id(),
+            };
+            Wanted { key, position: Some((it.physical_offset, Some(it.queue.broker_name.clone()))) }
         };
         Ok(cluster.admin.packed_message_by_id(id).await.map(of_record).unwrap_or_else(|_| {
             let owner =
@@ -146,16 +151,20 @@ fn absent(
     all: &[(String, MessageStates)],
     silent: &[String],
 ) -> Result<MessageExplanation, Failure> {
-    if let Some(broker) = silent.first().filter(|_| !cluster.accepts_partial()) {
-        return Err(Failure::unreachable(format!("the brokers that run have no such message; {broker} is down")));
+    if !cluster.accepts_partial() {
+        if let Some(broker) = silent.first() {
+            return Err(Failure::unreachable(format!("the brokers that run have no such message; {broker} is down")));
+        }
     }
     let owner = wanted.position.as_ref().and_then(|(_, owner)| owner.as_ref());
     let asked = Vec::from_iter(all.iter().filter(|(broker, _)| owner.is_none_or(|owner| owner == broker)));
-    if let Some((broker, _)) = asked.first().filter(|_| asked.iter().all(|(_, states)| states.is_expired)) {
-        let id = wanted.key.clone();
-        let expired =
-            FoundMessage { offset_id: id.clone(), id, state: MessageState::Expired, ..FoundMessage::default() };
-        return Ok(explanation(broker, &expired, all, cluster.now()));
+    if asked.iter().all(|(_, states)| states.is_expired) {
+        if let Some((broker, _)) = asked.first() {
+            let id = wanted.key.clone();
+            let expired =
+                FoundMessage { offset_id: id.clone(), id, state: MessageState::Expired, ..FoundMessage::default() };
+            return Ok(explanation(broker, &expired, all, cluster.now()));
+        }
     }
     let failure = match &args.key {
         Some(key) => Failure::not_found(format!("topic `{}` has no message with key `{key}`", args.topic)),
@@ -171,8 +180,11 @@ fn explanation(
     all: &[(String, MessageStates)],
     now: Millis,
 ) -> MessageExplanation {
-    let groups =
-        BTreeSet::from_iter(all.iter().flat_map(|(_, states)| &states.groups).filter(|_| message.queue.is_some()));
+    let groups = if message.queue.is_some() {
+        BTreeSet::from_iter(all.iter().flat_map(|(_, states)| &states.groups))
+    } else {
+        BTreeSet::new()
+    };
     let (state, sentence) = whereabouts(broker, message, now);
     MessageExplanation {
         id: message.id.clone(),
@@ -229,7 +241,10 @@ fn reader(group: &str, message: &FoundMessage, all: &[(String, MessageStates)]) 
     // An offset stays behind a failed message until all earlier ones are finished.
     let may_have_failed =
         own.state != ReaderState::NotReached && own.state != ReaderState::WaitsForRetry && own.retry.is_none();
-    failures.max_by_key(|it| it.stored).filter(|_| may_have_failed).map_or(own, |last| last.reader.clone())
+    if !may_have_failed {
+        return own;
+    }
+    failures.max_by_key(|it| it.stored).map_or(own, |last| last.reader.clone())
 }
 
 fn progress(Reader { group, state, retry, due, client, filter }: Reader, now: Millis) -> GroupProgress {
@@ -270,6 +285,6 @@ fn progress(Reader { group, state, retry, due, client, filter }: Reader, now: Mi
         ),
         ReaderState::Unknown => ("unknown", sentence!("Cannot tell: the group broadcasts, or the master is down.")),
     };
-    let retry = retry.filter(|_| state != "deadLetter");
+    let retry = if state == "deadLetter" { None } else { retry };
     GroupProgress { group, state, what: sentence.to_string(), retry, due: due.map(Millis), client, sentence }
 }

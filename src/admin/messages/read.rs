@@ -132,7 +132,9 @@ pub async fn read(
         if !args.wants(&message) {
             continue;
         }
-        progress.take_if(|_| last.is_none());
+        if last.is_none() {
+            progress = None;
+        }
         let excerpt = args.body.excerpt(cluster, message);
         has_match = true;
         let Some(last) = last else {

@@ -111,8 +111,11 @@ record! {
 impl MessageDetails {
     pub fn of(cluster: &Cluster, message: Received) -> Result<MessageDetails> {
         let stored_in = message.queue.topic.clone();
-        let real_topic =
-            message.property(properties::REAL_TOPIC).filter(|_| is_internal_topic(&stored_in)).map(str::to_owned);
+        let real_topic = if is_internal_topic(&stored_in) {
+            message.property(properties::REAL_TOPIC).map(str::to_owned)
+        } else {
+            None
+        };
         let message = unpacked(cluster, message)?;
         warn_if_packed(cluster, &message);
         let it = Message::of(Excerpt { message, is_truncated: None });

@@ -103,9 +103,12 @@ impl Content {
 
     pub fn parse(json: &[u8]) -> Result<Content, String> {
         // Drop serde's line number: the caller knows the real line of the input.
-        let reason = |error: serde_json::Error| match error.is_eof() {
-            true => "it ends inside the object; each object needs one line, as `jq -c` writes it".to_owned(),
-            false => error.to_string().replace(" at line 1 column ", " at column "),
+        let reason = |error: serde_json::Error| {
+            if error.is_eof() {
+                "it ends inside the object; each object needs one line, as `jq -c` writes it".to_owned()
+            } else {
+                error.to_string().replace(" at line 1 column ", " at column ")
+            }
         };
         let saved: Saved = serde_json::from_slice(json).map_err(reason)?;
         if let Some(key) = saved.others.keys().find(|key| !OF_THE_ORIGINAL.contains(&key.as_str())) {

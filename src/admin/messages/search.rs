@@ -66,7 +66,9 @@ pub async fn search(cluster: Cluster, args: SearchMessages) -> Result<SearchPage
     parts.sort_by(|one, other| one.queue.cmp(&other.queue));
     let queues: Vec<_> = parts.iter().map(|part| part.queue.clone()).collect();
     let mut cursor = Cursor::resume(&queues, args.after)?;
-    parts.iter_mut().for_each(|part| cursor.narrow(&queues, part));
+    for part in &mut parts {
+        cursor.narrow(&queues, part);
+    }
     let mut found = MessageList::new(&cluster, args.body);
     let mut read = 0;
     let mut merge = Merge::all(&cluster, &args.topic, parts.clone()).await?;
@@ -78,7 +80,9 @@ pub async fn search(cluster: Cluster, args: SearchMessages) -> Result<SearchPage
             found.push(message)?;
         }
         if found.len() as u64 >= args.max || read >= args.read_max || cluster.env.clock.monotonic() >= deadline {
-            parts.iter_mut().for_each(|part| cursor.narrow(&queues, part));
+            for part in &mut parts {
+                cursor.narrow(&queues, part);
+            }
             let left: i64 = parts.iter().map(Range::len).sum();
             return Ok(SearchPage {
                 messages: found.into_messages(),

@@ -212,7 +212,9 @@ impl<'a> Sender<'a> {
             has_failed,
             has_warned_of_spaces: Cell::new(false),
         };
-        args.keys.iter().for_each(|key| sender.warn_of_spaces(key));
+        for key in &args.keys {
+            sender.warn_of_spaces(key);
+        }
         Ok(sender)
     }
 
@@ -230,7 +232,9 @@ impl<'a> Sender<'a> {
     /// Builds the message, and decides what selects its queue: its lite topic, else its message group, else its first
     /// key if the topic is ordered. With `--ordered`, the key takes precedence over the message group.
     pub fn prepare(&self, content: Content) -> Prepared {
-        content.keys.iter().for_each(|key| self.warn_of_spaces(key));
+        for key in &content.keys {
+            self.warn_of_spaces(key);
+        }
         let as_property = || self.args.properties.iter().find_map(|it| it.strip_prefix(LITE_TOPIC)?.strip_prefix('='));
         if let Some(name) =
             self.args.lite.as_deref().or(content.property(LITE_TOPIC)).or_else(as_property).map(str::to_owned)
@@ -240,9 +244,12 @@ impl<'a> Sender<'a> {
         }
         let group = content.message_group().map(|group| Order::Group(java_hash(group)));
         let key = content.keys.first().or(self.args.keys.first()).cloned().map(Order::Key);
-        let order = match self.args.ordered {
-            true => key.or(group),
-            false => group.or(key.filter(|_| self.is_topic_ordered)),
+        let order = if self.args.ordered {
+            key.or(group)
+        } else if self.is_topic_ordered {
+            group.or(key)
+        } else {
+            group
         };
         Prepared { message: content.fill(&self.template), order }
     }
@@ -264,7 +271,9 @@ impl<'a> Sender<'a> {
             }
             (None, None) => self.producer.send(message).await,
         };
-        has_failed.iter_mut().for_each(|has_failed| **has_failed = sent.is_err());
+        if let Some(has_failed) = &mut has_failed {
+            **has_failed = sent.is_err();
+        }
         let sent = sent?;
         Ok(SentMessage {
             topic: sent.queue.topic.clone(),

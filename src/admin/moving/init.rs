@@ -64,7 +64,8 @@ pub async fn init(
         wants.topics.entry(name.clone()).and_modify(|topic| topic.perm = pause.perm_after);
     }
     if !args.without_users {
-        (wants.users, new.has.users) = (users_of(&cluster, &old.broker).await?, users_of(&cluster, &new.broker).await?);
+        wants.users = users_of(&cluster, &old.broker).await?;
+        new.has.users = users_of(&cluster, &new.broker).await?;
     }
     keep_backlogs(&cluster, &args.broker, &new.has, &mut wants).await?;
     let change = Change::of(&args.broker, &new.has, &wants).checked()?;

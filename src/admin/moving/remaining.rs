@@ -87,7 +87,9 @@ impl FromStr for Since {
 pub(super) fn digest(all: &[Queues]) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
     let ends = all.iter().flat_map(|queues| queues.0.values().flatten()).map(|(_, stored)| stored.end);
-    ends.filter(|end| *end > 0).for_each(|end| hasher.update(&end.to_be_bytes()));
+    for end in ends.filter(|end| *end > 0) {
+        hasher.update(&end.to_be_bytes());
+    }
     hasher.finalize()
 }
 
@@ -181,9 +183,10 @@ impl Round<'_> {
         let state = cluster.admin.broker_state(&side.master).await?;
         let offsets = side.offsets(cluster).await?;
         let is_metaq = state.contains_key(FENCED);
-        let mut sends = Vec::from_iter(
-            side.is_writable().then(|| words!("it is not drained; see `metaq broker drain {} --dry-run`", side.name())),
-        );
+        let mut sends = Vec::new();
+        if side.is_writable() {
+            sends.push(words!("it is not drained; see `metaq broker drain {} --dry-run`", side.name()));
+        }
         let mut key_queues: Vec<_> = cluster
             .admin
             .key_queues_by_topic()
@@ -193,12 +196,12 @@ impl Round<'_> {
             .collect();
         key_queues.extend(side.has.key_queues.clone().into_iter().filter(|(_, list)| list.contains_key(side.name())));
         let key_queues = key_queues.collect_map();
-        sends.extend((!key_queues.is_empty()).then(|| {
-            format!(
+        if !key_queues.is_empty() {
+            sends.push(format!(
                 "it has key queues of {}, which `metaq topic update TOPIC --ordered pause` moves",
                 named(key_queues.keys())
-            )
-        }));
+            ));
+        }
         self.left.extend(sends.into_iter().map(|detail| Left {
             kind: "sends",
             messages: None,
@@ -242,7 +245,10 @@ impl Round<'_> {
             for (group, topics) in
                 cluster.admin.broker_progress(&side.master, false).await?.consume_stats_list.into_iter().flatten()
             {
-                for stats in topics.iter().filter(|_| !is_system_group(&group)) {
+                if is_system_group(&group) {
+                    continue;
+                }
+                for stats in &topics {
                     let Some(topic) = stats.offset_table.keys().next().map(|queue| &queue.topic) else { continue };
                     let begin = |queue: i32| {
                         queues.0.get(topic).and_then(|stored| stored.get(&queue)).map_or(0, |stored| stored.start)
@@ -260,7 +266,7 @@ impl Round<'_> {
         for ((group, topic), lag) in behind {
             self.push("lag", lag, !self.patience.ignore_group.contains(&group), format!("group {group} in {topic}"));
         }
-        let mut lite = side.lite_reports(cluster, side.has.topics.values().filter(|_| is_metaq)).await?;
+        let mut lite = if is_metaq { side.lite_reports(cluster, side.has.topics.values()).await? } else { Vec::new() };
         lite.retain(|(_, report)| !report.groups.is_empty());
         for (topic, report) in &lite {
             let detail = format!("in lite topics of {topic} that have no subscriber");
@@ -317,13 +323,9 @@ impl Round<'_> {
     }
 
     fn push(&mut self, kind: &'static str, messages: i64, blocks: bool, detail: String) {
-        self.left.extend((messages > 0).then_some(Left {
-            kind,
-            messages: Some(messages),
-            until: None,
-            blocks,
-            detail,
-        }));
+        if messages > 0 {
+            self.left.push(Left { kind, messages: Some(messages), until: None, blocks, detail });
+        }
     }
 
     fn add(&mut self, kind: &'static str, detail: &str, found: Result<Scheduled>) {

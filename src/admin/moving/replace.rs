@@ -117,9 +117,13 @@ pub async fn replace(
     cluster: Cluster,
     ReplaceWithFile { args, plan: file }: ReplaceWithFile,
 ) -> Result<Plan<Vec<MoveStep>>> {
-    let read = cluster.env.disk.exists(&file).then(|| cluster.env.disk.read_to_end(&file, FILE_BYTES_MAX)).transpose();
-    let saved = read.with_context(|| format!("cannot read {}", file.display()))?;
-    let saved = saved.map(|bytes| Journal::parse(&file.display().to_string(), &bytes)).transpose()?;
+    let saved = if cluster.env.disk.exists(&file) {
+        let read = cluster.env.disk.read_to_end(&file, FILE_BYTES_MAX);
+        let bytes = read.with_context(|| format!("cannot read {}", file.display()))?;
+        Some(Journal::parse(&file.display().to_string(), &bytes)?)
+    } else {
+        None
+    };
     let journal = prepare(&cluster, &args, saved).await?;
     Ok(Plan::new(question(&journal), steps(&journal, &args), async move { run(&cluster, journal, &args, &file).await }))
 }
@@ -137,10 +141,9 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
         if saved.as_ref() != Some(&journal) {
             private_file::save(&*cluster.env.disk, file, format!("{:#}\n", json!(journal)).as_bytes()).await?;
             if saved.replace(journal.clone()).is_none_or(|before| before.stage != stage) {
-                steps(&journal, args)
-                    .iter()
-                    .filter(|step| step.stage == name(stage))
-                    .for_each(|step| note!(cluster, "{}: {}", step.stage, step.what));
+                for step in steps(&journal, args).iter().filter(|step| step.stage == name(stage)) {
+                    note!(cluster, "{}: {}", step.stage, step.what);
+                }
                 told = None;
             }
         }
@@ -228,14 +231,13 @@ async fn prepare(cluster: &Cluster, args: &ReplaceArgs, saved: Option<Journal>) 
             }
             let is_unknown =
                 |topic: &String| journal.ordered == Some(Ordered::Pause) && !journal.paused.contains_key(topic);
-            match args.ordered.is_some_and(|how| Some(how) != journal.ordered)
-                || args.ordered_topic.iter().any(is_unknown)
+            if args.ordered.is_some_and(|how| Some(how) != journal.ordered) || args.ordered_topic.iter().any(is_unknown)
             {
-                true => Err(Failure::usage("the plan has other options for ordered topics")
+                return Err(Failure::usage("the plan has other options for ordered topics")
                     .hint("`--undo` it, and begin again")
-                    .into()),
-                false => Ok(journal),
+                    .into());
             }
+            Ok(journal)
         }
     }
 }
@@ -247,7 +249,8 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
     cluster.caught_up(&[&args.broker, &args.with]).await?;
     let mut old = Side::of(cluster, &args.broker).await?;
     let mut new = Side::of(cluster, &args.with).await?;
-    (old.has.users, new.has.users) = (users_of(cluster, &old.broker).await?, users_of(cluster, &new.broker).await?);
+    old.has.users = users_of(cluster, &old.broker).await?;
+    new.has.users = users_of(cluster, &new.broker).await?;
     let mut reasons = objections(&old, &new, &args.accept);
     let unknown = args.ordered_topic.iter().filter(|topic| !old.has.topics.contains_key(*topic));
     reasons.extend(unknown.map(|topic| format!("{} has no topic `{topic}`", args.broker)));
@@ -274,7 +277,9 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
     let pausing = if pauses { cluster.every_group(Needs::Master).await? } else { Vec::new() };
     for topic in &ordered {
         let list = key_queues::in_route(&cluster.route(topic).await?);
-        journal.lists.extend(list.contains_key(&args.broker).then(|| (topic.clone(), list)));
+        if list.contains_key(&args.broker) {
+            journal.lists.insert(topic.clone(), list);
+        }
     }
     ordered.retain(|topic| journal.lists.contains_key(topic));
     if !ordered.is_empty() && args.ordered.is_none() {

@@ -29,7 +29,11 @@ pub fn objections(old: &Side, new: &Side, accepted: &[String]) -> Vec<String> {
     let from = old.name();
     let to = new.name();
     let mut found = Vec::new();
-    let mut object = |applies: bool, text: String| found.extend(applies.then_some(text));
+    let mut object = |applies: bool, text: String| {
+        if applies {
+            found.push(text);
+        }
+    };
     let ours = &old.broker.cluster;
     let theirs = &new.broker.cluster;
     object(
@@ -40,7 +44,8 @@ pub fn objections(old: &Side, new: &Side, accepted: &[String]) -> Vec<String> {
     let paused = named(old.has.pauses.keys());
     object(!paused.is_empty(), format!("{paused} are paused; `metaq cluster health` shows how to finish that"));
     let differing = |key: &str| {
-        let (ours, theirs) = (old.setting(key), new.setting(key));
+        let ours = old.setting(key);
+        let theirs = new.setting(key);
         format!("{key} is `{ours}` at {from}, and `{theirs}` at {to}; set it there, or pass `--accept {key}`")
     };
     let is_open = |key: &str| accepted.iter().all(|it| it != key);
@@ -66,7 +71,9 @@ pub fn objections(old: &Side, new: &Side, accepted: &[String]) -> Vec<String> {
     common.topics.retain(|name, _| is_applications(name) && new.has.topics.contains_key(name));
     common.groups.retain(|name, _| new.has.groups.contains_key(name));
     // Ignore a missing write permission at `new`: an undone replacement leaves read-only topics.
-    common.topics.iter_mut().for_each(|(name, topic)| topic.perm &= new.has.topics[name].perm | !WRITE);
+    for (name, topic) in &mut common.topics {
+        topic.perm &= new.has.topics[name].perm | !WRITE;
+    }
     let shown = |value: Option<String>| value.unwrap_or_else(|| "none".to_owned());
     let fields = Change::of(to, &new.has, &common).rows.into_iter();
     let fields: Vec<_> = fields

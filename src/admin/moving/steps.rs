@@ -144,11 +144,14 @@ impl Step<'_> {
             let is_due = |topic: &&TopicConfig| is_writable(topic.perm) || self.journal.since.is_none();
             let Some(topic) = side.has.topics.get(name).filter(is_due) else { continue };
             let mut request = with_perm(topic, topic.perm & !WRITE);
-            if let Some(list) = self.journal.lists.get(name).filter(|_| !side.has.pauses.contains_key(name)) {
-                let from = side.has.key_queues.get(name).unwrap_or(list).clone();
-                let perm_after = perms_after_pause(self.journal, perms).get(side.name()).copied().unwrap_or(topic.perm);
-                let pause = Pause::new(topic, from, moved_key_queues(self.journal, list), perm_after);
-                request.attributes.extend([pause.addition()]);
+            if !side.has.pauses.contains_key(name) {
+                if let Some(list) = self.journal.lists.get(name) {
+                    let from = side.has.key_queues.get(name).unwrap_or(list).clone();
+                    let perm_after =
+                        perms_after_pause(self.journal, perms).get(side.name()).copied().unwrap_or(topic.perm);
+                    let pause = Pause::new(topic, from, moved_key_queues(self.journal, list), perm_after);
+                    request.attributes.extend([pause.addition()]);
+                }
             }
             closed.push(request);
         }
@@ -163,7 +166,9 @@ impl Step<'_> {
                 let Some(topic) = side.has.topics.get(name) else { continue };
                 let perm = perms_after_pause(self.journal, perms).get(side.name()).copied().unwrap_or(topic.perm);
                 let mut request = with_perm(topic, perm);
-                request.attributes.extend(side.has.pauses.contains_key(name).then(Pause::removal));
+                if side.has.pauses.contains_key(name) {
+                    request.attributes.extend([Pause::removal()]);
+                }
                 opened.push(request);
             }
             put_topics(self.cluster, &side.master, &opened).await?;

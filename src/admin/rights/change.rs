@@ -59,8 +59,10 @@ impl Edit {
             Edit::Remove { resource, actions, allows: true } => (resource, *actions, false),
             _ => return Vec::new(),
         };
-        if let Some(why) = resource.idle_reason().filter(|_| wanted) {
-            return vec![format!("an entry for {resource} has no effect: {why}")];
+        if wanted {
+            if let Some(why) = resource.idle_reason() {
+                return vec![format!("an entry for {resource} has no effect: {why}")];
+            }
         }
         let decisions = actions.each().filter_map(|action| policy.decide(&resource.right(action)?, None));
         let others: BTreeSet<String> = decisions.filter(|entry| entry.allows != wanted).map(Entry::to_string).collect();
@@ -81,7 +83,9 @@ pub(super) async fn apply(cluster: &Cluster, user: &str, edits: &[Edit]) -> Resu
         }
         let before = policy_at(cluster, &broker, user).await?;
         let mut edited = before.entries().to_vec();
-        edits.iter().for_each(|edit| edit.apply(&mut edited));
+        for edit in edits {
+            edit.apply(&mut edited);
+        }
         let after = Policy::of(edited).map_err(Failure::refused)?;
         surprises.borrow_mut().extend(edits.iter().flat_map(|edit| edit.surprises(&after)));
         if after != before {
@@ -95,7 +99,9 @@ pub(super) async fn apply(cluster: &Cluster, user: &str, edits: &[Edit]) -> Resu
     };
     cluster.change_every_group(vec![(Row::User(user.to_owned()), marks::Edit::Replace)], change).await?;
     let changed = originals.take().len() as i64;
-    surprises.take().iter().for_each(|surprise| note!(cluster, "warning: {surprise}"));
+    for surprise in surprises.take() {
+        note!(cluster, "warning: {surprise}");
+    }
     match (changed, edits) {
         (0, [Edit::Add(_) | Edit::Replace(_), ..]) => note!(cluster, "user `{user}` has these entries already"),
         (0, _) => {

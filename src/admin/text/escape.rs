@@ -31,7 +31,9 @@ pub fn escaped(text: &str) -> String {
         return text.to_owned();
     }
     let mut shown = String::with_capacity(text.len());
-    text.chars().for_each(|letter| push_escaped(&mut shown, letter));
+    for letter in text.chars() {
+        push_escaped(&mut shown, letter);
+    }
     shown
 }
 

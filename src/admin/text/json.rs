@@ -43,9 +43,13 @@ impl Formatter for Escaping {
         if is_plain(text) {
             return out.write_all(text.as_bytes());
         }
-        text.chars().try_for_each(|letter| match is_unsafe(letter) {
-            true => write!(out, "\\u{:04x}", u32::from(letter)),
-            false => out.write_all(letter.encode_utf8(&mut [0; 4]).as_bytes()),
-        })
+        for letter in text.chars() {
+            if is_unsafe(letter) {
+                write!(out, "\\u{:04x}", u32::from(letter))?;
+            } else {
+                out.write_all(letter.encode_utf8(&mut [0; 4]).as_bytes())?;
+            }
+        }
+        Ok(())
     }
 }

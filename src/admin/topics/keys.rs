@@ -77,7 +77,9 @@ impl Wanted {
         self.changes_queues |=
             old.is_none_or(|old| (old.write_queue_nums, old.perm) != (new.write_queue_nums, new.perm));
         self.queues.insert(broker.to_owned(), new.write_queue_nums);
-        self.closed.extend((!is_writable(new.perm)).then(|| broker.to_owned()));
+        if !is_writable(new.perm) {
+            self.closed.insert(broker.to_owned());
+        }
     }
 
     /// Whether the topic is unordered before and after, and the command states no key queues.
@@ -103,9 +105,10 @@ impl Wanted {
             let present = route.queue_datas.iter().find(|it| it.broker_name == *broker).map(|it| it.write_queue_nums);
             let is_open =
                 !drained.contains(broker) && (!self.closed.contains(broker) || self.closed.len() == self.queues.len());
-            let takes_keys = match to.contains_key(broker) {
-                true => spreads || self.is_named || present != Some(*queues),
-                false => is_open && (spreads || from.is_empty()),
+            let takes_keys = if to.contains_key(broker) {
+                spreads || self.is_named || present != Some(*queues)
+            } else {
+                is_open && (spreads || from.is_empty())
             };
             if takes_keys {
                 to.insert(broker.clone(), *queues);
@@ -114,7 +117,9 @@ impl Wanted {
         if spreads {
             let open =
                 route.queue_datas.iter().filter(|it| is_writable(it.perm) && !self.closed.contains(&it.broker_name));
-            open.for_each(|it| _ = to.entry(it.broker_name.clone()).or_insert(it.write_queue_nums));
+            for queues in open {
+                to.entry(queues.broker_name.clone()).or_insert(queues.write_queue_nums);
+            }
             if to.keys().any(|broker| !drained.contains(broker)) {
                 to.retain(|broker, _| !drained.contains(broker));
             }
@@ -387,7 +392,7 @@ async fn moves_of(
         };
         masterless.extend(without_master(&route));
         let stored = stored.get(&topic).cloned().unwrap_or_default();
-        let recorded = stored.pause().filter(|_| !cluster.env.canary(Canary::PauseNotResumed));
+        let recorded = if cluster.env.canary(Canary::PauseNotResumed) { None } else { stored.pause() };
         let is_resumed = recorded.is_some();
         let (from, to) = match recorded {
             Some(it) if args.ordered.is_some() && wanted.agrees_with(&it.to) => (it.from, it.to),
@@ -439,8 +444,9 @@ async fn drained(
         let route = cluster.admin.route(broker).await.unwrap_or_default();
         masterless.extend(without_master(&route));
         let queues = route.queue_datas;
-        drained
-            .extend(queues.iter().any(|it| it.broker_name == *broker && !is_writable(it.perm)).then(|| broker.clone()));
+        if queues.iter().any(|it| it.broker_name == *broker && !is_writable(it.perm)) {
+            drained.insert(broker.clone());
+        }
     }
     drained
 }
@@ -448,7 +454,10 @@ async fn drained(
 /// Whether the topic also exists outside the selected cluster. Key queues with only this cluster's brokers would then
 /// keep all keys away from the other's.
 async fn is_in_other_clusters(cluster: &Cluster, topic: &str, own: &TopicRouteData) -> bool {
-    for nameserver in cluster.admin.awaited_nameservers().iter().filter(|_| cluster.is_narrowed()) {
+    if !cluster.is_narrowed() {
+        return false;
+    }
+    for nameserver in &cluster.admin.awaited_nameservers() {
         if let Ok(whole) = cluster.admin.route_at(nameserver, topic).await {
             return whole.is_some_and(|whole| whole.without_standbys().broker_datas.len() > own.broker_datas.len());
         }

@@ -89,14 +89,18 @@ pub async fn show(cluster: Cluster, args: ShowLite) -> Result<LiteTopics> {
         }
         rows.extend(report.rows.into_iter().map(|row| (broker.clone(), row)));
     }
-    if let Some(group) = group.as_ref().filter(|_| groups.is_empty()) {
-        return Err(Failure::not_found(format!("{topic} has no lite group {group} that you may see")).into());
+    if groups.is_empty() {
+        if let Some(group) = group {
+            return Err(Failure::not_found(format!("{topic} has no lite group {group} that you may see")).into());
+        }
     }
-    if let Some(name) = name.as_ref().filter(|_| names == 0) {
-        return Err(Failure::not_found(format!(
-            "{topic} has no lite topic {name}: it has got no message, or has expired"
-        ))
-        .into());
+    if names == 0 {
+        if let Some(name) = name {
+            return Err(Failure::not_found(format!(
+                "{topic} has no lite topic {name}: it has got no message, or has expired"
+            ))
+            .into());
+        }
     }
     rows.sort_by_key(|(_, row)| Reverse(row.weight()));
     let lags = rows.into_iter().take(ROWS_MAX).map(lag).collect();

@@ -108,7 +108,9 @@ impl Backlog {
 
     /// Adds the backlog of another broker.
     pub fn extend(&mut self, other: Backlog) {
-        other.lags.into_iter().for_each(|(group, waits)| *self.lags.entry(group).or_default() += waits);
+        for (group, waits) in other.lags {
+            *self.lags.entry(group).or_default() += waits;
+        }
         self.unread += other.unread;
     }
 

@@ -91,7 +91,10 @@ async fn undecided(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Res
     let mut fates = BTreeMap::<(String, TransactionId), Fate>::new();
     let mut bytes = 0;
     while let Some(mut half) = halves.next().await? {
-        let Some(id) = id_of(&half).filter(|_| wanted(&half)) else { continue };
+        let Some(id) = id_of(&half) else { continue };
+        if !wanted(&half) {
+            continue;
+        }
         let key = (half.queue.broker_name.clone(), id);
         let own = decisions.get(&key.0).and_then(|decisions| decisions.get(&half.offset)).copied();
         let earlier = match fates.remove(&key) {
@@ -102,11 +105,14 @@ async fn undecided(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Res
             }
             None => None,
         };
-        let fate = own.into_iter().chain(earlier).min().map(Fate::Decided).unwrap_or_else(|| {
-            half.body = Vec::new();
-            bytes += weight(&half);
-            Fate::Open(Box::new(half))
-        });
+        let fate = match own.into_iter().chain(earlier).min() {
+            Some(at) => Fate::Decided(at),
+            None => {
+                half.body = Vec::new();
+                bytes += weight(&half);
+                Fate::Open(Box::new(half))
+            }
+        };
         fates.insert(key, fate);
         cluster.limits.check(bytes + fates.len() * ENTRY_BYTES)?;
     }

@@ -35,7 +35,7 @@ pub(super) async fn change(
     info.username = Some(name.to_owned());
     info.password = password;
     let survey = if keep.is_some() { Survey::of(cluster, code, &info).await? } else { Survey::default() };
-    let own_secret = info.password.as_ref().filter(|_| cluster.user() == Some(name));
+    let own_secret = if cluster.user() == Some(name) { info.password.as_ref() } else { None };
     let renewed = own_secret.map(|secret| cluster.with_credentials(Credentials::new(name, secret))).transpose()?;
     let afterwards = renewed.as_ref().unwrap_or(cluster);
 
@@ -71,9 +71,10 @@ pub(super) async fn change(
         renewed.client.close().await;
     }
     if outcome.is_err() && is_handed_out.get() && cluster.caller().is_at_terminal() {
-        match may_be_in_force.get() {
-            true => note!(cluster, "warning: the printed secret may be in force; keep it and the old one"),
-            false => note!(cluster, "note: the printed secret is not in force"),
+        if may_be_in_force.get() {
+            note!(cluster, "warning: the printed secret may be in force; keep it and the old one");
+        } else {
+            note!(cluster, "note: the printed secret is not in force");
         }
     }
     let masters = outcome?.len();

@@ -95,7 +95,10 @@ impl Survey {
 
 /// Whether the group's master reports no use of this user since the master started.
 async fn is_unused_at(cluster: &Cluster, listed: &Listed, name: &str) -> bool {
-    let Some(broker) = listed.routed.as_ref().filter(|_| listed.routed_master().is_some()) else { return false };
+    if listed.routed_master().is_none() {
+        return false;
+    }
+    let Some(broker) = &listed.routed else { return false };
     let Ok(usage) = cluster.admin.usage(&only_master(broker)).await else { return false };
     let is_whole = !usage.is_partial && usage.rows.len() < USAGE_ROWS_MAX;
     is_whole && usage.rows.iter().all(|row| row.is_address || row.name != name)

@@ -121,7 +121,9 @@ impl Table {
         let mut table = Table { read_to, ..Table::default() };
         for mut topic in topics {
             topic.attributes.remove(crate::broker::attributes::CREATOR);
-            table.optional.extend(is_automatic(&topic).then(|| topic.topic_name.clone()));
+            if is_automatic(&topic) {
+                table.optional.insert(topic.topic_name.clone());
+            }
             table.queues.insert(topic.topic_name.clone(), topic.write_queue_nums);
             table.entries.insert(topic.topic_name.clone(), text(&topic));
             if drained.zip(key_queues::of(&topic)).is_some_and(|(broker, list)| !list.contains_key(broker)) {
@@ -166,9 +168,8 @@ pub fn tables([one, other]: [Side<'_>; 2]) -> Option<Value> {
         (ours, theirs) => (ours != theirs).then(|| Value::Command(name.clone())),
     });
     named(differing.collect()).or_else(|| {
-        read_to
-            .filter(|_| digests_differ)
-            .map(|last| Value::Phrase(sentence!("names after {0}", Value::Command(last.clone()))))
+        let last = read_to?;
+        digests_differ.then(|| Value::Phrase(sentence!("names after {0}", Value::Command(last.clone()))))
     })
 }
 
@@ -206,6 +207,8 @@ fn only_at(name: &str, label: &Value) -> Value {
 fn named(mut all: Vec<Value>) -> Option<Value> {
     let more = all.len().saturating_sub(NAMED_MAX) as i64;
     all.truncate(NAMED_MAX);
-    all.extend((more > 0).then(|| Value::Phrase(sentence!("and {0} more", more))));
+    if more > 0 {
+        all.push(Value::Phrase(sentence!("and {0} more", more)));
+    }
     (!all.is_empty()).then(|| listed(all))
 }

@@ -237,9 +237,10 @@ impl Subject {
         for at in suspects {
             let other = others[at];
             let theirs = self.read(cluster, others[at]).await;
-            let labels = match first.broker.name == other.broker.name {
-                true => [sentence!("the master"), sentence!("this slave")].map(Value::Phrase),
-                false => [Value::from(&first.broker.name), Value::from(&other.broker.name)],
+            let labels = if first.broker.name == other.broker.name {
+                [sentence!("the master"), sentence!("this slave")].map(Value::Phrase)
+            } else {
+                [Value::from(&first.broker.name), Value::from(&other.broker.name)]
             };
             // Topics may vary between brokers, so their digests alone show no fault.
             let evidence = match self {

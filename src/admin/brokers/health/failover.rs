@@ -29,10 +29,11 @@ pub fn of_controllers<'a>(all: &'a Controllers, reach: &'a Reach) -> Vec<(&'a st
             (State::Warning, sentence!("the leader does not reach it"))
         } else if !controller.votes {
             (State::Warning, sentence!("does not vote until it has caught up"))
-        } else if let Some(trouble) = all.overview.trouble.as_ref().filter(|_| all.is_leader(controller)) {
-            (State::Warning, reported(trouble))
         } else if all.is_leader(controller) {
-            (State::Ok, sentence!("leader"))
+            match &all.overview.trouble {
+                Some(trouble) => (State::Warning, reported(trouble)),
+                None => (State::Ok, sentence!("leader")),
+            }
         } else {
             (State::Ok, sentence!("voter"))
         };
@@ -134,19 +135,18 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
         (None, Some(awaited)) => {
             let force = words!("`metaq broker promote {} --force`", name);
             let retire = words!("`metaq broker retire {}`", name);
-            match report.living.is_empty() {
-                true => sentence!(
+            if report.living.is_empty() {
+                sentence!(
                     "has no master, and waits for {0}; {1} removes a group that is gone for good",
                     Value::reported(awaited),
                     Value::command(&retire)
-                ),
-                false => {
-                    sentence!(
-                        "has no master, and waits for {0}; {1} elects one without waiting, and can lose messages",
-                        Value::reported(awaited),
-                        Value::command(&force)
-                    )
-                }
+                )
+            } else {
+                sentence!(
+                    "has no master, and waits for {0}; {1} elects one without waiting, and can lose messages",
+                    Value::reported(awaited),
+                    Value::command(&force)
+                )
             }
         }
         (None, None) => sentence!("has no master: an election is due"),

@@ -131,9 +131,12 @@ impl Findings<'_> {
     }
 
     fn is_explained(&self, row: &HealthCheck, lost: &str) -> bool {
+        if row.state == State::Ok {
+            return false;
+        }
         let is_there = |address: &String| self.is_on(address, lost);
-        match (self.survey.controllers.as_ref().filter(|_| self.summaries.contains(row)), &row.name) {
-            _ if row.state == State::Ok => false,
+        let controllers = if self.summaries.contains(row) { self.survey.controllers.as_ref() } else { None };
+        match (controllers, &row.name) {
             (None, _) => is_there(&row.address),
             (Some(all), None) => all.voters().any(|voter| is_there(&voter.address)),
             (Some(all), Some(name)) => {

@@ -23,10 +23,12 @@ pub fn of_voters(all: &Controllers) -> Option<Sentence> {
         ));
     }
     let awaited = Vec::from_iter(all.overview.controllers.iter().filter(|it| !it.votes).map(|it| it.address.as_str()));
-    let step = match missed.is_empty() {
-        true if !awaited.is_empty() => sentence!("start {0}", any_of(awaited)),
-        true => sentence!("start another NameServer with --peers, and run `metaq cluster controllers --add HOST:PORT`"),
-        false => sentence!("bring back {0}", any_of(missed)),
+    let step = if !missed.is_empty() {
+        sentence!("bring back {0}", any_of(missed))
+    } else if !awaited.is_empty() {
+        sentence!("start {0}", any_of(awaited))
+    } else {
+        sentence!("start another NameServer with --peers, and run `metaq cluster controllers --add HOST:PORT`")
     };
     let voters = match reached.len() {
         1 => sentence!("1 voter"),

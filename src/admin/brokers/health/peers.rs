@@ -17,9 +17,10 @@ use crate::proto::body::peers::{PeerRefusal, PeerReport};
 pub fn refusals(reports: &Reports<'_>) -> Vec<HealthCheck> {
     let row = |(broker, report): &(&Broker, PeerReport)| {
         let PeerRefusal { address, is_tls, why } = report.refusals.last()?;
-        let cure = match is_tls {
-            true => sentence!("each server's trust file needs the CAs of all certificates"),
-            false => sentence!("each server has to accept the inner secret that the others sign with"),
+        let cure = if *is_tls {
+            sentence!("each server's trust file needs the CAs of all certificates")
+        } else {
+            sentence!("each server has to accept the inner secret that the others sign with")
         };
         let what = sentence!(
             "a new connection to {0} fails, and an election or a restart needs one: {1}; {2}",

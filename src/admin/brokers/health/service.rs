@@ -80,7 +80,10 @@ pub async fn confirm(
         })
     };
     let ask_again = async |row: &mut HealthCheck| {
-        let Some(name) = row.name.clone().filter(|_| row.state == State::Warning) else { return };
+        if row.state != State::Warning {
+            return;
+        }
+        let Some(name) = row.name.clone() else { return };
         let why = if reports.have_checks_ceased(&name) {
             sentence!("no client can send: the balancer has stopped checking the members; start it")
         } else if is_unchecked(&name) {

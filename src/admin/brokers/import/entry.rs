@@ -63,7 +63,9 @@ impl Entry for TopicConfig {
 
     async fn all_on(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap<String, Self>> {
         let mut topics = cluster.admin.topics_on(broker).await?;
-        topics.values_mut().for_each(|topic| topic.attributes.retain(|key, _| !OF_ONE_CLUSTER.contains(&key.as_str())));
+        for topic in topics.values_mut() {
+            topic.attributes.retain(|key, _| !OF_ONE_CLUSTER.contains(&key.as_str()));
+        }
         Ok(topics)
     }
 

@@ -83,17 +83,23 @@ fn of_table<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
 fn compare(key: &str, written: &Value, understood: &Value) -> Result<()> {
     match (written, understood) {
         (Value::Object(written), Value::Object(known)) => {
-            written.iter().try_for_each(|(key, value)| match known.get(key) {
-                Some(understood) => compare(key, value, understood),
-                None if DERIVED.contains(&key.as_str()) => Ok(()),
-                None => {
-                    let known: Vec<_> = known.keys().map(String::as_str).collect();
-                    anyhow::bail!("unknown key `{key}`; the keys are {}", known.join(", "))
+            for (key, value) in written {
+                match known.get(key) {
+                    Some(understood) => compare(key, value, understood)?,
+                    None if DERIVED.contains(&key.as_str()) => {}
+                    None => {
+                        let known: Vec<_> = known.keys().map(String::as_str).collect();
+                        anyhow::bail!("unknown key `{key}`; the keys are {}", known.join(", "))
+                    }
                 }
-            })
+            }
+            Ok(())
         }
         (Value::Array(written), Value::Array(understood)) => {
-            written.iter().zip(understood).try_for_each(|(written, understood)| compare(key, written, understood))
+            for (written, understood) in written.iter().zip(understood) {
+                compare(key, written, understood)?;
+            }
+            Ok(())
         }
         (Value::String(written), Value::String(understood)) if !written.eq_ignore_ascii_case(understood) => {
             anyhow::bail!("unknown value `{written}` of `{key}`")

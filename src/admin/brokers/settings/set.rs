@@ -62,7 +62,9 @@ pub async fn set(cluster: Cluster, args: SetArgs) -> Result<Vec<ChangedSetting>>
     let servers = servers(&cluster, &args).await?;
     // Servers ignore unknown keys, so catch a typo here, before any server has changed.
     for server in &servers {
-        changes.keys().try_for_each(|key| check_known(&server.target, &server.before, key))?;
+        for key in changes.keys() {
+            check_known(&server.target, &server.before, key)?;
+        }
     }
     // Change the masters first. If the command is interrupted, `cluster health` then finds a slave that differs from
     // its master.
@@ -91,10 +93,13 @@ async fn servers(cluster: &Cluster, args: &SetArgs) -> Result<Vec<Server>> {
     }
     let are_several = targets.len() > 1;
     let read = async |mut target: Target| -> Result<Option<Server>> {
-        let chosen = match target.id == Some(0) {
-            true if args.broker == target.name || args.broker == target::ALL => Chosen::AsMaster,
-            false if are_several => Chosen::AmongOthers,
-            _ => Chosen::Itself,
+        let is_master = target.id == Some(0);
+        let chosen = if is_master && (args.broker == target.name || args.broker == target::ALL) {
+            Chosen::AsMaster
+        } else if !is_master && are_several {
+            Chosen::AmongOthers
+        } else {
+            Chosen::Itself
         };
         let text = reach::ask(cluster, &mut target, chosen, async |at: &Target| at.settings(cluster).await).await?;
         Ok(text.map(|text| Server { target, chosen, before: properties::parse(&text).collect_map() }))
@@ -192,7 +197,9 @@ fn check_known(target: &Target, settings: &Settings, key: &str) -> Result<(), Fa
 async fn send(cluster: &Cluster, target: &Target, chosen: Chosen, changes: &Settings) -> Result<String> {
     let code = if target.is_nameserver() { request::UPDATE_NAMESRV_CONFIG } else { request::UPDATE_BROKER_CONFIG };
     let mut text = String::new();
-    changes.iter().for_each(|(key, value)| properties::write(&mut text, key, value));
+    for (key, value) in changes {
+        properties::write(&mut text, key, value);
+    }
     let answer = if chosen == Chosen::AsMaster {
         cluster.admin.configure_master(&target.address, text).await
     } else {

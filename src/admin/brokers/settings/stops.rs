@@ -32,16 +32,20 @@ pub fn why_sends_stop(settings: &Table, changes: &Table, runtime: &Table) -> Opt
     let has_failover = settings.get("enableFailover").is_some_and(|value| value == "true");
     let mut before = BrokerConfig::default();
     // Ignore invalid values here; the server reports them.
-    settings.iter().for_each(|(key, value)| _ = before.set(key, value));
+    for (key, value) in settings {
+        let _ = before.set(key, value);
+    }
     let mut after = before.clone();
-    changes.iter().for_each(|(key, value)| _ = after.set(key, value));
+    for (key, value) in changes {
+        let _ = after.set(key, value);
+    }
 
     let number = |key: &str| runtime.get(key)?.parse::<f64>().ok();
     let has_enough_free = number(FREE_OF_ENOUGH).is_some_and(|times| times >= 1.0);
     let now = Facts {
         has_failover,
         in_sync: number("haNodesInSync"),
-        disk_percent: number("commitLogDiskRatio").filter(|_| !has_enough_free).map(|ratio| ratio * 100.0),
+        disk_percent: if has_enough_free { None } else { number("commitLogDiskRatio").map(|ratio| ratio * 100.0) },
     };
     if obstacle(&before, now).is_some() {
         return None;

@@ -45,9 +45,10 @@ impl Case<'_> {
         let (broker, login) = logins
             .filter(|(_, it)| it.names_group || is_missed)
             .min_by_key(|(_, it)| (!it.names_group, it.user.is_none(), it.age_ms))?;
-        let what = match login.names_group {
-            true => sentence!("A consumer of the group cannot log in."),
-            false => sentence!("A gRPC client cannot log in. It may be a consumer of the group."),
+        let what = if login.names_group {
+            sentence!("A consumer of the group cannot log in.")
+        } else {
+            sentence!("A gRPC client cannot log in. It may be a consumer of the group.")
         };
         let (why, next) = match &login.user {
             None => (sentence!("It has no credentials."), sentence!("Give it a user's name and secret.")),
@@ -80,8 +81,8 @@ impl Case<'_> {
 
     pub(super) fn switched_off(&self, queues: &[Queue<'_>]) -> Option<Finding> {
         let waits = |topic: &TopicProgress| topic.queues.iter().any(|queue| queue.lag() > 0);
-        let (broker, topic, barrier) =
-            self.topics().find_map(|(broker, it)| Some((broker, &it.topic, it.barrier.filter(|_| waits(it))?)))?;
+        let mut lagging = self.topics().filter(|(_, it)| waits(it));
+        let (broker, topic, barrier) = lagging.find_map(|(broker, it)| Some((broker, &it.topic, it.barrier?)))?;
         let (what, command) = match barrier {
             Barrier::GroupDisabled => (
                 sentence!("The group's settings at {0} do not allow it to consume.", broker),
@@ -252,12 +253,13 @@ impl Case<'_> {
             &topic.topic
         );
         let stored = lag_of(&queues_in(self.topics().filter(|(_, it)| it.topic == topic.topic)));
-        let evidence = [match topic.is_new {
-            true => sentence!(
+        let evidence = [if topic.is_new {
+            sentence!(
                 "It has {0}. They are no lag yet: the first read chooses where the group begins.",
                 Messages(stored)
-            ),
-            false => sentence!("It has {0} for the group.", Messages(stored)),
+            )
+        } else {
+            sentence!("It has {0} for the group.", Messages(stored))
         }];
         let next = sentence!("Check that the application receives or polls, and read its log.");
         Some(Finding::new("neverRead", what, evidence, next).in_topic(&topic.topic))

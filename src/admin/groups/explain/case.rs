@@ -190,9 +190,10 @@ impl<'a> Case<'a> {
 
     /// Whether the group shows a symptom that a refused consumer would explain.
     pub(super) fn waits(&self) -> bool {
-        match self.members().is_empty() {
-            true => self.queues().is_empty() || lag_of(&self.queues()) > 0,
-            false => self.open_queues().iter().any(|queue| self.is_behind(queue)),
+        if self.members().is_empty() {
+            self.queues().is_empty() || lag_of(&self.queues()) > 0
+        } else {
+            self.open_queues().iter().any(|queue| self.is_behind(queue))
         }
     }
 
@@ -224,7 +225,9 @@ impl<'a> Case<'a> {
             found.extend(self.same_client_id());
             found.extend(self.mixed_members());
             found.extend(self.unmatched_filters());
-            found.extend(self.never_read().filter(|_| is_open));
+            if is_open {
+                found.extend(self.never_read());
+            }
             let open = self.open_queues();
             let behind = open.iter().filter(|queue| self.is_behind(queue) && !self.is_unread(&queue.topic.topic));
             let (unreached, behind): (Vec<_>, _) = behind.partition(|queue| !self.has_members_at(queue.broker));

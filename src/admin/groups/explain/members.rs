@@ -47,16 +47,26 @@ impl<'a> Case<'a> {
             by_member.entry((!queue.at.is_ordered, &queue.at.owner)).or_default().push(queue);
         }
         let mut found: Vec<_> = by_member.values().take(NAMED_MAX).map(|queues| self.stuck(queues)).collect();
-        found.extend((!unowned.is_empty()).then(|| self.unowned(&unowned)));
+        if !unowned.is_empty() {
+            found.push(self.unowned(&unowned));
+        }
         let mut is_slow = false;
         for topic in moving.iter().map(|queue| &queue.topic.topic).collect::<BTreeSet<_>>() {
             let all = Vec::from_iter(all.iter().filter(|it| it.topic.topic == *topic).copied());
             let hot = moving.iter().filter(|it| it.topic.topic == *topic).find_map(|queue| hot_queue(queue, &all));
             is_slow |= hot.is_none();
-            found.extend(hot.or_else(|| self.idle_members(&all).filter(|_| !pops)));
+            if let Some(finding) = hot {
+                found.push(finding);
+            } else if !pops {
+                found.extend(self.idle_members(&all));
+            }
         }
-        found.extend(is_slow.then(|| self.slow(all)));
-        found.extend((!unwatched.is_empty()).then(|| self.unwatched(&unwatched)));
+        if is_slow {
+            found.push(self.slow(all));
+        }
+        if !unwatched.is_empty() {
+            found.push(self.unwatched(&unwatched));
+        }
         found
     }
 
@@ -145,7 +155,10 @@ impl<'a> Case<'a> {
         let can_skip = self.can_skip(first);
         let next = if can_skip { self.skip_offer(first, command) } else { next };
         let owner = first.at.owner.as_ref();
-        let holder = owner.filter(|_| first.at.is_ordered).map(|member| sentence!("Member {0} has the queue.", member));
+        let holder = match owner {
+            Some(member) if first.at.is_ordered => Some(sentence!("Member {0} has the queue.", member)),
+            _ => None,
+        };
         let answer = owner.and_then(|member| self.answers.get(member)).filter(|answer| answer.cached() > 0);
         let cached = answer.map(|answer| sentence!("It has {0} in its cache.", Messages(answer.cached())));
         let evidence = holder.into_iter().chain(waiting_in(queues)).chain(cached).chain(expiry(queues, 1.0));

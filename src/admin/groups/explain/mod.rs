@@ -233,9 +233,11 @@ async fn examine<T>(
     }
     case.answers = ask_members(cluster, group, &case.members_to_ask() | &case.java_receivers()).await;
     // The topics of a replica group that is down have no route.
-    for topic in case.unreported_topics().into_iter().filter(|_| masters.missing.is_empty() && !masters.lacks_some) {
-        if let Err(Error::NoRoute { .. }) = cluster.admin.route(topic).await {
-            case.missing_topics.push(topic);
+    if masters.missing.is_empty() && !masters.lacks_some {
+        for topic in case.unreported_topics() {
+            if let Err(Error::NoRoute { .. }) = cluster.admin.route(topic).await {
+                case.missing_topics.push(topic);
+            }
         }
     }
     Ok(Some(judge(&case)))

@@ -31,15 +31,16 @@ impl Case<'_> {
     fn broadcast_refused(&self) -> Option<Finding> {
         let mut configs = self.reports.iter().filter_map(|(broker, report)| Some((broker, report.config.as_ref()?)));
         let (broker, config) = configs.find(|(_, it)| !it.consume_enable || !it.consume_broadcast_enable)?;
-        let (what, command) = match config.consume_enable {
-            true => (
+        let (what, command) = if config.consume_enable {
+            (
                 sentence!("The members broadcast, and the group's settings at {0} do not allow that.", broker),
                 words!("group update {} --broadcast true", self.group),
-            ),
-            false => (
+            )
+        } else {
+            (
                 sentence!("The group's settings at {0} do not allow it to consume.", broker),
                 words!("group update {} --consume true", self.group),
-            ),
+            )
         };
         let next = sentence!("If that is not intended, change it with {0}.", self.command(&command));
         Some(Finding::new("switchedOff", what, [], next))

@@ -37,9 +37,12 @@ impl Case<'_> {
 /// Reports `hot` if it is a hot queue. `all` are the queues of its topic.
 pub(super) fn hot_queue(hot: &Queue<'_>, all: &[Queue<'_>]) -> Option<Finding> {
     let has_arrivals = all.iter().any(|queue| queue.at.in_per_second > Some(0.0));
-    let load = |queue: &Queue<'_>| match has_arrivals {
-        true => queue.at.in_per_second.unwrap_or(0.0),
-        false => (queue.at.end - queue.at.begin) as f64,
+    let load = |queue: &Queue<'_>| {
+        if has_arrivals {
+            queue.at.in_per_second.unwrap_or(0.0)
+        } else {
+            (queue.at.end - queue.at.begin) as f64
+        }
     };
     let total = all.iter().map(load).sum::<f64>();
     let others = all.len() as f64 - 1.0;

@@ -120,7 +120,10 @@ async fn still_stored(cluster: &Cluster, all: &[Missed]) -> Result<(Vec<Missed>,
             let whole = ends(cluster, vec![range.queue.clone()]).await?.remove(0);
             unknown.insert(whole.from..whole.to);
         }
-        ranges.extend(Some(range.within(stored[&range.queue].clone())).filter(|part| part.len() > 0));
+        let part = range.within(stored[&range.queue].clone());
+        if part.len() > 0 {
+            ranges.push(part);
+        }
     }
     let deleted = messages_in(all) - messages_in(&ranges);
     Ok((ranges, deleted))

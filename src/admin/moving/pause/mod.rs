@@ -81,9 +81,10 @@ pub async fn begin(cluster: &Cluster, moves: &[&Move], args: &OrderedArgs) -> Re
 async fn tell_how_to_finish(cluster: &Cluster, moves: &[&Move]) {
     let sides = sides(cluster).await.unwrap_or_default();
     let is_recorded = moves.iter().all(|it| sides.iter().any(|side| side.has.pauses.contains_key(&it.topic)));
-    let way = match is_recorded {
-        true => "the same line resumes, and `--ordered cancel` goes back".to_owned(),
-        false => format!("finish each with {}", cluster.command("topic update TOPIC --perm rw --ordered pause")),
+    let way = if is_recorded {
+        "the same line resumes, and `--ordered cancel` goes back".to_owned()
+    } else {
+        format!("finish each with {}", cluster.command("topic update TOPIC --perm rw --ordered pause"))
     };
     note!(cluster, "note: after an interruption they stay closed; {way}");
 }
@@ -102,9 +103,11 @@ pub async fn end(cluster: &Cluster, reopened: &Reopened) -> Result<()> {
 /// If the topic is paused, edits `configs` to have the write queues and the permission that each broker will have after
 /// the pause.
 pub fn assume_finished(cluster: &Cluster, configs: &mut [(String, TopicConfig)]) {
+    if cluster.env.canary(Canary::PauseNotResumed) {
+        return;
+    }
     let recorded = configs.iter().filter_map(|(broker, topic)| Some((broker.clone(), Pause::of(topic)?)));
-    let recorded: BTreeMap<String, Pause> =
-        recorded.filter(|_| !cluster.env.canary(Canary::PauseNotResumed)).collect_map();
+    let recorded: BTreeMap<String, Pause> = recorded.collect_map();
     let Some(Pause { to, .. }) = recorded.values().next() else { return };
     let reopens = recorded.iter().all(|(broker, pause)| is_writable(pause.perm_after) || !to.contains_key(broker));
     for (broker, topic) in configs {
@@ -128,10 +131,10 @@ pub fn refusal(cluster: &Cluster, topic: &str) -> Failure {
 pub async fn refuse_paused(cluster: &Cluster, topic: &String) -> Result<(), Failure> {
     let route = cluster.admin.route(topic).await.unwrap_or_default();
     let stored = StoredTopic::read_available(cluster, &route.broker_datas, &[topic]).await;
-    match stored.values().any(|it| it.pause().is_some()) {
-        true => Err(refusal(cluster, topic)),
-        false => Ok(()),
+    if stored.values().any(|it| it.pause().is_some()) {
+        return Err(refusal(cluster, topic));
     }
+    Ok(())
 }
 
 pub fn refuse_over_http(cluster: &Cluster) -> Result<(), Failure> {
@@ -157,9 +160,10 @@ fn open_after(moved: &Move, sides: &[Side]) -> BTreeSet<String> {
 }
 
 fn perm_after(reopened: &Reopened, broker: &str, topic: &TopicConfig) -> i32 {
-    match reopened[&topic.topic_name].contains(broker) {
-        true => topic.perm | WRITE,
-        false => topic.perm & !WRITE,
+    if reopened[&topic.topic_name].contains(broker) {
+        topic.perm | WRITE
+    } else {
+        topic.perm & !WRITE
     }
 }
 

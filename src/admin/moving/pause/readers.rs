@@ -28,7 +28,10 @@ impl Readers {
             it.is_broadcasting || it.topics.is_empty() || it.topics.iter().any(|topic| topics.contains(topic))
         };
         let mut readers = Readers::default();
-        for broker in brokers.iter().filter(|_| !topics.is_empty()).map(only_master) {
+        if topics.is_empty() {
+            return Ok(readers);
+        }
+        for broker in brokers.iter().map(only_master) {
             let groups = match cluster.admin.group_summaries(&broker).await {
                 Err(Error::Refused { .. }) => continue,
                 groups => groups?.rows,
@@ -43,9 +46,11 @@ impl Readers {
                 };
                 let ordered = report.topics.iter().filter(|it| it.queues.iter().any(|queue| queue.is_ordered));
                 readers.ordered_topics.extend(ordered.map(|it| it.topic.clone()));
-                if let Some(members) = report.members.filter(|_| summary.is_broadcasting) {
-                    let subscribed = members.subscription_table.into_keys();
-                    readers.broadcasts.extend(subscribed.map(|topic| (summary.group.clone(), topic)));
+                if summary.is_broadcasting {
+                    if let Some(members) = report.members {
+                        let subscribed = members.subscription_table.into_keys();
+                        readers.broadcasts.extend(subscribed.map(|topic| (summary.group.clone(), topic)));
+                    }
                 }
             }
         }
