@@ -8,7 +8,7 @@ use anyhow::Result;
 use futures::future::{select, Either};
 
 use super::each_broker::only_master;
-use super::failure::{is_passing, story};
+use super::failure::{is_transient, story};
 use super::persist::FAILING_LIMIT;
 use super::{note, Cluster, Failure};
 use crate::client::Error;
@@ -45,7 +45,7 @@ impl Cluster {
             let master = self.admin.master(&routed)?;
             let mut error = match select(Box::pin(change(&routed, &master)), pin!(self.successor(name, &master))).await
             {
-                Either::Left((Err(error), _)) if may_be_of_an_election(&error) => error,
+                Either::Left((Err(error), _)) if may_be_caused_by_election(&error) => error,
                 Either::Left((outcome, _)) => return outcome,
                 Either::Right(_) => replaced(name, &master),
             };
@@ -53,7 +53,7 @@ impl Cluster {
                 let Ok(known) = self.admin.known_groups().await else { return Err(error) };
                 let Some(listed) = known.roster.get(name) else { return Err(error) };
                 let has_failover = listed.managed.is_some();
-                if !is_passing(&error) && has_failover && listed.routed_master() != Some(&master) {
+                if !is_transient(&error) && has_failover && listed.routed_master() != Some(&master) {
                     error = replaced(name, &master);
                 }
                 let is_over = if !has_failover {
@@ -63,7 +63,7 @@ impl Cluster {
                 } else {
                     retry.is_over()
                 };
-                if is_over || !is_passing(&error) {
+                if is_over || !is_transient(&error) {
                     return Err(error);
                 }
                 let Some(now) = &listed.routed else { return Err(error) };
@@ -100,14 +100,14 @@ impl Cluster {
                 }
                 None => Err(Failure::unreachable(format!("broker `{name}` has no master")).into()),
             };
-            let may_pass = match (&outcome, routed.broker_addrs.get(&0)) {
-                (Err(error), _) if is_passing(error) => true,
-                (Err(error), Some(master)) if may_be_of_an_election(error) => {
+            let may_be_transient = match (&outcome, routed.broker_addrs.get(&0)) {
+                (Err(error), _) if is_transient(error) => true,
+                (Err(error), Some(master)) if may_be_caused_by_election(error) => {
                     self.admin.is_no_living_master(name, master).await
                 }
                 _ => false,
             };
-            if !may_pass || !election.pause().await {
+            if !may_be_transient || !election.pause().await {
                 return outcome;
             }
             let brokers = self.admin.all_clusters().await.unwrap_or_default().broker_addr_table;
@@ -134,6 +134,8 @@ fn replaced(name: &str, master: &str) -> anyhow::Error {
 }
 
 /// A broker that is no longer the master refuses with SYSTEM_ERROR, as a master refuses an invalid change.
-fn may_be_of_an_election(error: &anyhow::Error) -> bool {
-    error.downcast_ref::<Error>().is_some_and(|cause| is_passing(error) || cause.code() == Some(response::SYSTEM_ERROR))
+fn may_be_caused_by_election(error: &anyhow::Error) -> bool {
+    error
+        .downcast_ref::<Error>()
+        .is_some_and(|cause| is_transient(error) || cause.code() == Some(response::SYSTEM_ERROR))
 }

@@ -128,7 +128,7 @@ pub struct Cluster {
     scope: Scope,
     session: Rc<Session>,
     closing_notes: Rc<RefCell<Vec<String>>>,
-    pub(super) has_named_lost: Rc<Cell<bool>>,
+    pub(super) has_warned_of_lost_brokers: Rc<Cell<bool>>,
 }
 
 type Work<'a> = Box<dyn FnOnce(Cluster) -> LocalBoxFuture<'a, Result<()>> + 'a>;
@@ -150,7 +150,7 @@ impl Session {
             scope,
             session,
             closing_notes: Rc::default(),
-            has_named_lost: Rc::default(),
+            has_warned_of_lost_brokers: Rc::default(),
         })
     }
 }
@@ -251,7 +251,13 @@ impl Cluster {
     pub fn narrowed_to(&self, broker: &str) -> Result<Cluster, Error> {
         let scope = Scope { broker: Some(broker.to_owned()), ..self.scope.clone() };
         let client = Client::within(&self.env, &self.session.nameservers, scope.clone(), self.session.options.clone())?;
-        Ok(Cluster { admin: client.admin(), client, scope, has_named_lost: Rc::new(Cell::new(true)), ..self.clone() })
+        Ok(Cluster {
+            admin: client.admin(),
+            client,
+            scope,
+            has_warned_of_lost_brokers: Rc::new(Cell::new(true)),
+            ..self.clone()
+        })
     }
 
     /// Replaces an address in `--broker` with the address under which that broker is registered.
@@ -260,7 +266,7 @@ impl Cluster {
         let Some(typed) = &self.scope.broker else { return Ok(self) };
         let Some(address) = super::brokers::spelling::registered_address(&self, typed).await else { return Ok(self) };
         self.client.close().await;
-        Ok(Cluster { has_named_lost: Rc::default(), ..self.narrowed_to(&address)? })
+        Ok(Cluster { has_warned_of_lost_brokers: Rc::default(), ..self.narrowed_to(&address)? })
     }
 
     /// A copy of this context without `--broker`. It has its own client, which the caller must close.
@@ -462,10 +468,10 @@ impl Cluster {
             .hint(format!("{lacking} lacks it: add it there with {create}; {update} changes it only where it exists"))
     }
 
-    /// Polls the condition `so` for at most `limit`. Returns whether it became true.
-    pub async fn until(&self, limit: Duration, mut so: impl AsyncFnMut() -> bool) -> bool {
+    /// Polls the condition `condition` for at most `limit`. Returns whether it became true.
+    pub async fn until(&self, limit: Duration, mut condition: impl AsyncFnMut() -> bool) -> bool {
         let mut retry = Retry::every(&self.env.clock, Duration::from_millis(100)).within(limit);
-        while !so().await {
+        while !condition().await {
             if retry.is_over() {
                 return false;
             }

@@ -79,7 +79,7 @@ impl Cluster {
 
     /// Warns, once in an operation, of brokers that have died and left the routes.
     pub async fn name_lost_brokers(&self) {
-        if !self.has_named_lost.replace(true) {
+        if !self.has_warned_of_lost_brokers.replace(true) {
             for broker in self.admin.lost_brokers().await {
                 note!(self, "warning: the data of {broker} is missing: it is down");
             }

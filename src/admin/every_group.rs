@@ -13,7 +13,7 @@ use anyhow::Result;
 use futures::future::{join_all, select, Either};
 
 use super::at_master::ELECTION_LIMIT;
-use super::failure::{is_passing, story};
+use super::failure::{is_transient, story};
 use super::moving::named;
 use super::{note, Cluster, Failure};
 use crate::client::{Error, KnownGroups};
@@ -54,7 +54,7 @@ impl Cluster {
     /// The replica groups that meet the need. It fails if any does not, unless `--partial` was given.
     pub async fn every_group(&self, needs: Needs) -> Result<Vec<BrokerData>> {
         let known = self.once_caught_up(|_| needs != Needs::Messages, needs).await?;
-        self.has_named_lost.set(true);
+        self.has_warned_of_lost_brokers.set(true);
         let unmet = known.roster.iter().filter_map(|(name, it)| Some(format!("{name} {}", needs.unmet_by(it)?)));
         let unmet: Vec<String> = unmet.collect();
         let brokers = known.roster.into_values().filter(|it| needs.unmet_by(it).is_none()).filter_map(|it| it.routed);
@@ -73,7 +73,7 @@ impl Cluster {
     /// [`Cluster::every_group`] with [`Needs::Master`], for a step that `--partial` would make unsafe.
     pub async fn every_group_despite_partial(&self) -> Result<Vec<BrokerData>> {
         let known = self.once_caught_up(|_| true, Needs::Master).await?;
-        self.has_named_lost.set(true);
+        self.has_warned_of_lost_brokers.set(true);
         let unmet =
             named(known.roster.iter().filter_map(|(name, it)| Some(format!("{name} {}", Needs::Master.unmet_by(it)?))));
         if !unmet.is_empty() {
@@ -139,7 +139,7 @@ impl Cluster {
     /// The registered replica groups, without those whose `row` is out of date.
     pub async fn brokers_with(&self, row: &Row) -> Result<Vec<BrokerData>> {
         let known = self.admin.known_groups().await?;
-        self.has_named_lost.set(true);
+        self.has_warned_of_lost_brokers.set(true);
         Ok(known.roster.into_values().filter(|listed| !listed.lacks(row)).filter_map(|listed| listed.routed).collect())
     }
 
@@ -206,7 +206,7 @@ impl Cluster {
                     missed.holders.insert(name);
                 }
                 Ok(false) => {}
-                Err(error) if is_passing(&error) => {
+                Err(error) if is_transient(&error) => {
                     missed.lacking.insert(name);
                     first_error.get_or_insert(error);
                 }
@@ -243,7 +243,7 @@ impl Cluster {
         known: &'a KnownGroups,
         missed: &mut MissedChange,
     ) -> Result<Vec<&'a BrokerData>> {
-        self.has_named_lost.set(true);
+        self.has_warned_of_lost_brokers.set(true);
         let mut reached = Vec::new();
         for (name, listed) in &known.roster {
             let is_behind = missed.edits.iter().any(|(row, _)| listed.lacks(row));
@@ -337,7 +337,7 @@ impl Cluster {
                 None => Err(Failure::unreachable("no controller leads a majority").into()),
             };
             match outcome {
-                Err(error) if is_passing(&error) && !retry.is_over() => retry.pause().await,
+                Err(error) if is_transient(&error) && !retry.is_over() => retry.pause().await,
                 outcome => return outcome,
             }
             known = self.admin.known_groups().await?;

@@ -92,7 +92,7 @@ pub fn kind(error: &anyhow::Error) -> Kind {
 
 /// Whether the error is transient: the server has not decided on the request, has not confirmed it, or has changed its
 /// role meanwhile.
-pub(super) fn is_passing(error: &anyhow::Error) -> bool {
+pub(super) fn is_transient(error: &anyhow::Error) -> bool {
     let cause = error.downcast_ref::<Error>();
     kind(error) == Kind::Unreachable
         || matches!(cause.and_then(Error::reason), Some(Reason::NotConfirmed | Reason::UserUnchecked))

@@ -88,10 +88,10 @@ record! {
 pub async fn search(cluster: Cluster, args: SearchArgs) -> Result<Vec<OffsetAtTime>> {
     cluster.route(&args.topic).await?;
     let time = cluster.start_time(args.time)?;
-    let wholes = ends(&cluster, cluster.admin.queues(&args.topic).await?).await?;
-    let offsets = Place::Time(time).offsets_in(&cluster, &wholes).await?;
+    let full_ranges = ends(&cluster, cluster.admin.queues(&args.topic).await?).await?;
+    let offsets = Place::Time(time).offsets_in(&cluster, &full_ranges).await?;
     let mut rows = Vec::new();
-    for (Range { queue, from: begin, to: end }, offset) in wholes.into_iter().zip(offsets) {
+    for (Range { queue, from: begin, to: end }, offset) in full_ranges.into_iter().zip(offsets) {
         rows.push(OffsetAtTime {
             broker: queue.broker_name,
             queue: queue.queue_id,

@@ -33,14 +33,14 @@ pub(crate) async fn persist(cluster: &Cluster, mut step: impl AsyncFnMut() -> Re
 
 /// Retries `step` while its outcome is unknown. A refusal is returned at once.
 pub(crate) async fn ask_again<T>(cluster: &Cluster, mut step: impl AsyncFnMut() -> Result<T>) -> Result<T> {
-    let mut judged = None;
+    let mut final_outcome = None;
     persist(cluster, async || {
         match step().await {
-            Err(error) if failure::is_passing(&error) => return Err(error),
-            outcome => judged = Some(outcome),
+            Err(error) if failure::is_transient(&error) => return Err(error),
+            outcome => final_outcome = Some(outcome),
         }
         Ok(None)
     })
     .await?;
-    judged.expect("the last step was judged")
+    final_outcome.expect("the last step was judged")
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{ensure, Result};
 
-use super::failure::is_passing;
+use super::failure::is_transient;
 use super::persist::ask_again;
 use super::text::with_flags;
 use super::{note, Cluster, Failure, Plan};
@@ -74,7 +74,7 @@ impl Cluster {
                     }
                 }
             }
-            Err(error) if is_noted && !is_repeat && !progress.0.get() && !is_passing(error) => {
+            Err(error) if is_noted && !is_repeat && !progress.0.get() && !is_transient(error) => {
                 // Ignore a failure to remove the note: the caller needs the original refusal.
                 let _ = self.remove_note(&key).await;
             }

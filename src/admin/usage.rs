@@ -80,7 +80,7 @@ pub async fn top(cluster: Cluster, TopArgs { max }: TopArgs) -> Result<Vec<Usage
 }
 
 fn row(broker: &str, now: &UserUsage, before: Option<&UserUsage>, seconds: f64) -> Usage {
-    let rate = |of: fn(&UserUsage) -> u64| of(now).saturating_sub(before.map_or(0, of)) as f64 / seconds;
+    let rate = |counter: fn(&UserUsage) -> u64| counter(now).saturating_sub(before.map_or(0, counter)) as f64 / seconds;
     let within = |used: String, limit: Option<String>| limit.map_or(used.clone(), |limit| format!("{used} of {limit}"));
     let counted = |used: usize, limit: Option<i64>| within(used.to_string(), limit.map(|limit| limit.to_string()));
     let bytes_per_second = rate(|it| it.sent_bytes);

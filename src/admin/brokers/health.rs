@@ -186,11 +186,11 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         ),
     )
     .await;
-    let cuts = Box::pin(reports.cuts(cluster, &survey, &running_nameservers(&survey, &reach))).await;
-    Box::pin(service::confirm(cluster, &mut services, &cuts, &reports, &survey)).await;
+    let broken_links = Box::pin(reports.broken_links(cluster, &survey, &running_nameservers(&survey, &reach))).await;
+    Box::pin(service::confirm(cluster, &mut services, &broken_links, &reports, &survey)).await;
     let servers = Servers::of(&answers, &survey, &reach);
     let mut names = HostNames::default();
-    if !cuts.is_empty() || servers.0.values().any(|responds| !responds) {
+    if !broken_links.is_empty() || servers.0.values().any(|responds| !responds) {
         let voters = survey.controllers.iter().flat_map(Controllers::voters).map(|voter| &*voter.address);
         let addresses = servers.0.keys().copied().chain(voters).chain(services.iter().map(|row| &*row.address));
         names = HostNames::among(cluster, addresses).await;
@@ -210,7 +210,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
             row.add((State::Warning, reported(warning)));
         }
     }
-    let unjudged = match &known {
+    let why_incomplete = match &known {
         Some(Err(Error::Invalid(two_clusters))) => {
             reach.peers.clear();
             Some(reported(two_clusters))
@@ -221,7 +221,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         }
         _ => None,
     };
-    rows.extend(unjudged.map(|why| HealthCheck::new("cluster", None, "-", (State::Failed, why))));
+    rows.extend(why_incomplete.map(|why| HealthCheck::new("cluster", None, "-", (State::Failed, why))));
     let surveyed = surveyed_rows(&survey, &reach);
     let summaries = Vec::from_iter(surveyed.iter().filter(|row| row.address == "-").cloned());
     rows.extend(surveyed);
@@ -250,7 +250,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         let what = sentence!("{0} of {1} expected brokers are registered", survey.all.len() as i64, expected as i64);
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
     }
-    let rows = [peers::links(&cuts, &reports, &names), rows].concat();
+    let rows = [peers::links(&broken_links, &reports, &names), rows].concat();
     Findings { survey: &survey, names: &names, answers: &answers, summaries }.fold(rows, servers.lost_hosts(&names))
 }
 
@@ -345,8 +345,8 @@ fn surveyed_rows(Survey { all, unlisted, controllers }: &Survey, reach: &Reach) 
         }
     }
     for broker in all {
-        let thin = margin::of_sync_master(broker);
-        rows.extend(thin.map(|what| HealthCheck::new("replicas", Some(&broker.name), "-", (State::Warning, what))));
+        let warning = margin::of_sync_master(broker);
+        rows.extend(warning.map(|what| HealthCheck::new("replicas", Some(&broker.name), "-", (State::Warning, what))));
     }
     let controller = controllers.as_ref().map(|controllers| controllers.asked.as_str());
     for broker in all {
@@ -379,9 +379,9 @@ async fn unrouted_rows(cluster: &Cluster, Survey { all, unlisted, controllers }:
     });
     unrouted.retain(|unrouted| all.iter().all(|broker| broker.address != unrouted.address));
     let probe = async |unrouted: UnroutedBroker| {
-        let UnroutedBroker { address, broker_id: id, broker_name: name, cluster: of, lost } = unrouted;
+        let UnroutedBroker { address, broker_id: id, broker_name: name, cluster: cluster_name, lost } = unrouted;
         let state = within(cluster, SIGN_OF_LIFE_LIMIT, &address, cluster.admin.broker_state(&address)).await;
-        let broker = Broker { state, ..Broker::unasked(&of, &name, id, &address) };
+        let broker = Broker { state, ..Broker::unasked(&cluster_name, &name, id, &address) };
         let finding = findings::of_unrouted(&broker, lost, all)?;
         Some(HealthCheck::new("broker", Some(&broker.name), &broker.address, finding))
     };

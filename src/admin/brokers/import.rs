@@ -12,7 +12,7 @@ use serde_json::{json, Value};
 
 use self::entry::Entry;
 use crate::admin::text::count;
-use crate::admin::topics::keys::{KeyPlan, OrderedArgs, Wanted};
+use crate::admin::topics::keys::{DesiredTopic, KeyPlan, OrderedArgs};
 use crate::admin::topics::removal::Removal;
 use crate::admin::{record, Cluster, Plan};
 use crate::proto::body::{BrokerData, SubscriptionGroupConfig, TopicConfig};
@@ -70,7 +70,7 @@ async fn import_all<T: Entry + 'static>(
         }
         changes.push(ImportedEntry { name: entry.name().to_owned(), changes: change });
     }
-    let keys = KeyPlan::of(&cluster, wanted_keys(&masters), &OrderedArgs::default()).await?;
+    let keys = KeyPlan::of(&cluster, desired_topics(&masters), &OrderedArgs::default()).await?;
     let counted = count(entries.len() as i64, T::NOUN);
     Ok(Plan::new(format!("create or replace {counted}{}", cluster.place()), changes, async move {
         let put = async || {
@@ -92,13 +92,13 @@ async fn import_all<T: Entry + 'static>(
 
 /// The key queues that each imported topic needs. An entry keeps the attributes that it does not name, so an ordered
 /// topic stays ordered.
-fn wanted_keys<T: Entry>(masters: &[Master<T>]) -> BTreeMap<String, Wanted> {
-    let mut all = BTreeMap::<String, Wanted>::new();
+fn desired_topics<T: Entry>(masters: &[Master<T>]) -> BTreeMap<String, DesiredTopic> {
+    let mut all = BTreeMap::<String, DesiredTopic>::new();
     for master in masters {
         for new in master.new.iter().filter_map(T::as_topic) {
-            let wanted = all.entry(new.topic_name.clone()).or_default();
-            wanted.add(&master.name, master.old.get(&new.topic_name).and_then(T::as_topic), new);
-            wanted.is_ordered |= wanted.was_ordered;
+            let desired = all.entry(new.topic_name.clone()).or_default();
+            desired.add(&master.name, master.old.get(&new.topic_name).and_then(T::as_topic), new);
+            desired.is_ordered |= desired.was_ordered;
         }
     }
     all

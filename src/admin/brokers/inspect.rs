@@ -20,7 +20,7 @@ pub struct InspectArgs {
 #[derive(Debug, Args)]
 pub struct BrokerLagArgs {
     #[command(flatten)]
-    of: InspectArgs,
+    selection: InspectArgs,
     /// Show only queues with at least this lag
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub min: i64,
@@ -48,7 +48,7 @@ pub async fn lag(cluster: Cluster, args: BrokerLagArgs) -> Result<Vec<BrokerLag>
 pub(crate) async fn all_lags(cluster: &Cluster, args: &BrokerLagArgs) -> Result<Vec<(BrokerLag, Option<Millis>)>> {
     let mut rows = Vec::new();
     let read = async |address: &str| anyhow::Ok(cluster.admin.broker_progress(address, args.ordered).await?);
-    for mut target in target::brokers(cluster, &args.of.broker, false).await? {
+    for mut target in target::brokers(cluster, &args.selection.broker, false).await? {
         let progress = target.read(cluster, &read).await?;
         if target.id == Some(0) {
             note_scheduled(cluster, &target.name).await;

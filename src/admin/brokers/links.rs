@@ -22,7 +22,7 @@ const SLACK_MS: u64 = 4_000;
 
 /// A broken network link.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Cut {
+pub(super) enum BrokenLink {
     /// The broker at the address `from` cannot connect to the address `to`.
     Connection { from: String, to: String },
     /// The broker at `from` connects to `to`, and gets no response to a request that needs large packets.
@@ -44,7 +44,12 @@ impl<'a> Reports<'a> {
     }
 
     /// The broken links that a second round of probes confirms. `nameservers` are the NameServers known to be running.
-    pub async fn cuts(&self, cluster: &Cluster, survey: &Survey, nameservers: &BTreeSet<String>) -> BTreeSet<Cut> {
+    pub async fn broken_links(
+        &self,
+        cluster: &Cluster,
+        survey: &Survey,
+        nameservers: &BTreeSet<String>,
+    ) -> BTreeSet<BrokenLink> {
         let running = running_members(survey).into_iter().chain(nameservers.iter().map(String::as_str)).collect();
         let first = self.suspects(&running);
         if first.is_empty() || cluster.env.canary(Canary::LinksNotTried) {
@@ -66,25 +71,25 @@ impl<'a> Reports<'a> {
         !series.is_empty() && !series.contains(&false)
     }
 
-    fn suspects(&self, running: &BTreeSet<&str>) -> BTreeSet<Cut> {
-        let mut cuts = BTreeSet::new();
+    fn suspects(&self, running: &BTreeSet<&str>) -> BTreeSet<BrokenLink> {
+        let mut broken_links = BTreeSet::new();
         for (broker, report) in &self.0 {
             let unreachable = report.unreachable.iter().filter(|to| running.contains(to.as_str()));
             for to in unreachable.cloned() {
                 let from = broker.address.clone();
                 if report.stalled.contains(&to) {
-                    cuts.insert(Cut::LargePackets { from, to });
+                    broken_links.insert(BrokenLink::LargePackets { from, to });
                 } else {
-                    cuts.insert(Cut::Connection { from, to });
+                    broken_links.insert(BrokenLink::Connection { from, to });
                 }
             }
-            cuts.extend(self.missed_checkers(broker, report).into_iter().map(|checker| Cut::Checks {
+            broken_links.extend(self.missed_checkers(broker, report).into_iter().map(|checker| BrokenLink::Checks {
                 checker,
                 group: broker.name.clone(),
                 to: broker.address.clone(),
             }));
         }
-        cuts
+        broken_links
     }
 
     /// The balancers from which other members have received a whole series of health checks, while this member has
@@ -161,9 +166,11 @@ mod tests {
             PeerReport { listened_ms, checks: Vec::from_iter(check), ..PeerReport::default() }
         };
         let reports = sources.into_iter().zip(checks).map(report);
-        let cuts = Reports(members.iter().zip(reports).collect()).suspects(&BTreeSet::new());
-        let to = |(Cut::Checks { to, .. } | Cut::Connection { to, .. } | Cut::LargePackets { to, .. }): Cut| to;
-        cuts.into_iter().map(to).collect()
+        let broken_links = Reports(members.iter().zip(reports).collect()).suspects(&BTreeSet::new());
+        let to = |(BrokenLink::Checks { to, .. }
+                  | BrokenLink::Connection { to, .. }
+                  | BrokenLink::LargePackets { to, .. }): BrokenLink| to;
+        broken_links.into_iter().map(to).collect()
     }
 
     #[test]

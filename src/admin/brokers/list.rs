@@ -81,7 +81,7 @@ fn registered(broker: &Broker, all: &[Broker]) -> BrokerProcess {
         version: broker.text("brokerVersionDesc").map(str::to_owned),
         in_per_second: broker.number("putTps"),
         out_per_second: broker.number("getTransferredTps"),
-        state: if broker.state.is_ok() { "up" } else { broker.silence() },
+        state: if broker.state.is_ok() { "up" } else { broker.unavailable_text() },
         ..with_membership(broker.membership.as_ref())
     }
 }

@@ -10,7 +10,7 @@ use clap::Args;
 use futures::future::{join, join_all};
 
 use super::controllers::require_inside;
-use super::links::{Cut, Reports};
+use super::links::{BrokenLink, Reports};
 use super::replica_groups::addresses;
 use super::silent::SilentBrokers;
 use super::{host, survey_of, with_all_members, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
@@ -66,7 +66,7 @@ pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
                 continue;
             }
             Ok(objections) => objections.join("; "),
-            Err(error) if args.wait.is_some() && failure::is_passing(&error) => story(&error),
+            Err(error) if args.wait.is_some() && failure::is_transient(&error) => story(&error),
             Err(error) => return Err(error),
         };
         free_since = None;
@@ -95,14 +95,14 @@ async fn refuse_fewer_groups(cluster: &Cluster, name: &str, groups: u16) -> Resu
     let known = cluster.admin.known_groups().await?;
     let voters = known.controllers.iter().flat_map(|all| all.voters()).map(|voter| &voter.address);
     let host = Host::find(cluster, name, known.roster.values().flat_map(addresses).chain(voters)).await?;
-    let its = known.roster.iter().filter(|(_, listed)| addresses(listed).any(|address| host.has(address)));
-    let its = Vec::from_iter(its.map(|(name, _)| name.as_str()));
+    let on_host = known.roster.iter().filter(|(_, listed)| addresses(listed).any(|address| host.has(address)));
+    let on_host = Vec::from_iter(on_host.map(|(name, _)| name.as_str()));
     let all = Vec::from_iter(known.roster.keys().chain(&known.retired).map(String::as_str));
-    let needed = last_number(&its, &all);
+    let needed = last_number(&on_host, &all);
     if needed <= groups {
         return Ok(());
     }
-    let failure = Failure::refused(format!("{name} needs `--groups {needed}`: it has members of {}", named(its)));
+    let failure = Failure::refused(format!("{name} needs `--groups {needed}`: it has members of {}", named(on_host)));
     Err(failure.hint("first retire the replica groups that would be left out, with `metaq broker retire`").into())
 }
 
@@ -119,7 +119,10 @@ pub(super) async fn objections(cluster: &Cluster, name: &str, no_balancers: &[Ip
     let mut lacking = Vec::new();
     if controllers.is_none() {
         let answers = cluster.admin.each_nameserver().await.into_iter();
-        lacking = complete(&mut table, answers.filter_map(|(at, it)| Some((at, it.ok()?.broker_addr_table))).collect());
+        lacking = merge_broker_tables(
+            &mut table,
+            answers.filter_map(|(at, it)| Some((at, it.ok()?.broker_addr_table))).collect(),
+        );
     }
     let nameservers: Vec<String> = match &controllers {
         Some(all) => all.voters().map(|voter| voter.address.clone()).collect(),
@@ -156,8 +159,8 @@ pub(super) async fn objections(cluster: &Cluster, name: &str, no_balancers: &[Ip
     }
     if objections.is_empty() && survey.controllers.is_some() {
         let reports = Reports::ask(cluster, &survey.all).await;
-        let cuts = reports.cuts(cluster, &survey, &responding.into_keys().collect()).await;
-        objections.extend(cuts.iter().find_map(|cut| of_link(cut, &host, no_balancers)));
+        let broken_links = reports.broken_links(cluster, &survey, &responding.into_keys().collect()).await;
+        objections.extend(broken_links.iter().find_map(|link| of_link(link, &host, no_balancers)));
         objections.extend(of_untried_links(cluster, &survey, &reports, &host).await);
     }
     Ok(objections)
@@ -178,14 +181,14 @@ async fn of_untried_links(cluster: &Cluster, survey: &Survey, reports: &Reports<
 
 /// Objects to a broken link between the remaining servers. They need every link, since any of them may become a master
 /// or the leader.
-fn of_link(cut: &Cut, host: &Host, no_balancers: &[IpAddr]) -> Option<String> {
+fn of_link(link: &BrokenLink, host: &Host, no_balancers: &[IpAddr]) -> Option<String> {
     const NEEDED: &str = "the hosts that are left need that link";
-    let objection = match cut {
-        Cut::Connection { from, to } | Cut::LargePackets { from, to } if host.has(from) || host.has(to) => return None,
-        Cut::Checks { checker, to, .. } if host.has(to) || no_balancers.contains(&checker.from) => return None,
-        Cut::Connection { from, to } => format!("{from} cannot connect to {to}, and {NEEDED}"),
-        Cut::LargePackets { from, to } => format!("{from} gets no response to large requests from {to}, and {NEEDED}"),
-        Cut::Checks { checker: Checker { from, .. }, to, .. } => format!(
+    let objection = match link {
+        BrokenLink::Connection { from, to } | BrokenLink::LargePackets { from, to } if host.has(from) || host.has(to) => return None,
+        BrokenLink::Checks { checker, to, .. } if host.has(to) || no_balancers.contains(&checker.from) => return None,
+        BrokenLink::Connection { from, to } => format!("{from} cannot connect to {to}, and {NEEDED}"),
+        BrokenLink::LargePackets { from, to } => format!("{from} gets no response to large requests from {to}, and {NEEDED}"),
+        BrokenLink::Checks { checker: Checker { from, .. }, to, .. } => format!(
             "the balancer {from} does not reach {to}, and {NEEDED} (if clients do not use it, add `--ignore-balancer {from}`)"
         ),
     };
@@ -213,7 +216,7 @@ type Table = BTreeMap<String, BrokerData>;
 
 /// Adds to `table` the brokers that any NameServer knows, because a NameServer that has just started lacks some.
 /// Returns the NameServers that lack a broker name.
-fn complete(table: &mut Table, of_each: Vec<(String, Table)>) -> Vec<String> {
+fn merge_broker_tables(table: &mut Table, of_each: Vec<(String, Table)>) -> Vec<String> {
     for (name, data) in of_each.iter().flat_map(|(_, known)| known) {
         table.entry(name.clone()).or_insert_with(|| data.clone()).broker_addrs.extend(data.broker_addrs.clone());
     }
@@ -243,17 +246,19 @@ impl Host {
 
     /// Finds the host's spellings among `known`. If the cluster has non-loopback addresses, a loopback address means
     /// this machine: Debian resolves its own name to 127.0.1.1.
-    fn among((name, its_ips): (&str, Vec<IpAddr>), known: Vec<(&str, Vec<IpAddr>)>, this_machine: IpAddr) -> Host {
+    fn among((name, own_ips): (&str, Vec<IpAddr>), known: Vec<(&str, Vec<IpAddr>)>, this_machine: IpAddr) -> Host {
         let has_network = known.iter().flat_map(|(_, ips)| ips).any(|ip| !ip.is_loopback());
         let machine = |ip: &IpAddr| if has_network && ip.is_loopback() { this_machine } else { *ip };
-        let its = BTreeSet::from_iter(its_ips.iter().map(machine));
-        let is_it = |(spelling, ips): &(&str, Vec<IpAddr>)| {
+        let own_machines = BTreeSet::from_iter(own_ips.iter().map(machine));
+        let is_this_host = |(spelling, ips): &(&str, Vec<IpAddr>)| {
             // The names of a stopped pod do not resolve, so compare them as text. One may be the other plus a domain.
             let adds_domain = spelling.strip_prefix(name).is_some_and(|domain| domain.starts_with('.'));
-            let is_unresolved = its.is_empty() && ips.is_empty();
-            *spelling == name || is_unresolved && adds_domain || ips.iter().any(|ip| its.contains(&machine(ip)))
+            let is_unresolved = own_machines.is_empty() && ips.is_empty();
+            *spelling == name
+                || is_unresolved && adds_domain
+                || ips.iter().any(|ip| own_machines.contains(&machine(ip)))
         };
-        Host(known.into_iter().filter(is_it).map(|(spelling, _)| spelling.to_owned()).collect())
+        Host(known.into_iter().filter(is_this_host).map(|(spelling, _)| spelling.to_owned()).collect())
     }
 
     /// Adds the other addresses at which this host's NameServers respond.
@@ -362,8 +367,8 @@ mod tests {
     fn an_operator_can_say_that_an_address_is_no_balancer() {
         let from = IpAddr::from([192, 0, 2, 9]);
         let checker = Checker { from, is_for_any: false };
-        let cut = Cut::Checks { checker, group: "broker-a".to_owned(), to: "c:10911".to_owned() };
-        let objection = |ignored: IpAddr| of_link(&cut, &Host(["a".to_owned()].into()), &[ignored]);
+        let link = BrokenLink::Checks { checker, group: "broker-a".to_owned(), to: "c:10911".to_owned() };
+        let objection = |ignored: IpAddr| of_link(&link, &Host(["a".to_owned()].into()), &[ignored]);
         assert!(objection([192, 0, 2, 8].into()).unwrap().contains("`--ignore-balancer 192.0.2.9`"));
         assert_eq!(objection(from), None);
     }
@@ -402,7 +407,7 @@ mod tests {
         let full = Table::from([("broker-a".to_owned(), BrokerData::default())]);
         let [new, old] = ["a:9876", "b:9876"].map(str::to_owned);
         let mut table = Table::new();
-        let lacking = complete(&mut table, vec![(new.clone(), Table::new()), (old.clone(), full.clone())]);
+        let lacking = merge_broker_tables(&mut table, vec![(new.clone(), Table::new()), (old.clone(), full.clone())]);
         assert_eq!(table, full);
         let responding = Responding::from([(new, None), (old, None)]);
         let objection = |name: &str| of_nameservers(&responding, &lacking, &Host([name.to_owned()].into()));

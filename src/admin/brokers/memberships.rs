@@ -82,7 +82,7 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
         members.sort_by_key(|(id, _)| std::cmp::Reverse((report.living.contains_key(id), **id)));
         for (id, member) in members {
             let membership = group.map(|group| Membership::of(group, report, *id));
-            let is_it = |broker: &Broker| {
+            let is_this_member = |broker: &Broker| {
                 if controllers.is_outside {
                     // At an outside port the routes have other addresses than the controllers, so match by id.
                     broker.id == *id as i64 || broker.id == 0 && membership.as_ref().is_some_and(|it| it.is_master)
@@ -92,7 +92,10 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
             };
             // Search from the end: a new master that is still registered as a slave is not yet the master in the
             // routes.
-            match all.iter_mut().rfind(|broker| broker.name == *name && broker.membership.is_none() && is_it(broker)) {
+            match all
+                .iter_mut()
+                .rfind(|broker| broker.name == *name && broker.membership.is_none() && is_this_member(broker))
+            {
                 Some(broker) => broker.membership = membership,
                 // Members that share an outside address are listed once.
                 None if controllers.is_outside && report.living.contains_key(id) => {}

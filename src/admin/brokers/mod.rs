@@ -89,7 +89,7 @@ impl Broker {
     }
 
     /// The text shown for a broker whose runtime information could not be fetched.
-    fn silence(&self) -> &'static str {
+    fn unavailable_text(&self) -> &'static str {
         match self.state {
             Err(Error::Refused { code: response::NO_PERMISSION, .. }) => "no access",
             _ => "does not answer",
@@ -262,8 +262,8 @@ pub async fn master(cluster: &Cluster, broker: &str) -> Result<(String, String)>
     if let Some(address) = table.get(broker).and_then(|data| data.broker_addrs.get(&0)) {
         return Ok((broker.to_owned(), address.clone()));
     }
-    let has_it = |data: &&BrokerData| data.broker_addrs.get(&0).is_some_and(|address| address == broker);
-    if let Some(data) = table.values().find(has_it) {
+    let has_this_master = |data: &&BrokerData| data.broker_addrs.get(&0).is_some_and(|address| address == broker);
+    if let Some(data) = table.values().find(has_this_master) {
         return Ok((data.broker_name.clone(), broker.to_owned()));
     }
     Err(cluster.no_broker(broker, table.keys()).into())

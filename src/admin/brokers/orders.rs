@@ -35,7 +35,7 @@ pub struct MemberArgs {
     #[arg(long, value_name = "ID")]
     id: u64,
     #[command(flatten)]
-    of: GroupArgs,
+    group: GroupArgs,
 }
 
 record! {
@@ -55,14 +55,15 @@ pub(super) async fn promote(cluster: Cluster, all: Controllers, args: PromoteArg
     let settled = if all.have_majority() { None } else { Some(after_election(&cluster).await?) };
     let all = settled.filter(|now| now.overview.groups.contains_key(&name)).unwrap_or(all);
     leader(&cluster, &all)?;
-    let wanted = args.id.map(u64::try_from).transpose().map_err(|_| Failure::usage("an id cannot be negative"))?;
-    if let Some(id) = wanted.filter(|id| led_by(&all, &name, *id).is_some()) {
+    let requested_id =
+        args.id.map(u64::try_from).transpose().map_err(|_| Failure::usage("an id cannot be negative"))?;
+    if let Some(id) = requested_id.filter(|id| led_by(&all, &name, *id).is_some()) {
         note!(cluster, "member {id} is the master of {name} already");
         return Ok(Plan::without_change(async { Ok(()) }));
     }
     let (id, (what, changes)) = match all.managed(&name) {
-        Some((group, report)) => choose(&cluster, group, report, wanted, &args)?,
-        None => (wanted, adoption(&all.overview.groups[&name], &args)?),
+        Some((group, report)) => choose(&cluster, group, report, requested_id, &args)?,
+        None => (requested_id, adoption(&all.overview.groups[&name], &args)?),
     };
     if let Some(((group, report), id)) = all.managed(&name).zip(id) {
         warn_of_other_users(&cluster, group, report, id).await;
@@ -155,7 +156,7 @@ fn choose(
     cluster: &Cluster,
     group: &Group,
     report: &GroupReport,
-    wanted: Option<u64>,
+    requested_id: Option<u64>,
     args: &PromoteArgs,
 ) -> Result<(Option<u64>, (String, Candidates))> {
     let name = &args.broker;
@@ -167,7 +168,7 @@ fn choose(
     let promises_less = |id: &u64| report.living[id].promises_less;
     let best =
         group.trusted().filter(is_ready).max_by_key(|id| (!promises_less(id), report.living[id].end, Reverse(*id)));
-    let refusal = match wanted {
+    let refusal = match requested_id {
         Some(id) if !group.members.contains_key(&id) => Some(format!("{name} has no member {id}")),
         Some(id) if !is_ready(&id) => Some(format!("member {id} of {name} is down, is starting, or is a learner")),
         None if ready.is_empty() => Some(format!("no slave of {name} is running")),
@@ -176,7 +177,7 @@ fn choose(
     if let Some(refusal) = refusal {
         return Err(Failure::refused(refusal).hint(list_hint(cluster)).into());
     }
-    let chosen = wanted.or(best);
+    let chosen = requested_id.or(best);
     let who = match chosen {
         Some(id) => format!("member {id} at {}", group.members[&id].address),
         None => "the running member with the newest log".to_owned(),
@@ -219,7 +220,7 @@ fn adoption(report: &GroupReport, args: &PromoteArgs) -> Result<(String, Candida
     Ok((what, Candidates::Applicants(report.applicants.iter().map(applicant).collect())))
 }
 
-pub async fn forget(cluster: Cluster, MemberArgs { id, of: args }: MemberArgs) -> Result<Plan<Vec<MemberLog>>> {
+pub async fn forget(cluster: Cluster, MemberArgs { id, group: args }: MemberArgs) -> Result<Plan<Vec<MemberLog>>> {
     let name = &args.broker;
     let all = after_leaving(&cluster, name, id).await?;
     leader(&cluster, &all)?;

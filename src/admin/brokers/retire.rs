@@ -9,7 +9,7 @@ use clap::Args;
 use super::closing;
 use super::controllers::{give_order, leader, no_controller};
 use super::replica_groups::{row, ReplicaGroup};
-use crate::admin::failure::is_passing;
+use crate::admin::failure::is_transient;
 use crate::admin::moving::named;
 use crate::admin::moving::remaining::{remaining, Patience, RemainingArgs, Since};
 use crate::admin::persist::ask_again;
@@ -102,7 +102,7 @@ pub async fn retire(cluster: Cluster, args: RetireArgs) -> Result<Plan<Vec<Repli
         let closes = closes && !cluster.env.canary(Canary::RetireChecksOnlyBefore);
         match check_and_order(&cluster, &args, closes, has_failover).await {
             // An order without a response may still take effect, so the group stays closed.
-            Err(error) if closes && (is_passing(&error) || closing::open(&cluster, &name).await.is_err()) => {
+            Err(error) if closes && (is_transient(&error) || closing::open(&cluster, &name).await.is_err()) => {
                 return Err(error.context(format!("the retirement is unfinished, and {name} may refuse all sends")));
             }
             outcome => outcome?,

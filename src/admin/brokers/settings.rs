@@ -52,12 +52,12 @@ const OWN_NAME_SERVER_KEY: &str = "maxRouteEntries";
 
 pub async fn show(cluster: Cluster, args: ShowSettings) -> Result<Vec<Setting>> {
     let word = args.broker.unwrap_or_default();
-    let wanted = args.key.unwrap_or_default().to_lowercase();
+    let key_filter = args.key.unwrap_or_default().to_lowercase();
     let nameservers = target::nameservers(&cluster, &word).await?;
-    let mut settings = if nameservers.is_empty() { of_broker(&cluster, &word, &wanted).await? } else { Vec::new() };
+    let mut settings = if nameservers.is_empty() { of_broker(&cluster, &word, &key_filter).await? } else { Vec::new() };
     for nameserver in &nameservers {
         let shown = cluster.admin.shown_settings(&nameserver.address, request::GET_NAMESRV_CONFIG).await?;
-        settings.extend(matching(Some(&nameserver.address), &shown.saved, &shown.in_effect, &wanted));
+        settings.extend(matching(Some(&nameserver.address), &shown.saved, &shown.in_effect, &key_filter));
     }
     for Setting { address, key, in_effect, .. } in &settings {
         if let Some(in_effect) = in_effect {
@@ -68,7 +68,7 @@ pub async fn show(cluster: Cluster, args: ShowSettings) -> Result<Vec<Setting>> 
     Ok(settings)
 }
 
-async fn of_broker(cluster: &Cluster, word: &str, wanted: &str) -> Result<Vec<Setting>> {
+async fn of_broker(cluster: &Cluster, word: &str, key_filter: &str) -> Result<Vec<Setting>> {
     let admin = &cluster.admin;
     let code = request::GET_BROKER_CONFIG;
     let brokers = cluster.admin.clusters().await?.broker_addr_table;
@@ -80,15 +80,15 @@ async fn of_broker(cluster: &Cluster, word: &str, wanted: &str) -> Result<Vec<Se
         None if is_address => admin.shown_settings(word, code).await?,
         None => admin.shown_settings(&master(cluster, word).await?.1, code).await?,
     };
-    Ok(matching(None, &shown.saved, &shown.in_effect, wanted))
+    Ok(matching(None, &shown.saved, &shown.in_effect, key_filter))
 }
 
-/// The saved pairs whose key contains `wanted`, sorted.
-fn matching(address: Option<&String>, saved: &str, in_effect: &str, wanted: &str) -> Vec<Setting> {
+/// The saved pairs whose key contains `key_filter`, sorted.
+fn matching(address: Option<&String>, saved: &str, in_effect: &str, key_filter: &str) -> Vec<Setting> {
     let in_effect = properties::parse(in_effect).collect_map();
     let mut pairs = Vec::from_iter(saved.lines().filter_map(|line| line.split_once('=')));
     let entries = entries_of(&pairs);
-    pairs.retain(|(key, _)| key.to_lowercase().contains(wanted));
+    pairs.retain(|(key, _)| key.to_lowercase().contains(key_filter));
     pairs.sort_unstable();
     let setting = |(key, value): (&str, &str)| {
         let entry = entries.iter().find(|entry| entry.key == key);
@@ -108,7 +108,7 @@ fn matching(address: Option<&String>, saved: &str, in_effect: &str, wanted: &str
 
 /// The reference's entries for the server that has listed these settings.
 fn entries_of(pairs: &[(&str, &str)]) -> Vec<Entry> {
-    let lists = |wanted: &str| pairs.iter().any(|(key, _)| *key == wanted);
+    let lists = |name: &str| pairs.iter().any(|(key, _)| *key == name);
     if lists(OWN_BROKER_KEY) {
         entries::of_broker()
     } else if lists(OWN_NAME_SERVER_KEY) {

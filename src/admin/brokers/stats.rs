@@ -64,7 +64,7 @@ fn stats_of(broker: &Broker, all: &[Broker], now: Millis) -> BrokerStats {
         broker: broker.name.clone(),
         id: broker.id,
         up_seconds: up_ms.map(|up| up / 1000),
-        up: up_ms.map_or(broker.silence().to_owned(), span),
+        up: up_ms.map_or(broker.unavailable_text().to_owned(), span),
         in_per_second: broker.number("putTps"),
         out_per_second: broker.number("getTransferredTps"),
         in_today: today("Put"),

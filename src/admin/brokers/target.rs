@@ -54,15 +54,15 @@ impl Target {
 pub(super) async fn nameservers(cluster: &Cluster, word: &str) -> Result<Vec<Target>> {
     let all = word == NAMESERVERS && !cluster.admin.all_clusters().await?.broker_addr_table.contains_key(word);
     let listed = cluster.admin.nameservers();
-    let meant = if all {
+    let selected = if all {
         cluster.admin.working_nameservers().await?
     } else {
         listed.iter().filter(|address| *address == word).cloned().collect()
     };
-    for address in listed.iter().filter(|address| all && !meant.contains(address)) {
+    for address in listed.iter().filter(|address| all && !selected.contains(address)) {
         note!(cluster, "warning: the NameServer {address} is down or cut off, and is left out; it keeps its settings");
     }
-    Ok(meant.into_iter().map(|address| Target { name: NAMESERVERS.to_owned(), id: None, address }).collect())
+    Ok(selected.into_iter().map(|address| Target { name: NAMESERVERS.to_owned(), id: None, address }).collect())
 }
 
 /// The process at an address, or the master of a broker name or of [`ALL`] brokers; at least one.
@@ -79,7 +79,7 @@ pub(super) async fn brokers(cluster: &Cluster, word: &str, with_slaves: bool) ->
     let registered = super::spelling::registered_address(cluster, word).await;
     let word = registered.as_deref().unwrap_or(word);
     let at_address = table.values().flat_map(members).find(|member| member.address == word);
-    let meant: Vec<&BrokerData> = match (table.get(word), at_address) {
+    let selected: Vec<&BrokerData> = match (table.get(word), at_address) {
         (Some(broker), _) => vec![broker],
         (None, Some(member)) if with_slaves && member.id == Some(0) => vec![&table[&member.name]],
         (None, Some(member)) => return Ok(vec![member]),
@@ -92,13 +92,13 @@ pub(super) async fn brokers(cluster: &Cluster, word: &str, with_slaves: bool) ->
         }
     };
     let targets: Vec<Target> =
-        meant.iter().copied().flat_map(members).filter(|member| with_slaves || member.id == Some(0)).collect();
+        selected.iter().copied().flat_map(members).filter(|member| with_slaves || member.id == Some(0)).collect();
     if targets.is_empty() {
-        let what = meant.first().map(|broker| format!("broker `{}` has no master", broker.broker_name));
+        let what = selected.first().map(|broker| format!("broker `{}` has no master", broker.broker_name));
         let failure = Failure::unreachable(what.unwrap_or_else(|| "no broker is registered".to_owned()));
         return Err(failure.hint(format!("{} shows the brokers", cluster.command("cluster health"))).into());
     }
-    for broker in meant.iter().filter(|broker| !broker.broker_addrs.contains_key(&0)) {
+    for broker in selected.iter().filter(|broker| !broker.broker_addrs.contains_key(&0)) {
         note!(cluster, "warning: {} has no master; repeat the command when it has one", broker.broker_name);
     }
     Ok(targets)

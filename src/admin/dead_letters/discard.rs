@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::marks::{Marker, State};
-use super::{choose, Selection, KEPT};
+use super::{choose, Selection, DEFAULT_STATES};
 use crate::admin::messages::bodies::BodyArg;
 use crate::admin::messages::records::Message;
 use crate::admin::text::{count, option, words};
@@ -16,7 +16,7 @@ use crate::admin::{note, record, Cluster, Plan};
 #[derive(Debug, Args)]
 pub struct DiscardArgs {
     #[command(flatten)]
-    of: Selection,
+    selection: Selection,
     /// Only letters in this state (default: the open and the redriven ones)
     #[arg(long, value_parser = ["open", "redriven"])]
     state: Option<String>,
@@ -33,17 +33,19 @@ record! {
 }
 
 pub async fn discard(cluster: Cluster, args: DiscardArgs) -> Result<Plan<Vec<Message>, Discarded>> {
-    let letters = args.of.open_all(&cluster).await?;
-    let states: Vec<_> =
-        KEPT.into_iter().filter(|state| args.state.as_deref().is_none_or(|only| only == state.name())).collect();
+    let letters = args.selection.open_all(&cluster).await?;
+    let states: Vec<_> = DEFAULT_STATES
+        .into_iter()
+        .filter(|state| args.state.as_deref().is_none_or(|only| only == state.name()))
+        .collect();
     let (found, listed) =
         choose(&cluster, &letters, &states, (args.max.map_or(usize::MAX, NonZeroUsize::get), args.body)).await?;
-    let subject = args.of.subject("discard");
+    let subject = args.selection.subject("discard");
     if found == 0 {
         note!(cluster, "there is nothing to discard");
         return Ok(cluster.nothing_to_do(subject, Discarded { discarded: 0 }).await);
     }
-    let group = args.of.group;
+    let group = args.selection.group;
     let options = [letters.filter.as_options(cluster.now()), option("state", &args.state), option("max", &args.max)];
     let note = Note { subject, line: words!("dlq discard {}", group) + &options.concat(), steps: found };
     Ok(Plan::new(format!("discard {} of group {group}", count(found as i64, "dead letter")), listed, async move {

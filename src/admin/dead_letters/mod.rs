@@ -25,7 +25,7 @@ use crate::client::Error;
 use crate::proto::message::names::dlq_topic;
 
 /// The states that are listed unless `--state` is given.
-const KEPT: [State; 2] = [State::Open, State::Redriven];
+const DEFAULT_STATES: [State; 2] = [State::Open, State::Redriven];
 
 /// Which dead letters.
 #[derive(Debug, Args)]
@@ -102,7 +102,7 @@ impl Selection {
 
 impl ListedLetters {
     fn states(&self) -> &[State] {
-        self.state.as_ref().map_or(&KEPT[..], std::slice::from_ref)
+        self.state.as_ref().map_or(&DEFAULT_STATES[..], std::slice::from_ref)
     }
 }
 

@@ -24,7 +24,7 @@ const MARK_EVERY: Duration = Duration::from_millis(200);
 #[derive(Debug, Args)]
 pub struct RedriveArgs {
     #[command(flatten)]
-    of: Selection,
+    selection: Selection,
     /// Include messages that were already redriven
     #[arg(long)]
     again: bool,
@@ -54,12 +54,12 @@ record! {
 
 /// Plans a redrive. Applying the plan returns `None` if there was nothing to redrive.
 pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<Plan<Vec<Message>, Option<Partial<Redriven>>>> {
-    let letters = args.of.open_all(&cluster).await?;
+    let letters = args.selection.open_all(&cluster).await?;
     if let Some(topic) = &args.to_topic {
         cluster.route(topic).await?;
     } else if args.is_for_group() {
-        groups::settings(&cluster, &args.of.group).await?;
-        refuse_orderly(&cluster, &args.of.group).await?;
+        groups::settings(&cluster, &args.selection.group).await?;
+        refuse_orderly(&cluster, &args.selection.group).await?;
     }
     let max = args.max.map_or(usize::MAX, NonZeroUsize::get);
     let (found, listed) = choose(&cluster, &letters, args.states(), (max, args.body)).await?;
@@ -68,15 +68,15 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<Plan<Vec<Mes
         if args.states() == [State::Open] && letters.queues.iter().any(|queue| queue.count(State::Redriven) > 0) {
             note!(cluster, "hint: `--again` includes messages that were already redriven");
         }
-        return Ok(cluster.nothing_to_do(args.of.subject("redrive"), None).await);
+        return Ok(cluster.nothing_to_do(args.selection.subject("redrive"), None).await);
     }
     let to = match &args.to_topic {
         Some(topic) => format!("topic {topic}"),
         None if args.to_own_topic => "their own topics".to_owned(),
-        None => format!("group {}", args.of.group),
+        None => format!("group {}", args.selection.group),
     };
     if args.is_for_group() {
-        groups::limit::mention_rate(&cluster, &args.of.group, found as i64).await;
+        groups::limit::mention_rate(&cluster, &args.selection.group, found as i64).await;
     }
     let mut origins = Origins::default();
     for letter in &listed {
@@ -137,8 +137,8 @@ impl RedriveArgs {
             flag("to-own-topic", self.to_own_topic),
             option("max", &self.max),
         ];
-        let line = words!("dlq redrive {}", self.of.group) + &options.concat();
-        Note { subject: self.of.subject("redrive"), line, steps: found }
+        let line = words!("dlq redrive {}", self.selection.group) + &options.concat();
+        Note { subject: self.selection.subject("redrive"), line, steps: found }
     }
 
     fn states(&self) -> &'static [State] {
@@ -163,12 +163,12 @@ struct Redrive {
 impl Redrive {
     async fn apply(self) -> Result<Option<Partial<Redriven>>> {
         let Redrive { cluster, args, letters, found, to, mut origins } = self;
-        let mut marker = Marker::new(&cluster, &args.of.group, State::Redriven);
+        let mut marker = Marker::new(&cluster, &args.selection.group, State::Redriven);
         for dead in letters.queues.iter().filter(|dead| dead.offsets(args.states()).next().is_some()) {
             // Without the marks, each try would send the same letters again.
             marker.probe(&dead.queue).await.context("nothing was sent, because the progress could not be saved")?;
         }
-        let mut sender = Redelivery::start(&cluster, &args.of.group)?;
+        let mut sender = Redelivery::start(&cluster, &args.selection.group)?;
         let mut sent = 0;
         let mut left = 0;
         let mut marked = cluster.env.clock.monotonic();
@@ -207,7 +207,8 @@ impl Redrive {
             anyhow::ensure!(left == 0, "{done}, and skipped {left} whose body cannot be decompressed");
             cluster.closing_note(done);
             if args.is_for_group() {
-                cluster.closing_hint("see whether they are consumed with", &words!("group lag {}", args.of.group));
+                cluster
+                    .closing_hint("see whether they are consumed with", &words!("group lag {}", args.selection.group));
             }
             Ok(())
         });

@@ -123,13 +123,13 @@ impl Change {
         let mut differing = Vec::new();
         for (name, new) in wants {
             let old = has.get(name);
-            let wanted = E::of(name, new);
+            let desired = E::of(name, new);
             let present = old.map(|old| E::of(name, old));
-            if present.as_ref() == Some(&wanted) {
+            if present.as_ref() == Some(&desired) {
                 continue;
             }
             let before = present.map_or_else(|| defaults.clone(), |it| it.fields());
-            let after = wanted.fields();
+            let after = desired.fields();
             let keys: BTreeSet<_> =
                 before.keys().chain(after.keys()).filter(|key| before.get(*key) != after.get(*key)).collect();
             if keys.is_empty() && old.is_some() {

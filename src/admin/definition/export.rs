@@ -7,7 +7,7 @@ use clap::Args;
 use serde::Serialize;
 
 use super::file::written;
-use super::inventory::{is_applications, users_of, Inventory};
+use super::inventory::{is_application_topic, users_of, Inventory};
 use crate::admin::brokers::import::Kind;
 use crate::admin::text::data_line;
 use crate::admin::{note, Cluster, Failure, Needs};
@@ -51,7 +51,7 @@ pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
     let each = || all.iter().map(|(_, has)| has);
     let text = match args.kind {
         Some(Kind::Topics) => {
-            agreed("topic", each().flat_map(|has| &has.topics).filter(|(name, _)| is_applications(name)))
+            agreed("topic", each().flat_map(|has| &has.topics).filter(|(name, _)| is_application_topic(name)))
         }
         Some(Kind::Groups) => {
             agreed("group", each().flat_map(|has| &has.groups).map(|(name, group)| (name, &group.config)))

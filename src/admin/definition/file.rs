@@ -11,7 +11,7 @@ use serde_saphyr::Spanned;
 
 use super::checks::Key;
 use super::entries::{Entry, GroupEntry, TopicEntry};
-use super::inventory::{is_applications, is_proxys, Inventory};
+use super::inventory::{is_application_topic, is_proxy_internal, Inventory};
 use super::user_entry::UserEntry;
 use crate::admin::Failure;
 use crate::config::encoding::Encoding;
@@ -126,7 +126,7 @@ impl Definition {
         check(&all.topics)?;
         check(&all.groups)?;
         check(&all.users)?;
-        all.refuse_topics(|name| is_system_topic(name) || !is_applications(name))?;
+        all.refuse_topics(|name| is_system_topic(name) || !is_application_topic(name))?;
         Ok(all)
     }
 
@@ -155,23 +155,23 @@ impl Definition {
 
     /// The broker names in the `brokers` keys of all entries.
     pub(super) fn brokers(&self) -> BTreeSet<&String> {
-        fn of<E: Entry>(list: &List<E>) -> impl Iterator<Item = &String> {
+        fn brokers_in<E: Entry>(list: &List<E>) -> impl Iterator<Item = &String> {
             list.iter().flatten().flat_map(|listed| listed.entry.brokers())
         }
-        of(&self.topics).chain(of(&self.groups)).chain(of(&self.users)).collect()
+        brokers_in(&self.topics).chain(brokers_in(&self.groups)).chain(brokers_in(&self.users)).collect()
     }
 
     /// The desired topics, consumer groups and users of one broker.
-    pub(super) fn wanted_at(&self, broker: &str, has: &Inventory, prunes: Pruning<'_>) -> Result<Inventory> {
+    pub(super) fn desired_at(&self, broker: &str, has: &Inventory, prunes: Pruning<'_>) -> Result<Inventory> {
         let mut wants = Inventory {
-            topics: wanted(&self.topics, broker, &has.topics, prunes)?,
-            groups: wanted(&self.groups, broker, &has.groups, prunes)?,
-            users: wanted(&self.users, broker, &has.users, prunes)?,
+            topics: desired_entries(&self.topics, broker, &has.topics, prunes)?,
+            groups: desired_entries(&self.groups, broker, &has.groups, prunes)?,
+            users: desired_entries(&self.users, broker, &has.users, prunes)?,
             ..Inventory::default()
         };
         // Exports of older releases have these.
-        wants.topics.retain(|topic, _| !has.system_topics.contains(topic) && !is_proxys(topic));
-        wants.groups.retain(|group, _| !is_proxys(group));
+        wants.topics.retain(|topic, _| !has.system_topics.contains(topic) && !is_proxy_internal(topic));
+        wants.groups.retain(|group, _| !is_proxy_internal(group));
         Ok(wants)
     }
 
@@ -183,37 +183,41 @@ impl Definition {
 
     /// The topics and groups that a broker has, although their entries are for other brokers.
     pub(super) fn excluded_at(&self, has: &Inventory, wants: &Inventory) -> Vec<String> {
-        fn of<E: Entry, T>(list: &List<E>, has: &BTreeMap<String, T>, wants: &BTreeMap<String, T>) -> BTreeSet<String> {
+        fn excluded<E: Entry, T>(
+            list: &List<E>,
+            has: &BTreeMap<String, T>,
+            wants: &BTreeMap<String, T>,
+        ) -> BTreeSet<String> {
             let names = list.iter().flatten().map(|listed| listed.entry.name());
             names
                 .filter(|name| has.contains_key(*name) && !wants.contains_key(*name))
                 .map(|name| format!("{} {name}", E::NOUN))
                 .collect()
         }
-        of(&self.topics, &has.topics, &wants.topics)
+        excluded(&self.topics, &has.topics, &wants.topics)
             .into_iter()
-            .chain(of(&self.groups, &has.groups, &wants.groups))
+            .chain(excluded(&self.groups, &has.groups, &wants.groups))
             .collect()
     }
 }
 
-fn wanted<E: Entry>(
+fn desired_entries<E: Entry>(
     list: &List<E>,
     broker: &str,
     has: &BTreeMap<String, E::Stored>,
     prunes: Pruning<'_>,
 ) -> Result<BTreeMap<String, E::Stored>, Failure> {
-    let mut wanted = BTreeMap::new();
+    let mut desired = BTreeMap::new();
     for listed @ Listed { entry, .. } in list.iter().flatten() {
         if entry.brokers().is_empty() || entry.brokers().iter().any(|name| name == broker) {
             let stored = entry.applied_to(
                 has.get(entry.name()),
                 prunes.covers(entry.name()) || prunes.rights && entry.lists_rights(),
             );
-            wanted.insert(entry.name().to_owned(), stored.map_err(|error| listed.mistake(&error))?);
+            desired.insert(entry.name().to_owned(), stored.map_err(|error| listed.mistake(&error))?);
         }
     }
-    Ok(wanted)
+    Ok(desired)
 }
 
 fn check<E: Entry>(list: &List<E>) -> Result<(), Failure> {
@@ -246,7 +250,7 @@ impl<E: Entry> Listed<E> {
 
 /// Builds the definition that describes these brokers. A name on which they differ gets one entry for each variant.
 pub fn written(all: &[(&str, &Inventory)]) -> Value {
-    let mut topics = section::<TopicEntry>(all, |has| &has.topics, is_applications);
+    let mut topics = section::<TopicEntry>(all, |has| &has.topics, is_application_topic);
     for entry in &mut topics {
         let list = entry["name"].as_str().and_then(|topic| unusual_list(all, topic));
         entry.extend(list.map(|list| ("keyQueues".to_owned(), json!(list))));

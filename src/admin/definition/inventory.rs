@@ -56,13 +56,13 @@ pub struct User {
 }
 
 /// Whether a topic of an inventory is neither a retry topic nor a dead-letter topic.
-pub fn is_applications(topic: &str) -> bool {
+pub fn is_application_topic(topic: &str) -> bool {
     !is_retry_topic(topic) && !is_dlq_topic(topic)
 }
 
 /// Whether this is the topic through which Apache's proxies share their clients' heartbeats, or the group that reads
 /// it.
-pub fn is_proxys(name: &str) -> bool {
+pub fn is_proxy_internal(name: &str) -> bool {
     name.strip_prefix("CID_").unwrap_or(name) == "DefaultHeartBeatSyncerTopic"
 }
 
@@ -74,7 +74,9 @@ impl Inventory {
         let mut topics = of_broker(name, admin.topics_on(broker).await)?;
         let all_topics = topics.len();
         let system_topics = of_broker(name, admin.system_topics_on(broker).await)?;
-        topics.retain(|topic, _| kinds.kind(topic) != "system" && !system_topics.contains(topic) && !is_proxys(topic));
+        topics.retain(|topic, _| {
+            kinds.kind(topic) != "system" && !system_topics.contains(topic) && !is_proxy_internal(topic)
+        });
         for topic in topics.values_mut() {
             topic.attributes.remove(ATTRIBUTE_CREATOR);
         }
@@ -89,8 +91,10 @@ impl Inventory {
             })
             .collect_map();
         let mut table = of_broker(name, admin.read_with(broker, |address| admin.group_table(address)).await)?;
-        let groups =
-            table.subscription_group_table.into_iter().filter(|(name, _)| !is_system_group(name) && !is_proxys(name));
+        let groups = table
+            .subscription_group_table
+            .into_iter()
+            .filter(|(name, _)| !is_system_group(name) && !is_proxy_internal(name));
         let groups = groups.map(|(name, config)| {
             let bits = table.forbidden_table.remove(&name).unwrap_or_default();
             let forbidden =
@@ -120,7 +124,7 @@ impl Inventory {
     }
 
     pub fn application_topics(&self) -> impl Iterator<Item = &TopicConfig> {
-        self.topics.values().filter(|topic| is_applications(&topic.topic_name))
+        self.topics.values().filter(|topic| is_application_topic(&topic.topic_name))
     }
 }
 

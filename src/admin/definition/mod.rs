@@ -32,7 +32,7 @@ use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::each_broker::only_master;
 use crate::admin::moving::{named, pause};
 use crate::admin::text::count;
-use crate::admin::topics::keys::{KeyPlan, OrderedArgs, Wanted};
+use crate::admin::topics::keys::{DesiredTopic, KeyPlan, OrderedArgs};
 use crate::admin::topics::removal::put_checked;
 use crate::admin::topics::routes::unrouted;
 use crate::admin::topics::shrink::{warn_of_hidden_messages, warn_of_unread_queues, Backlog};
@@ -165,15 +165,15 @@ async fn plan(
             has.users = cluster.read_master(&broker, read).await?;
         }
         let name = &broker.broker_name;
-        let mut wants = definition.wanted_at(name, &has, prunes)?;
+        let mut wants = definition.desired_at(name, &has, prunes)?;
         if prunes.prefixes.is_empty() {
-            let pruned = definition.wanted_at(name, &has, Pruning { prefixes: &every_name, rights: true })?;
+            let pruned = definition.desired_at(name, &has, Pruning { prefixes: &every_name, rights: true })?;
             has_extras |= !Change::of(name, &wants, &pruned).rows.is_empty();
         }
         if definition.users.is_some() {
             surplus.extend(prune::surplus_rights(
                 &wants,
-                &definition.wanted_at(name, &has, Pruning { rights: true, ..prunes })?,
+                &definition.desired_at(name, &has, Pruning { rights: true, ..prunes })?,
             ));
         }
         keep_backlogs(&cluster, name, &has, &mut wants).await?;
@@ -181,7 +181,7 @@ async fn plan(
         for topic in &change.topics {
             warn_of_unread_queues(&cluster, name, topic);
         }
-        note_keys(&mut ordered, name, &has, &wants);
+        add_desired_topics(&mut ordered, name, &has, &wants);
         let excluded = named(definition.excluded_at(&has, &wants));
         if !excluded.is_empty() {
             note!(cluster, "warning: {name} has what the file lists only for other brokers, and keeps it: {excluded}");
@@ -311,12 +311,17 @@ fn refuse_lockout(cluster: &Cluster, masters: &[Master]) -> Result<(), Failure> 
 }
 
 /// Adds one broker's desired topics to `all`, from which the key queues are planned.
-pub(super) fn note_keys(all: &mut BTreeMap<String, Wanted>, broker: &str, has: &Inventory, wants: &Inventory) {
+pub(super) fn add_desired_topics(
+    all: &mut BTreeMap<String, DesiredTopic>,
+    broker: &str,
+    has: &Inventory,
+    wants: &Inventory,
+) {
     for (name, topic) in &wants.topics {
         let old = has.topics.get(name);
-        let wanted = all.entry(name.clone()).or_default();
-        wanted.add(broker, old, topic);
-        wanted.stores_at_nameservers |= topic.order && old.is_none_or(|old| !old.order);
+        let desired = all.entry(name.clone()).or_default();
+        desired.add(broker, old, topic);
+        desired.stores_at_nameservers |= topic.order && old.is_none_or(|old| !old.order);
     }
 }
 
@@ -325,13 +330,13 @@ async fn plan_keys(
     cluster: &Cluster,
     definition: &Definition,
     masters: &[Master],
-    mut wanted: BTreeMap<String, Wanted>,
+    mut desired: BTreeMap<String, DesiredTopic>,
     args: &OrderedArgs,
 ) -> Result<KeyPlan> {
     for (topic, list) in definition.key_queues() {
-        let Some(wanted) = wanted.get_mut(topic) else { continue };
+        let Some(desired) = desired.get_mut(topic) else { continue };
         let lacks = |(broker, queues): &(&String, &i32)| {
-            wanted.queues.get(*broker).map_or(!cluster.is_narrowed(), |has| has < queues)
+            desired.queues.get(*broker).map_or(!cluster.is_narrowed(), |has| has < queues)
         };
         if let Some((broker, queues)) = list.iter().find(lacks) {
             return Err(Failure::usage(format!(
@@ -339,20 +344,20 @@ async fn plan_keys(
             ))
             .into());
         }
-        wanted.list = Some(list);
+        desired.list = Some(list);
     }
     let changed: BTreeSet<&String> =
         masters.iter().flat_map(|master| &master.change.topics).map(|it| &it.topic_name).collect();
-    wanted.retain(|topic, it| changed.contains(topic) || it.list.is_some() || args.ordered.is_some());
+    desired.retain(|topic, it| changed.contains(topic) || it.list.is_some() || args.ordered.is_some());
     // An interrupted run has created such a topic at some brokers, and has not stored its key queues. It still counts as new.
-    for (topic, it) in wanted.iter_mut().filter(|(_, it)| it.was_ordered && it.is_ordered && args.ordered.is_none()) {
+    for (topic, it) in desired.iter_mut().filter(|(_, it)| it.was_ordered && it.is_ordered && args.ordered.is_none()) {
         let holders = masters.iter().filter(|master| master.has.topics.contains_key(topic)).count();
         let is_listed = masters.iter().any(|master| master.has.key_queues.contains_key(topic));
         if holders < it.queues.len() && !is_listed && spreads_keys(cluster, topic).await {
             it.was_ordered = false;
         }
     }
-    KeyPlan::of(cluster, wanted, args).await
+    KeyPlan::of(cluster, desired, args).await
 }
 
 /// Drops the key queues of topics that cease to be ordered. This must precede the topic updates, because brokers mark a

@@ -9,7 +9,7 @@ use futures::future::try_join_all;
 use super::change::Difference;
 use super::entries::Entry;
 use super::file::{Definition, List};
-use super::inventory::{is_applications, Inventory};
+use super::inventory::{is_application_topic, Inventory};
 use super::Master;
 use crate::access::User;
 use crate::admin::each_broker::REQUESTS_AT_ONCE;
@@ -71,7 +71,7 @@ pub(super) fn unnamed(definition: &Definition, master: &Master) -> Vec<Differenc
     }
     let has = &master.has;
     let broker = &master.broker.broker_name;
-    let topics = rows(&definition.topics, has.topics.keys().filter(|topic| is_applications(topic)), broker);
+    let topics = rows(&definition.topics, has.topics.keys().filter(|topic| is_application_topic(topic)), broker);
     [topics, rows(&definition.groups, has.groups.keys(), broker), rows(&definition.users, has.users.keys(), broker)]
         .concat()
 }
@@ -147,14 +147,14 @@ async fn add_affected(cluster: &Cluster, master: &Master, row: &mut Difference) 
 }
 
 pub(super) async fn delete(cluster: &Cluster, rows: &[Difference]) -> Result<()> {
-    let mut doomed = BTreeMap::<&str, BTreeSet<String>>::new();
+    let mut names_by_kind = BTreeMap::<&str, BTreeSet<String>>::new();
     for row in rows {
-        doomed.entry(row.kind).or_default().insert(row.name.clone());
+        names_by_kind.entry(row.kind).or_default().insert(row.name.clone());
     }
-    let total: u64 = doomed.values().map(|names| names.len() as u64).sum();
+    let total: u64 = names_by_kind.values().map(|names| names.len() as u64).sum();
     let mut progress = cluster.progress("deleting", total);
     let mut done = 0;
-    for (kind, names) in doomed {
+    for (kind, names) in names_by_kind {
         // Delete in parts that fit the limit of pending changes, so that a replica group that fails meanwhile can catch
         // up.
         for part in Vec::from_iter(names).chunks(PENDING_CHANGES_MAX) {

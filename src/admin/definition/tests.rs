@@ -35,7 +35,7 @@ users:
 fn applied(text: impl AsRef<[u8]>, has: &Inventory, prunes: bool) -> Result<Inventory, String> {
     let prefixes = prunes.then(String::new);
     let wants = Definition::parse("f", text.as_ref())
-        .and_then(|it| it.wanted_at("a", has, Pruning { prefixes: prefixes.as_slice(), rights: false }))
+        .and_then(|it| it.desired_at("a", has, Pruning { prefixes: prefixes.as_slice(), rights: false }))
         .map_err(|error| error.to_string())?;
     Change::of("a", has, &wants).checked().map(|_| wants).map_err(|error| error.to_string())
 }

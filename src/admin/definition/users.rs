@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::{ensure, Context, Result};
 
 use super::inventory::{users_of, User};
-use crate::admin::failure::is_passing;
+use crate::admin::failure::is_transient;
 use crate::admin::moving::named;
 use crate::admin::rights::change::save;
 use crate::admin::text::words;
@@ -89,24 +89,24 @@ impl Secrets {
             .into())
     }
 
-    /// Creates or updates the `wanted` users at one master.
+    /// Creates or updates the `desired` users at one master.
     pub async fn put_users(
         &mut self,
         cluster: &Cluster,
         at: (&BrokerData, &str),
-        wanted: &BTreeMap<String, User>,
+        desired: &BTreeMap<String, User>,
     ) -> Result<()> {
-        if wanted.is_empty() {
+        if desired.is_empty() {
             return Ok(());
         }
         let (broker, master) = at;
         let at_first = users_of(cluster, broker).await?;
-        self.create(cluster, at, wanted.iter().filter(|(name, _)| !at_first.contains_key(*name)).collect()).await?;
+        self.create(cluster, at, desired.iter().filter(|(name, _)| !at_first.contains_key(*name)).collect()).await?;
         let present = users_of(cluster, broker).await?;
-        let mut wanted = Vec::from_iter(wanted);
+        let mut desired = Vec::from_iter(desired);
         // A super user is demoted only once its successor exists.
-        wanted.sort_by_key(|(_, user)| !(user.is_super && user.enabled));
-        for (name, new) in wanted {
+        desired.sort_by_key(|(_, user)| !(user.is_super && user.enabled));
+        for (name, new) in desired {
             let old =
                 present.get(name).with_context(|| format!("{} has not created user `{name}`", broker.broker_name))?;
             if old.policy != new.policy {
@@ -167,7 +167,7 @@ impl Secrets {
             let body = to_vec(&UserCopy { from: from.clone(), users });
             cluster.admin.change_with(master, own_request::COPY_USERS, body).await.map_err(|error| {
                 let error = anyhow::Error::from(error);
-                if is_passing(&error) {
+                if is_transient(&error) {
                     return error;
                 }
                 let failure = Failure::refused(format!(

@@ -215,10 +215,10 @@ pub async fn create(cluster: Cluster, mut args: CreateGroup) -> Result<()> {
 /// or have the defaults that a consumer's first request gives it.
 async fn refuse_existing(cluster: &Cluster, args: &CreateGroup) -> Result<()> {
     let present = configs(cluster, &args.group).await?;
-    let wanted = args.config(&BTreeMap::new());
+    let desired = args.config(&BTreeMap::new());
     let automatic = SubscriptionGroupConfig::new(&args.group);
-    let done = BTreeSet::from_iter(present.iter().filter(|(_, it)| **it == wanted).map(|(broker, _)| broker.clone()));
-    let is_begun = !done.is_empty() && present.values().all(|it| *it == wanted || *it == automatic);
+    let done = BTreeSet::from_iter(present.iter().filter(|(_, it)| **it == desired).map(|(broker, _)| broker.clone()));
+    let is_begun = !done.is_empty() && present.values().all(|it| *it == desired || *it == automatic);
     if present.is_empty() || is_begun && cluster.lacking(&done).await.is_some() {
         return Ok(());
     }

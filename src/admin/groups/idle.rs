@@ -8,7 +8,7 @@ use futures::{stream, StreamExt, TryStreamExt};
 use super::own_topics;
 use super::remove::{self, DeletionScope};
 use super::retries::{despite, Retries};
-use super::undo::name_line;
+use super::undo::label_requests;
 use crate::admin::record::record;
 use crate::admin::text::{count, duration_of, span};
 use crate::admin::{note, topics, Cluster, Failure, Plan};
@@ -116,7 +116,7 @@ async fn delete_batch(cluster: &Cluster, groups: &[String], args: &DeleteIdle) -
 
 pub async fn delete(mut cluster: Cluster, args: DeleteIdle) -> Result<Plan<Vec<IdleGroup>>> {
     let DeleteIdle { idle_ms, scope: DeletionScope { keep_offsets, with_topics } } = args;
-    name_line(&mut cluster, &args);
+    label_requests(&mut cluster, &args);
     let planned = idle_groups(&cluster, idle_ms, &NameRange::ALL).await?;
     let idle = span(idle_ms);
     if planned.is_empty() {

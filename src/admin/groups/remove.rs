@@ -7,7 +7,7 @@ use super::change::refuse_system_group;
 use super::lag::{lag_of, QueueLag};
 use super::reset::offsets_subject;
 use super::retries::{despite, Retries};
-use super::undo::name_line;
+use super::undo::label_requests;
 use super::{require_known, settings};
 use crate::admin::each_broker::of_broker;
 use crate::admin::failure::{self, Kind};
@@ -115,7 +115,7 @@ pub(in crate::admin) async fn delete_everywhere(
 }
 
 pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<QueueLag>>> {
-    name_line(&mut cluster, &args);
+    label_requests(&mut cluster, &args);
     refuse_system_group(&args.group)?;
     let (changes, retries) = match settings(&cluster, &args.group).await {
         Ok(_) => lag_of(&cluster, &args.group, None).await.map(|lag| (lag.queues, despite(lag.retries_delayed)))?,
@@ -166,7 +166,7 @@ pub struct ForgetTopic {
 }
 
 pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<QueueLag>>> {
-    name_line(&mut cluster, &args);
+    label_requests(&mut cluster, &args);
     let ForgetTopic { group, topic } = args;
     refuse_system_group(&group)?;
     let brokers = Vec::from_iter(cluster.every_master().await?.into_iter().map(|(broker, _)| broker));

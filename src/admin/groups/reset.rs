@@ -8,7 +8,7 @@ use clap::Args;
 use super::limit::mention_rate;
 use super::retries::{waiting, Retries};
 use super::settings;
-use super::undo::{last_move, name_line};
+use super::undo::{label_requests, last_move};
 use crate::admin::failure::{self, Kind};
 use crate::admin::messages::place::{From, Place};
 use crate::admin::messages::range::{ends, named, require_all_queues, Range};
@@ -77,10 +77,10 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
     settings(&cluster, &args.group).await.map_err(|error| hint_at_creation(&cluster, &args.group, error))?;
     let brokers = cluster.route(&args.topic).await?.broker_datas;
     let mut queues = cluster.admin.queues(&args.topic).await?;
-    if let Some(wanted) = &args.queue {
-        queues = named(&cluster, &args.topic, queues, wanted)?;
+    if let Some(queue_name) = &args.queue {
+        queues = named(&cluster, &args.topic, queues, queue_name)?;
     }
-    let wholes = ends(&cluster, queues).await?;
+    let full_ranges = ends(&cluster, queues).await?;
     let is_broadcasting = broadcasts(&cluster, &brokers, &args.group, &args.topic).await?;
     if is_broadcasting && (args.to.is_none() || args.rewind_only) {
         let failure = Failure::refused(unknown_positions(&args.group));
@@ -88,7 +88,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         return Err(failure.hint(format!("{reset} moves all members to one place")).into());
     }
     Retries::at(&cluster, &brokers, &args.group).await.warn_beside(&cluster, &args.group, &args.topic);
-    let Some(to) = &args.to else { return undo(cluster, args, wholes).await };
+    let Some(to) = &args.to else { return undo(cluster, args, full_ranges).await };
     if is_broadcasting {
         note!(
             cluster,
@@ -96,8 +96,8 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
             unknown_positions(&args.group)
         );
     }
-    name_line(&mut cluster, &args);
-    let place = to.start(&cluster, &wholes)?;
+    label_requests(&mut cluster, &args);
+    let place = to.start(&cluster, &full_ranges)?;
     if !args.rewind_only {
         to.refuse_future(&cluster)?;
     }
@@ -108,7 +108,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         Place::Time(time) => Some(ResetTo::Time(time)),
         Place::Offset(_) => None,
     };
-    if wholes.is_empty() && of_topic.is_none() {
+    if full_ranges.is_empty() && of_topic.is_none() {
         let failure = Failure::refused(format!("topic `{}` has no readable queue", args.topic));
         return Err(failure.hint(cluster.command(&words!("topic show {}", args.topic)) + " shows why").into());
     }
@@ -116,20 +116,20 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
     let mut targets = Vec::new();
     let mut repeated = 0;
     let mut skipped = 0;
-    let offsets = place.offsets_in(&cluster, &wholes).await?;
-    for (whole, then) in wholes.into_iter().zip(offsets) {
-        let now = if is_broadcasting { None } else { cluster.admin.position(&args.group, &whole.queue).await? };
+    let offsets = place.offsets_in(&cluster, &full_ranges).await?;
+    for (full_range, then) in full_ranges.into_iter().zip(offsets) {
+        let now = if is_broadcasting { None } else { cluster.admin.position(&args.group, &full_range.queue).await? };
         if args.rewind_only && now.is_none_or(|now| then >= now) {
             continue;
         }
         // Messages that have expired are neither repeated nor skipped.
-        let again = now.map_or(0, |now| now.clamp(whole.from, whole.to) - then);
+        let again = now.map_or(0, |now| now.clamp(full_range.from, full_range.to) - then);
         repeated += again.max(0);
         skipped += (-again).max(0);
-        let broker = whole.queue.broker_name.clone();
-        let queue = whole.queue.queue_id;
-        changes.push(QueueReset { broker, queue, begin: whole.from, end: whole.to, now, then, again });
-        targets.push((whole.queue, then));
+        let broker = full_range.queue.broker_name.clone();
+        let queue = full_range.queue.queue_id;
+        changes.push(QueueReset { broker, queue, begin: full_range.from, end: full_range.to, now, then, again });
+        targets.push((full_range.queue, then));
     }
     if args.rewind_only && targets.is_empty() {
         note!(cluster, "nothing was changed: group {} is not past that position in any queue", args.group);
@@ -247,25 +247,25 @@ async fn reset_queues(cluster: &Cluster, group: &str, targets: &[(MessageQueue, 
 async fn undo(
     mut cluster: Cluster,
     args: ResetArgs,
-    wholes: Vec<Range>,
+    full_ranges: Vec<Range>,
 ) -> Result<Plan<Vec<QueueReset>, Vec<QueueReset>>> {
     let ResetArgs { group, topic, .. } = args;
     let subject = offsets_subject(&group, Some(&topic));
-    let last = last_move(&cluster, &group, &topic, &wholes).await?;
+    let last = last_move(&cluster, &group, &topic, &full_ranges).await?;
     // The repeat of an undo that was interrupted after its last step must not undo the undo.
     let stored = cluster.stored_note(&subject).await;
     if last.undo_name.is_some() && stored.is_some_and(|stored| stored.recorded_as == last.undo_name) {
         return Ok(cluster.nothing_to_do(subject, Vec::new()).await);
     }
     let line = words!("group reset {} {} --undo", group, topic);
-    cluster.admin = cluster.admin.for_line(last.undo_line());
+    cluster.admin = cluster.admin.for_line(last.undo_label());
     let has_moved = |broker: &&String| last.before.keys().any(|(moved, _)| moved == *broker);
-    for broker in BTreeSet::from_iter(wholes.iter().map(|it| &it.queue.broker_name).filter(|it| !has_moved(it))) {
+    for broker in BTreeSet::from_iter(full_ranges.iter().map(|it| &it.queue.broker_name).filter(|it| !has_moved(it))) {
         note!(cluster, "note: {broker} has no recorded move to undo");
     }
     let mut changes = Vec::new();
     let mut targets = Vec::new();
-    for Range { queue, from: begin, to: end } in wholes {
+    for Range { queue, from: begin, to: end } in full_ranges {
         let Some(before) = last.before.get(&(queue.broker_name.clone(), queue.queue_id)) else { continue };
         let Some(before) = *before else {
             note!(
@@ -336,7 +336,7 @@ record! {
 }
 
 pub async fn clone(mut cluster: Cluster, args: CloneArgs) -> Result<Plan<Vec<CopiedOffset>>> {
-    name_line(&mut cluster, &args);
+    label_requests(&mut cluster, &args);
     let brokers = cluster.every_group(Needs::Master).await?;
     if settings(&cluster, &args.from).await?.is_some_and(|config| LiteGroup::of(&config).is_some()) {
         return Err(Failure::refused(format!("`{}` is a lite group, whose offsets cannot be cloned", args.from)).into());

@@ -113,12 +113,12 @@ impl SkipArgs {
         let named_broker = self.queue.as_ref().and_then(|name| Some(name.rsplit_once('/')?.0));
         silent.retain(|broker| named_broker.is_none_or(|named| named == broker));
 
-        let is_meant = |head: &Head| match self.offset {
+        let is_candidate = |head: &Head| match self.offset {
             Some(offset) => head.progress.oldest == offset && head.progress.lag() > 0,
             None => head.is_stuck,
         };
-        let (mut meant, others): (Vec<_>, Vec<_>) = queues.into_iter().partition(is_meant);
-        match meant.len() {
+        let (mut candidates, others): (Vec<_>, Vec<_>) = queues.into_iter().partition(is_candidate);
+        match candidates.len() {
             0 => self.explain_none(cluster, &others, &silent)?,
             1 => {
                 for broker in &silent {
@@ -127,10 +127,10 @@ impl SkipArgs {
             }
             queues => {
                 let what = format!("group {group} waits at a message in {}; choose one", count(queues as i64, "queue"));
-                return Err(self.refuse_with_choices(cluster, what, Vec::from_iter(&meant)).into());
+                return Err(self.refuse_with_choices(cluster, what, Vec::from_iter(&candidates)).into());
             }
         }
-        Ok(meant.pop())
+        Ok(candidates.pop())
     }
 
     fn selects(&self, queue: &MessageQueue) -> bool {

@@ -23,7 +23,7 @@ const UNDO: &str = "undo-";
 
 /// Labels this operation's requests with a hash of its command line, so that the brokers record which command moved the
 /// offsets.
-pub(super) fn name_line(cluster: &mut Cluster, args: &impl Debug) {
+pub(super) fn label_requests(cluster: &mut Cluster, args: &impl Debug) {
     let line = format!("{args:?}{}", cluster.place());
     cluster.admin = cluster.admin.for_line(format!("{:x}", java_hash(&line)));
 }
@@ -44,13 +44,13 @@ pub(super) struct LastMove {
 
 impl LastMove {
     /// The name under which an undo of this move is recorded.
-    pub(super) fn undo_line(&self) -> String {
+    pub(super) fn undo_label(&self) -> String {
         format!("{UNDO}{}", self.time.0)
     }
 
     /// Whether any queue that the command moved is not yet back at its earlier offset.
-    async fn is_in_force(&self, cluster: &Cluster, group: &str, wholes: &[Range]) -> Result<bool> {
-        for Range { queue, from, to } in wholes {
+    async fn is_in_force(&self, cluster: &Cluster, group: &str, full_ranges: &[Range]) -> Result<bool> {
+        for Range { queue, from, to } in full_ranges {
             let key = (queue.broker_name.clone(), queue.queue_id);
             if !self.moved.contains(&key) {
                 continue;
@@ -65,7 +65,7 @@ impl LastMove {
 }
 
 /// Finds the last move. After an interrupted undo, it is the part of the earlier move that is not undone yet.
-pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str, wholes: &[Range]) -> Result<LastMove> {
+pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str, full_ranges: &[Range]) -> Result<LastMove> {
     let query = ChangeQuery {
         kind: Some(OFFSETS.to_owned()),
         name: Some(group.to_owned()),
@@ -84,7 +84,7 @@ pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str, whole
     moves.sort_by_key(|(_, change)| change.time);
     let listed = || format!("{} lists what is recorded", cluster.command(&words!("cluster changes {}", group)));
     let last = match left_by_undo(&moves) {
-        Some(left) if left.is_in_force(cluster, group, wholes).await? => Some(left),
+        Some(left) if left.is_in_force(cluster, group, full_ranges).await? => Some(left),
         _ => last_of(&moves),
     };
     match last {
@@ -119,7 +119,7 @@ async fn was_deleted_since(cluster: &Cluster, brokers: &[BrokerData], topic: &st
 fn left_by_undo(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
     let line = moves.last()?.1.line()?;
     let (undoing, earlier): (Vec<_>, Vec<_>) = moves.iter().cloned().partition(|(_, it)| it.line() == Some(line));
-    let mut undone = last_of(&earlier).filter(|undone| undone.undo_line() == line)?;
+    let mut undone = last_of(&earlier).filter(|undone| undone.undo_label() == line)?;
     let put_back = BTreeSet::from_iter(undoing.iter().flat_map(queues_of));
     undone.before.retain(|queue, _| !put_back.contains(queue));
     Some(LastMove { undo_name: None, ..undone })

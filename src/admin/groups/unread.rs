@@ -23,7 +23,7 @@ pub(super) async fn add_parts(
         reports.iter().flat_map(|(_, report)| &report.topics).filter(|it| !it.is_new && !is_retry_topic(&it.topic));
     let begun: BTreeSet<String> = topics.map(|it| it.topic.clone()).collect();
     for (broker, (_, report)) in
-        reports.iter_mut().filter_map(|it| Some((brokers.iter().find(|of| of.broker_name == it.0)?, it)))
+        reports.iter_mut().filter_map(|it| Some((brokers.iter().find(|broker| broker.broker_name == it.0)?, it)))
     {
         for topic in &begun {
             if report.topics.iter().all(|it| it.topic != *topic) {

@@ -32,7 +32,7 @@ impl BodyArg {
         let max = cluster.limits.result_bytes.min(UNPACKED_MAX.min(max.into()) as usize);
         if message.is_deferred() {
             let len = max as u64 + 1;
-            match in_turn(|| read_all(decoder(message.sys_flag, &message.body)?.take(len), len)) {
+            match with_decoder_lock(|| read_all(decoder(message.sys_flag, &message.body)?.take(len), len)) {
                 Ok(start) => {
                     message.body = start;
                     message.body_error = None;
@@ -62,7 +62,7 @@ pub(super) fn unpack(cluster: &Cluster, message: &mut Received, allowance: &mut 
     if !message.is_deferred() {
         return Ok(());
     }
-    in_turn(|| allowance.apply(message));
+    with_decoder_lock(|| allowance.apply(message));
     message.body.shrink_to_fit();
     cluster.limits.check(if message.is_deferred() { usize::MAX } else { 0 })
 }
@@ -71,7 +71,7 @@ pub(super) fn unpack(cluster: &Cluster, message: &mut Received, allowance: &mut 
 pub fn contains(message: &Received, text: &str) -> bool {
     let finds = |body: &[u8]| memchr::memmem::find(body, text.as_bytes()).is_some();
     if message.is_deferred() {
-        in_turn(|| finds(&message.unpacked().body))
+        with_decoder_lock(|| finds(&message.unpacked().body))
     } else {
         finds(&message.body)
     }
@@ -79,9 +79,9 @@ pub fn contains(message: &Received, text: &str) -> bool {
 
 /// Runs `work` under a process-wide lock, because it briefly needs more memory than an operation's limit: a decoder can
 /// hold 64 MiB.
-fn in_turn<T>(work: impl FnOnce() -> T) -> T {
-    static TURN: Mutex<()> = Mutex::new(());
-    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+fn with_decoder_lock<T>(work: impl FnOnce() -> T) -> T {
+    static DECODER_LOCK: Mutex<()> = Mutex::new(());
+    let _guard = DECODER_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
     work()
 }
 

@@ -70,8 +70,8 @@ pub async fn explain(cluster: Cluster, args: ExplainMessage) -> Result<Vec<Messa
     let topic = &args.topic;
     cluster.route(topic).await?;
     let brokers = cluster.admin.brokers_of(topic).await?;
-    let wanted = Wanted::of(&cluster, &args, &brokers).await?;
-    let ask = |broker| cluster.admin.message_states(broker, topic, &wanted.key, wanted.position_at(broker));
+    let lookup = Lookup::of(&cluster, &args, &brokers).await?;
+    let ask = |broker| cluster.admin.message_states(broker, topic, &lookup.key, lookup.position_at(broker));
     let answers = cluster.ask(&brokers, ask).await;
     if let Some((broker, _)) = answers.iter().find(|(_, answer)| is_unknown(answer)) {
         return Err(
@@ -98,7 +98,7 @@ pub async fn explain(cluster: Cluster, args: ExplainMessage) -> Result<Vec<Messa
     let mut found = Vec::from_iter(found.map(|(broker, message)| explanation(broker, message, &all, cluster.now())));
     found.sort_by_key(|message| message.stored);
     if found.is_empty() {
-        found.push(absent(&cluster, &args, &wanted, &all, &silent)?);
+        found.push(absent(&cluster, &args, &lookup, &all, &silent)?);
     }
     Ok(found)
 }
@@ -108,32 +108,32 @@ pub(super) fn is_unknown<T>(answer: &Result<T, Error>) -> bool {
 }
 
 /// The key or log position to look up at the brokers.
-struct Wanted {
+struct Lookup {
     key: String,
     /// For an offset message id: the commit log position, and the name of its broker if that is known.
     position: Option<(i64, Option<String>)>,
 }
 
-impl Wanted {
-    async fn of(cluster: &Cluster, args: &ExplainMessage, brokers: &[BrokerData]) -> Result<Wanted> {
+impl Lookup {
+    async fn of(cluster: &Cluster, args: &ExplainMessage, brokers: &[BrokerData]) -> Result<Lookup> {
         let Some(id) = &args.id else {
             let key = args.key.clone().unwrap_or_default();
             refuse_blank_in(&key)?;
-            return Ok(Wanted { key, position: None });
+            return Ok(Lookup { key, position: None });
         };
         // A unique message id can look like an offset message id.
-        let Ok((host, at)) = parse_offset_message_id(id) else { return Ok(Wanted { key: id.clone(), position: None }) };
+        let Ok((host, at)) = parse_offset_message_id(id) else { return Ok(Lookup { key: id.clone(), position: None }) };
         let of_record = |it: Received| {
             let key = match it.keys().next() {
                 Some(key) if it.message_id() == *id => key.to_owned(),
                 _ => it.message_id(),
             };
-            Wanted { key, position: Some((it.physical_offset, Some(it.queue.broker_name.clone()))) }
+            Lookup { key, position: Some((it.physical_offset, Some(it.queue.broker_name.clone()))) }
         };
         Ok(cluster.admin.packed_message_by_id(id).await.map(of_record).unwrap_or_else(|_| {
             let owner =
                 brokers.iter().find(|broker| broker.broker_addrs.values().any(|address| *address == host.to_string()));
-            Wanted { key: id.clone(), position: Some((at.0 as i64, owner.map(|broker| broker.broker_name.clone()))) }
+            Lookup { key: id.clone(), position: Some((at.0 as i64, owner.map(|broker| broker.broker_name.clone()))) }
         }))
     }
 
@@ -147,7 +147,7 @@ impl Wanted {
 fn absent(
     cluster: &Cluster,
     args: &ExplainMessage,
-    wanted: &Wanted,
+    lookup: &Lookup,
     all: &[(String, MessageStates)],
     silent: &[String],
 ) -> Result<MessageExplanation, Failure> {
@@ -156,11 +156,11 @@ fn absent(
             return Err(Failure::unreachable(format!("the brokers that run have no such message; {broker} is down")));
         }
     }
-    let owner = wanted.position.as_ref().and_then(|(_, owner)| owner.as_ref());
+    let owner = lookup.position.as_ref().and_then(|(_, owner)| owner.as_ref());
     let asked = Vec::from_iter(all.iter().filter(|(broker, _)| owner.is_none_or(|owner| owner == broker)));
     if asked.iter().all(|(_, states)| states.is_expired) {
         if let Some((broker, _)) = asked.first() {
-            let id = wanted.key.clone();
+            let id = lookup.key.clone();
             let expired =
                 FoundMessage { offset_id: id.clone(), id, state: MessageState::Expired, ..FoundMessage::default() };
             return Ok(explanation(broker, &expired, all, cluster.now()));
@@ -168,7 +168,7 @@ fn absent(
     }
     let failure = match &args.key {
         Some(key) => Failure::not_found(format!("topic `{}` has no message with key `{key}`", args.topic)),
-        None => not_found(cluster, &wanted.key),
+        None => not_found(cluster, &lookup.key),
     };
     let failure = failure.hint("it was never stored in this topic, or has expired; keys must match exactly");
     Err(all.iter().find_map(|(_, states)| states.reach.clone()).into_iter().fold(failure, Failure::hint))

@@ -105,20 +105,20 @@ fn within(offset: i64, queues: &[Range]) -> Result<Place, Failure> {
 }
 
 impl Place {
-    /// The offset of this position in a queue, clamped to the queue's full range `whole`.
-    pub async fn offset_in(self, cluster: &Cluster, whole: &Range) -> Result<i64> {
+    /// The offset of this position in a queue, clamped to the queue's full range `full_range`.
+    pub async fn offset_in(self, cluster: &Cluster, full_range: &Range) -> Result<i64> {
         let offset = match self {
-            Place::Begin => whole.from,
-            Place::End => whole.to,
+            Place::Begin => full_range.from,
+            Place::End => full_range.to,
             Place::Offset(offset) => offset,
-            Place::Time(time) => search(cluster, &whole.queue, time).await?,
+            Place::Time(time) => search(cluster, &full_range.queue, time).await?,
         };
-        Ok(offset.clamp(whole.from, whole.to))
+        Ok(offset.clamp(full_range.from, full_range.to))
     }
 
     /// Runs [`Place::offset_in`] for each queue.
-    pub async fn offsets_in(self, cluster: &Cluster, wholes: &[Range]) -> Result<Vec<i64>> {
-        let searches = Vec::from_iter(wholes.iter().map(|whole| self.offset_in(cluster, whole)));
+    pub async fn offsets_in(self, cluster: &Cluster, full_ranges: &[Range]) -> Result<Vec<i64>> {
+        let searches = Vec::from_iter(full_ranges.iter().map(|full_range| self.offset_in(cluster, full_range)));
         stream::iter(searches).buffered(SEARCHES_MAX).try_collect().await
     }
 

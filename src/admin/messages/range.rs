@@ -37,7 +37,7 @@ impl Range {
 pub async fn require_all_queues(cluster: &Cluster, topic: &str) -> Result<()> {
     let down = BTreeSet::from_iter(cluster.admin.known_groups().await?.down().cloned());
     if down.is_empty() || cluster.admin.left_without(&down, topic).await {
-        cluster.has_named_lost.set(true);
+        cluster.has_warned_of_lost_brokers.set(true);
         return Ok(());
     }
     cluster.every_group(Needs::Messages).await.map(drop)
@@ -56,13 +56,13 @@ pub async fn readable(cluster: &Cluster, topic: &str) -> Result<Vec<MessageQueue
 
 /// Fetches each queue's full offset range, from its first message to its end.
 pub async fn ends(cluster: &Cluster, queues: Vec<MessageQueue>) -> Result<Vec<Range>> {
-    let mut wholes = Vec::with_capacity(queues.len());
+    let mut full_ranges = Vec::with_capacity(queues.len());
     for queue in queues {
         let ends = try_join(cluster.admin.min_offset(&queue), cluster.admin.max_offset(&queue)).await;
         let (from, to) = of_broker(&queue.broker_name, ends)?;
-        wholes.push(Range { queue, from: from.min(to), to });
+        full_ranges.push(Range { queue, from: from.min(to), to });
     }
-    Ok(wholes)
+    Ok(full_ranges)
 }
 
 /// The topic's queues that `name` selects. Fails if there are none.

@@ -179,21 +179,21 @@ pub(super) async fn ranges(
 ) -> Result<Vec<Range>> {
     let mut queues = readable(cluster, topic).await?;
     cluster.name_lost_brokers().await;
-    if let Some(wanted) = only {
-        queues = named(cluster, topic, queues, wanted)?;
+    if let Some(queue_name) = only {
+        queues = named(cluster, topic, queues, queue_name)?;
     }
-    let wholes = ends(cluster, queues).await?;
-    let start = from.map(|from| from.start(cluster, &wholes)).transpose()?;
-    let stop = to.map(|to| to.stop(cluster, &wholes)).transpose()?;
+    let full_ranges = ends(cluster, queues).await?;
+    let start = from.map(|from| from.start(cluster, &full_ranges)).transpose()?;
+    let stop = to.map(|to| to.stop(cluster, &full_ranges)).transpose()?;
     let mut ranges = Vec::new();
-    for whole in wholes {
-        let to = stop.unwrap_or(Place::End).offset_in(cluster, &whole).await?;
+    for full_range in full_ranges {
+        let to = stop.unwrap_or(Place::End).offset_in(cluster, &full_range).await?;
         let from = match (start, tail) {
-            (Some(place), _) => place.offset_in(cluster, &whole).await?,
+            (Some(place), _) => place.offset_in(cluster, &full_range).await?,
             (None, Some(tail)) => to - i64::try_from(tail).unwrap_or(i64::MAX),
-            (None, None) => whole.from,
+            (None, None) => full_range.from,
         };
-        ranges.push(Range { from: from.max(whole.from), to, queue: whole.queue });
+        ranges.push(Range { from: from.max(full_range.from), to, queue: full_range.queue });
     }
     Ok(ranges)
 }

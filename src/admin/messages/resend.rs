@@ -61,13 +61,13 @@ pub async fn recall(cluster: Cluster, args: RecallMessage) -> Result<Recalled> {
 
 /// Copies a message for `topic`, with what its producer set, and without the properties that brokers added.
 pub fn copy_of(message: &Received, topic: &str) -> Message {
-    let own = message.all_properties().filter(|(name, _)| !is_brokers(name));
+    let own = message.all_properties().filter(|(name, _)| !is_broker_property(name));
     let copy = Message::new(topic, message.body.clone()).flag(message.flag);
     own.fold(copy, |copy, (name, value)| copy.property(name, value))
 }
 
 /// Whether a property describes the history of one stored message, and so must not be copied.
-pub(super) fn is_brokers(name: &str) -> bool {
+pub(super) fn is_broker_property(name: &str) -> bool {
     use crate::proto::message::properties as p;
     const OF_ONE_MESSAGE: [&str; 23] = [
         p::UNIQ_KEY,
@@ -95,7 +95,7 @@ pub(super) fn is_brokers(name: &str) -> bool {
         lite::INCARNATION,
     ];
     // Timer and transaction properties: a copy is not delayed or back-checked again, and recalls nothing.
-    const OF_ITS_WAY: [&str; 13] = [
+    const OF_TIMERS_AND_TRANSACTIONS: [&str; 13] = [
         p::TIMER_DELAY_SEC,
         p::TIMER_DELAY_MS,
         p::TIMER_DELIVER_MS,
@@ -110,7 +110,7 @@ pub(super) fn is_brokers(name: &str) -> bool {
         "TRANSACTION_CHECK_TIMES",
         "TRAN_PREPARED_QUEUE_OFFSET",
     ];
-    OF_ONE_MESSAGE.contains(&name) || OF_ITS_WAY.contains(&name)
+    OF_ONE_MESSAGE.contains(&name) || OF_TIMERS_AND_TRANSACTIONS.contains(&name)
 }
 
 record! {

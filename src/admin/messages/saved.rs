@@ -7,7 +7,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::resend::is_brokers;
+use super::resend::is_broker_property;
 use crate::client::Message;
 use crate::proto::message::properties;
 
@@ -78,7 +78,7 @@ impl SavedProperties {
             SavedProperties::Object(all) => all.into_iter().collect(),
             SavedProperties::List(all) => all.into_iter().map(|it| (it.name, it.value)).collect(),
         };
-        all.into_iter().filter(|(name, _)| !is_brokers(name)).collect()
+        all.into_iter().filter(|(name, _)| !is_broker_property(name)).collect()
     }
 }
 
@@ -128,7 +128,8 @@ impl Content {
         let had_delay =
             !saved.others.contains_key("offset") && saved.properties.as_ref().is_some_and(SavedProperties::has_delay);
         let mut own = saved.properties.map(SavedProperties::users).unwrap_or_default();
-        let mut take = |wanted: &str| own.extract_if(.., |(name, _)| name == wanted).last().map(|(_, value)| value);
+        let mut take =
+            |property_name: &str| own.extract_if(.., |(name, _)| name == property_name).last().map(|(_, value)| value);
         let tag = take(properties::TAGS);
         let joined_keys = take(properties::KEYS);
         let split = |joined: String| joined.split(' ').filter(|key| !key.is_empty()).map(str::to_owned).collect();
@@ -147,8 +148,8 @@ impl Content {
         self.property(properties::SHARDING_KEY)
     }
 
-    pub(super) fn property(&self, wanted: &str) -> Option<&str> {
-        self.properties.iter().find(|(name, _)| name == wanted).map(|(_, value)| &**value)
+    pub(super) fn property(&self, property_name: &str) -> Option<&str> {
+        self.properties.iter().find(|(name, _)| name == property_name).map(|(_, value)| &**value)
     }
 
     /// `template` with this content added.

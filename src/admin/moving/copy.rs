@@ -8,7 +8,7 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 
 use super::side::{Offsets, Side};
 use crate::admin::definition::change::Change;
-use crate::admin::definition::inventory::{is_applications, Inventory};
+use crate::admin::definition::inventory::{is_application_topic, Inventory};
 use crate::admin::Cluster;
 use crate::client::{Error, IN_FLIGHT};
 use crate::env::Canary;
@@ -21,19 +21,21 @@ use crate::proto::message::names::validate_topic;
 /// because a consumer whose send-back is refused sends its failed messages to any broker of its retry topic.
 pub fn missing(old: &Inventory, new: &Inventory) -> Inventory {
     // Skip retry topics whose names are too long or contain `+`: brokers create those when they need them.
-    let topics = old
-        .topics
-        .iter()
-        .filter(|(name, _)| !new.topics.contains_key(*name) && (is_applications(name) || validate_topic(name).is_ok()));
+    let topics = old.topics.iter().filter(|(name, _)| {
+        !new.topics.contains_key(*name) && (is_application_topic(name) || validate_topic(name).is_ok())
+    });
     let topics = topics.map(|(name, topic)| {
-        let perm = if is_applications(name) { topic.perm & !WRITE } else { READ | WRITE };
+        let perm = if is_application_topic(name) { topic.perm & !WRITE } else { READ | WRITE };
         (name.clone(), TopicConfig { perm, ..topic.clone() })
     });
     // A group's forbidden topics are written after the group itself, so an interrupted copy can lack them.
     let groups = old.groups.iter().filter_map(|(name, group)| {
-        let mut wanted = new.groups.get(name).unwrap_or(group).clone();
-        wanted.forbidden.extend(group.forbidden.iter().cloned());
-        new.groups.get(name).is_none_or(|present| present.forbidden != wanted.forbidden).then(|| (name.clone(), wanted))
+        let mut desired = new.groups.get(name).unwrap_or(group).clone();
+        desired.forbidden.extend(group.forbidden.iter().cloned());
+        new.groups
+            .get(name)
+            .is_none_or(|present| present.forbidden != desired.forbidden)
+            .then(|| (name.clone(), desired))
     });
     Inventory { topics: topics.collect_map(), groups: groups.collect_map(), ..Inventory::default() }
 }
@@ -50,14 +52,14 @@ pub fn unseeded<'a>(at_old: &'a Offsets, at_new: &Offsets, new: &Inventory) -> B
     lacking
 }
 
-/// Writes `wanted` to `new`, and adds it to that side's inventory. Then sets each group to the first offset of the
+/// Writes `desired` to `new`, and adds it to that side's inventory. Then sets each group to the first offset of the
 /// queues in which it has no offset.
-pub async fn copy(cluster: &Cluster, old: &Side, new: &mut Side, wanted: Inventory) -> Result<()> {
-    let change = Change::of(new.name(), &new.has, &wanted).checked()?;
+pub async fn copy(cluster: &Cluster, old: &Side, new: &mut Side, desired: Inventory) -> Result<()> {
+    let change = Change::of(new.name(), &new.has, &desired).checked()?;
     change.put_groups(cluster, &new.master).await?;
     cluster.admin.put_topics_on(&new.master, &change.topics).await?;
-    new.has.topics.extend(wanted.topics);
-    new.has.groups.extend(wanted.groups);
+    new.has.topics.extend(desired.topics);
+    new.has.groups.extend(desired.groups);
     for mode in missing_modes(cluster, old, new, &new.has).await? {
         cluster.admin.set_consume_mode_on(&new.master, &mode).await?;
     }
@@ -81,12 +83,12 @@ pub async fn copy(cluster: &Cluster, old: &Side, new: &mut Side, wanted: Invento
     stream::iter(unseeded(&at_old, &at_new, &new.has)).map(seed).buffer_unordered(IN_FLIGHT).try_collect().await
 }
 
-/// The consume modes that `old` has and `new` lacks, for the groups and topics in `wanted`. RocketMQ 4 has none.
+/// The consume modes that `old` has and `new` lacks, for the groups and topics in `desired`. RocketMQ 4 has none.
 pub async fn missing_modes(
     cluster: &Cluster,
     old: &Side,
     new: &Side,
-    wanted: &Inventory,
+    desired: &Inventory,
 ) -> Result<Vec<SetMessageRequestModeRequestBody>> {
     let at = async |side: &Side| match cluster.admin.all_consume_modes(&side.broker).await {
         Err(Error::Refused { .. }) => Ok(Vec::new()),
@@ -95,8 +97,8 @@ pub async fn missing_modes(
     let present: BTreeSet<_> = at(new).await?.into_iter().map(|mode| (mode.topic, mode.consumer_group)).collect();
     let mut modes = at(old).await?;
     modes.retain(|mode| {
-        let is_wanted = wanted.topics.contains_key(&mode.topic) && wanted.groups.contains_key(&mode.consumer_group);
-        is_wanted && !present.contains(&(mode.topic.clone(), mode.consumer_group.clone()))
+        let is_desired = desired.topics.contains_key(&mode.topic) && desired.groups.contains_key(&mode.consumer_group);
+        is_desired && !present.contains(&(mode.topic.clone(), mode.consumer_group.clone()))
     });
     Ok(modes)
 }

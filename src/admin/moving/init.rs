@@ -9,8 +9,8 @@ use super::copy::{copy, missing, missing_modes};
 use super::pause;
 use super::side::Side;
 use crate::admin::definition::change::Change;
-use crate::admin::definition::inventory::{is_applications, users_of, Inventory};
-use crate::admin::definition::{keep_backlogs, note_keys, summary, Difference, Secrets};
+use crate::admin::definition::inventory::{is_application_topic, users_of, Inventory};
+use crate::admin::definition::{add_desired_topics, keep_backlogs, summary, Difference, Secrets};
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs};
 use crate::admin::topics::removal::put_checked;
 use crate::admin::{note, Cluster, Failure, Plan};
@@ -57,7 +57,7 @@ pub async fn init(
         return Err(failure.hint("add `--without-users`").into());
     }
     let mut wants = if args.only_users { Inventory::default() } else { old.has.clone().before_pauses() };
-    wants.topics.retain(|topic, _| is_applications(topic));
+    wants.topics.retain(|topic, _| is_application_topic(topic));
     // A source that cannot record a pause shows the topic only as closed, so take the permission from the new broker's
     // record of the pause.
     for (name, pause) in &new.has.pauses {
@@ -70,10 +70,10 @@ pub async fn init(
     keep_backlogs(&cluster, &args.broker, &new.has, &mut wants).await?;
     let change = Change::of(&args.broker, &new.has, &wants).checked()?;
     let mut ordered = BTreeMap::new();
-    note_keys(&mut ordered, &args.broker, &new.has, &wants);
-    for wanted in ordered.values_mut() {
-        wanted.was_ordered = wanted.is_ordered;
-        wanted.stores_at_nameservers = false;
+    add_desired_topics(&mut ordered, &args.broker, &new.has, &wants);
+    for desired in ordered.values_mut() {
+        desired.was_ordered = desired.is_ordered;
+        desired.stores_at_nameservers = false;
     }
     let keys = KeyPlan::of(&cluster, ordered, &args.keys).await?;
     let rows: Vec<_> = change.rows.iter().cloned().chain(keys.moving().map(Difference::of_keys)).collect();

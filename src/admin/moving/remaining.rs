@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::owed::{self, lags, Queues, Scheduled};
 use super::rules::named;
 use super::side::Side;
-use crate::admin::definition::inventory::is_applications;
+use crate::admin::definition::inventory::is_application_topic;
 use crate::admin::failure::story;
 use crate::admin::text::{count, seconds, span, words, zoned_text, Zone};
 use crate::admin::transactions::{self, State};
@@ -272,7 +272,7 @@ impl Round<'_> {
             let detail = format!("in lite topics of {topic} that have no subscriber");
             self.push("unread", report.unsubscribed as i64, !self.patience.abandon, detail);
         }
-        let is_counted = |topic: &str| is_applications(topic) && lite.iter().all(|(parent, _)| *parent != topic);
+        let is_counted = |topic: &str| is_application_topic(topic) && lite.iter().all(|(parent, _)| *parent != topic);
         for (topic, messages) in queues.unread(&offsets).into_iter().filter(|(topic, _)| is_counted(topic)) {
             self.push("unread", messages, !self.patience.abandon, format!("no group has an offset in {topic}"));
         }
@@ -310,10 +310,10 @@ impl Round<'_> {
         match dead_letters::list(self.cluster.clone(), Default::default()).await {
             Err(error) => self.add("dead letters", "", Err(error)),
             Ok(groups) => {
-                for of in groups {
-                    let blocks = !self.patience.abandon && !self.patience.ignore_group.contains(&of.group);
-                    let group = format!("group {}", of.group);
-                    match of.new {
+                for row in groups {
+                    let blocks = !self.patience.abandon && !self.patience.ignore_group.contains(&row.group);
+                    let group = format!("group {}", row.group);
+                    match row.new {
                         Some(open) => self.push("dead letters", open, blocks, group),
                         None => self.add("dead letters", "", Err(anyhow::anyhow!("no right to those of {group}"))),
                     }

@@ -29,7 +29,7 @@ use crate::proto::key_queues;
 use crate::store::private_file;
 
 /// How often the command prints what it is waiting for. A new stage prints it at once.
-const TELL_EVERY: Duration = Duration::from_secs(10);
+const PRINT_EVERY: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
 pub struct ReplaceArgs {
@@ -133,7 +133,7 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
     let pause = (args.patience.settle / 10).clamp(Duration::from_millis(200), Duration::from_secs(5));
     let mut saved = None;
     let mut retry = Retry::every(clock, pause).within(FAILING_LIMIT);
-    let mut told = None::<(String, Duration)>;
+    let mut last_printed = None::<(String, Duration)>;
     // Use an absolute path: `cluster health` shows this line, and may be run in another folder.
     let finishing_line = args.line(&std::path::absolute(file)?);
     loop {
@@ -144,7 +144,7 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
                 for step in steps(&journal, args).iter().filter(|step| step.stage == name(stage)) {
                     note!(cluster, "{}: {}", step.stage, step.what);
                 }
-                told = None;
+                last_printed = None;
             }
         }
         let began = clock.monotonic();
@@ -162,12 +162,12 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
             }
             Err(error) => format!("warning: {}; trying again", story(&error)),
         };
-        if told
+        if last_printed
             .as_ref()
-            .is_none_or(|(last, at)| *last != line && clock.monotonic() >= *at + TELL_EVERY.min(args.patience.settle))
+            .is_none_or(|(last, at)| *last != line && clock.monotonic() >= *at + PRINT_EVERY.min(args.patience.settle))
         {
             note!(cluster, "{line}");
-            told = Some((line, clock.monotonic()));
+            last_printed = Some((line, clock.monotonic()));
         }
         if is_long {
             clock.sleep(pause.max(rest_after(clock.monotonic() - began))).await;
@@ -311,11 +311,11 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
     journal.open_before =
         new.has.application_topics().filter(|topic| is_writable(topic.perm)).map(|it| it.topic_name.clone()).collect();
     journal.before = [&old, &new].map(|side| (side.name().to_owned(), written(&[(side.name(), &side.has)]))).into();
-    tell_limits(cluster, &journal, &old, &new);
+    note_limits(cluster, &journal, &old, &new);
     Ok(journal)
 }
 
-fn tell_limits(cluster: &Cluster, journal: &Journal, old: &Side, new: &Side) {
+fn note_limits(cluster: &Cluster, journal: &Journal, old: &Side, new: &Side) {
     let lacking = missing(&old.has, &new.has);
     let topics = count(lacking.application_topics().count() as i64, "topic");
     let groups = count(lacking.groups.len() as i64, "group");

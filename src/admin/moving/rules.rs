@@ -6,7 +6,7 @@ use super::copy::{missing, with_perm};
 use super::journal::{Journal, Stage};
 use super::side::Side;
 use crate::admin::definition::change::Change;
-use crate::admin::definition::inventory::{is_applications, Inventory};
+use crate::admin::definition::inventory::{is_application_topic, Inventory};
 use crate::admin::text::words;
 use crate::config::promises::PROMISES;
 use crate::proto::body::permission::{is_writable, WRITE};
@@ -29,20 +29,20 @@ pub fn objections(old: &Side, new: &Side, accepted: &[String]) -> Vec<String> {
     let from = old.name();
     let to = new.name();
     let mut found = Vec::new();
-    let mut object = |applies: bool, text: String| {
+    let mut object_if = |applies: bool, text: String| {
         if applies {
             found.push(text);
         }
     };
     let ours = &old.broker.cluster;
     let theirs = &new.broker.cluster;
-    object(
+    object_if(
         ours != theirs,
         format!("{from} is in cluster {ours}, and {to} in {theirs}; start it with the same brokerClusterName"),
     );
-    object(!new.is_writable(), format!("{to} is drained"));
+    object_if(!new.is_writable(), format!("{to} is drained"));
     let paused = named(old.has.pauses.keys());
-    object(!paused.is_empty(), format!("{paused} are paused; `metaq cluster health` shows how to finish that"));
+    object_if(!paused.is_empty(), format!("{paused} are paused; `metaq cluster health` shows how to finish that"));
     let differing = |key: &str| {
         let ours = old.setting(key);
         let theirs = new.setting(key);
@@ -52,23 +52,23 @@ pub fn objections(old: &Side, new: &Side, accepted: &[String]) -> Vec<String> {
     for (key, promise) in PROMISES.into_iter().filter(|(key, _)| is_open(key)) {
         // A key that one side lacks is one that its release lacks.
         let values = old.settings.get(key).zip(new.settings.get(key));
-        object(values.is_some_and(|(ours, theirs)| promise.is_broken(ours, theirs)), differing(key));
+        object_if(values.is_some_and(|(ours, theirs)| promise.is_broken(ours, theirs)), differing(key));
     }
-    object(
+    object_if(
         old.delay_levels_ms() != new.delay_levels_ms() && is_open("messageDelayLevel"),
         differing("messageDelayLevel"),
     );
     let enforces = |side: &Side, key: &str| side.is_on("aclEnable") || side.is_on(key);
     let is_weaker =
         ["authenticationEnabled", "authorizationEnabled"].iter().any(|key| enforces(old, key) && !enforces(new, key));
-    object(is_weaker, format!("{from} has access control that {to} lacks"));
+    object_if(is_weaker, format!("{from} has access control that {to} lacks"));
     let users: Vec<_> = old.has.users.keys().filter(|user| !new.has.users.contains_key(*user)).collect();
     let init = words!("`metaq broker init {} --from {} --only-users`", to, from);
-    object(!users.is_empty(), format!("{to} lacks the users {}; {init} copies them", named(users)));
+    object_if(!users.is_empty(), format!("{to} lacks the users {}; {init} copies them", named(users)));
 
     let added = missing(&old.has, &new.has);
     let mut common = Inventory { users: BTreeMap::new(), ..old.has.clone() };
-    common.topics.retain(|name, _| is_applications(name) && new.has.topics.contains_key(name));
+    common.topics.retain(|name, _| is_application_topic(name) && new.has.topics.contains_key(name));
     common.groups.retain(|name, _| new.has.groups.contains_key(name));
     // Ignore a missing write permission at `new`: an undone replacement leaves read-only topics.
     for (name, topic) in &mut common.topics {
@@ -79,9 +79,9 @@ pub fn objections(old: &Side, new: &Side, accepted: &[String]) -> Vec<String> {
     let fields: Vec<_> = fields
         .map(|it| format!("{} {} ({} {}, not {})", it.kind, it.name, shown(it.field), shown(it.old), shown(it.new)))
         .collect();
-    object(!fields.is_empty(), format!("{to} differs from {from} in {}", named(fields)));
+    object_if(!fields.is_empty(), format!("{to} differs from {from} in {}", named(fields)));
     let refusals = Change::of(to, &new.has, &added).refusals;
-    object(!refusals.is_empty(), format!("{to} would refuse {}", named(refusals)));
+    object_if(!refusals.is_empty(), format!("{to} would refuse {}", named(refusals)));
     found
 }
 
@@ -89,19 +89,21 @@ pub fn objections(old: &Side, new: &Side, accepted: &[String]) -> Vec<String> {
 pub fn to_open(journal: &Journal, old: &Side, new: &Side) -> Vec<TopicConfig> {
     let is_due =
         |name: &str| !journal.paused.contains_key(name) && (Stage::Opening..Stage::Done).contains(&journal.stage);
-    let wanted = old.has.application_topics().filter(|topic| is_writable(topic.perm) && is_due(&topic.topic_name));
-    let closed =
-        wanted.filter_map(|topic| new.has.topics.get(&topic.topic_name)).filter(|topic| !is_writable(topic.perm));
+    let at_old_broker =
+        old.has.application_topics().filter(|topic| is_writable(topic.perm) && is_due(&topic.topic_name));
+    let closed = at_old_broker
+        .filter_map(|topic| new.has.topics.get(&topic.topic_name))
+        .filter(|topic| !is_writable(topic.perm));
     closed.map(|topic| with_perm(topic, topic.perm | WRITE)).collect()
 }
 
 /// The configs at `new` of the topics whose sends move there from `old`.
 pub fn moved(journal: &Journal, old: &Side, new: &Side) -> Vec<TopicConfig> {
-    let wanted = old
+    let at_old_broker = old
         .has
         .application_topics()
         .filter(|topic| is_writable(topic.perm) || journal.paused.contains_key(&topic.topic_name));
-    wanted.filter_map(|topic| new.has.topics.get(&topic.topic_name)).cloned().collect()
+    at_old_broker.filter_map(|topic| new.has.topics.get(&topic.topic_name)).cloned().collect()
 }
 
 /// The permission that a paused topic has at each broker once its pause has ended, or is undone.

@@ -86,9 +86,9 @@ impl Step<'_> {
         &self,
         side: &Side,
         topics: &[TopicConfig],
-        as_wanted: fn(i32) -> bool,
+        is_expected_perm: fn(i32) -> bool,
     ) -> Result<Option<String>> {
-        let missing = unrouted(self.cluster, side.name(), topics, as_wanted).await?;
+        let missing = unrouted(self.cluster, side.name(), topics, is_expected_perm).await?;
         Ok(missing.map(|(nameserver, topic)| {
             format!("the NameServer {nameserver} to show the change of {topic} at {}", side.name())
         }))
@@ -96,7 +96,7 @@ impl Step<'_> {
 
     /// Returns a description of the wait until `digest` has been unchanged for the `--settle` time, and `None` after
     /// that.
-    fn await_calm(&mut self, digest: u32, what: &str) -> Option<String> {
+    fn await_settled(&mut self, digest: u32, what: &str) -> Option<String> {
         let now = self.cluster.now();
         let settle = self.patience.settle;
         let since = self.journal.since.insert(Since::after(self.journal.since, digest, now));
@@ -114,7 +114,7 @@ impl Step<'_> {
         if self.cluster.env.canary(Canary::MoveOpensAtOnce) {
             return Ok(None);
         }
-        Ok(self.await_calm(0, "clients to learn of the empty queues"))
+        Ok(self.await_settled(0, "clients to learn of the empty queues"))
     }
 
     async fn await_open(&self) -> Result<Option<String>> {
@@ -197,7 +197,7 @@ impl Step<'_> {
                 Some(awaited)
             }
             Progress::Closed { digest, behind } => {
-                self.await_calm(digest, "sends to the paused topics to end").or(behind)
+                self.await_settled(digest, "sends to the paused topics to end").or(behind)
             }
         })
     }
@@ -262,7 +262,7 @@ impl Step<'_> {
         )
         .await?;
         if self.journal.paused.keys().any(|topic| self.new.has.pauses.contains_key(topic)) {
-            if let awaited @ Some(_) = self.await_calm(0, "clients to learn of the old queues") {
+            if let awaited @ Some(_) = self.await_settled(0, "clients to learn of the old queues") {
                 return Ok(awaited);
             }
         }

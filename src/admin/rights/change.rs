@@ -54,18 +54,19 @@ impl Edit {
 
     /// Warnings about effects that the user may not expect in `policy`, the result of this edit.
     fn surprises(&self, policy: &Policy) -> Vec<String> {
-        let (resource, actions, wanted) = match self {
+        let (resource, actions, should_allow) = match self {
             Edit::Add(new) | Edit::Replace(new) if new.from.is_empty() => (&new.resource, new.actions, new.allows),
             Edit::Remove { resource, actions, allows: true } => (resource, *actions, false),
             _ => return Vec::new(),
         };
-        if wanted {
+        if should_allow {
             if let Some(why) = resource.idle_reason() {
                 return vec![format!("an entry for {resource} has no effect: {why}")];
             }
         }
         let decisions = actions.each().filter_map(|action| policy.decide(&resource.right(action)?, None));
-        let others: BTreeSet<String> = decisions.filter(|entry| entry.allows != wanted).map(Entry::to_string).collect();
+        let others: BTreeSet<String> =
+            decisions.filter(|entry| entry.allows != should_allow).map(Entry::to_string).collect();
         others.into_iter().map(|entry| format!("for {resource}, the entry `{entry}` still decides")).collect()
     }
 }

@@ -9,7 +9,7 @@ use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
 use super::groups_of;
-use super::keys::{at_all_brokers, KeyPlan, OrderedArgs, Wanted};
+use super::keys::{at_all_brokers, DesiredTopic, KeyPlan, OrderedArgs};
 use super::order::{configs_at, is_ordered_anywhere};
 use super::present;
 use super::removal::Removal;
@@ -218,7 +218,7 @@ pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<()> {
     warn_of_unread_queues(&cluster, "each broker", &config);
     let ordered = if args.replace { OrderedArgs::default() } else { refuse_existing(&cluster, &config).await? };
     let keys =
-        KeyPlan::of(&cluster, [(args.topic.clone(), wanted_by_create(&cluster, &config).await?)].into(), &ordered)
+        KeyPlan::of(&cluster, [(args.topic.clone(), desired_by_create(&cluster, &config).await?)].into(), &ordered)
             .await?;
     warn_of_removed_queues(&cluster, &config).await;
     let edits = vec![(Row::Topic(args.topic.clone()), if args.replace { Edit::Replace } else { Edit::Add })];
@@ -248,22 +248,22 @@ fn check_expiration(config: &TopicConfig) -> Result<(), Failure> {
 
 /// The desired key queues for `topic create`. An existing topic keeps the attributes that the command does not name,
 /// including its type.
-async fn wanted_by_create(cluster: &Cluster, config: &TopicConfig) -> Result<Wanted> {
+async fn desired_by_create(cluster: &Cluster, config: &TopicConfig) -> Result<DesiredTopic> {
     let was_ordered = at_all_brokers(cluster, async |all| is_ordered_anywhere(all, &config.topic_name).await).await?;
     let names_type = config.attributes.contains_key(ATTRIBUTE_MESSAGE_TYPE);
-    let mut wanted = Wanted {
+    let mut desired = DesiredTopic {
         was_ordered,
         is_ordered: was_ordered && !names_type,
         stores_at_nameservers: config.order,
-        ..Wanted::default()
+        ..DesiredTopic::default()
     };
     for (name, listed) in &cluster.admin.known_groups().await?.roster {
         // Include a group that is electing its master, since the plan of an ordered topic waits for the election.
         if listed.routed_master().is_some() || listed.managed.is_some() && listed.routed.is_some() {
-            wanted.add(name, None, config);
+            desired.add(name, None, config);
         }
     }
-    Ok(wanted)
+    Ok(desired)
 }
 
 /// Warns of unconsumed messages in the queues that `--replace` removes, as far as this user may see them.
@@ -299,7 +299,8 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
         return Err(pause::refusal(&cluster, &args.topic).into());
     }
     let kept = set_queues(&cluster, &args, &mut configs).await?;
-    let mut wanted = Wanted { is_named: args.queues.is_some() || args.keys.ordered.is_some(), ..Wanted::default() };
+    let mut desired =
+        DesiredTopic { is_named: args.queues.is_some() || args.keys.ordered.is_some(), ..DesiredTopic::default() };
     for ((broker, config), (_, old)) in configs.iter_mut().zip(&before) {
         config.perm = args.perm.map_or(config.perm, |perm| perm.applied_to(config.perm));
         config.attributes.remove(key_queues::ATTRIBUTE);
@@ -309,7 +310,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
         if args.attributes.iter().any(|(key, _)| key == EXPIRATION) {
             check_expiration(config)?;
         }
-        wanted.add(broker, Some(old), config);
+        desired.add(broker, Some(old), config);
     }
     if args.expire_now && configs.iter().any(|(_, config)| reserve_hours(config).is_none()) {
         let failure = Failure::usage("--expire-now needs a `reserve.time` above 0");
@@ -318,8 +319,8 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
             .into());
     }
     let concerns_keys = args.queues.is_some() || args.message_type.is_some() || args.keys.ordered.is_some();
-    let wanted = concerns_keys.then(|| (args.topic.clone(), wanted)).collect_map();
-    let keys = KeyPlan::of(&cluster, wanted, &args.keys).await?;
+    let desired = concerns_keys.then(|| (args.topic.clone(), desired)).collect_map();
+    let keys = KeyPlan::of(&cluster, desired, &args.keys).await?;
     keys.keep_closed(configs.iter_mut().map(|(_, config)| config));
     for ((broker, config), (_, old)) in configs.iter().zip(&before) {
         warn_of_hidden_messages(&cluster, broker, old.read_queue_nums, config).await;
@@ -335,7 +336,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
             return Ok(false);
         };
         let mut config = config.clone();
-        let old = before.iter().find(|(of, _)| of == name && !args.force);
+        let old = before.iter().find(|(broker_name, _)| broker_name == name && !args.force);
         let removal =
             Removal::check(&cluster, name, [&mut config], |_| old.map(|(_, old)| old.read_queue_nums)).await?;
         cluster.admin.put_topic_on(master, &config).await?;

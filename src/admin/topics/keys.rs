@@ -51,7 +51,7 @@ impl OrderedArgs {
 
 /// The state that a command wants for one topic, as far as it affects the key queues.
 #[derive(Clone, Debug, Default)]
-pub struct Wanted {
+pub struct DesiredTopic {
     pub was_ordered: bool,
     pub is_ordered: bool,
     /// Whether the NameServers must store the key queues too, as `--order` requests.
@@ -69,7 +69,7 @@ pub struct Wanted {
     pub changes_queues: bool,
 }
 
-impl Wanted {
+impl DesiredTopic {
     /// Adds a broker at which the topic changes from `old` to `new`. Their attribute keys have no `+` or `-` sign.
     pub fn add(&mut self, broker: &str, old: Option<&TopicConfig>, new: &TopicConfig) {
         self.was_ordered |= old.is_some_and(is_ordered);
@@ -136,7 +136,7 @@ pub struct Move {
     /// Empty if the topic had no keys.
     pub from: KeyQueues,
     pub to: KeyQueues,
-    pub wanted: Wanted,
+    pub desired: DesiredTopic,
     /// The key queues that the NameServers currently store.
     pub at_nameservers: Option<KeyQueues>,
     /// No broker takes sends for the topic, as after a pause that its brokers could not record.
@@ -167,37 +167,45 @@ pub struct KeyPlan {
 
 impl KeyPlan {
     /// Plans the changes of key queues, and warns of keys that would move without a pause. It changes nothing.
-    pub async fn of(cluster: &Cluster, mut wanted: BTreeMap<String, Wanted>, args: &OrderedArgs) -> Result<KeyPlan> {
+    pub async fn of(
+        cluster: &Cluster,
+        mut desired: BTreeMap<String, DesiredTopic>,
+        args: &OrderedArgs,
+    ) -> Result<KeyPlan> {
         if args.pauses() {
             pause::refuse_over_http(cluster)?;
         }
-        wanted.retain(|_, it| !it.is_plain() || it.changes_queues || it.is_named || args.ordered.is_some());
-        if wanted.is_empty() {
+        desired.retain(|_, it| !it.is_plain() || it.changes_queues || it.is_named || args.ordered.is_some());
+        if desired.is_empty() {
             return Ok(KeyPlan::default());
         }
-        let plan = at_all_brokers(cluster, async |all| Box::pin(KeyPlan::survey(all, wanted, args)).await).await?;
+        let plan = at_all_brokers(cluster, async |all| Box::pin(KeyPlan::survey(all, desired, args)).await).await?;
         if args.ordered.is_none() && args.is_strict {
             refuse_moves(&named(plan.moves.iter().filter(|it| it.moves_keys()).map(|it| &it.topic)))?;
         }
-        plan.tell(cluster);
+        plan.warn_of_effects(cluster);
         Ok(plan)
     }
 
-    async fn survey(cluster: &Cluster, mut wanted: BTreeMap<String, Wanted>, args: &OrderedArgs) -> Result<KeyPlan> {
-        if args.ordered.is_some() || wanted.values().any(|it| !it.is_plain()) {
+    async fn survey(
+        cluster: &Cluster,
+        mut desired: BTreeMap<String, DesiredTopic>,
+        args: &OrderedArgs,
+    ) -> Result<KeyPlan> {
+        if args.ordered.is_some() || desired.values().any(|it| !it.is_plain()) {
             cluster.await_elections(|_| true).await?;
         }
-        let topics = Vec::from_iter(wanted.keys());
+        let topics = Vec::from_iter(desired.keys());
         let brokers = brokers_of(cluster, &topics).await?;
         let stored = match args.ordered {
             // Without `--ordered`, the change also works while a master is lost.
             None => StoredTopic::read_available(cluster, &brokers, &topics).await,
             Some(_) => StoredTopic::read(cluster, &brokers, &topics).await?,
         };
-        mark_keyed(cluster, &brokers, &stored, &mut wanted, args).await?;
-        wanted.retain(|_, it| !it.is_plain());
+        mark_keyed(cluster, &brokers, &stored, &mut desired, args).await?;
+        desired.retain(|_, it| !it.is_plain());
         let (ordered, freed): (BTreeMap<_, _>, BTreeMap<_, _>) =
-            wanted.into_iter().partition(|(_, it)| it.is_ordered || it.list.is_some());
+            desired.into_iter().partition(|(_, it)| it.is_ordered || it.list.is_some());
         let mut plan = KeyPlan { args: args.clone(), moves: Vec::new(), freed: freed.into_keys().collect() };
         if !ordered.is_empty() {
             plan.moves = moves_of(cluster, ordered, &stored, args).await?;
@@ -211,9 +219,9 @@ impl KeyPlan {
         Ok(plan)
     }
 
-    fn tell(&self, cluster: &Cluster) {
+    fn warn_of_effects(&self, cluster: &Cluster) {
         if self.args.ordered.is_some() {
-            let stays_closed = |it: &&Move| it.is_closed && it.wanted.closed.len() == it.wanted.queues.len();
+            let stays_closed = |it: &&Move| it.is_closed && it.desired.closed.len() == it.desired.queues.len();
             let closed = named(self.moves.iter().filter(stays_closed).map(|it| &it.topic));
             if !closed.is_empty() {
                 note!(cluster, "warning: {closed} stay closed to sends; if a pause has closed them, `metaq topic update TOPIC --perm rw --ordered pause` finishes it");
@@ -225,9 +233,9 @@ impl KeyPlan {
             note!(cluster, "warning: the keys of {moving} move to other queues, so their messages can overtake once; `--ordered pause` prevents that");
         }
         let leaves_out = |it: &&Move| {
-            it.wanted.list.is_none()
+            it.desired.list.is_none()
                 && !it.from.is_empty()
-                && it.wanted.queues.keys().any(|broker| !it.to.contains_key(broker))
+                && it.desired.queues.keys().any(|broker| !it.to.contains_key(broker))
         };
         let staying = named(self.moves.iter().filter(leaves_out).map(|it| &it.topic));
         if !staying.is_empty() {
@@ -243,7 +251,7 @@ impl KeyPlan {
     /// The topics that the plan pauses. Each broker in their new key queues must have the topic before
     /// [`KeyPlan::carry_out`].
     pub fn paused(&self) -> Vec<&Move> {
-        let reopens = |it: &Move| it.is_closed && it.wanted.closed.len() < it.wanted.queues.len();
+        let reopens = |it: &Move| it.is_closed && it.desired.closed.len() < it.desired.queues.len();
         let is_paused = |it: &&Move| it.is_resumed || self.args.pauses() && (it.moves_keys() || reopens(it));
         self.moves.iter().filter(is_paused).collect()
     }
@@ -285,7 +293,7 @@ impl KeyPlan {
         let is_due = |it: &&Move| match &it.at_nameservers {
             // A narrowed route lacks the entries of other clusters.
             Some(list) => it.from != it.to || *list != it.to && !cluster.is_narrowed(),
-            None => it.wanted.stores_at_nameservers,
+            None => it.desired.stores_at_nameservers,
         };
         for it in self.moves.iter().filter(|it| !it.to.is_empty()).filter(is_due) {
             cluster.admin.put_order_entry(&it.topic, &it.to).await?;
@@ -341,13 +349,13 @@ async fn mark_keyed(
     cluster: &Cluster,
     brokers: &[BrokerData],
     stored: &BTreeMap<String, StoredTopic>,
-    wanted: &mut BTreeMap<String, Wanted>,
+    desired: &mut BTreeMap<String, DesiredTopic>,
     args: &OrderedArgs,
 ) -> Result<()> {
     let mut keyed = BTreeSet::new();
     let mut changed = Vec::new();
     for (topic, stored) in stored {
-        let it = &wanted[topic];
+        let it = &desired[topic];
         let is_asked = it.is_named && it.changes_queues && args.pauses();
         if stored.pause().is_some() || it.is_plain() && (is_asked || stored.lists().next().is_some()) {
             keyed.insert(topic.clone());
@@ -367,7 +375,7 @@ async fn mark_keyed(
         let locked = named(Readers::of(cluster, brokers, &changed).await.unwrap_or_default().ordered_topics);
         warn_of_locked_topics(cluster, &locked);
     }
-    for (_, it) in wanted.iter_mut().filter(|(topic, _)| keyed.contains(*topic)) {
+    for (_, it) in desired.iter_mut().filter(|(topic, _)| keyed.contains(*topic)) {
         it.was_ordered = true;
         it.is_ordered = true;
     }
@@ -376,7 +384,7 @@ async fn mark_keyed(
 
 async fn moves_of(
     cluster: &Cluster,
-    wanted: BTreeMap<String, Wanted>,
+    desired: BTreeMap<String, DesiredTopic>,
     stored: &BTreeMap<String, StoredTopic>,
     args: &OrderedArgs,
 ) -> Result<Vec<Move>> {
@@ -385,7 +393,7 @@ async fn moves_of(
     let mut masterless = BTreeSet::new();
     let drained = drained(cluster, known.roster.keys(), &mut masterless).await;
     let mut moves = Vec::new();
-    for (topic, wanted) in wanted {
+    for (topic, desired) in desired {
         let route = match cluster.admin.route(&topic).await {
             Err(Error::NoRoute { .. }) => TopicRouteData::default(),
             route => route?,
@@ -395,9 +403,9 @@ async fn moves_of(
         let recorded = if cluster.env.canary(Canary::PauseNotResumed) { None } else { stored.pause() };
         let is_resumed = recorded.is_some();
         let (from, to) = match recorded {
-            Some(it) if args.ordered.is_some() && wanted.agrees_with(&it.to) => (it.from, it.to),
+            Some(it) if args.ordered.is_some() && desired.agrees_with(&it.to) => (it.from, it.to),
             Some(_) => return Err(pause::refusal(cluster, &topic).into()),
-            None => wanted.lists(&route, args.ordered.is_some(), &drained),
+            None => desired.lists(&route, args.ordered.is_some(), &drained),
         };
         let is_stored = !is_in_other_clusters(cluster, &topic, &route).await;
         let has_other_list = is_stored && stored.lists().any(|list| list != to);
@@ -411,7 +419,7 @@ async fn moves_of(
             topic,
             from,
             to,
-            wanted,
+            desired,
         });
     }
     // Require every master: a group that is down would return with the old key queues. It may also have a topic that
@@ -470,7 +478,7 @@ mod tests {
     use super::*;
     use crate::proto::body::QueueData;
 
-    fn lists(list: Option<&str>, routed: &str, wanted: &str, spreads: bool, drained: &str) -> [String; 2] {
+    fn lists(list: Option<&str>, routed: &str, desired: &str, spreads: bool, drained: &str) -> [String; 2] {
         let queues = key_queues::parse(routed).into_iter();
         let queue_datas = queues.map(|(broker_name, write_queue_nums)| QueueData {
             broker_name,
@@ -483,8 +491,13 @@ mod tests {
             order_topic_conf: list.map(str::to_owned),
             ..Default::default()
         };
-        let wanted = Wanted { was_ordered: !routed.is_empty(), queues: key_queues::parse(wanted), ..Wanted::default() };
-        <[_; 2]>::from(wanted.lists(&route, spreads, &[drained.to_owned()].into())).map(|list| key_queues::print(&list))
+        let desired = DesiredTopic {
+            was_ordered: !routed.is_empty(),
+            queues: key_queues::parse(desired),
+            ..DesiredTopic::default()
+        };
+        <[_; 2]>::from(desired.lists(&route, spreads, &[drained.to_owned()].into()))
+            .map(|list| key_queues::print(&list))
     }
 
     #[test]

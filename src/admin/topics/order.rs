@@ -93,11 +93,11 @@ fn warn_if_keys_move(cluster: &Cluster, topic: &str, route: &TopicRouteData, to:
 /// Warns of key queues that do not exist. This is no error: the list may name a broker that is down, or be set before
 /// its topic is created.
 fn warn_of_missing_queues(cluster: &Cluster, topic: &str, route: &TopicRouteData, listed: &KeyQueues) {
-    for (broker, wanted) in listed {
+    for (broker, needed) in listed {
         let routed = route.queue_datas.iter().find(|queues| queues.broker_name == *broker);
         let lack = match routed.map(|queues| queues.write_queue_nums) {
             None => format!("no running broker {broker} has a topic {topic}"),
-            Some(present) if present < *wanted => format!("{broker} has only {present} of these {wanted} queues"),
+            Some(present) if present < *needed => format!("{broker} has only {present} of these {needed} queues"),
             Some(_) => continue,
         };
         note!(cluster, "warning: {lack}; sends to a missing key queue fail");

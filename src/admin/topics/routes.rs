@@ -7,13 +7,13 @@ use crate::admin::{Cluster, Failure};
 use crate::client::{Error, IN_FLIGHT};
 use crate::proto::body::TopicConfig;
 
-/// Finds a NameServer and a topic whose route lacks the broker's queues, or has a permission that is not `as_wanted`. A
+/// Finds a NameServer and a topic whose route lacks the broker's queues, or has a permission that is not `is_expected_perm`. A
 /// NameServer that is down or cut off is skipped, since the brokers register there again when it returns.
 pub async fn unrouted(
     cluster: &Cluster,
     broker: &str,
     topics: &[TopicConfig],
-    as_wanted: fn(i32) -> bool,
+    is_expected_perm: fn(i32) -> bool,
 ) -> Result<Option<(String, String)>> {
     let mut responding = 0;
     'nameservers: for nameserver in &cluster.admin.working_nameservers().await? {
@@ -27,7 +27,9 @@ pub async fn unrouted(
                 Ok(route) => route.and_then(|route| route.queue_datas.into_iter().find(|it| it.broker_name == broker)),
             };
             let counts = (topic.read_queue_nums, topic.write_queue_nums);
-            if !queues.is_some_and(|it| (it.read_queue_nums, it.write_queue_nums) == counts && as_wanted(it.perm)) {
+            if !queues
+                .is_some_and(|it| (it.read_queue_nums, it.write_queue_nums) == counts && is_expected_perm(it.perm))
+            {
                 return Ok(Some((nameserver.clone(), topic.topic_name.clone())));
             }
         }

@@ -32,13 +32,18 @@ pub async fn warn_of_hidden_messages(cluster: &Cluster, broker: &str, readable: 
         Ok(stored) => format!("hold {}", count(stored.values().map(|it| it.end - it.start).sum(), "message")),
         Err(_) => "may hold messages".to_owned(),
     };
-    let restore = cluster.command(&restoring(topic, readable, broker, cluster.is_of_one_broker()));
+    let restore = cluster.command(&restore_queues_command(topic, readable, broker, cluster.is_of_one_broker()));
     note!(cluster, "warning: the removed queues of {topic} on {broker} {held}, which groups that pull cannot read or replay; {restore} brings the queues back");
 }
 
 /// The command that brings a topic's removed queues back at one broker. Without `-b`, it could lower the read queues of
 /// another broker. With `is_of_one_broker`, [`Cluster::command`] adds that flag, which must not be given twice.
-pub(in crate::admin) fn restoring(topic: &str, read_queues: i32, broker: &str, is_of_one_broker: bool) -> String {
+pub(in crate::admin) fn restore_queues_command(
+    topic: &str,
+    read_queues: i32,
+    broker: &str,
+    is_of_one_broker: bool,
+) -> String {
     let update = words!("topic update {} --read-queues {}", topic, read_queues);
     if is_of_one_broker {
         update

@@ -13,15 +13,15 @@ use crate::proto::body::{BrokerData, TopicConfig};
 use crate::proto::key_queues;
 
 /// Fails if the topic exists, unless it is half created: some brokers lack it or its key queues, and the others have it
-/// as `wanted`. Returns the options for planning its key queues.
-pub(super) async fn refuse_existing(cluster: &Cluster, wanted: &TopicConfig) -> Result<OrderedArgs> {
-    let topic = &wanted.topic_name;
+/// as `desired`. Returns the options for planning its key queues.
+pub(super) async fn refuse_existing(cluster: &Cluster, desired: &TopicConfig) -> Result<OrderedArgs> {
+    let topic = &desired.topic_name;
     let Ok(route) = cluster.admin.route(topic).await else { return Ok(OrderedArgs::default()) };
     let holders: BTreeSet<String> = route.queue_datas.into_iter().map(|queues| queues.broker_name).collect();
     let is_everywhere = cluster.lacking(&holders).await.is_none();
     let is_finished =
-        is_everywhere && !(is_ordered(wanted) && is_partly_listed(cluster, &route.broker_datas, topic).await);
-    if is_finished || !all_have(cluster, &route.broker_datas, wanted).await {
+        is_everywhere && !(is_ordered(desired) && is_partly_listed(cluster, &route.broker_datas, topic).await);
+    if is_finished || !all_have(cluster, &route.broker_datas, desired).await {
         return Err(cluster.exists_already("topic", topic, &holders).await.into());
     }
     if is_everywhere {
@@ -30,7 +30,7 @@ pub(super) async fn refuse_existing(cluster: &Cluster, wanted: &TopicConfig) -> 
     }
     crate::sometimes!("a repeated command went on with a half-made topic");
     note!(cluster, "note: topic {topic} exists with these settings at {}; creating it at the others", named(&holders));
-    let spreads = is_ordered(wanted) && spreads_keys(cluster, topic).await;
+    let spreads = is_ordered(desired) && spreads_keys(cluster, topic).await;
     Ok(OrderedArgs { ordered: spreads.then_some(Ordered::Ignore), ..OrderedArgs::default() })
 }
 
@@ -45,13 +45,15 @@ async fn is_partly_listed(cluster: &Cluster, brokers: &[BrokerData], topic: &Str
     has_list.len() > 1
 }
 
-async fn all_have(cluster: &Cluster, brokers: &[BrokerData], wanted: &TopicConfig) -> bool {
-    let is_wanted = |mut found: TopicConfig| {
+async fn all_have(cluster: &Cluster, brokers: &[BrokerData], desired: &TopicConfig) -> bool {
+    let is_desired = |mut found: TopicConfig| {
         found.attributes.retain(|key, _| key != ATTRIBUTE_CREATOR && key != key_queues::ATTRIBUTE);
-        found == *wanted
+        found == *desired
     };
     for broker in brokers {
-        if !configs_at(cluster, broker, &[&wanted.topic_name]).await.is_ok_and(|found| found.into_iter().all(is_wanted))
+        if !configs_at(cluster, broker, &[&desired.topic_name])
+            .await
+            .is_ok_and(|found| found.into_iter().all(is_desired))
         {
             return false;
         }

@@ -44,19 +44,19 @@ impl fmt::Display for State {
     }
 }
 
-/// Lists the unresolved transactions that are `wanted`: open ones first, then given-up ones, each by broker and log
+/// Lists the unresolved transactions that are `is_selected`: open ones first, then given-up ones, each by broker and log
 /// position.
-pub async fn scan(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Result<Vec<Open>> {
+pub async fn scan(cluster: &Cluster, is_selected: impl Fn(&Received) -> bool) -> Result<Vec<Open>> {
     // Fail if no broker is registered, since an empty result would suggest that all transactions are decided.
     cluster.admin.brokers().await?;
     cluster.name_lost_brokers().await;
-    let (ids, open): (BTreeSet<_>, Vec<_>) = undecided(cluster, &wanted).await?.into_iter().unzip();
+    let (ids, open): (BTreeSet<_>, Vec<_>) = undecided(cluster, &is_selected).await?.into_iter().unzip();
     let mut given_up = Vec::new();
     let mut bytes = 0;
     let mut merge = read(cluster, system::TRANS_CHECK_MAX_TIME_TOPIC, false).await?;
     while let Some(mut message) = merge.next().await? {
         // Skip a given-up transaction that was resumed: it is listed as open.
-        if wanted(&message) && id_of(&message).is_some_and(|id| !ids.contains(&id)) {
+        if is_selected(&message) && id_of(&message).is_some_and(|id| !ids.contains(&id)) {
             message.body = Vec::new();
             bytes += weight(&message);
             cluster.limits.check(bytes)?;
@@ -76,7 +76,7 @@ fn id_of(message: &Received) -> Option<TransactionId> {
 }
 
 /// The state of one transaction, according to the half messages scanned so far.
-enum Fate {
+enum ScanState {
     /// Still open, with its newest half message.
     Open(Box<Received>),
     /// Decided by the op record at this log position. A later half message with the same id begins a new transaction.
@@ -85,39 +85,42 @@ enum Fate {
 
 /// The newest half message of each open transaction. A transaction is decided if an op record names any of its half
 /// messages.
-async fn undecided(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Result<Vec<(TransactionId, Received)>> {
+async fn undecided(
+    cluster: &Cluster,
+    is_selected: impl Fn(&Received) -> bool,
+) -> Result<Vec<(TransactionId, Received)>> {
     let mut halves = read(cluster, system::TRANS_HALF_TOPIC, true).await?;
     let decisions = decisions(cluster).await?;
-    let mut fates = BTreeMap::<(String, TransactionId), Fate>::new();
+    let mut scan_states = BTreeMap::<(String, TransactionId), ScanState>::new();
     let mut bytes = 0;
     while let Some(mut half) = halves.next().await? {
         let Some(id) = id_of(&half) else { continue };
-        if !wanted(&half) {
+        if !is_selected(&half) {
             continue;
         }
         let key = (half.queue.broker_name.clone(), id);
         let own = decisions.get(&key.0).and_then(|decisions| decisions.get(&half.offset)).copied();
-        let earlier = match fates.remove(&key) {
-            Some(Fate::Decided(at)) => (at > half.physical_offset).then_some(at),
-            Some(Fate::Open(older)) => {
+        let earlier = match scan_states.remove(&key) {
+            Some(ScanState::Decided(at)) => (at > half.physical_offset).then_some(at),
+            Some(ScanState::Open(older)) => {
                 bytes -= weight(&older);
                 None
             }
             None => None,
         };
-        let fate = match own.into_iter().chain(earlier).min() {
-            Some(at) => Fate::Decided(at),
+        let scan_state = match own.into_iter().chain(earlier).min() {
+            Some(at) => ScanState::Decided(at),
             None => {
                 half.body = Vec::new();
                 bytes += weight(&half);
-                Fate::Open(Box::new(half))
+                ScanState::Open(Box::new(half))
             }
         };
-        fates.insert(key, fate);
-        cluster.limits.check(bytes + fates.len() * ENTRY_BYTES)?;
+        scan_states.insert(key, scan_state);
+        cluster.limits.check(bytes + scan_states.len() * ENTRY_BYTES)?;
     }
-    let open = |((_, id), fate)| if let Fate::Open(half) = fate { Some((id, *half)) } else { None };
-    let mut newest: Vec<_> = fates.into_iter().filter_map(open).collect();
+    let open = |((_, id), scan_state)| if let ScanState::Open(half) = scan_state { Some((id, *half)) } else { None };
+    let mut newest: Vec<_> = scan_states.into_iter().filter_map(open).collect();
     newest.sort_by_key(|(_, half)| (Arc::clone(&half.queue), half.offset));
     Ok(newest)
 }
@@ -136,8 +139,8 @@ async fn decisions(cluster: &Cluster) -> Result<BTreeMap<String, BTreeMap<i64, i
     Ok(decisions)
 }
 
-/// Reads a system topic. With `undone`, starts at the brokers' saved progress instead of the first message.
-async fn read(cluster: &Cluster, topic: &str, undone: bool) -> Result<Merge> {
+/// Reads a system topic. With `from_progress`, starts at the brokers' saved progress instead of the first message.
+async fn read(cluster: &Cluster, topic: &str, from_progress: bool) -> Result<Merge> {
     let queues = match cluster.admin.queues(topic).await {
         Err(Error::NoRoute { .. }) => Vec::new(),
         queues => queues?,
@@ -146,7 +149,7 @@ async fn read(cluster: &Cluster, topic: &str, undone: bool) -> Result<Merge> {
     for queue in queues {
         let min = cluster.admin.min_offset(&queue).await?;
         let to = cluster.admin.max_offset(&queue).await?;
-        let from = if undone { progress(cluster, &queue).await?.clamp(min, to) } else { min };
+        let from = if from_progress { progress(cluster, &queue).await?.clamp(min, to) } else { min };
         ranges.push(Range { queue, from, to });
     }
     Merge::all(cluster, topic, ranges).await

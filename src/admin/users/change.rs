@@ -9,7 +9,7 @@ use anyhow::Result;
 
 use super::survey::{Step, Survey};
 use super::{warn, Secret};
-use crate::admin::failure::is_passing;
+use crate::admin::failure::is_transient;
 use crate::admin::text::count;
 use crate::admin::{limits, note, Cluster, Failure};
 use crate::client::{Credentials, Error};
@@ -27,24 +27,24 @@ pub(super) async fn change(
     mut info: UserInfo,
     secret: Option<Secret<'_>>,
 ) -> Result<()> {
-    let (password, keep) = match secret {
+    let (password, on_generated) = match secret {
         None => (None, None),
         Some(Secret::Given(secret)) => (Some(secret), None),
-        Some(Secret::Generated(keep)) => (Some(new_secret(&cluster.env)), Some(keep)),
+        Some(Secret::Generated(on_generated)) => (Some(new_secret(&cluster.env)), Some(on_generated)),
     };
     info.username = Some(name.to_owned());
     info.password = password;
-    let survey = if keep.is_some() { Survey::of(cluster, code, &info).await? } else { Survey::default() };
+    let survey = if on_generated.is_some() { Survey::of(cluster, code, &info).await? } else { Survey::default() };
     let own_secret = if cluster.user() == Some(name) { info.password.as_ref() } else { None };
     let renewed = own_secret.map(|secret| cluster.with_credentials(Credentials::new(name, secret))).transpose()?;
     let afterwards = renewed.as_ref().unwrap_or(cluster);
 
-    let keep = Cell::new(keep);
+    let on_generated = Cell::new(on_generated);
     let is_handed_out = Cell::new(false);
     let may_be_in_force = Cell::new(false);
     let hand_out = || {
-        if let Some((keep, secret)) = keep.take().zip(info.password.as_ref()) {
-            keep(secret);
+        if let Some((on_generated, secret)) = on_generated.take().zip(info.password.as_ref()) {
+            on_generated(secret);
             is_handed_out.set(true);
         }
     };
@@ -57,7 +57,7 @@ pub(super) async fn change(
         }
         let code = if step == Step::Overwrite { request::AUTH_UPDATE_USER } else { code };
         let outcome = send(cluster, renewed.as_ref(), master, code, &info).await.map_err(anyhow::Error::from);
-        if outcome.as_ref().err().is_none_or(is_passing) {
+        if outcome.as_ref().err().is_none_or(is_transient) {
             may_be_in_force.set(true);
             hand_out();
         }

@@ -16,7 +16,7 @@ use crate::proto::message::system::is_system_group;
 const NAMED_MAX: usize = 5;
 
 /// A setting whose key contains one of these holds an address or a path, which differs between brokers.
-const PLACES: [&str; 8] = ["Addr", "Dir", "Host", "IP", "Path", "Port", "aclFile", ".file"];
+const ADDRESS_OR_PATH_WORDS: [&str; 8] = ["Addr", "Dir", "Host", "IP", "Path", "Port", "aclFile", ".file"];
 /// The other keys in which members differ on purpose: identity, machine size, and secrets.
 const OWN_KEYS: [&str; 13] = [
     "asyncLearner",
@@ -40,7 +40,7 @@ pub type Settings = BTreeMap<String, String>;
 /// Whether the members of a group should agree on this key.
 pub fn is_group_key(key: &str) -> bool {
     let is_own = OWN_KEYS.contains(&key) || budgets::KEYS.contains(&key);
-    key == "serviceAddress" || !is_own && PLACES.iter().all(|place| !key.contains(place))
+    key == "serviceAddress" || !is_own && ADDRESS_OR_PATH_WORDS.iter().all(|word| !key.contains(word))
 }
 
 /// Lists the shared keys whose values differ. A key that only one side has is skipped, since the other's release lacks

@@ -206,9 +206,10 @@ impl<'a> Known<'a> {
     /// Whether the two brokers share no inner secret. Their digests are keyed with these secrets, and brokers need a
     /// common one to reach each other.
     fn has_other_secrets(&self, other: &Known<'_>) -> bool {
-        let of = |it: &Known<'_>| it.broker.text(digests::SECRETS).filter(|text| !text.is_empty()).map(str::to_owned);
-        of(self)
-            .zip(of(other))
+        let secrets_of =
+            |it: &Known<'_>| it.broker.text(digests::SECRETS).filter(|text| !text.is_empty()).map(str::to_owned);
+        secrets_of(self)
+            .zip(secrets_of(other))
             .is_some_and(|(ours, theirs)| !ours.split(',').any(|one| theirs.split(',').any(|it| it == one)))
     }
 
@@ -256,34 +257,36 @@ impl Subject {
         found
     }
 
-    fn digest<'a>(self, of: &Known<'a>) -> Option<&'a str> {
+    fn digest<'a>(self, known: &Known<'a>) -> Option<&'a str> {
         match self {
-            Subject::Users => of.broker.text(digests::USERS),
-            Subject::Groups => of.broker.text(digests::GROUPS),
-            Subject::Topics => of.broker.text(digests::TOPICS),
+            Subject::Users => known.broker.text(digests::USERS),
+            Subject::Groups => known.broker.text(digests::GROUPS),
+            Subject::Topics => known.broker.text(digests::TOPICS),
         }
     }
 
-    async fn read(self, cluster: &Cluster, of: &Known<'_>) -> Option<Table> {
+    async fn read(self, cluster: &Cluster, known: &Known<'_>) -> Option<Table> {
         match self {
-            Subject::Users => users_at(cluster, &of.broker.address).await,
+            Subject::Users => users_at(cluster, &known.broker.address).await,
             Subject::Topics => {
                 let master = BrokerData {
-                    broker_name: of.broker.name.clone(),
-                    broker_addrs: [(0, of.broker.address.clone())].into(),
+                    broker_name: known.broker.name.clone(),
+                    broker_addrs: [(0, known.broker.address.clone())].into(),
                     ..BrokerData::default()
                 };
                 let topics = cluster.admin.topics_on(&master).await.ok()?;
                 let kinds = Kinds::of(cluster).await.ok()?;
-                let is_own =
-                    |name: &String| of.settings.get("msgTraceTopicName") == Some(name) || kinds.kind(name) != "normal";
+                let is_own = |name: &String| {
+                    known.settings.get("msgTraceTopicName") == Some(name) || kinds.kind(name) != "normal"
+                };
                 let topics = topics.into_values().filter(|topic| !is_own(&topic.topic_name));
-                let drained = of.is_drained().then_some(of.broker.name.as_str());
-                Some(Table::of_topics(topics, None, of.is_on("autoCreateTopicEnable"), drained))
+                let drained = known.is_drained().then_some(known.broker.name.as_str());
+                Some(Table::of_topics(topics, None, known.is_on("autoCreateTopicEnable"), drained))
             }
             Subject::Groups => {
-                let (groups, read_to) = cluster.admin.first_groups_at(&of.broker.address, GROUPS_BYTES).await.ok()?;
-                Some(Table::of_groups(groups, read_to, of.is_on("autoCreateSubscriptionGroup")))
+                let (groups, read_to) =
+                    cluster.admin.first_groups_at(&known.broker.address, GROUPS_BYTES).await.ok()?;
+                Some(Table::of_groups(groups, read_to, known.is_on("autoCreateSubscriptionGroup")))
             }
         }
     }

@@ -33,8 +33,8 @@ pub fn find(both: [&Settings; 2], is_shared: fn(&str) -> bool, set: &str) -> Vec
             sentence!("a store keeps its file sizes: give this slave a new folder and the master's value, and keep the old folder until it has caught up"),
         ),
     ];
-    let differing = |wanted: Remedy| compare::settings(both, |key| is_shared(key) && remedy(key) == wanted);
-    steps.into_iter().filter_map(|(wanted, step)| Some((differing(wanted)?, step))).collect()
+    let differing = |kind: Remedy| compare::settings(both, |key| is_shared(key) && remedy(key) == kind);
+    steps.into_iter().filter_map(|(kind, step)| Some((differing(kind)?, step))).collect()
 }
 
 #[cfg(test)]

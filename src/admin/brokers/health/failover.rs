@@ -122,7 +122,7 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
                 State::Failed,
                 sentence!("{0}; sends fail until {1} members are in sync", what, group.min_in_sync as i64),
             ),
-            Some(thin) => (State::Warning, sentence!("{0}; {1}", what, thin)),
+            Some(warning) => (State::Warning, sentence!("{0}; {1}", what, warning)),
             None => (State::Ok, what),
         });
     }

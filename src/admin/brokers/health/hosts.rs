@@ -100,7 +100,7 @@ impl Findings<'_> {
             crate::sometimes!("health began with a host that is down");
             let explained = Vec::from_iter(rows.extract_if(.., |row| self.is_explained(row, &lost)));
             let mut members = self.survey.all.iter().filter(|broker| self.is_on(&broker.address, &lost));
-            let is_heard = members.any(|broker| broker.membership.as_ref().is_some_and(|it| it.is_alive));
+            let has_heartbeats = members.any(|broker| broker.membership.as_ref().is_some_and(|it| it.is_alive));
             let state = explained.iter().map(|row| row.state).fold(State::Warning, State::max);
             let sentences = match self.refused_certificate(&lost) {
                 Some(error) => vec![sentence!(
@@ -108,7 +108,7 @@ impl Findings<'_> {
                     &lost,
                     Value::reported(error)
                 )],
-                None => summary(&lost, is_heard, is_all_served, &explained),
+                None => summary(&lost, has_heartbeats, is_all_served, &explained),
             };
             folded.push(HealthCheck::joining("host", None, &lost, (state, sentences)));
             folded.extend(explained.into_iter().map(|row| HealthCheck { host: Some(lost.clone()), ..row }));
@@ -146,8 +146,8 @@ impl Findings<'_> {
     }
 }
 
-fn summary(host: &str, is_heard: bool, is_all_served: bool, explained: &[HealthCheck]) -> Vec<Sentence> {
-    if is_heard {
+fn summary(host: &str, has_heartbeats: bool, is_all_served: bool, explained: &[HealthCheck]) -> Vec<Sentence> {
+    if has_heartbeats {
         return vec![sentence!(
             "host {0} does not respond, although the controllers have just heard it: if this lasts, check the network \
              between this machine and that host",

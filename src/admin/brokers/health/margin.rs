@@ -45,8 +45,9 @@ pub fn of_voters(all: &Controllers) -> Option<Sentence> {
 /// Warns of addresses in `--peers` lists that are not controllers. `peers` maps each address to a NameServer that lists
 /// it.
 pub fn of_peers<'a>(all: &Controllers, peers: &'a BTreeMap<String, String>) -> Vec<(&'a str, Sentence)> {
-    let strangers = peers.iter().filter(|(peer, _)| all.overview.controllers.iter().all(|it| it.address != **peer));
-    let warnings = strangers.map(|(peer, lister)| {
+    let non_controllers =
+        peers.iter().filter(|(peer, _)| all.overview.controllers.iter().all(|it| it.address != **peer));
+    let warnings = non_controllers.map(|(peer, lister)| {
         let add = words!("`metaq cluster controllers --add {}`", peer);
         let what = sentence!(
             "is in the --peers of {0}, but does not vote: run {1}, or take it off that list",

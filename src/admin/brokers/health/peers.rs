@@ -8,7 +8,7 @@ use super::findings::State;
 use super::hosts::HostNames;
 use super::phrases::listed;
 use super::HealthCheck;
-use crate::admin::brokers::links::{Cut, Reports};
+use crate::admin::brokers::links::{BrokenLink, Reports};
 use crate::admin::brokers::{host, Broker};
 use crate::admin::text::{sentence, Sentence, Value};
 use crate::proto::body::peers::{PeerRefusal, PeerReport};
@@ -17,7 +17,7 @@ use crate::proto::body::peers::{PeerRefusal, PeerReport};
 pub fn refusals(reports: &Reports<'_>) -> Vec<HealthCheck> {
     let row = |(broker, report): &(&Broker, PeerReport)| {
         let PeerRefusal { address, is_tls, why } = report.refusals.last()?;
-        let cure = if *is_tls {
+        let remedy = if *is_tls {
             sentence!("each server's trust file needs the CAs of all certificates")
         } else {
             sentence!("each server has to accept the inner secret that the others sign with")
@@ -26,7 +26,7 @@ pub fn refusals(reports: &Reports<'_>) -> Vec<HealthCheck> {
             "a new connection to {0} fails, and an election or a restart needs one: {1}; {2}",
             address,
             Value::reported(why),
-            cure
+            remedy
         );
         Some(HealthCheck::new("broker", Some(&broker.name), &broker.address, (State::Failed, what)))
     };
@@ -34,23 +34,23 @@ pub fn refusals(reports: &Reports<'_>) -> Vec<HealthCheck> {
 }
 
 /// One row for each pair of hosts with a broken link between them.
-pub fn links(cuts: &BTreeSet<Cut>, reports: &Reports<'_>, names: &HostNames) -> Vec<HealthCheck> {
+pub fn links(broken_links: &BTreeSet<BrokenLink>, reports: &Reports<'_>, names: &HostNames) -> Vec<HealthCheck> {
     let mut ports = BTreeMap::<(&str, &str), BTreeSet<&str>>::new();
     let mut stalled = BTreeSet::<(&str, &str)>::new();
     // `None` stands for the checks about any replica group.
     let mut checks = BTreeMap::<(String, &str), BTreeSet<Option<&str>>>::new();
-    for cut in cuts {
-        match cut {
-            Cut::Connection { from, to } => {
+    for link in broken_links {
+        match link {
+            BrokenLink::Connection { from, to } => {
                 let port = to.rsplit_once(':').map_or("", |(_, port)| port);
                 ports.entry((names.of(host(from)), names.of(host(to)))).or_default().insert(port);
             }
-            Cut::LargePackets { from, to } => {
+            BrokenLink::LargePackets { from, to } => {
                 stalled.insert((names.of(host(from)), names.of(host(to))));
             }
             // The balancer refuses that certificate as the other servers do, and their rows say so.
-            Cut::Checks { to, .. } if has_refused_certificate(reports, to) => {}
-            Cut::Checks { checker, group, to } => {
+            BrokenLink::Checks { to, .. } if has_refused_certificate(reports, to) => {}
+            BrokenLink::Checks { checker, group, to } => {
                 let balancer = names.of(&checker.from.to_string()).to_owned();
                 let subject = (!checker.is_for_any).then_some(group.as_str());
                 checks.entry((balancer, names.of(host(to)))).or_default().insert(subject);

@@ -24,8 +24,8 @@ impl Reach {
     pub async fn ask(cluster: &Cluster, responding: &[&str], controllers: Option<&Controllers>) -> Reach {
         let Some(all) = controllers else { return Reach::default() };
         let admin = &cluster.admin;
-        let unheard = all.overview.controllers.iter().filter(|controller| all.reaches(controller) != Some(true));
-        let unasked = unheard.map(|it| it.address.clone());
+        let unreached = all.overview.controllers.iter().filter(|controller| all.reaches(controller) != Some(true));
+        let unasked = unreached.map(|it| it.address.clone());
         let unasked = unasked.filter(|address| !all.is_outside && !admin.nameservers().contains(address));
         let probe = async |address: String| {
             let runs = responds(cluster, admin.nameserver_settings(&address)).await;

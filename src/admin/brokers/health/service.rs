@@ -10,7 +10,7 @@ use futures::future::{join3, join_all};
 
 use super::findings::{Finding, State};
 use super::HealthCheck;
-use crate::admin::brokers::links::{Cut, Reports};
+use crate::admin::brokers::links::{BrokenLink, Reports};
 use crate::admin::brokers::{host, within, Broker, Survey};
 use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::Cluster;
@@ -69,14 +69,14 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], survey: &Survey) -> V
 pub async fn confirm(
     cluster: &Cluster,
     rows: &mut [HealthCheck],
-    cuts: &BTreeSet<Cut>,
+    broken_links: &BTreeSet<BrokenLink>,
     reports: &Reports<'_>,
     survey: &Survey,
 ) {
     let is_master = |address: &String| survey.all.iter().any(|broker| broker.id == 0 && broker.address == *address);
     let is_unchecked = |name: &String| {
-        cuts.iter().any(|cut| {
-            matches!(cut, Cut::Checks { checker, group, to } if group == name && !checker.is_for_any && is_master(to))
+        broken_links.iter().any(|link| {
+            matches!(link, BrokenLink::Checks { checker, group, to } if group == name && !checker.is_for_any && is_master(to))
         })
     };
     let ask_again = async |row: &mut HealthCheck| {
@@ -119,7 +119,11 @@ impl<'a> Service<'a> {
             }
             Err(error) => (
                 State::Warning,
-                sentence!("remoting clients cannot reach the replica group: {0}; {1}", Value::reported(error), cure()),
+                sentence!(
+                    "remoting clients cannot reach the replica group: {0}; {1}",
+                    Value::reported(error),
+                    remedy()
+                ),
             ),
         };
         HealthCheck::new("service", Some(self.name), &self.address, finding)
@@ -146,7 +150,7 @@ impl<'a> Service<'a> {
 
 async fn grpc_row(cluster: &Cluster, address: &str, services: &[Service<'_>]) -> HealthCheck {
     let asked = async { Ok(unknown_group(cluster, address, services).await) };
-    let step = sentence!("{0}, or start the nodes with `--grpc off`", cure());
+    let step = sentence!("{0}, or start the nodes with `--grpc off`", remedy());
     let finding = match within(cluster, GRPC_LIMIT, address, asked).await {
         Ok(Ok(None)) => (State::Ok, sentence!("responds to gRPC clients")),
         Ok(Ok(Some(refusal))) => {
@@ -183,11 +187,11 @@ async fn nameserver_row(cluster: &Cluster, address: &str) -> Option<HealthCheck>
     let finding = match cluster.admin.nameserver_status(address).await {
         Ok(_) | Err(Error::Refused { .. }) => (State::Ok, sentence!("responds as a NameServer")),
         Err(error @ Error::Unreachable { .. }) if error.connection_failure().is_none() => return None,
-        Err(error) => (State::Warning, sentence!("clients get no routes: {0}; {1}", Value::reported(error), cure())),
+        Err(error) => (State::Warning, sentence!("clients get no routes: {0}; {1}", Value::reported(error), remedy())),
     };
     Some(HealthCheck::new("service", None, address, finding))
 }
 
-fn cure() -> Sentence {
+fn remedy() -> Sentence {
     sentence!("check the balancer, and the names in the nodes' certificates")
 }

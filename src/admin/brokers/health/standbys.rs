@@ -20,7 +20,7 @@ pub fn of_cluster(known: &KnownGroups) -> Vec<HealthCheck> {
     for standby in BTreeSet::from_iter(lags.iter().map(|lag| lag.standby.as_str())) {
         let own = Vec::from_iter(lags.iter().filter(|lag| lag.standby == standby));
         if own[0].is_silent() {
-            rows.push(HealthCheck::new(KIND, None, standby, (State::Warning, silence(&own))));
+            rows.push(HealthCheck::new(KIND, None, standby, (State::Warning, of_silent_standby(&own))));
             continue;
         }
         rows.extend(
@@ -80,7 +80,7 @@ fn behind(ms: Option<u64>, bytes: Option<u64>) -> Sentence {
 }
 
 /// One finding for all copies of a silent standby.
-fn silence(lags: &[&StandbyLag]) -> Sentence {
+fn of_silent_standby(lags: &[&StandbyLag]) -> Sentence {
     let ms = lags.iter().try_fold(0, |longest, lag| Some(lag.behind_ms?.max(longest)));
     let bytes = lags.iter().map(|lag| lag.bytes).sum();
     let forget = words!("`metaq standby forget {}`", lags[0].standby);

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::{json, Value};
 
 use super::entry::Entry;
-use crate::admin::definition::inventory::{is_applications, is_proxys};
+use crate::admin::definition::inventory::{is_application_topic, is_proxy_internal};
 use crate::admin::{Cluster, Failure};
 use crate::maps::CollectMap;
 use crate::proto::body::permission::INHERIT;
@@ -64,13 +64,13 @@ fn of_table<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
     // Skip system topics. A broker's topics of its own name and of its cluster's name are the only ones with the
     // inherit bit.
     topics.retain(|name, it| {
-        is_applications(name)
+        is_application_topic(name)
             && !is_system_topic(name)
-            && !is_proxys(name)
+            && !is_proxy_internal(name)
             && it.perm & INHERIT == 0
             && !name.ends_with("_REPLY_TOPIC")
     });
-    groups.retain(|name, _| !is_system_group(name) && !is_proxys(name));
+    groups.retain(|name, _| !is_system_group(name) && !is_proxy_internal(name));
     let entries = if T::NOUN == TopicConfig::NOUN {
         to_vec(&Vec::from_iter(topics.values()))
     } else {

@@ -42,7 +42,7 @@ pub(super) async fn ask<T>(
         note!(cluster, "warning: passed over {server}: {}; repeat the command when it is back", story(&error));
         return Ok(None);
     }
-    if chosen != Chosen::AsMaster || !may_pass(cluster, target, &error).await {
+    if chosen != Chosen::AsMaster || !may_be_transient(cluster, target, &error).await {
         return Err(error);
     }
 
@@ -54,7 +54,7 @@ pub(super) async fn ask<T>(
         let master = known.roster.get(&target.name).and_then(|listed| listed.routed_master());
         target.address.clone_from(master.ok_or_else(|| Failure::unreachable(&unconfirmed))?);
         outcome = match request(target).await {
-            Err(error) if may_pass(cluster, target, &error).await => return Err(error),
+            Err(error) if may_be_transient(cluster, target, &error).await => return Err(error),
             judged => judged,
         };
         Ok(None)
@@ -77,8 +77,8 @@ async fn refuse_deposed(cluster: &Cluster, target: &Target) -> Result<(), Failur
 
 /// Whether the error may be transient: the group has failover, and its master has not decided on the request or was
 /// replaced.
-async fn may_pass(cluster: &Cluster, target: &Target, error: &anyhow::Error) -> bool {
+async fn may_be_transient(cluster: &Cluster, target: &Target, error: &anyhow::Error) -> bool {
     let Ok(known) = cluster.admin.known_groups().await else { return false };
     let Some(listed) = known.roster.get(&target.name).filter(|listed| listed.managed.is_some()) else { return false };
-    failure::is_passing(error) || listed.routed_master() != Some(&target.address)
+    failure::is_transient(error) || listed.routed_master() != Some(&target.address)
 }

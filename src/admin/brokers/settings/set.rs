@@ -246,8 +246,8 @@ fn note_effects(cluster: &Cluster, target: &Target, changes: &Settings, effects:
         ("unknown", "saved", "; Apache RocketMQ does not say which keys need a restart"),
         ("none", "warning: ignored", "; it has no effect there"),
     ] {
-        let with_it = changes.keys().zip(effects).filter(|(_, of_key)| **of_key == effect);
-        let keys: Vec<&str> = with_it.map(|(key, _)| key.as_str()).collect();
+        let with_effect = changes.keys().zip(effects).filter(|(_, of_key)| **of_key == effect);
+        let keys: Vec<&str> = with_effect.map(|(key, _)| key.as_str()).collect();
         if !keys.is_empty() {
             note!(cluster, "{before} {} on {server}{behind}", keys.join(", "));
         }

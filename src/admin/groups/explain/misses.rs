@@ -6,7 +6,7 @@ use super::case::{Case, NAMED_MAX};
 use super::Finding;
 use crate::admin::text::Value::Messages;
 use crate::admin::text::{sentence, words, Sentence, Value};
-use crate::admin::topics::shrink::restoring;
+use crate::admin::topics::shrink::restore_queues_command;
 use crate::proto::body::misses::MissCause;
 use crate::proto::body::reports::{QueueProgress, TopicProgress};
 
@@ -50,7 +50,7 @@ impl<'a> Case<'a> {
             Messages(progress.in_removed_queues)
         );
         let queues = progress.queues.iter().map(|it| it.queue + 1).max().unwrap_or(0);
-        let command = self.command(&restoring(&progress.topic, queues, broker, self.is_of_one_broker));
+        let command = self.command(&restore_queues_command(&progress.topic, queues, broker, self.is_of_one_broker));
         let next = if recorded.is_empty() {
             sentence!("If that is not intended, change it with {0}.", command)
         } else {

@@ -34,8 +34,8 @@ impl Case<'_> {
         (waiting > 0 && (has_retries || is_pulled)).then(|| Finding::new("retries", what, self.failures(), next))
     }
 
-    fn sum(&self, of: fn(&GroupReport) -> Option<i64>) -> i64 {
-        self.reports.iter().filter_map(|(_, report)| of(report)).sum()
+    fn sum(&self, count: fn(&GroupReport) -> Option<i64>) -> i64 {
+        self.reports.iter().filter_map(|(_, report)| count(report)).sum()
     }
 
     fn failures(&self) -> impl Iterator<Item = Sentence> {

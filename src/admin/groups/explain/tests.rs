@@ -28,7 +28,7 @@ fn behind(queue: i32) -> QueueProgress {
 
 /// What is known of member `a`.
 #[derive(Default)]
-struct Told {
+struct Inputs {
     answer: Option<String>,
     finishing: BTreeMap<String, Finishing>,
     /// The group's attributes, as in `rate=5`.
@@ -37,15 +37,15 @@ struct Told {
 }
 
 fn explain(queues: Vec<QueueProgress>, silent: &[String]) -> Explanation {
-    explain_with(queues, silent, Told::default())
+    explain_with(queues, silent, Inputs::default())
 }
 
-fn explain_with(queues: Vec<QueueProgress>, silent: &[String], told: Told) -> Explanation {
+fn explain_with(queues: Vec<QueueProgress>, silent: &[String], inputs: Inputs) -> Explanation {
     let member = Connection { client_id: "a".to_owned(), ..Connection::default() };
-    let attributes = crate::broker::attributes::parse(told.attributes);
+    let attributes = crate::broker::attributes::parse(inputs.attributes);
     let report = GroupReport {
         config: Some(SubscriptionGroupConfig { attributes, ..SubscriptionGroupConfig::new("g") }),
-        held_by_rate_ms: told.held_by_rate_ms,
+        held_by_rate_ms: inputs.held_by_rate_ms,
         members: Some(ConsumerConnection { connection_set: vec![member], ..ConsumerConnection::default() }),
         topics: vec![TopicProgress {
             topic: "T".to_owned(),
@@ -55,9 +55,9 @@ fn explain_with(queues: Vec<QueueProgress>, silent: &[String], told: Told) -> Ex
         }],
         ..GroupReport::default()
     };
-    let reports = [("b".to_owned(), GroupReport { finishing: told.finishing, ..report })];
+    let reports = [("b".to_owned(), GroupReport { finishing: inputs.finishing, ..report })];
     let mut case = Case::new("g", &reports, silent, 30_000, &str::to_owned);
-    case.answers.extend(told.answer.map(|answer| ("a".to_owned(), from_slice(answer.as_bytes()).unwrap())));
+    case.answers.extend(inputs.answer.map(|answer| ("a".to_owned(), from_slice(answer.as_bytes()).unwrap())));
     case.explain()
 }
 
@@ -89,7 +89,7 @@ fn a_rate_is_the_cause_only_while_it_holds_requests_and_hides_no_stuck_member() 
         ("", Some(10), behind(0), "slowConsumers"),
         ("paused=true,rate=5", Some(10), waiting, "paused"),
     ] {
-        let explained = explain_with(vec![queue], &[], Told { attributes, held_by_rate_ms, ..Told::default() });
+        let explained = explain_with(vec![queue], &[], Inputs { attributes, held_by_rate_ms, ..Inputs::default() });
         assert_eq!(Vec::from_iter(explained.findings.iter().map(|it| it.cause)), [cause], "{attributes}");
     }
 }
@@ -143,7 +143,7 @@ fn first_cause(queues: Vec<QueueProgress>, threads: u32, cache: &str, rates: &st
         queue(0),
         queue(1)
     );
-    explain_with(queues, &[], Told { answer: Some(answer), ..Told::default() }).findings[0].cause
+    explain_with(queues, &[], Inputs { answer: Some(answer), ..Inputs::default() }).findings[0].cause
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn a_pop_member_is_slow_while_it_acknowledges_what_it_got_as_long_ago() {
     {
         let finishing = [("a".to_owned(), Finishing { acknowledged_ms, delivered_ms })].into();
         let queues = [stalled(0), behind(1)].map(|queue| QueueProgress { is_shared: true, ..queue }).to_vec();
-        assert_eq!(explain_with(queues, &[], Told { finishing, ..Told::default() }).findings[0].cause, cause);
+        assert_eq!(explain_with(queues, &[], Inputs { finishing, ..Inputs::default() }).findings[0].cause, cause);
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::Missed;
 use crate::admin::messages::redelivery::StoredAt;
 use crate::admin::text::words;
-use crate::admin::topics::shrink::restoring;
+use crate::admin::topics::shrink::restore_queues_command;
 use crate::client::MessageQueue;
 use crate::proto::body::misses::MissCause;
 use crate::proto::body::reports::{GroupReport, QueueProgress};
@@ -107,8 +107,9 @@ impl Readers<'_> {
                 *target = (*target).min(miss.from);
             }
         }
-        let updates =
-            read_queues.iter().map(|((topic, broker), queues)| restoring(topic, *queues, broker, is_of_one_broker));
+        let updates = read_queues
+            .iter()
+            .map(|((topic, broker), queues)| restore_queues_command(topic, *queues, broker, is_of_one_broker));
         let resets = targets.iter().map(|(queue, offset)| {
             let place = format!("{}/{}", queue.broker_name, queue.queue_id);
             words!("group reset {} {} --queue {} --to offset:{}", self.group, queue.topic, place, offset)

@@ -117,8 +117,8 @@ async fn still_stored(cluster: &Cluster, all: &[Missed]) -> Result<(Vec<Missed>,
     let mut ranges = Vec::new();
     for range in all.iter().filter(|it| it.miss.cause != MissCause::Retention && it.queue.queue_id != LITE_QUEUE) {
         if let Entry::Vacant(unknown) = stored.entry(&range.queue) {
-            let whole = ends(cluster, vec![range.queue.clone()]).await?.remove(0);
-            unknown.insert(whole.from..whole.to);
+            let full_range = ends(cluster, vec![range.queue.clone()]).await?.remove(0);
+            unknown.insert(full_range.from..full_range.to);
         }
         let part = range.within(stored[&range.queue].clone());
         if part.len() > 0 {

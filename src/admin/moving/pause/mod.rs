@@ -81,12 +81,12 @@ pub async fn begin(cluster: &Cluster, moves: &[&Move], args: &OrderedArgs) -> Re
 async fn tell_how_to_finish(cluster: &Cluster, moves: &[&Move]) {
     let sides = sides(cluster).await.unwrap_or_default();
     let is_recorded = moves.iter().all(|it| sides.iter().any(|side| side.has.pauses.contains_key(&it.topic)));
-    let way = if is_recorded {
+    let advice = if is_recorded {
         "the same line resumes, and `--ordered cancel` goes back".to_owned()
     } else {
         format!("finish each with {}", cluster.command("topic update TOPIC --perm rw --ordered pause"))
     };
-    note!(cluster, "note: after an interruption they stay closed; {way}");
+    note!(cluster, "note: after an interruption they stay closed; {advice}");
 }
 
 /// Reopens the topics for sends, and removes their pause records.
@@ -149,7 +149,7 @@ pub fn refuse_over_http(cluster: &Cluster) -> Result<(), Failure> {
 /// The brokers that take the topic's sends after its pause.
 fn open_after(moved: &Move, sides: &[Side]) -> BTreeSet<String> {
     let opens = |side: &&Side| match side.has.pauses.get(&moved.topic) {
-        _ if moved.wanted.queues.contains_key(side.name()) => !moved.wanted.closed.contains(side.name()),
+        _ if moved.desired.queues.contains_key(side.name()) => !moved.desired.closed.contains(side.name()),
         Some(pause) => is_writable(pause.perm_after),
         None => {
             moved.to.contains_key(side.name())
@@ -203,9 +203,9 @@ async fn await_consumed(cluster: &Cluster, moves: &[&Move], settle: Duration, ig
                 Ok(Some(awaited))
             }
             Progress::Closed { digest, behind } => {
-                let is_calm =
+                let has_settled =
                     since.insert(Since::after(since, digest, cluster.now())).has_lasted(settle, cluster.now());
-                Ok((!is_calm).then(|| "clients to learn of the new queues".to_owned()).or(behind))
+                Ok((!has_settled).then(|| "clients to learn of the new queues".to_owned()).or(behind))
             }
         }
     })
