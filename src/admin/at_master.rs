@@ -27,8 +27,9 @@ impl Cluster {
     /// `change` must be idempotent. When it is repeated it has to write, even if the master shows the change already: only
     /// the response to a write says that the in-sync set has it.
     ///
-    /// With failover it gives up after [`FAILING_LIMIT`]. [`ELECTION_LIMIT`] applies instead if no controller leads, or if
-    /// `can_defer` says that the group can catch up later. Without failover no new master comes, so it is repeated once.
+    /// With failover, this gives up after [`FAILING_LIMIT`]. [`ELECTION_LIMIT`] applies instead if no controller leads,
+    /// or if `can_defer` says that the group can catch up later. Without failover no new master comes, so `change` is
+    /// repeated only once.
     pub async fn at_master<T>(
         &self,
         broker: &BrokerData,

@@ -15,7 +15,8 @@ use crate::proto::body::changes::{ChangeQuery, RecordedChange, Values, GROUP, OF
 
 /// The most changed fields that a row shows.
 const SHOWN_MAX: usize = 4;
-/// Further requests to read from each broker if they are merged: a reset can take one for each queue.
+/// How many more recorded requests to read from each broker with `--per-command`, which merges a command's requests. An
+/// offset reset can take one request for each queue.
 const SPARE_REQUESTS: usize = 1000;
 
 #[derive(Debug, Args)]

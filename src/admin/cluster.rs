@@ -468,7 +468,7 @@ impl Cluster {
             .hint(format!("{lacking} lacks it: add it there with {create}; {update} changes it only where it exists"))
     }
 
-    /// Polls the condition `condition` for at most `limit`. Returns whether it became true.
+    /// Polls `condition` for at most `limit`. Returns whether it became true.
     pub async fn until(&self, limit: Duration, mut condition: impl AsyncFnMut() -> bool) -> bool {
         let mut retry = Retry::every(&self.env.clock, Duration::from_millis(100)).within(limit);
         while !condition().await {

@@ -32,7 +32,7 @@ pub enum Needs {
     Messages,
     /// Any member, and no pending changes.
     Tables,
-    /// Its master, and no pending changes.
+    /// The group's master, and no pending changes.
     Master,
 }
 

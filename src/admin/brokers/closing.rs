@@ -8,7 +8,7 @@ use crate::config::{properties, retirement};
 use crate::proto::remoting::request;
 
 /// Closes the group to sends by recording the command line that finishes the retirement. With failover, the master
-/// responds once its in-sync set has saved it.
+/// responds once its in-sync set has saved that line.
 pub(super) async fn close(cluster: &Cluster, name: &str, line: &str) -> Result<()> {
     if !record(cluster, name, line).await? {
         note!(cluster, "warning: {name} is Apache's or of a release before 0.5.0, so it takes sends until it stops");

@@ -24,7 +24,7 @@ use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::remoting::request;
 
 const KEY: &str = "brokerPermission";
-/// How long NameServers may take to hear of the change.
+/// How long the NameServers' routes may take to show the new permission.
 const ROUTE_LIMIT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Args)]

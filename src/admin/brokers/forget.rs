@@ -22,7 +22,7 @@ pub async fn forget(cluster: Cluster, args: ForgetArgs) -> Result<()> {
     {
         cluster.admin.delete_kv(KNOWN_NAMES, &master.broker_name).await?;
     }
-    // Forget the address last, because a repeated command finds the broker name only through this entry.
+    // Forget the address last, because a repeated command finds the broker name only through the lost broker's entry.
     if cluster.admin.forget_lost_broker(&args.address).await? > 0 {
         note!(cluster, "forgot the broker at {}", args.address);
         return Ok(());

@@ -44,7 +44,7 @@ use crate::client::{Controllers, Error};
 use crate::proto::body::{BrokerData, HaConnectionRuntimeInfo, HaRuntimeInfo};
 use crate::proto::remoting::response;
 
-/// How long a server that the controllers do not reach gets to show that it runs.
+/// The time-out of a request that probes whether a server is running, although the controllers do not reach it.
 const SIGN_OF_LIFE_LIMIT: Duration = Duration::from_millis(1_500);
 
 /// A broker process.
@@ -96,7 +96,8 @@ impl Broker {
         }
     }
 
-    /// The first of the numbers under a key: rates are those of 10 s, 1 min and 10 min.
+    /// The first number in this entry of the runtime information. A rate's entry has three: over 10 s, 1 min and 10
+    /// min.
     fn number(&self, key: &str) -> Option<f64> {
         self.text(key)?.split_whitespace().next()?.parse().ok()
     }
@@ -111,7 +112,7 @@ impl Broker {
         same.or_else(|| slaves.iter().filter(|slave| slave.broker_id.is_none()).find(same_host))
     }
 
-    /// For a master: the ids of the slaves that are registered or that it remembers.
+    /// For a master: the ids of the slaves that are registered now, or that the master remembers from earlier.
     fn slave_ids(&self, all: &[Broker]) -> BTreeSet<i64> {
         let known = self.text(KNOWN_SLAVES).unwrap_or_default().split(',').filter_map(|id| id.parse().ok());
         let registered = all.iter().filter(|other| self.id == 0 && other.name == self.name).map(|other| other.id);
@@ -153,7 +154,7 @@ impl Broker {
     }
 }
 
-/// The fields of a broker's record that say who is in sync, and how far a slave is behind.
+/// The replication columns of `cluster list` and `cluster stats`: which slaves are in sync, and a slave's lag.
 struct SyncState {
     in_sync: Option<String>,
     slaves_in_sync: Option<i64>,
@@ -166,8 +167,9 @@ struct SyncState {
 
 /// The state of the cluster, as the brokers and the controllers report it.
 struct Survey {
-    /// The brokers of the routes.
+    /// The broker processes that are registered at the NameServers.
     all: Vec<Broker>,
+    /// The broker processes that only the controllers know.
     unlisted: Vec<Unlisted>,
     controllers: Option<Controllers>,
 }
@@ -181,15 +183,16 @@ impl Survey {
 
 async fn survey(cluster: &Cluster) -> Result<Survey> {
     let table = cluster.admin.clusters().await?.broker_addr_table;
-    // Whether the NameServers respond is known from the request for the table.
+    // The NameServers need no probe: the request for the broker table has shown whether they respond.
     let silent = SilentBrokers::default();
     let surveying = survey_of(cluster, &table, controllers_if_known(cluster), &silent);
     let (survey, ()) = join(surveying, cluster.name_lost_brokers()).await;
     Ok(with_all_members(cluster, survey, &silent).await)
 }
 
-/// Repeats the survey with the routes of the leader's NameServer if a live member is missing. A NameServer lacks the
-/// members behind a broken link, but the leader's has all whose heartbeats reach the controllers.
+/// Repeats the survey if the routes lack a live member, this time with the routes of the NameServer whose controller is
+/// the leader. A NameServer lacks the members to which its network link is broken, but the leader's NameServer has every
+/// member whose heartbeats reach the controllers.
 async fn with_all_members(cluster: &Cluster, survey: Survey, silent: &SilentBrokers) -> Survey {
     let lacks_one = survey.unlisted.iter().any(|member| member.membership.as_ref().is_some_and(|it| it.is_alive));
     let Some(all) = survey.controllers.as_ref().filter(|all| lacks_one && all.have_majority()) else { return survey };
@@ -233,7 +236,7 @@ async fn survey_of(
     Survey { all, unlisted, controllers }
 }
 
-/// Whether the server responds to `request` soon, if only with a refusal.
+/// Whether the server responds to `request` within [`SIGN_OF_LIFE_LIMIT`]. A refusal counts as a response.
 async fn responds<T>(cluster: &Cluster, request: impl Future<Output = Result<T, Error>>) -> bool {
     matches!(within(cluster, SIGN_OF_LIFE_LIMIT, "", request).await, Ok(_) | Err(Error::Refused { .. }))
 }

@@ -118,7 +118,7 @@ pub async fn retire(cluster: Cluster, args: RetireArgs) -> Result<Plan<Vec<Repli
     }))
 }
 
-/// Whether a member is registered, or the controllers hear one.
+/// Whether a member is registered, or the controllers receive a member's heartbeats.
 fn runs(known: &KnownGroups, name: &str) -> bool {
     let managed = known.controllers.as_ref().and_then(|all| all.managed(name));
     managed.is_some_and(|(_, report)| !report.living.is_empty())

@@ -1,4 +1,7 @@
 //! Admin operations on dead-letter queues: list, show, export, redrive and discard.
+//!
+//! A redrive or a discard deletes no dead letter. It stores a *mark*: a record that gives some dead letters the state
+//! redriven or discarded. A dead letter without a mark is *open*.
 
 pub mod discard;
 mod filter;
@@ -60,7 +63,7 @@ pub struct ShowDeadLetters {
 }
 
 impl Selection {
-    /// The subject of the note of an unfinished `redrive` or `discard`.
+    /// The key under which the NameServers record that a `redrive` or `discard` of this selection is unfinished.
     fn subject(&self, verb: &str) -> String {
         format!("{verb}:{}{}", self.group, self.filter.options_without_times())
     }
@@ -71,7 +74,7 @@ impl Selection {
         self.open(cluster).await
     }
 
-    /// Opens the group's dead-letter queues, and reads their marks.
+    /// Opens the group's dead-letter queues, and reads which dead letters were redriven or discarded.
     ///
     /// # Errors
     /// If the group has no dead letters, or they cannot be read.

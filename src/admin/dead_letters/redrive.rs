@@ -18,7 +18,8 @@ use crate::admin::unfinished::{Note, Progress};
 use crate::admin::{groups, note, record, Cluster, Failure, Partial, Plan};
 use crate::env::Millis;
 
-/// How often the marks are saved. What an interrupted redrive has sent since then is sent again.
+/// How often the sent dead letters are recorded as redriven. After an interruption, the ones that were sent since the
+/// last save are sent again.
 const MARK_EVERY: Duration = Duration::from_millis(200);
 
 #[derive(Debug, Args)]
@@ -165,7 +166,7 @@ impl Redrive {
         let Redrive { cluster, args, letters, found, to, mut origins } = self;
         let mut marker = Marker::new(&cluster, &args.selection.group, State::Redriven);
         for dead in letters.queues.iter().filter(|dead| dead.offsets(args.states()).next().is_some()) {
-            // Without the marks, each try would send the same letters again.
+            // If the letters cannot be recorded as redriven, each attempt would send the same letters again.
             marker.probe(&dead.queue).await.context("nothing was sent, because the progress could not be saved")?;
         }
         let mut sender = Redelivery::start(&cluster, &args.selection.group)?;

@@ -54,7 +54,7 @@ pub struct Change {
     /// The topics to write. Here and in `groups`, each attribute key has a `+` or `-` sign.
     pub topics: Vec<TopicConfig>,
     pub(super) groups: Vec<SubscriptionGroupConfig>,
-    /// Group, topic, and whether the group may read it.
+    /// Each entry has a consumer group, a topic, and whether the group may read that topic.
     readable: Vec<(String, String, bool)>,
     pub users: BTreeMap<String, User>,
     /// Why the broker would refuse entries.

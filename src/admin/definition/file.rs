@@ -30,7 +30,7 @@ const VALUES_MAX: usize = 4_000_000;
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Definition {
-    /// The replica groups that it was exported from.
+    /// The replica groups that the definition was exported from.
     #[serde(rename = "exportedFrom")]
     pub(super) exported_from: Option<BTreeSet<String>>,
     pub(super) topics: List<TopicEntry>,
@@ -169,7 +169,7 @@ impl Definition {
             users: desired_entries(&self.users, broker, &has.users, prunes)?,
             ..Inventory::default()
         };
-        // Exports of older releases have these.
+        // Exports of older releases list system topics, and the heartbeat topic and group of Apache's proxies.
         wants.topics.retain(|topic, _| !has.system_topics.contains(topic) && !is_proxy_internal(topic));
         wants.groups.retain(|group, _| !is_proxy_internal(group));
         Ok(wants)

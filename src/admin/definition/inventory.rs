@@ -1,4 +1,4 @@
-//! The topics, groups and users of one broker, without those that it makes for itself.
+//! The topics, groups and users of one broker, without those that the broker creates for its own use.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +22,7 @@ use crate::proto::remoting::response;
 
 #[derive(Clone, Default)]
 pub struct Inventory {
-    /// Retry and dead-letter topics included.
+    /// The topics, including retry and dead-letter topics.
     pub topics: BTreeMap<String, TopicConfig>,
     pub groups: BTreeMap<String, Group>,
     /// Empty until [`users_of`] has filled it.
@@ -40,7 +40,7 @@ pub struct Inventory {
 #[derive(Clone, Default)]
 pub struct Group {
     pub config: SubscriptionGroupConfig,
-    /// The topics that it may not read.
+    /// The topics that the group may not read.
     pub forbidden: BTreeSet<String>,
 }
 

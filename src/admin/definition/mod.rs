@@ -105,7 +105,7 @@ struct Surveyed {
 }
 
 pub struct Planned {
-    /// Applying it returns the differences that were applied.
+    /// Applying the plan returns the differences that were applied.
     pub plan: Plan<Vec<Difference>, Vec<Difference>>,
     /// The plan changes something, or users have rights beyond their lists.
     pub has_drifted: bool,
@@ -349,7 +349,8 @@ async fn plan_keys(
     let changed: BTreeSet<&String> =
         masters.iter().flat_map(|master| &master.change.topics).map(|it| &it.topic_name).collect();
     desired.retain(|topic, it| changed.contains(topic) || it.list.is_some() || args.ordered.is_some());
-    // An interrupted run has created such a topic at some brokers, and has not stored its key queues. It still counts as new.
+    // An interrupted run may have created an ordered topic at only some brokers, without storing its key queues. Such a
+    // topic still counts as new.
     for (topic, it) in desired.iter_mut().filter(|(_, it)| it.was_ordered && it.is_ordered && args.ordered.is_none()) {
         let holders = masters.iter().filter(|master| master.has.topics.contains_key(topic)).count();
         let is_listed = masters.iter().any(|master| master.has.key_queues.contains_key(topic));

@@ -41,7 +41,8 @@ pub struct DeletionScope {
     pub with_topics: bool,
 }
 
-/// The topics of a group's retries, dead letters and their marks.
+/// A group's retry topic, its dead-letter topic, and the topic that records which dead letters were redriven or
+/// discarded.
 pub(super) fn own_topics(group: &str) -> [String; 3] {
     [retry_topic(group), dlq_topic(group), marks_topic(group)]
 }
@@ -205,8 +206,8 @@ pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<
         };
         let forget_everywhere = async |progress: &Progress| {
             // Visit the brokers forwards, then backwards. A master that is elected meanwhile may give the group initial
-            // offsets again, because the brokers after it still have offsets (INV-CL-4). On the way back they have
-            // none.
+            // offsets again, because the brokers after it still have offsets (INV-CL-4). On the way back those
+            // brokers have no offsets any more.
             for broker in brokers.iter().chain(brokers.iter().rev().skip(1)) {
                 cluster.at_master(broker, || false, &forget).await?;
                 progress.step_done();

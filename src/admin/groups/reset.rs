@@ -166,7 +166,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
 }
 
 /// Whether the group's members keep their own offsets in the topic, so that an offset at a broker says nothing about
-/// them. Without connected members, the way in which the group began there decides.
+/// them. Without connected members, the message model with which the group began in the topic decides.
 pub(super) async fn broadcasts(cluster: &Cluster, brokers: &[BrokerData], group: &str, topic: &str) -> Result<bool> {
     let members = cluster.ask_all(brokers, |broker| cluster.admin.members_on(broker, group)).await?;
     let models = Vec::from_iter(members.into_iter().filter_map(|(_, members)| Some(members?.message_model)));

@@ -148,7 +148,8 @@ fn last_of(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
     Some(found)
 }
 
-/// The requests recorded under the name `line`, newest first, at each broker back to a request of another command.
+/// The requests that are recorded under the label `line`, newest first. At each broker, the search stops at a request
+/// of another command.
 /// Repeated runs may have moved a queue several times.
 fn requests_of_line<'a>(
     moves: &'a [(String, RecordedChange)],

@@ -21,7 +21,7 @@ pub struct BodyArg {
 /// A message with as much of its body as is shown. A whole body may still be compressed.
 pub struct Excerpt {
     pub message: Received,
-    /// `None` if whole bodies are wanted.
+    /// `None` without `--body-max`.
     pub is_truncated: Option<bool>,
 }
 

@@ -12,14 +12,14 @@ use crate::env::{Millis, Retry};
 use crate::proto::body::MessageQueue;
 use crate::proto::remoting::response;
 
-/// A position in every queue of a topic, as given on the command line.
+/// The value of an option such as `--from` or `--to`: a position that applies to every queue of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum From {
     /// The first message.
     Begin,
     /// After the last message.
     End,
-    /// This queue offset.
+    /// The same offset in every queue.
     Offset(i64),
     /// The first message stored at or after this time.
     Time(When),
@@ -47,7 +47,8 @@ impl FromStr for From {
         let is_short = text.len() < TIME_DIGITS_MIN;
         match text.strip_prefix("offset:").or(is_short.then_some(text)).map(str::parse) {
             Some(Ok(offset @ 0..)) => Ok(From::Offset(offset)),
-            // RocketMQ's tools write -1 for the end, and others count back from it.
+            // A negative offset is ambiguous: RocketMQ's tools write -1 for the end, and other tools count back from
+            // the end.
             Some(Ok(_)) => {
                 Err("an offset cannot be negative; write `begin`, `end`, or a time such as `5m` (ago)".into())
             }
@@ -85,7 +86,8 @@ impl From {
         Err(failure.hint("check the time zone (`TZ`); to skip all messages, write `now`"))
     }
 
-    /// The place at which reading stops. It may lie beyond the end, unless its number looks like a time.
+    /// Resolves the position at which reading stops. An offset may lie beyond the end of all queues, unless the number
+    /// looks like a date or a Unix time.
     pub fn stop(self, cluster: &Cluster, queues: &[Range]) -> Result<Place, Failure> {
         match self {
             From::Offset(offset) if time_meant_by(offset).is_none() => Ok(Place::Offset(offset)),
@@ -105,7 +107,7 @@ fn within(offset: i64, queues: &[Range]) -> Result<Place, Failure> {
 }
 
 impl Place {
-    /// The offset of this position in a queue, clamped to the queue's full range `full_range`.
+    /// The offset of this position in a queue, clamped to the offsets that the queue stores (`full_range`).
     pub async fn offset_in(self, cluster: &Cluster, full_range: &Range) -> Result<i64> {
         let offset = match self {
             Place::Begin => full_range.from,
@@ -122,7 +124,8 @@ impl Place {
         stream::iter(searches).buffered(SEARCHES_MAX).try_collect().await
     }
 
-    /// An argument that means this place at any later time.
+    /// Formats this position as a command-line value that still selects the same messages later. So the end is written
+    /// as the time `now`.
     pub fn as_argument(self, now: Millis) -> String {
         match self {
             Place::Begin => "begin".to_owned(),
@@ -146,12 +149,12 @@ impl Place {
     }
 }
 
-/// The most concurrent searches by time: a broker runs this many bucket reads for one connection.
+/// The most concurrent searches by time: a broker runs only this many object storage reads at once for one connection.
 const SEARCHES_MAX: usize = 4;
 const SEARCH_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 
-/// Finds the offset for a time. It retries on SYSTEM_BUSY, which a broker returns while it is still loading from a slow
-/// bucket.
+/// Finds the offset of the first message stored at or after `time`. Retries on SYSTEM_BUSY, which a broker returns while
+/// it is still loading from slow object storage.
 pub(in crate::admin) async fn search(cluster: &Cluster, queue: &MessageQueue, time: Millis) -> Result<i64> {
     let mut retry = Retry::every(&cluster.env.clock, SEARCH_TIMEOUT / 100).within(SEARCH_TIMEOUT);
     loop {

@@ -13,7 +13,6 @@ use crate::client::{MessageQueue, Received};
 /// A range of offsets in one queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Range {
-    /// The queue.
     pub queue: MessageQueue,
     /// The first offset to read.
     pub from: i64,

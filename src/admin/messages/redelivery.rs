@@ -15,8 +15,8 @@ use crate::proto::remoting::frame::MAX_FRAME_LEN;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::admin) enum StoredAt {
     AnyBroker,
-    /// The broker of the original message. POP and gRPC members get the copy only from a broker at which the group
-    /// receives the message's topic.
+    /// The broker that stores the original message. POP and gRPC consumers read the retry topic only at brokers from
+    /// which they receive the original's topic.
     OriginalBroker,
 }
 
@@ -27,7 +27,8 @@ pub(in crate::admin) struct Redelivery<'a> {
     group: &'a str,
     producer: Producer,
     copies: CopySender,
-    /// Whether the group's retry topic has no route yet. It is looked up before the first copy for the group.
+    /// Whether the group's retry topic has no route yet. `None` until the route is looked up, just before the first
+    /// copy is sent to the group.
     lacks_retry_topic: Option<bool>,
 }
 
@@ -38,18 +39,18 @@ impl<'a> Redelivery<'a> {
         Ok(Redelivery { cluster, group, producer, copies: CopySender::default(), lacks_retry_topic: None })
     }
 
-    /// Sends a new message, which all groups of `topic` get.
+    /// Sends a copy to `topic` as a new message, which every consumer group of that topic gets.
     pub(in crate::admin) async fn send_to_topic(&mut self, message: &Received, topic: &str) -> Result<()> {
         confirmed(&self.copies.send(self.cluster, &self.producer, copy_of(message, topic), message).await?)
     }
 
-    /// Sends the group a copy with a new id.
+    /// Sends a copy with a new message id to the consumer group's retry topic.
     pub(in crate::admin) async fn send_to_group(&mut self, message: &Received, at: StoredAt) -> Result<()> {
         self.send_to_retry_topic(self.copy_for_group(message), message, at).await
     }
 
-    /// Sends the group a copy that keeps the message's id, as a retry does. Brokers do not de-duplicate sends to a
-    /// retry topic.
+    /// Sends a copy with the original's message id to the consumer group's retry topic, as a retry does. The repeated
+    /// id is safe, because brokers do not de-duplicate sends to a retry topic.
     pub(in crate::admin) async fn send_as_retry(&mut self, message: &Received, at: StoredAt) -> Result<()> {
         self.send_to_retry_topic(self.copy_for_group(message).keep_id(message.message_id()), message, at).await
     }
@@ -66,7 +67,8 @@ impl<'a> Redelivery<'a> {
         if self.lacks_retry_topic.is_none() {
             self.lacks_retry_topic = Some(matches!(self.cluster.admin.route(&topic).await, Err(Error::NoRoute { .. })));
         }
-        // The broker makes a retry topic with one queue, while a producer assumes several for a topic without a route.
+        // Name queue 0 while the retry topic has no route: the broker creates that topic with one queue, but a producer
+        // would assume several.
         let sent = if self.lacks_retry_topic == Some(true) || at == StoredAt::OriginalBroker {
             let first = MessageQueue { topic, broker_name: message.queue.broker_name.clone(), queue_id: 0 };
             self.producer.send_to(copy, &first).await

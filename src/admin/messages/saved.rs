@@ -124,7 +124,7 @@ impl Content {
         if body.is_empty() {
             return Err("its body is empty".to_owned());
         }
-        // A message that was read from a topic has waited already.
+        // A message with an `offset` was read from a topic, so its delay has already passed.
         let had_delay =
             !saved.others.contains_key("offset") && saved.properties.as_ref().is_some_and(SavedProperties::has_delay);
         let mut own = saved.properties.map(SavedProperties::users).unwrap_or_default();

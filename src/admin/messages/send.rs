@@ -124,7 +124,7 @@ pub struct SendOptions {
     pub bodies_have_keys: bool,
 }
 
-/// What chooses the queue of an ordered message.
+/// The sharding key that selects the queue of an ordered message.
 enum Order {
     /// The hash of the message group. It selects the same queue as a gRPC send would.
     Group(i32),

@@ -57,7 +57,7 @@ pub struct Journal {
     pub open_before: BTreeSet<String>,
     /// The permissions that the paused topics had.
     pub paused: PerBroker,
-    /// The key queues that the NameServers had.
+    /// The key queues that the NameServers stored before the replacement.
     pub pins: PerBroker,
     /// The original key queues of the ordered topics whose keys move.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

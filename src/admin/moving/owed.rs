@@ -86,7 +86,7 @@ pub fn lags(queues: &Queues, offsets: &Offsets) -> BTreeMap<(String, String), i6
 
 /// Counts the messages that wait in delay levels, including the retries of consumers that pull.
 pub async fn delayed(cluster: &Cluster, side: &Side, state: &State) -> Scheduled {
-    // Only a super user may query this topic.
+    // Ignore a refusal: only a super user may query the schedule topic.
     let queues = cluster.admin.topic_stats_on(&side.broker, SCHEDULE_TOPIC).await.unwrap_or_default().offset_table;
     let mut messages = 0;
     let mut until = None;

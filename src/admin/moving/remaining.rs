@@ -175,8 +175,8 @@ struct Round<'a> {
 }
 
 impl Round<'_> {
-    /// Collects what is left, and returns the digest of the queue ends. They are read last, so they show any message
-    /// that moved into a queue during the round.
+    /// Collects what is left, and returns the digest of the queue ends. The ends are read last, so they show any
+    /// message that moved into a queue during the round.
     async fn count(&mut self) -> Result<u32> {
         let cluster = &self.cluster.clone();
         let side = self.side;

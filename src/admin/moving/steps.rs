@@ -158,7 +158,7 @@ impl Step<'_> {
         put_topics(self.cluster, &side.master, &closed).await
     }
 
-    /// Gives the paused topics their final permissions, and removes their records.
+    /// Gives the paused topics their final permissions, and removes the attributes that record the pause.
     async fn end_pause(&self) -> Result<()> {
         for side in self.paused_sides().await? {
             let mut opened = Vec::new();

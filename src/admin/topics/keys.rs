@@ -147,7 +147,7 @@ pub struct Move {
     has_other_list: bool,
     /// Whether `from` and `to` come from an unfinished pause.
     pub is_resumed: bool,
-    /// A broker has ended that pause, so the keys have moved.
+    /// A broker has already ended the unfinished pause, so the keys have moved.
     pub has_reopened: bool,
 }
 

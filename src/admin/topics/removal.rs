@@ -20,7 +20,7 @@ pub struct Removal {
 }
 
 struct Shrunk {
-    /// The changed topic with its former read queues.
+    /// The topic's new config, but with its former number of read queues.
     reopened: TopicConfig,
     /// The end offset of each removed queue, read before its lag.
     ends: BTreeMap<MessageQueue, i64>,

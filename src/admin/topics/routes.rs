@@ -7,8 +7,8 @@ use crate::admin::{Cluster, Failure};
 use crate::client::{Error, IN_FLIGHT};
 use crate::proto::body::TopicConfig;
 
-/// Finds a NameServer and a topic whose route lacks the broker's queues, or has a permission that is not `is_expected_perm`. A
-/// NameServer that is down or cut off is skipped, since the brokers register there again when it returns.
+/// Finds a NameServer and a topic whose route lacks the broker's queues, or has a permission that `is_expected_perm`
+/// rejects. A NameServer that is down or cut off is skipped, since the brokers register with it again when it returns.
 pub async fn unrouted(
     cluster: &Cluster,
     broker: &str,

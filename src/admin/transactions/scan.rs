@@ -44,8 +44,8 @@ impl fmt::Display for State {
     }
 }
 
-/// Lists the unresolved transactions that are `is_selected`: open ones first, then given-up ones, each by broker and log
-/// position.
+/// Lists the unresolved transactions whose half message `is_selected` accepts: open ones first, then given-up ones, each
+/// by broker and log position.
 pub async fn scan(cluster: &Cluster, is_selected: impl Fn(&Received) -> bool) -> Result<Vec<Open>> {
     // Fail if no broker is registered, since an empty result would suggest that all transactions are decided.
     cluster.admin.brokers().await?;
@@ -139,7 +139,8 @@ async fn decisions(cluster: &Cluster) -> Result<BTreeMap<String, BTreeMap<i64, i
     Ok(decisions)
 }
 
-/// Reads a system topic. With `from_progress`, starts at the brokers' saved progress instead of the first message.
+/// Reads a system topic. With `from_progress`, starts at the offsets that the brokers' transaction back-check has
+/// committed, instead of at the first message.
 async fn read(cluster: &Cluster, topic: &str, from_progress: bool) -> Result<Merge> {
     let queues = match cluster.admin.queues(topic).await {
         Err(Error::NoRoute { .. }) => Vec::new(),

@@ -21,7 +21,7 @@ use crate::proto::roster::Listed;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
     Send,
-    /// The master will refuse. It gets the request only so that its reason can be shown.
+    /// The master will refuse the request. The request is sent only so that the master's reason can be shown.
     ExpectRefusal,
     /// The master has created the user with an earlier secret, so the user is updated instead.
     Overwrite,

@@ -105,10 +105,10 @@ impl Table {
     }
 
     /// Brokers may differ in their numbers of queues. With `autoCreateTopicEnable`, a plain topic of at most four queues counts as
-    /// present: a first send makes it at one broker.
+    /// present: the first send creates such a topic at only one broker.
     ///
     /// `drained` is the broker's name if it is drained. `broker replace` leaves the topics whose keys it has moved read-only
-    /// there, so those may be writable elsewhere.
+    /// at the drained broker, so those topics may be writable at other brokers.
     pub fn of_topics(
         topics: impl Iterator<Item = TopicConfig>,
         read_to: Option<String>,
@@ -145,7 +145,7 @@ pub struct Side<'a> {
     pub label: &'a Value,
     /// The broker's digest of the table. Older releases report none.
     pub digest: Option<&'a str>,
-    /// `None` if it could not be read, as without the right to list it.
+    /// `None` if the table could not be read, for example because the user lacks the right to list it.
     pub table: Option<&'a Table>,
 }
 

@@ -10,7 +10,7 @@ use crate::admin::Cluster;
 use crate::proto::key_queues::{parse, KeyQueues};
 use crate::proto::message::system::ORDER_TOPIC_CONFIG;
 
-/// How many topics' routes are looked up. Those whose entries differ come first.
+/// How many topics' routes are looked up. Topics whose entries differ between NameServers come first.
 const TOPICS_MAX: usize = 100;
 
 /// One NameServer's entries, by topic.

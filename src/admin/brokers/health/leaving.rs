@@ -1,4 +1,5 @@
-//! Health findings about a `broker retire` or a `cluster vacate` that has ended halfway. A closed master reports itself.
+//! Health findings about a `broker retire` or a `cluster vacate` that has ended halfway. A master that a retirement has
+//! closed to sends reports that state itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -48,7 +48,7 @@ pub fn links(broken_links: &BTreeSet<BrokenLink>, reports: &Reports<'_>, names: 
             BrokenLink::LargePackets { from, to } => {
                 stalled.insert((names.of(host(from)), names.of(host(to))));
             }
-            // The balancer refuses that certificate as the other servers do, and their rows say so.
+            // The balancer refuses this member's certificate as the other servers do, and their rows report that.
             BrokenLink::Checks { to, .. } if has_refused_certificate(reports, to) => {}
             BrokenLink::Checks { checker, group, to } => {
                 let balancer = names.of(&checker.from.to_string()).to_owned();

@@ -63,7 +63,7 @@ async fn closed_clusters(cluster: &Cluster, closed: BTreeSet<&str>) -> Vec<Healt
 async fn row(cluster: &Cluster, master: &Broker, closed_at: &[&str]) -> Option<HealthCheck> {
     let name = &master.name;
     let closed = named(closed_at.iter().copied())?;
-    // A drained broker reports itself.
+    // A drained broker gets no row here, because it reports that state itself.
     let settings = properties::parse(&cluster.admin.broker_settings(&master.address).await.ok()?);
     let (_, permission) = settings.iter().find(|(key, _)| key == "brokerPermission")?;
     let undrain = words!("`metaq broker undrain {} --routes-only`", name);

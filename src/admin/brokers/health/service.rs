@@ -166,7 +166,8 @@ async fn grpc_row(cluster: &Cluster, address: &str, services: &[Service<'_>]) ->
     HealthCheck::new("service", None, address, finding)
 }
 
-/// The first replica group to which the gRPC port knows no route, with the reason. Each has a topic of its name.
+/// The first replica group to which the gRPC port knows no route, with the reason. The route is that of the topic which
+/// has the replica group's name.
 async fn unknown_group(
     cluster: &Cluster,
     address: &str,

@@ -1,4 +1,4 @@
-//! Reports the notes of unfinished commands.
+//! Reports unfinished commands, from the notes that they have stored at the NameServers.
 
 use super::findings::State;
 use super::HealthCheck;

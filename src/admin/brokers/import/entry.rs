@@ -70,7 +70,7 @@ impl Entry for TopicConfig {
     }
 
     async fn check(&mut self, cluster: &Cluster, broker: &str, old: Option<&Self>) -> Result<()> {
-        // Apache's brokers create these for a group whatever the length of its name.
+        // Apache's brokers create a group's retry and dead-letter topics whatever the length of its name.
         let is_of_group = is_retry_topic(self.name()) || is_dlq_topic(self.name());
         if old.is_none() && !is_of_group {
             validate_topic(self.name()).map_err(|why| Failure::usage(format!("topic `{}`: {why}", self.name())))?;

@@ -13,7 +13,7 @@ use crate::admin::{note, Cluster, Failure};
 pub(super) enum Chosen {
     /// The operator has named this process, or it is the only one.
     Itself,
-    /// It was chosen as the current master of its replica group.
+    /// The server was chosen as the current master of its replica group.
     AsMaster,
     /// The server is one of the slaves, or one of several NameServers.
     AmongOthers,

@@ -1,6 +1,7 @@
 //! Finds a change of settings after which a master would take no send.
 //!
-//! Brokers accept these changes, as Apache's do. With failover, they refuse a `minInSyncReplicas` that is too high themselves.
+//! Brokers accept these changes, as Apache's do. With failover, brokers themselves refuse a `minInSyncReplicas` that is
+//! too high.
 
 use std::collections::BTreeMap;
 

@@ -125,7 +125,7 @@ impl<'a> Case<'a> {
         };
         let summary =
             findings.first().map_or_else(|| format!("Group {group} is not behind."), |first| first.what.clone());
-        // A standing warning changes neither the state nor the summary.
+        // The warning about the C++ client's defect is permanent, so it changes neither the state nor the summary.
         let findings = Vec::from_iter(findings.into_iter().chain(self.drops_failures()));
         let behind_ms = queues.iter().filter_map(|queue| queue.at.oldest_ms).max();
         let silent = self.silent.to_vec();
@@ -145,7 +145,8 @@ impl<'a> Case<'a> {
         queues_in(self.topics().filter(|(_, topic)| !topic.is_new))
     }
 
-    /// The queues that members can consume: no barrier, bucket failure or pause blocks them, and they are not stranded.
+    /// The queues that members can consume: no setting, bucket failure or pause blocks them, and they are not removed
+    /// queues that pulling members cannot read.
     pub(super) fn open_queues(&self) -> Vec<Queue<'a>> {
         let is_open =
             |it: &Queue<'_>| it.topic.barrier.is_none() && it.topic.bucket_failure.is_none() && !it.at.is_stranded;
@@ -175,7 +176,7 @@ impl<'a> Case<'a> {
         subscribed.into_iter().map(String::as_str).filter(is_unreported).take(4 * NAMED_MAX).collect()
     }
 
-    /// Whether a message has waited longer than the patience. A POP message that waits for its retry counts only in an
+    /// Whether a message has waited longer than `--patience`. A POP message that waits for its retry counts only in an
     /// ordered queue, since it blocks nothing otherwise.
     pub(super) fn is_behind(&self, queue: &Queue<'_>) -> bool {
         let age =

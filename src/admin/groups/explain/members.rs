@@ -25,7 +25,7 @@ impl<'a> Case<'a> {
         stalled.filter(|it| !it.at.is_shared).filter_map(|it| it.at.owner.as_deref()).collect()
     }
 
-    /// Whether the queue has not advanced within the patience. Only metaq's brokers report rates and movement.
+    /// Whether the queue has not advanced within `--patience`. Only metaq's brokers report rates and movement.
     pub(super) fn is_stalled(&self, queue: &Queue<'_>) -> bool {
         queue.at.in_per_second.is_some() && queue.stalled_ms() >= self.patience_ms
     }
@@ -189,7 +189,7 @@ impl<'a> Case<'a> {
     fn idle_members(&self, all: &[Queue<'_>]) -> Option<Finding> {
         let members = self.members();
         let topic = &all[0].topic.topic;
-        // More queues would give nothing to members that stand by.
+        // While some members pull, those that receive by POP stand by, and more queues would give them nothing.
         let is_mixed = self.reports.iter().any(|(_, report)| report.mixed.is_some());
         if is_mixed || members.len() <= all.len() || all.iter().any(|queue| queue.at.is_shared) {
             return None;

@@ -1,4 +1,5 @@
-//! Finds messages that the group was owed and never got, from the masters' records of them.
+//! Finds a consumer group's *misses*: messages that should have been delivered to it, but never were. The masters record
+//! them.
 
 use std::collections::BTreeMap;
 

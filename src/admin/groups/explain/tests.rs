@@ -9,7 +9,7 @@ use crate::proto::body::{from_slice, Connection, ConsumerConnection, Subscriptio
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// A queue of member `a` that is a minute behind, and moves.
+/// A queue that consumer `a` owns. Its oldest unconsumed message is a minute old, and its offset still advances.
 fn behind(queue: i32) -> QueueProgress {
     QueueProgress {
         queue,
@@ -26,9 +26,10 @@ fn behind(queue: i32) -> QueueProgress {
     }
 }
 
-/// What is known of member `a`.
+/// The optional inputs of a test: what consumer `a` and the broker report besides the queues.
 #[derive(Default)]
 struct Inputs {
+    /// The consumer's running info, as JSON.
     answer: Option<String>,
     finishing: BTreeMap<String, Finishing>,
     /// The group's attributes, as in `rate=5`.
@@ -134,7 +135,8 @@ fn stalled(queue: i32) -> QueueProgress {
     }
 }
 
-/// The first cause, with a member that has these messages of queue 0 in its cache, and 500 of queue 1.
+/// The cause of the first finding, if consumer `a` reports this running info. `cache` has the JSON fields of its cache
+/// for queue 0, and `rates` those of its consume rates. It also has 500 messages of queue 1 in its cache.
 fn first_cause(queues: Vec<QueueProgress>, threads: u32, cache: &str, rates: &str) -> &'static str {
     let queue = |id| format!(r#"{{"brokerName":"b","queueId":{id},"topic":"T"}}"#);
     let answer = format!(

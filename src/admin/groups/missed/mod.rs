@@ -72,7 +72,7 @@ record! {
     dismissed: i64, "";
 }
 
-/// A miss, and the queue that it is in.
+/// A range of offsets that the group has missed (a *miss*), and the queue that the range is in.
 #[derive(Clone, Debug)]
 struct Missed {
     queue: MessageQueue,

@@ -40,7 +40,7 @@ pub(super) enum Obstacle {
 }
 
 impl Obstacle {
-    /// What removes the obstacle, if the operator can.
+    /// How the operator can remove the obstacle, if that is possible.
     pub(super) fn remedy(&self) -> Option<&'static str> {
         match self {
             Obstacle::NoMember => Some("start its consumers, and repeat the command"),

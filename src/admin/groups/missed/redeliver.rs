@@ -70,7 +70,7 @@ async fn apply(cluster: Cluster, args: Selection, planned: Vec<Missed>) -> Resul
     let ranges = intersection(&stored, &planned);
     let group = &args.group;
     let readings = readings(&cluster, group, &recorded, &ranges)?;
-    // Without this right, each try would send the same messages again.
+    // Without the right to take messages off the record, each attempt would send the same messages again.
     let probed = recorded.probe(&cluster, group, &ranges).await;
     probed.context("nothing was sent, because the messages could not be taken off the record")?;
 

@@ -22,7 +22,7 @@ use crate::proto::key_pause::Pause;
 /// The pause of each topic.
 type Pauses = BTreeMap<String, Pause>;
 
-/// Cancels the pauses of those of the topics that have one.
+/// Plans to cancel the pause of each of these topics that is paused.
 pub async fn plan(
     cluster: &Cluster,
     topics: &[&String],

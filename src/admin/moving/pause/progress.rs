@@ -14,7 +14,7 @@ use crate::proto::body::permission::is_writable;
 
 /// The progress of the paused topics.
 pub enum Progress {
-    /// A NameServer does not show them as closed yet.
+    /// A NameServer does not show the paused topics as read-only yet.
     Unrouted(String),
     Closed {
         /// A digest of the topics' queue ends.

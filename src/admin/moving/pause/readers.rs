@@ -1,4 +1,4 @@
-//! Finds out how connected consumers read topics, which their flags and types do not show.
+//! Finds the topics that connected consumers read in order or by broadcast, which a topic's flags and type do not show.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,7 @@
-//! Reads and writes paused topics at their masters.
+//! Reads and writes the configs of paused topics at their masters.
+//!
+//! A *pause* refuses sends to an ordered topic while its *key queues* change: the list of queues over which producers
+//! hash the message keys. Each master stores the pause and the key queues as attributes of the topic.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +21,7 @@ use crate::proto::key_pause::Pause;
 use crate::proto::key_queues::{self, KeyQueues};
 use crate::proto::remoting::response;
 
-/// One topic, as each of its masters has it.
+/// One topic's config at each master that has the topic.
 #[derive(Clone, Debug, Default)]
 pub struct StoredTopic(Vec<TopicConfig>);
 
@@ -37,7 +40,8 @@ impl StoredTopic {
         Ok(StoredTopic::by_name(configs))
     }
 
-    /// Like [`StoredTopic::read`], but skips brokers that fail, since the others also show a pause or key queues.
+    /// Like [`StoredTopic::read`], but skips brokers that fail. The other masters store the topic's pause and key
+    /// queues too.
     pub async fn read_available(
         cluster: &Cluster,
         brokers: &[BrokerData],
@@ -56,14 +60,14 @@ impl StoredTopic {
         all
     }
 
-    /// The pause that any master has recorded. Masters can differ, because a pause begins and ends at one after the
-    /// other.
+    /// The topic's pause, if any master has recorded one. Masters can differ, because a command begins or ends a pause
+    /// at one master after the other.
     pub fn pause(&self) -> Option<Pause> {
         self.0.iter().find_map(Pause::of)
     }
 
-    /// Whether any master takes sends with these key queues. If they are a pause's new ones, the pause can no longer be
-    /// cancelled.
+    /// Whether any master takes sends with these key queues. If `list` is the new key queues of a pause, that pause can
+    /// then no longer be cancelled.
     pub fn is_open_with(&self, list: &KeyQueues) -> bool {
         self.0.iter().any(|topic| is_writable(topic.perm) && key_queues::of(topic).as_ref() == Some(list))
     }
@@ -74,8 +78,8 @@ impl StoredTopic {
     }
 }
 
-/// Replaces the topics at every master with the result of `edit`, whose attribute keys need a `+` or `-` sign. It never
-/// leaves a pending change, because a replica group that missed a step of a pause could take sends.
+/// Replaces the topics at every master with the result of `edit`, whose attribute keys need a `+` or `-` sign. The edit
+/// is never deferred for a replica group that is down, because a group that missed a step of a pause could take sends.
 pub async fn edit_at_masters(
     cluster: &Cluster,
     topics: &[&String],
@@ -89,8 +93,8 @@ pub async fn edit_at_masters(
     Ok(())
 }
 
-/// Writes topics to a master. Apache's brokers and older releases refuse a pause record, and get the topics without
-/// attributes.
+/// Writes topics to a master. Apache's brokers and older releases refuse the attribute that records a pause, so
+/// the topics are then written again without attributes.
 pub async fn put_topics(cluster: &Cluster, master: &str, topics: &[TopicConfig]) -> Result<()> {
     match cluster.admin.put_topics_on(master, topics).await {
         Err(Error::Refused { code, remark, .. })
@@ -103,7 +107,7 @@ pub async fn put_topics(cluster: &Cluster, master: &str, topics: &[TopicConfig])
     Ok(())
 }
 
-/// The request that gives a topic this permission, and removes the record of its pause.
+/// The topic config to send to a master to set this permission, and to remove the attribute that records the pause.
 pub fn unpaused(topic: &TopicConfig, perm: i32) -> TopicConfig {
     let attributes = Pause::of(topic).map(|_| Pause::removal()).collect_map();
     TopicConfig { perm, attributes, ..topic.clone() }
