@@ -109,10 +109,11 @@ fn move_options_behind_command(root: &Command, words: &mut [OsString]) {
         let word = word.to_string_lossy();
         let stays = !parent.is_args_conflicts_with_subcommands_set() && option_len(parent, &word).is_some();
         // `-b` has other meanings under `mqadmin`.
-        match option_len(&shared, &word).filter(|_| !stays && !word.starts_with("-b")) {
-            Some(len) => at += len,
-            None => return,
+        if stays || word.starts_with("-b") {
+            return;
         }
+        let Some(len) = option_len(&shared, &word) else { return };
+        at += len;
     }
 }
 
@@ -120,7 +121,9 @@ fn move_options_behind_command(root: &Command, words: &mut [OsString]) {
 fn spell_out_proxy_options(words: &mut [OsString]) {
     if words.iter().any(|word| word == "--enable-proxy") {
         for (short, long) in PROXY_OPTIONS {
-            words.iter_mut().filter(|word| *word == short).for_each(|word| *word = long.into());
+            for word in words.iter_mut().filter(|word| *word == short) {
+                *word = long.into();
+            }
         }
     }
 }
@@ -134,7 +137,10 @@ fn correct_mqadmin_case(root: &Command, words: &mut [OsString]) {
 
 fn mqadmin_command<'a>(root: &'a Command, words: &[OsString]) -> Option<&'a Command> {
     let [_, first, name, ..] = words else { return None };
-    let mqadmin = root.find_subcommand("mqadmin").filter(|_| first == "mqadmin")?;
+    if first != "mqadmin" {
+        return None;
+    }
+    let mqadmin = root.find_subcommand("mqadmin")?;
     mqadmin.get_subcommands().find(|command| name.eq_ignore_ascii_case(command.get_name()))
 }
 
@@ -162,7 +168,7 @@ fn with_our_word(mut error: Error, words: &[OsString]) -> Error {
         let expected_first = if command.is_empty() { word } else { command };
         word == unknown && (first == expected_first || *command == ANY)
     });
-    let missing = || mqadmin::why_missing(unknown).filter(|_| first == "mqadmin");
+    let missing = || if first == "mqadmin" { mqadmin::why_missing(unknown) } else { None };
     let is_setting = unknown.contains('=') && ["broker", "nameserver", "up"].iter().any(|server| first == server);
     let setting = || is_setting.then(|| format!("give a setting with `--set {unknown}`"));
     let option = || {

@@ -52,11 +52,12 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
         return session(site, peer, &head, body).await;
     }
     let (operation, subject) = find(method, path)?;
-    let credentials = match login::is_required(site).await {
-        true => Some(login::identify(site, peer.remote, &head.headers).await?.ok_or_else(|| {
+    let credentials = if login::is_required(site).await {
+        Some(login::identify(site, peer.remote, &head.headers).await?.ok_or_else(|| {
             Problem::new(StatusCode::UNAUTHORIZED, "log in first").hint("programs use HTTP Basic authentication")
-        })?),
-        false => None,
+        })?)
+    } else {
+        None
     };
     let changes = method != "GET";
     if changes && credentials.is_none() && !may_change_anonymously(site, peer, &head) {
@@ -74,8 +75,10 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     // Parameters take many times the body's size, so only the operations that run have theirs.
     let is_survey = !changes && body.is_empty() && SURVEYS.contains(&operation.path);
     turns.push(take_turn(site, if is_survey { &site.surveys } else { &site.operations }).await?);
-    if let Some(credentials) = credentials.as_ref().filter(|_| body.len() > SMALL_BODY_BYTES) {
-        login::require_any_right(site, peer.remote, credentials).await?;
+    if body.len() > SMALL_BODY_BYTES {
+        if let Some(credentials) = &credentials {
+            login::require_any_right(site, peer.remote, credentials).await?;
+        }
     }
     let parameters = parameters::parse(head.uri.query().unwrap_or_default(), &body, takes_json)?;
     let is_dry_run = parameters.get("dryRun").is_some_and(|values| *values == ["true"]);
@@ -86,10 +89,12 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     }
     let connection = (servers.nameservers.clone(), site.client_for(peer.remote, credentials));
     let result = run(turns, operation, subject, parameters, connection).await;
-    if let (true, Err(problem)) = (changes && !is_dry_run, &result) {
-        tracing::info!(user, method, path, status = problem.status().as_u16(), "the change has failed");
-        if [StatusCode::BAD_GATEWAY, StatusCode::GATEWAY_TIMEOUT].contains(&problem.status()) {
-            return result.map_err(|problem| problem.hint("the change may be incomplete"));
+    if changes && !is_dry_run {
+        if let Err(problem) = &result {
+            tracing::info!(user, method, path, status = problem.status().as_u16(), "the change has failed");
+            if [StatusCode::BAD_GATEWAY, StatusCode::GATEWAY_TIMEOUT].contains(&problem.status()) {
+                return result.map_err(|problem| problem.hint("the change may be incomplete"));
+            }
         }
     }
     result

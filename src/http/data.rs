@@ -42,7 +42,9 @@ impl<T: Serialize> JsonArray<T> {
 
     pub(super) fn push(&mut self, record: &T) -> Result<()> {
         LIMITS.check(self.0.len())?;
-        self.0.extend((self.0.len() > 1).then_some(b','));
+        if self.0.len() > 1 {
+            self.0.push(b',');
+        }
         append_json(&mut self.0, record, LIMITS.result_bytes);
         Ok(())
     }

@@ -51,8 +51,9 @@ pub(super) fn check_origin(headers: &HeaderMap) -> Result<(), Problem> {
         let both = origin.split_once("://").zip(header(headers, "host"));
         both.is_some_and(|((_, origin), host)| origin.eq_ignore_ascii_case(host))
     });
-    match is_own_site && is_own_origin {
-        true => Ok(()),
-        false => Err(Problem::forbidden("a request from another origin may not change anything")),
+    if is_own_site && is_own_origin {
+        Ok(())
+    } else {
+        Err(Problem::forbidden("a request from another origin may not change anything"))
     }
 }

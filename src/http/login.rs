@@ -42,9 +42,10 @@ pub(crate) enum Protection {
 
 impl Protection {
     pub(super) fn of(access: &AccessConfig) -> Protection {
-        match access.is_on() {
-            true => Protection::On { has_exceptions: access.acl_enable || !access.authentication_whitelist.is_empty() },
-            false => Protection::Off,
+        if access.is_on() {
+            Protection::On { has_exceptions: access.acl_enable || !access.authentication_whitelist.is_empty() }
+        } else {
+            Protection::Off
         }
     }
 

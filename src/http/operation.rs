@@ -133,7 +133,8 @@ impl Operation {
 
     /// The operation's arguments with their parameter names, except the one that is in the path.
     pub(super) fn parameters(&self) -> Vec<(String, &Arg)> {
-        let subject = self.arguments.get_positionals().next().filter(|_| self.path.contains('{')).map(Arg::get_id);
+        let subject =
+            if self.path.contains('{') { self.arguments.get_positionals().next().map(Arg::get_id) } else { None };
         let name = |arg: &Arg| {
             let shown = arg.get_value_names().map(|names| names[0].to_lowercase()).filter(|name| !name.contains('='));
             arg.get_long().map(camel_case).or(shown).unwrap_or_else(|| arg.get_id().to_string())

@@ -60,7 +60,9 @@ pub(super) async fn mastership(site: &Site, balancer: Option<IpAddr>, query: Opt
     let is_meant = |it: &Arc<Backend>| takes_any || name == Some(&it.node.settings().config.broker_name);
     let brokers: Vec<_> = brokers(site).filter(is_meant).collect();
     if let Some(from) = balancer {
-        brokers.iter().for_each(|broker| broker.node.on_balancer_check(from, takes_any));
+        for broker in &brokers {
+            broker.node.on_balancer_check(from, takes_any);
+        }
     }
     let asked = site.runtime.spawn(async move {
         let mut failure = "the broker that was asked for does not run here".to_owned();
@@ -86,8 +88,12 @@ pub(super) async fn metrics(site: &Arc<Site>) -> Result<Reply, Problem> {
         };
     in_turn(site, move |site| {
         let mut report = Report::default();
-        brokers(site).for_each(|broker| add_broker(&mut report, &broker));
-        registered.into_iter().for_each(|count| report.gauge(BROKERS, &[], count as f64));
+        for broker in brokers(site) {
+            add_broker(&mut report, &broker);
+        }
+        if let Some(count) = registered {
+            report.gauge(BROKERS, &[], count as f64);
+        }
         if let Some(controller) = site.servers.get().and_then(|servers| servers.controller.as_ref()) {
             add_controller(&mut report, &controller.status());
         }
@@ -145,7 +151,10 @@ fn failure(site: &Site) -> Option<String> {
             // consumers have no other address. A master hands over if another member can relieve it.
             let has_one_address =
                 broker.node.failover.is_some() && !broker.node.settings().extra.service_address.is_empty();
-            of_member.or_else(|| (!has_one_address).then(|| own_failure(broker.status().runtime_info()))?)
+            if of_member.is_some() || has_one_address {
+                return of_member;
+            }
+            own_failure(broker.status().runtime_info())
         })
     })
 }
@@ -183,7 +192,8 @@ fn add_process(report: &mut Report, site: &Site) {
         (("process_max_fds", "The limit of open file descriptors."), Some(real::open_files_max() as u64)),
         (("process_start_time_seconds", "Start time, in seconds since 1970."), Some(site.started.0 as u64 / 1000)),
     ] {
-        value.into_iter().for_each(|value| report.gauge(name, &[], value as f64));
+        let Some(value) = value else { continue };
+        report.gauge(name, &[], value as f64);
     }
 }
 

@@ -64,7 +64,8 @@ async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<
             Ok(probes::mastership(site, balancer, query).await)
         }
         _ => {
-            pages::find(path).filter(|_| is_console).ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "no such page"))
+            let page = if is_console { pages::find(path) } else { None };
+            page.ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "no such page"))
         }
     }
 }

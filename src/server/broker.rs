@@ -128,7 +128,11 @@ impl BrokerHandle {
             is_segment_size_open,
             failure,
         };
-        let end_heartbeats = |_: &anyhow::Error| setup.failover.iter().for_each(Failover::stop);
+        let end_heartbeats = |_: &anyhow::Error| {
+            if let Some(failover) = &setup.failover {
+                failover.stop();
+            }
+        };
         let (run, file) = Run::start(&setup, settings, None).await.inspect_err(end_heartbeats)?;
         let front = Front::open(env, &run.backend, listener, grpc).await.inspect_err(end_heartbeats)?;
         run.announce(file).await?;

@@ -38,9 +38,10 @@ impl OwnHosts {
     #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only the command line chooses an address"))]
     pub(crate) fn wildcard(&self, env: &Env) -> IpAddr {
         let for_clients = self.for_clients.unwrap_or_else(|| env.net.own_address());
-        match for_clients.is_ipv6() || self.for_slaves.is_some_and(|ip| ip.is_ipv6()) {
-            true => Ipv6Addr::UNSPECIFIED.into(),
-            false => Ipv4Addr::UNSPECIFIED.into(),
+        if for_clients.is_ipv6() || self.for_slaves.is_some_and(|ip| ip.is_ipv6()) {
+            Ipv6Addr::UNSPECIFIED.into()
+        } else {
+            Ipv4Addr::UNSPECIFIED.into()
         }
     }
 

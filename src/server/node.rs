@@ -76,8 +76,8 @@ pub async fn start_nameserver(
     }
     let may_adopt = !founders.is_empty() || !controller::has_state(&*env.disk, data);
     let mut announcements = BTreeMap::new();
-    if let Some(first) = with_past.first().filter(|_| may_adopt && !env.canary(Canary::OpeningNotAwaited)) {
-        let (env, ..) = super::security::open(env, first).await?;
+    if !with_past.is_empty() && may_adopt && !env.canary(Canary::OpeningNotAwaited) {
+        let (env, ..) = super::security::open(env, with_past[0]).await?;
         announcements.extend(with_past.iter().map(|it| (it.config.broker_name.clone(), Announcement::start(&env, it))));
     }
     let security = &brokers[0].security;

@@ -105,12 +105,13 @@ impl Recovery {
     fn add_store(&mut self, former: &Groups, place: PathBuf, root: &Path, log: &Path) -> Result<bool> {
         let env = &self.env;
         super::opening::refuse_unfinished_restore(env, root)?;
-        let is_whole = [env.disk.exists(&paths::config_dir(root)), env.disk.exists(log)];
-        if is_whole == [false; 2] {
+        let has_config = env.disk.exists(&paths::config_dir(root));
+        let has_log = env.disk.exists(log);
+        if !has_config && !has_log {
             return Ok(false);
         }
-        ensure!(is_whole[0], "{} lacks the folder config: copy the store again", root.display());
-        ensure!(is_whole[1], "the log of {} is not in {}", root.display(), log.display());
+        ensure!(has_config, "{} lacks the folder config: copy the store again", root.display());
+        ensure!(has_log, "the log of {} is not in {}", root.display(), log.display());
         self.locks.extend(lock(env, root)?);
         let record = MemberFile::read(env, root)?.map(|file| file.record().clone()).unwrap_or_default();
         let latest = record.group.or(record.recovery.as_ref().and_then(|it| it.former_groups.first().copied()));

@@ -173,10 +173,12 @@ impl Backups {
         let mut settings = self.settings.clone();
         // Consume queues hold delivery times, so they have to be built with the group's delay levels.
         GroupSettings::take_from(&backup.tables, &mut settings)?;
-        if let Some(group) = backup.origin().group.filter(|_| takes_over) {
-            let recovery = Recovery { former_groups: vec![group], serves_alone: false, time: None };
-            let founder = MemberRecord::of_founder(env.rng.next_u64() >> 11, recovery);
-            backup.tables.insert(MemberRecord::NAME.to_owned(), founder.print());
+        if takes_over {
+            if let Some(group) = backup.origin().group {
+                let recovery = Recovery { former_groups: vec![group], serves_alone: false, time: None };
+                let founder = MemberRecord::of_founder(env.rng.next_u64() >> 11, recovery);
+                backup.tables.insert(MemberRecord::NAME.to_owned(), founder.print());
+            }
         }
         let mut options = store_options(&settings.config, env);
         if self.settings.leaves_segment_size_open() {

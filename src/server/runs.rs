@@ -81,8 +81,10 @@ impl Runs {
         run.agent.hand_over().await;
         run.children.owner.registrar.unregister(DRAIN_LIMIT).await;
         self.front.drain(DRAIN_LIMIT).await;
-        if let Some(tier) = run.backend.log.tier.get().filter(|_| run.backend.node.role.takes_writes()) {
-            run.backend.tier.back_up_last(tier).await;
+        if let Some(tier) = run.backend.log.tier.get() {
+            if run.backend.node.role.takes_writes() {
+                run.backend.tier.back_up_last(tier).await;
+            }
         }
         let file = run.agent.stop().await;
         let is_retired = self.setup.failover.as_ref().and_then(Failover::start_refusal) == Some(StartRefusal::Retired);
@@ -90,7 +92,9 @@ impl Runs {
             // The retirement is finished. If this fails, a member that returns stays closed, and health says so.
             let _ = run.backend.tables.flusher.update_settings(retirement::setting("")).await;
         }
-        self.setup.failover.iter().for_each(Failover::stop);
+        if let Some(failover) = &self.setup.failover {
+            failover.stop();
+        }
         run.stop(limit, file).await
     }
 

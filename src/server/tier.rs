@@ -67,13 +67,10 @@ fn server(
     use crate::net::s3::{S3Options, Way, S3};
 
     let extra = &settings.extra;
-    let bucket_len = match extra.tiered_store_path_style {
-        true => {
-            path.find('/')
-                .context("tieredStoreUrl names no bucket; if its host does, set tieredStorePathStyle=false")?
-                + 1
-        }
-        false => 0,
+    let bucket_len = if extra.tiered_store_path_style {
+        path.find('/').context("tieredStoreUrl names no bucket; if its host does, set tieredStorePathStyle=false")? + 1
+    } else {
+        0
     };
     let options = S3Options {
         is_tls,
@@ -186,12 +183,14 @@ pub(super) async fn open_catalog(
     store.tier.start(mode, settings.extra.tiered_store_cache_bytes);
     follower.follow(&store, is_master)?;
     follower.publish(&store, is_master, mode == Mode::Bucket);
-    if let (BucketUrl::Folder(folder), true) = (&url, follower.is_empty() && !settings.extra.tiered_store_read_only) {
-        env.disk
-            .create_dir_all(folder)
-            .with_context(|| format!("tieredStoreUrl: cannot create {}", folder.display()))?;
-        if let Some(parent) = folder.parent() {
-            let _ = env.disk.sync_dir(parent).await;
+    if follower.is_empty() && !settings.extra.tiered_store_read_only {
+        if let BucketUrl::Folder(folder) = &url {
+            env.disk
+                .create_dir_all(folder)
+                .with_context(|| format!("tieredStoreUrl: cannot create {}", folder.display()))?;
+            if let Some(parent) = folder.parent() {
+                let _ = env.disk.sync_dir(parent).await;
+            }
         }
     }
     // A queue that is only in the bucket may have lost its length with `queueTable`.

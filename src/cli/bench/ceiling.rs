@@ -207,7 +207,11 @@ pub fn compare(
     // With one send in flight, few pages are written, so no ballast is needed.
     let writes = matches!(case.work, Work::Sends(sends) if sends.connections * sends.in_flight > 1);
     let turn = |target: &Target| {
-        ballast.filter(|_| writes).map_or(Ok(()), Ballast::fill)?;
+        if writes {
+            if let Some(ballast) = ballast {
+                ballast.fill()?;
+            }
+        }
         run(bench, case.work, target, extent)
     };
     let mut measured = Vec::new();

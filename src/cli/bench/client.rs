@@ -165,7 +165,12 @@ impl Client {
     }
 
     fn flush(&mut self) -> Result<()> {
-        self.links.iter_mut().filter(|link| !link.out.is_empty() || !link.unsigned.is_empty()).try_for_each(Link::flush)
+        for link in &mut self.links {
+            if !link.out.is_empty() || !link.unsigned.is_empty() {
+                link.flush()?;
+            }
+        }
+        Ok(())
     }
 
     /// Waits at most `limit` for responses, and passes them to `load`.

@@ -82,7 +82,9 @@ impl Load for Consume {
                 let slots = link.free();
                 self.places.push((0..slots as u32).map(|slot| self.start(slot)).collect());
                 self.reading += slots;
-                (0..slots).for_each(|_| self.pull(number, link, now));
+                for _ in 0..slots {
+                    self.pull(number, link, now);
+                }
             }
         }
         None

@@ -97,7 +97,10 @@ impl Source {
     /// # Errors
     /// If they cannot be read.
     pub fn warm(&self, bytes: u64) -> Result<()> {
-        (0..2).try_for_each(|_| self.read(bytes, |_| Ok(())))
+        for _ in 0..2 {
+            self.read(bytes, |_| Ok(()))?;
+        }
+        Ok(())
     }
 
     fn read(&self, mut left: u64, mut take: impl FnMut(&[u8]) -> Result<()>) -> Result<()> {

@@ -88,7 +88,9 @@ pub fn measure(bench: &Bench, target: &Target, nameservers: &str, size: usize, e
 pub fn print(rows: &[Row]) {
     tell!("note: client CPU time in ns per message; 64 sends in flight, pulls of {RECORDS}");
     say!("{:<16} {:>12} {:>12} {:>12} {:>12}", "WORK", "MSG/S", "LIBRARY", "BARE LOOP", "OVERHEAD");
-    rows.iter().for_each(Row::print);
+    for row in rows {
+        row.print();
+    }
 }
 
 struct Work<'a> {

@@ -36,8 +36,10 @@ impl Measured {
 
     /// Fails if a send was refused.
     pub(crate) fn refuse_errors(&self) -> anyhow::Result<()> {
-        let error = self.errors.iter().next();
-        error.map_or(Ok(()), |(code, (_, remark))| anyhow::bail!("a send was refused with code {code}: {remark}"))
+        if let Some((code, (_, remark))) = self.errors.first_key_value() {
+            anyhow::bail!("a send was refused with code {code}: {remark}");
+        }
+        Ok(())
     }
 
     /// Messages per second.
@@ -52,7 +54,10 @@ impl Measured {
 
     /// The server's CPU time for a message in µs.
     pub fn server_micros(&self) -> Option<f64> {
-        let cpu = self.server_cpu.filter(|_| self.messages > 0)?;
+        if self.messages == 0 {
+            return None;
+        }
+        let cpu = self.server_cpu?;
         Some(cpu.as_secs_f64() * 1e6 / self.messages as f64)
     }
 

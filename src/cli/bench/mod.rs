@@ -284,10 +284,15 @@ impl Common {
             let values = results.iter().map(|(name, measured)| ((*name).to_owned(), measured.to_json()));
             say!("{}", Value::Object(values.collect()));
         } else {
-            results.iter().for_each(|(name, measured)| measured.print(name));
+            for (name, measured) in results {
+                measured.print(name);
+            }
         }
         let refused = results.iter().find(|(_, measured)| measured.messages == 0 && !measured.errors.is_empty());
-        refused.map_or(Ok(()), |(name, _)| anyhow::bail!("{name}: every request was refused"))
+        if let Some((name, _)) = refused {
+            anyhow::bail!("{name}: every request was refused");
+        }
+        Ok(())
     }
 }
 
@@ -418,7 +423,9 @@ fn against(bench: &Bench, common: &Common, ground: &Ground, target: &Target, cas
         say!("{}", json!({ "rows": rows.iter().map(Row::to_json).collect::<Vec<_>>() }));
     } else {
         Row::print_head();
-        rows.iter().for_each(Row::print);
+        for row in &rows {
+            row.print();
+        }
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -91,7 +91,9 @@ impl Load for Produce {
         }
         let Some(mut pace) = self.pace.take() else {
             if !std::mem::replace(&mut self.started, true) {
-                links.iter_mut().for_each(|link| while self.send(link, now) {});
+                for link in links.iter_mut() {
+                    while self.send(link, now) {}
+                }
             }
             return None;
         };

@@ -72,8 +72,12 @@ impl Table<'_> {
         match format {
             Format::Text => {
                 Row::print_head();
-                rows.iter().for_each(Row::print);
-                parts.iter().flat_map(|(_, found)| &found.lines).for_each(|line| say!("{line}"));
+                for row in &rows {
+                    row.print();
+                }
+                for line in parts.iter().flat_map(|(_, found)| &found.lines) {
+                    say!("{line}");
+                }
             }
             Format::Json => {
                 let rows = ("rows".to_owned(), rows.iter().map(Row::to_json).collect());
@@ -82,8 +86,12 @@ impl Table<'_> {
             }
             Format::Markdown => {
                 TableRow::print_head("metaq bench ceiling", "the probe");
-                rows.iter().for_each(|row| row.to_table_row().print());
-                parts.iter().flat_map(|(_, found)| &found.rows).for_each(TableRow::print);
+                for row in &rows {
+                    row.to_table_row().print();
+                }
+                for row in parts.iter().flat_map(|(_, found)| &found.rows) {
+                    row.print();
+                }
             }
         }
         Ok(())

@@ -77,8 +77,8 @@ impl Wire {
         while let (Some(credentials), Some(frame)) = (&self.options.credentials, frame::next(frames)?) {
             head.read(frame.serialization, frame.header)?;
             let start = out.len();
-            match memchr::memmem::find(frame.header, FIELDS).filter(|_| !head.ext.is_empty()) {
-                Some(at) => {
+            match memchr::memmem::find(frame.header, FIELDS) {
+                Some(at) if !head.ext.is_empty() => {
                     let (before, behind) = frames[..frame.len].split_at(8 + at + FIELDS.len());
                     out.extend_from_slice(before);
                     write_json_fields(out, credentials, &head.ext, frame.body);
@@ -87,7 +87,7 @@ impl Wire {
                     out[start..][..4].copy_from_slice(&(len as u32 - 4).to_be_bytes());
                     out[start + 4..][..4].copy_from_slice(&((len - 8 - frame.body.len()) as u32).to_be_bytes());
                 }
-                None => Command::of(&head, &frame).signed(credentials).encode(frame.serialization, out)?,
+                _ => Command::of(&head, &frame).signed(credentials).encode(frame.serialization, out)?,
             }
             frames = &frames[frame.len..];
         }

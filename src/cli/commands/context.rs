@@ -92,7 +92,9 @@ pub fn run(args: ContextArgs) -> Result<ExitCode> {
             }
         }
         ContextCommand::Use { name, .. } => {
-            name.as_deref().map(|name| all.get(name)).transpose()?;
+            if let Some(name) = &name {
+                all.get(name)?;
+            }
             all.current.clone_from(&name);
             name.map_or_else(
                 || "commands use no context from now on".to_owned(),

@@ -52,8 +52,10 @@ pub fn run(args: DlqArgs) -> Result<ExitCode> {
     match args.command {
         DlqCommand::List(it) => it.run_with(async |cluster, args, list| {
             let queues = dead_letters::list(cluster.clone(), args).await?;
-            if let Some(first) = queues.iter().find(|queue| !queue.denied).filter(|_| list.is_table()) {
-                cluster.closing_hint("see them with", &words!("dlq show {}", first.group));
+            if list.is_table() {
+                if let Some(first) = queues.iter().find(|queue| !queue.denied) {
+                    cluster.closing_hint("see them with", &words!("dlq show {}", first.group));
+                }
             }
             list.print(queues)
         }),
@@ -65,7 +67,11 @@ pub fn run(args: DlqArgs) -> Result<ExitCode> {
             let body = args.body;
             let list = &confirm.list;
             let done = confirm.apply(discard(cluster, args).await?, |letters| table(letters, body, list)).await?;
-            done.filter(|_| list.json.json).into_iter().for_each(|done| list.json.print(done, &[]));
+            if list.json.json {
+                if let Some(done) = done {
+                    list.json.print(done, &[]);
+                }
+            }
             Ok(())
         }),
         DlqCommand::Redrive(it) => it.run_with(async |cluster, args, confirm| {

@@ -108,8 +108,11 @@ async fn find(cluster: Cluster, args: FindMessages, list: ListArgs) -> Result<()
     let topic = args.topic.clone();
     let body = args.body;
     let Partial { data: found, outcome } = messages::find(cluster.clone(), args).await?;
-    if let Some(first) = found.first().filter(|_| list.is_table()) {
-        cluster.closing_hint("see a message's details with", &words!("message show {} --topic {}", first.id, topic));
+    if list.is_table() {
+        if let Some(first) = found.first() {
+            cluster
+                .closing_hint("see a message's details with", &words!("message show {} --topic {}", first.id, topic));
+        }
     }
     let has_waiting = found.iter().any(|message| message.state.is_some());
     let table = message_table(found, body, &list);

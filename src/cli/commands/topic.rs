@@ -60,7 +60,10 @@ pub fn run(args: TopicArgs) -> Result<ExitCode> {
         TopicCommand::Update(it) => it.run(change::update),
         TopicCommand::Delete(it) => it.run(change::delete),
         TopicCommand::Order(it) => it.run_with(async |cluster, args, list| {
-            order::order(cluster, args).await?.map_or(Ok(()), |key_queues| list.print(key_queues))
+            if let Some(key_queues) = order::order(cluster, args).await? {
+                list.print(key_queues)?;
+            }
+            Ok(())
         }),
         TopicCommand::Stats(it) => it.run(topics::stats),
         TopicCommand::Brokers(it) => it.run(topics::brokers),

@@ -33,8 +33,10 @@ pub fn run(args: TxnArgs) -> Result<ExitCode> {
     match args.command {
         TxnCommand::List(it) => it.run_with(async |cluster, args, list| {
             let unresolved = transactions::list(cluster.clone(), args).await?;
-            if let Some(first) = unresolved.first().filter(|_| list.is_table()) {
-                cluster.closing_hint("see one with", &words!("txn show {}", first.id));
+            if list.is_table() {
+                if let Some(first) = unresolved.first() {
+                    cluster.closing_hint("see one with", &words!("txn show {}", first.id));
+                }
             }
             list.print(unresolved)
         }),

@@ -122,7 +122,7 @@ enum Mqadmin {
 /// Runs `metaq mqadmin`. `run_words` runs a translated `metaq` command line.
 pub fn run(args: MqadminArgs, run_words: impl FnOnce(Vec<String>) -> Result<ExitCode>) -> Result<ExitCode> {
     let nameservers = args.nameservers.clone();
-    let lines = Lines::of(&args.command).filter(|_| !args.json);
+    let lines = if args.json { None } else { Lines::of(&args.command) };
     let words = translate(args)?;
     let Some(lines) = lines else { return run_words(words) };
     if lines.follow_a_change() {

@@ -25,7 +25,9 @@ impl Words {
     }
 
     pub fn flag(mut self, flag: &str, is_set: bool) -> Words {
-        self.options.extend(is_set.then(|| flag.to_owned()));
+        if is_set {
+            self.options.push(flag.to_owned());
+        }
         self
     }
 

@@ -53,7 +53,9 @@ pub fn run(ConsoleArgs { http_cert, http_key, mut http, login }: ConsoleArgs) ->
         let stop = stop_needed();
         let http = Http::start(&real::env(), http, false, host, write_talk).await?;
         http.serve(login.nameservers().to_owned(), None, Vec::new());
-        http.lines.iter().for_each(|line| say!("{line}"));
+        for line in &http.lines {
+            say!("{line}");
+        }
         super::announce_ready(None);
         stop.await?;
         Ok(ExitCode::SUCCESS)

@@ -56,9 +56,10 @@ impl GrpcArgs {
                 env.net.listen(address).await.with_context(|| format!("cannot listen on {address} (--grpc)"))?,
             ));
         }
-        let Some(broker) = default_for.filter(|_| self.grpc.is_none() && extra.grpc_server_port == 0) else {
+        if self.grpc.is_some() || extra.grpc_server_port != 0 {
             return Ok(None);
-        };
+        }
+        let Some(broker) = default_for else { return Ok(None) };
         // An invalid `bindAddress` is reported when the broker starts.
         let Ok(address) = extra.clone().bind(SocketAddr::new(broker.ip(), DEFAULT_PORT)) else { return Ok(None) };
         let listener = env.net.listen(address).await.inspect_err(|error| {

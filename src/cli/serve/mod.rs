@@ -109,7 +109,9 @@ pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs
         peers::announce(&controller);
         say!("data        {}", kv_config.parent().unwrap_or(&data).display());
         http.serve(reachable(nameserver.address()).to_string(), Some(&nameserver), Vec::new());
-        http.lines.iter().for_each(|line| say!("{line}"));
+        for line in &http.lines {
+            say!("{line}");
+        }
         let nameservers = peers::nameservers(&controller, reachable(nameserver.address()));
         enforced::announce(&enforced, None);
         if controller.peers().is_empty() {
@@ -184,7 +186,9 @@ pub fn broker(
         settings::announce_store(&root, is_new);
         grpc::announce(&broker);
         http.serve(nameservers.clone(), None, vec![broker.watched()]);
-        http.lines.iter().for_each(|line| say!("{line}"));
+        for line in &http.lines {
+            say!("{line}");
+        }
         enforced::announce(&security, Some(&access));
         if nameservers.is_empty() {
             tell!("warning: no NameServer is configured: clients will not find this broker; use -n HOST:PORT");
@@ -204,7 +208,9 @@ fn print_settings(properties: &str, warnings: &[String]) {
     for warning in warnings {
         tell!("warning: {warning}");
     }
-    properties.lines().for_each(|line| say!("{line}"));
+    for line in properties.lines() {
+        say!("{line}");
+    }
 }
 
 /// Completes with the reason when one of these brokers fails.

@@ -105,7 +105,9 @@ pub(super) fn standby(
             say!("standby     {name}, of {}", peers.join(", "));
             say!("status      {address}, which serves no client");
             settings::announce_store(&args.data, false);
-            http.lines.iter().for_each(|line| say!("{line}"));
+            for line in &http.lines {
+                say!("{line}");
+            }
             serve(&env, &mut standby, address, stop).await
         };
         let code = serving.await;

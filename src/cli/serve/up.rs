@@ -133,7 +133,9 @@ pub fn up(
                 .await
                 .context("the NameServer did not start")?;
         let nameservers = peers::nameservers(&controller, reachable(nameserver.address()));
-        configs.iter_mut().for_each(|settings| settings.config.namesrv_addr = nameservers.clone());
+        for settings in &mut configs {
+            settings.config.namesrv_addr = nameservers.clone();
+        }
 
         let mut brokers = Brokers::default();
         let started = async {
@@ -167,7 +169,9 @@ pub fn up(
         for slave in slaves {
             say!("slave {}     {}", slave.node().role.broker_id(), slave.address());
         }
-        brokers.others.iter().for_each(print_group);
+        for group in &brokers.others {
+            print_group(group);
+        }
         grpc::announce(broker);
         let watched =
             brokers.first.iter().map(BrokerHandle::watched).chain(brokers.others.iter().map(|it| it.watched.clone()));
@@ -178,7 +182,9 @@ pub fn up(
             notify_systemd();
         }
         http.serve(nameservers.clone(), Some(&nameserver), watched.collect());
-        http.lines.iter().for_each(|line| say!("{line}"));
+        for line in &http.lines {
+            say!("{line}");
+        }
         enforced::announce(&security, Some(&broker.node().settings().stored.access));
         let flags = match secrets {
             Some(secrets) => secrets.announce(&broker.node().settings().stored, reachable(nameserver.address()), &root),
@@ -241,7 +247,10 @@ impl Brokers {
         };
         let mut outcome = Ok(());
         for started in join_all(others.into_iter().map(start)).await {
-            outcome = outcome.and(started.map(|group| self.others.push(group)));
+            match started {
+                Ok(group) => self.others.push(group),
+                Err(error) => outcome = outcome.and(Err(error)),
+            }
         }
         outcome
     }
@@ -301,7 +310,7 @@ pub(super) fn up_nameserver_address(args: &Given<UpArgs>, broker: SocketAddr) ->
 }
 
 fn default_outside_port(nameserver: SocketAddr) -> Result<u16, UsageError> {
-    let above = nameserver.port().checked_add(1).filter(|_| nameserver.port() != 0);
+    let above = if nameserver.port() == 0 { None } else { nameserver.port().checked_add(1) };
     above.ok_or_else(|| {
         UsageError(format!("with the NameServer at {nameserver}, an outside address needs --outside-port"))
     })

@@ -172,10 +172,9 @@ impl Layers {
         let mut failed = Vec::new();
         for entry in keys::that_count(self.entries, |entry| (&entry.key, &entry.value)) {
             match set(&entry.key, &entry.value).map_err(|error| near_miss::at_start(&entry.key, error)) {
+                Ok(()) if keys::is_harmless(&entry.key) => {}
                 Ok(()) => {
-                    if let Some(doubt) =
-                        values::doubt(&entry.key, &entry.value).filter(|_| !keys::is_harmless(&entry.key))
-                    {
+                    if let Some(doubt) = values::doubt(&entry.key, &entry.value) {
                         let key = &entry.key;
                         let value = keys::shown(keys::hidden(&entry.key, &entry.value));
                         tell!("warning: {}", entry.located(&format!("`{key}` is `{value}`: {doubt}")));

@@ -98,7 +98,7 @@ impl LoginArgs {
         given.user.take_if(|given| assumed.given.user.as_ref() == Some(given));
         given.secret_file.take_if(|given| assumed.given.secret_file.as_ref() == Some(given));
         given.tls_ca.take_if(|given| assumed.given.tls_ca.as_ref() == Some(given));
-        let context = self.context.as_ref().filter(|_| self.context != assumed.context);
+        let context = if self.context == assumed.context { None } else { self.context.as_ref() };
         given.flags() + &context.map_or_else(String::new, |name| words!(" --context {}", name))
     }
 }
@@ -115,13 +115,12 @@ impl Login {
     /// Fills the missing options from `context`. The context's secret is used only with its user, and its key only with
     /// its certificate.
     fn or(self, context: Login) -> Login {
-        let keeps_secret = self.user.is_none() || self.user == context.user;
+        let is_same_user = self.user.is_none() || self.user == context.user;
+        let keeps_secret = is_same_user && std::env::var_os("METAQ_SECRET").is_none();
         Login {
             nameservers: self.nameservers.or(context.nameservers),
             user: self.user.or(context.user),
-            secret_file: self
-                .secret_file
-                .or(context.secret_file.filter(|_| keeps_secret && std::env::var_os("METAQ_SECRET").is_none())),
+            secret_file: self.secret_file.or(if keeps_secret { context.secret_file } else { None }),
             tls: self.tls || context.tls,
             tls_insecure: self.tls_insecure || context.tls_insecure && self.tls_ca.is_none(),
             tls_ca: self.tls_ca.or(context.tls_ca),
@@ -152,12 +151,12 @@ impl Login {
         ] {
             text.extend(path.as_ref().map(|path| words!(" --{} {}", flag, path.display())));
         }
-        text.extend(
-            [(" --tls", self.tls), (" --tls-insecure", self.tls_insecure)]
-                .iter()
-                .filter(|(_, on)| *on)
-                .map(|(flag, _)| *flag),
-        );
+        if self.tls {
+            text.push_str(" --tls");
+        }
+        if self.tls_insecure {
+            text.push_str(" --tls-insecure");
+        }
         text
     }
 

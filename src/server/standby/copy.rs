@@ -116,8 +116,10 @@ impl Copy {
     pub(super) fn report(&self, site: &Site, known: &mut KnownGroup) -> CopyReport {
         let own = self.completeness();
         if !self.is_replacement {
-            let earlier = known.completeness.whole_at.filter(|_| !lock(&self.shared.freshness).has_gap());
-            known.completeness.whole_at = own.whole_at.or(earlier);
+            if known.completeness.whole_at.is_some() && lock(&self.shared.freshness).has_gap() {
+                known.completeness.whole_at = None;
+            }
+            known.completeness.whole_at = own.whole_at.or(known.completeness.whole_at);
             known.completeness.offsets_at = own.offsets_at.or(known.completeness.offsets_at);
             known.end = self.broker.backend().log.store.confirmed().0;
         }

@@ -177,7 +177,7 @@ impl Links {
         let mut state = self.state();
         if answer.leads {
             state.leader_heard = Some(now);
-            state.rival_since = state.rival_since.or(Some(now)).filter(|_| answer.has_rival);
+            state.rival_since = if answer.has_rival { state.rival_since.or(Some(now)) } else { None };
         }
         let controller = state.controllers.entry(address.to_owned()).or_default();
         if controller.trouble.is_some() {

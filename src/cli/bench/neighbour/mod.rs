@@ -127,10 +127,14 @@ pub(crate) fn run(bench: &Bench, args: NeighbourArgs) -> Result<()> {
         say!("{}", json!({ "rows": reports.iter().map(Report::to_json).collect::<Vec<_>>() }));
     } else if args.markdown {
         TableRow::print_head("metaq bench neighbour", "the producer on a second broker");
-        reports.iter().for_each(|report| report.to_table_row().print());
+        for report in &reports {
+            report.to_table_row().print();
+        }
     } else {
         Report::print_head();
-        reports.iter().for_each(Report::print);
+        for report in &reports {
+            report.print();
+        }
     }
     Ok(())
 }

@@ -115,8 +115,10 @@ fn processes(addresses: &[SocketAddr]) -> BTreeSet<u32> {
 }
 
 fn cpu_time(processes: &BTreeSet<u32>) -> Option<Duration> {
-    let times = processes.iter().map(|id| process::cpu_time(*id).ok());
-    times.sum::<Option<Duration>>().filter(|_| !processes.is_empty())
+    if processes.is_empty() {
+        return None;
+    }
+    processes.iter().map(|id| process::cpu_time(*id).ok()).sum()
 }
 
 /// Senders and consumers on one thread.

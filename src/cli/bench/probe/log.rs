@@ -119,7 +119,9 @@ impl Log {
             self.position = 0;
             self.prepared = 0;
             self.written = 0;
-            self.queues.iter_mut().for_each(Vec::clear);
+            for queue in &mut self.queues {
+                queue.clear();
+            }
         }
         let at = self.position;
         if at + size > self.prepared {

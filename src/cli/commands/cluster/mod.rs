@@ -146,7 +146,10 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
         ClusterCommand::Health(it) => health::run(it),
         ClusterCommand::Controllers(it) => it.run_with(async |cluster, args, confirm| {
             let afterwards = confirm.apply(controllers::change(cluster, args).await?, Listing::from).await?;
-            afterwards.map_or(Ok(()), |controllers| confirm.list.print(controllers))
+            if let Some(controllers) = afterwards {
+                confirm.list.print(controllers)?;
+            }
+            Ok(())
         }),
         ClusterCommand::Config(config) => match config.command {
             Some(ConfigCommand::Set(it)) => it.run(set),
@@ -163,7 +166,11 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
         ClusterCommand::Import(it) => it.run_with(async |cluster, args, confirm| {
             let replaced = confirm.apply(import(cluster, args).await?, Listing::from).await?;
             // Without `--yes`, the confirmation prompt has already listed the changes.
-            replaced.filter(|_| confirm.yes).into_iter().flatten().for_each(|line| tell!("changed {line}"));
+            if confirm.yes {
+                for line in replaced.into_iter().flatten() {
+                    tell!("changed {line}");
+                }
+            }
             Ok(())
         }),
         ClusterCommand::Export(it) => it.run(async |cluster, args| {
@@ -218,9 +225,11 @@ fn read_definition(cluster: &Cluster, file: &Path) -> Result<(String, Vec<u8>)> 
 
 async fn list_brokers(cluster: Cluster, args: NoArgs, list: ListArgs) -> Result<()> {
     let brokers = list::list(cluster.clone(), args).await?;
-    let awaited = brokers.iter().filter(|_| !list.json.json).filter_map(|it| Some((&it.broker, it.awaited.as_ref()?)));
-    for (name, awaited) in awaited.collect_map() {
-        cluster.closing_note(format!("note: {name} waits for {awaited}"));
+    if !list.json.json {
+        let awaited = brokers.iter().filter_map(|it| Some((&it.broker, it.awaited.as_ref()?)));
+        for (name, awaited) in awaited.collect_map() {
+            cluster.closing_note(format!("note: {name} waits for {awaited}"));
+        }
     }
     let has_failover = brokers.iter().any(|broker| broker.member_id.is_some() || broker.id.is_none());
     let table = Listing::from(brokers);

@@ -40,11 +40,13 @@ pub(super) async fn print(
             (all, silent)
         }
     };
-    Ok(match check {
-        true if all.iter().any(|it| it.state == "trouble") => ExitCode::from(EXIT_REFUSED),
-        true if !silent.is_empty() || all.iter().any(|it| !it.silent.is_empty()) => ExitCode::from(EXIT_UNREACHABLE),
-        _ => ExitCode::SUCCESS,
-    })
+    if check && all.iter().any(|it| it.state == "trouble") {
+        return Ok(ExitCode::from(EXIT_REFUSED));
+    }
+    if check && (!silent.is_empty() || all.iter().any(|it| !it.silent.is_empty())) {
+        return Ok(ExitCode::from(EXIT_UNREACHABLE));
+    }
+    Ok(ExitCode::SUCCESS)
 }
 
 fn print_one(explanation: &Explanation, json: JsonArg) {

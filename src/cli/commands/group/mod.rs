@@ -166,12 +166,18 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
         GroupCommand::Pause(it) => it.run(limit::pause),
         GroupCommand::Resume(it) => it.run(limit::resume),
         GroupCommand::Mode(it) => it.run_with(async |cluster, args, list| {
-            mode::mode(cluster, args).await?.map_or(Ok(()), |modes| list.print(modes))
+            if let Some(modes) = mode::mode(cluster, args).await? {
+                list.print(modes)?;
+            }
+            Ok(())
         }),
         GroupCommand::Reset(it) => it.run_with(async |cluster, args, confirm| {
             let done = confirm.apply(reset::reset(cluster, args).await?, Listing::from).await?;
             // Without `--yes`, the confirmation prompt has already shown the queues.
-            done.filter(|queues| confirm.yes || queues.is_empty()).map_or(Ok(()), |queues| confirm.list.print(queues))
+            match done {
+                Some(queues) if confirm.yes || queues.is_empty() => confirm.list.print(queues),
+                _ => Ok(()),
+            }
         }),
         GroupCommand::Skip(it) => it.run_with(async |cluster, args, confirm| {
             let body = args.body;
@@ -180,7 +186,10 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
             let done = confirm.apply(skip::skip(cluster, args).await?, table).await?;
             // Without `--yes`, the confirmation prompt has already shown the message.
             let unseen = done.filter(|messages| list.json.json || confirm.yes && !messages.is_empty());
-            unseen.map_or(Ok(()), |messages| list.print(table(messages)))
+            if let Some(messages) = unseen {
+                list.print(table(messages))?;
+            }
+            Ok(())
         }),
         GroupCommand::Clone(it) => it.run(reset::clone),
         GroupCommand::Forget(it) => it.run_with(async |cluster, args, confirm| {

@@ -134,7 +134,9 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
     let args = results.args;
     if let Some(file) = &args.file {
         let body = read_file(results.cluster, file).await?;
-        return sender.send(Content::of_body(body)).await.map(|sent| results.print(sent));
+        let sent = sender.send(Content::of_body(body)).await?;
+        results.print(sent);
+        return Ok(());
     }
     if !args.send.bodies.is_empty() {
         return sender.send_bodies(|sent| results.print(sent)).await;

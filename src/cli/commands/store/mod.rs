@@ -147,7 +147,9 @@ fn check(args: CheckArgs) -> Result<ExitCode> {
         print(&report, directory);
         if let Some(refused) = &refused {
             say!("REFUSED   {refused}");
-            refused.hint().inspect(|hint| tell!("hint: {hint}"));
+            if let Some(hint) = refused.hint() {
+                tell!("hint: {hint}");
+            }
         }
     }
     Ok(if report.is_sound() && refused.is_none() { ExitCode::SUCCESS } else { ExitCode::from(EXIT_REFUSED) })
@@ -171,10 +173,8 @@ fn lock(disk: &dyn Disk, directory: &Path) -> Result<Option<Box<dyn crate::env::
 /// Warns if the store's files belong to root, as after `sudo`, while their folder or its parent belongs to another
 /// user.
 fn warn_of_owner(directory: &Path) {
-    let around = directory.ancestors().take(2).filter_map(owner).find(|uid| *uid != 0);
-    if let Some(uid) =
-        around.filter(|_| ["config", "config/member.json"].iter().any(|it| owner(&directory.join(it)) == Some(0)))
-    {
+    let Some(uid) = directory.ancestors().take(2).filter_map(owner).find(|uid| *uid != 0) else { return };
+    if ["config", "config/member.json"].iter().any(|it| owner(&directory.join(it)) == Some(0)) {
         tell!(
             "warning: files there belong to root; if the broker runs as user {uid}, run `chown -R {uid} {}`",
             directory.display()
@@ -220,7 +220,9 @@ fn print(report: &CheckReport, directory: &Path) {
         }
         damages => {
             say!("CORRUPT   {}{repairs}", count(damages, "finding", "findings"));
-            WHAT_NOW.lines().for_each(|line| tell!("{line}"));
+            for line in WHAT_NOW.lines() {
+                tell!("{line}");
+            }
         }
     }
     if report.other_delays > 0 {

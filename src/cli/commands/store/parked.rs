@@ -43,7 +43,9 @@ pub fn run(args: &ParkedArgs) -> Result<ExitCode> {
             match record {
                 Ok(record) => {
                     let message = Received::of_record("parked", &record);
-                    packed_warning(&message).inspect(|warning| tell!("{warning}"));
+                    if let Some(warning) = packed_warning(&message) {
+                        tell!("{warning}");
+                    }
                     messages.push(Message::of(Excerpt { message, is_truncated: None }));
                 }
                 Err(error) => tell!("warning: skipped the rest of {}: {error}", path.display()),

@@ -73,7 +73,9 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
     let roots = Vec::from_iter(stores.iter().map(|(root, _)| root.clone()));
     let recovery = Recovery::plan(env, &directory, stores)?;
 
-    recovery.gaps.iter().chain(&recovery.warnings).for_each(|warning| tell!("warning: {warning}"));
+    for warning in recovery.gaps.iter().chain(&recovery.warnings) {
+        tell!("warning: {warning}");
+    }
     let is_refused = !recovery.gaps.is_empty() && !force;
     let found = recovery.stores.clone();
     let rows = move || Vec::from_iter(found.iter().map(|store| row(store, &roots)));
@@ -94,7 +96,9 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
     }
     if !confirm.dry_run {
         warn_of_owner(&directory);
-        next_steps.iter().for_each(|step| tell!("{step}"));
+        for step in &next_steps {
+            tell!("{step}");
+        }
     }
     Ok(())
 }

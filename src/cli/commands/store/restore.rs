@@ -129,9 +129,10 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
         if !args.skip_other_groups {
             check_other_groups(&env, &args, &settings).await?;
         }
-        match args.list {
-            true => list(&args, &groups),
-            false => restore(&env, &args, &groups).await,
+        if args.list {
+            list(&args, &groups)
+        } else {
+            restore(&env, &args, &groups).await
         }
     })?;
     Ok(ExitCode::SUCCESS)
@@ -219,22 +220,21 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
         tell!("the broker had access control, and a backup has no users: start the store with --secure, or as before");
     }
     let is_of_members = chosen.iter().all(|backup| backup.origin.group.is_some());
-    match is_of_members {
-        true => {
-            tell!("note: of the settings, a backup has only those of the replica group; start with the former others")
-        }
-        false => tell!(
-            "note: a backup has no settings; start with the former ones, also those from `metaq cluster config set`"
-        ),
+    if is_of_members {
+        tell!("note: of the settings, a backup has only those of the replica group; start with the former others");
+    } else {
+        tell!("note: a backup has no settings; start with the former ones, also those from `metaq cluster config set`");
     }
     warn_of_owner(directory);
     if !rows.is_empty() {
         args.output.print(rows)?;
     }
-    match args.take_over {
-        true if is_of_members => tell!("{}", super::recover::WHAT_NOW),
-        true => tell!("the store is ready; start it as the master, before any slave. For failover, first run `metaq store recover`"),
-        false => tell!("the store is ready; it only reads the bucket, since --take-over was not given"),
+    if !args.take_over {
+        tell!("the store is ready; it only reads the bucket, since --take-over was not given");
+    } else if is_of_members {
+        tell!("{}", super::recover::WHAT_NOW);
+    } else {
+        tell!("the store is ready; start it as the master, before any slave. For failover, first run `metaq store recover`");
     }
     Ok(())
 }
@@ -244,7 +244,9 @@ fn settings(args: &RestoreArgs) -> Result<BrokerSettings> {
     let mut layers = Layers::default();
     // The default broker name of `metaq up`.
     "broker-a".clone_into(&mut settings.config.broker_name);
-    args.config.as_deref().map_or(Ok(()), |path| layers.file(path))?;
+    if let Some(path) = &args.config {
+        layers.file(path)?;
+    }
     layers.extend(environment::of_broker()?);
     layers.extend(Layers::sets(&args.set)?);
     layers.apply(|key, value| settings.set(key, value))?;

@@ -91,11 +91,13 @@ async fn until_stopped<T>(work: impl Future<Output = Result<T>>) -> Result<Optio
 
 async fn read_without_group(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Result<()> {
     let print = |excerpt, another_follows| Ok(printer.add(excerpt, another_follows)? == Printed::Fine);
-    match read(cluster, &args.read, args.follow, print).await?.filter(|_| args.follow) {
-        Some(ranges) => follow(cluster, args, &ranges, |message| printer.print_if_wanted(&args.read, message)).await,
+    match read(cluster, &args.read, args.follow, print).await? {
+        Some(ranges) if args.follow => {
+            follow(cluster, args, &ranges, |message| printer.print_if_wanted(&args.read, message)).await
+        }
         // The printed messages are valid, but a script that saves them has to learn if queues were missing.
-        None if args.read.from.is_some() && !args.follow => require_all_queues(cluster, &args.read.topic).await,
-        None => Ok(()),
+        _ if args.read.from.is_some() && !args.follow => require_all_queues(cluster, &args.read.topic).await,
+        _ => Ok(()),
     }
 }
 

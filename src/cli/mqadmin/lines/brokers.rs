@@ -147,7 +147,9 @@ pub(super) async fn totals(cluster: &Cluster) -> Result<()> {
 pub(super) async fn status(cluster: &Cluster, broker: Option<&str>) -> Result<()> {
     for Member { address, .. } in members(cluster, broker).await? {
         let lead = if broker.is_some() { String::new() } else { format!("{address:<24} ") };
-        cluster.admin.broker_state(&address).await?.iter().for_each(|(key, value)| say!("{lead}{key:<32}: {value}"));
+        for (key, value) in cluster.admin.broker_state(&address).await? {
+            say!("{lead}{key:<32}: {value}");
+        }
     }
     Ok(())
 }
@@ -178,7 +180,9 @@ pub(super) async fn nameserver_config(cluster: &Cluster) -> Result<()> {
 
 fn print_settings(title: &str, settings: &str) {
     say!("============{title}============");
-    properties::parse(settings).iter().for_each(|(key, value)| say!("{key:<50}=  {value}"));
+    for (key, value) in properties::parse(settings) {
+        say!("{key:<50}=  {value}");
+    }
 }
 
 /// Prints the output of `haStatus`.

@@ -32,7 +32,7 @@ pub(super) async fn list(cluster: &Cluster) -> Result<()> {
         let version = oldest.map_or_else(|| "OFFLINE".to_owned(), version::name);
         let kind =
             members.map_or("", |it| if it.consume_type == ConsumeType::ConsumeActively { "PULL" } else { "PUSH" });
-        let model = group.model.filter(|_| kind != "PULL").unwrap_or_default().to_uppercase();
+        let model = if kind == "PULL" { String::new() } else { group.model.unwrap_or_default().to_uppercase() };
         say!(
             "{:<64}  {:<6}  {version:<24} {kind:<5}  {model:<14}  {:<7.0}  {}",
             group.group,
@@ -88,7 +88,9 @@ pub(super) async fn connections(cluster: &Cluster, group: &str) -> Result<()> {
     say!("");
     say!("Below is subscription:");
     let table = Table::begin(" ", [("#Topic", -20), ("#SubExpression", 0)]);
-    members.subscription_table.iter().for_each(|(topic, it)| table.row([topic, &it.sub_string]));
+    for (topic, it) in &members.subscription_table {
+        table.row([topic, &it.sub_string]);
+    }
     say!("");
     say!("ConsumeType: {}", constant_name(members.consume_type));
     say!("MessageModel: {}", constant_name(members.message_model));
@@ -155,14 +157,18 @@ pub(super) async fn reset(cluster: Cluster, args: ResetArgs, lines: ResetLines) 
     match lines {
         ResetLines::OneQueue { time, broker } => {
             say!("{start}, queueId[{queue}], broker[{broker}], {}", times(&time));
-            queues.iter().for_each(|it| say!("reset consumer offset to {}", it.then));
+            for it in &queues {
+                say!("reset consumer offset to {}", it.then);
+            }
             return Ok(());
         }
         ResetLines::Topic { time, is_forced } => say!("{start}, force[{is_forced}], {}", times(&time)),
         ResetLines::Skip => {}
     }
     let table = Table::begin("  ", [("#brokerName", -40), ("#queueId", -40), ("#offset", 0)]);
-    queues.iter().for_each(|it| table.row([&it.broker, &it.queue, &it.then]));
+    for it in &queues {
+        table.row([&it.broker, &it.queue, &it.then]);
+    }
     Ok(())
 }
 
@@ -176,13 +182,17 @@ pub(super) async fn config(cluster: &Cluster, group: &str) -> Result<()> {
         say!("{rule}{}:{}{rule}", broker.cluster, broker.broker_name);
         let subscriptions = it.subscription_data_set.as_deref().map(subscriptions_text).unwrap_or_default();
         let more = [("subscriptionDataSet", subscriptions), ("attributes", map_text(&it.attributes))];
-        plain_fields(it).into_iter().chain(more).for_each(|(key, value)| say!("{key:<40}=  {value}"));
+        for (key, value) in plain_fields(it).into_iter().chain(more) {
+            say!("{key:<40}=  {value}");
+        }
     }
     Ok(())
 }
 
 pub(super) async fn updated(cluster: &Cluster, group: &str) -> Result<()> {
-    masters(cluster).await?.iter().for_each(|master| say!("create subscription group to {master} success."));
+    for master in masters(cluster).await? {
+        say!("create subscription group to {master} success.");
+    }
     if let Ok(Some(it)) = groups::settings(cluster, group).await {
         let subscriptions = or_null(it.subscription_data_set.as_deref().map(subscriptions_text));
         let more = [("subscriptionDataSet", subscriptions), ("attributes", changed_attributes(&it.attributes))];

@@ -83,7 +83,9 @@ pub(super) async fn by_key(mut cluster: Cluster, args: FindMessages) -> Result<(
     // A scheduled or half message has no queue and offset in its topic yet.
     let (waiting, stored): (Vec<_>, Vec<_>) = found.iter().partition(|message| message.state.is_some());
     let table = Table::begin(" ", [("#Message ID", -50), ("#QID", 4), ("#Offset", 40)]);
-    stored.iter().for_each(|it| table.row([&it.id, &it.queue, &it.offset]));
+    for it in &stored {
+        table.row([&it.id, &it.queue, &it.offset]);
+    }
     if !waiting.is_empty() {
         cluster.closing_hint(&format!("see also {} with", count(waiting.len() as i64, "waiting message")), &find);
     }
@@ -102,7 +104,9 @@ pub(super) async fn trace(cluster: Cluster, args: TraceMessage) -> Result<()> {
             print_events("Pub", ["#ProducerGroup", "#SendTime"], &[event]);
         }
     }
-    deliveries.values().for_each(|events| print_events("Sub", ["#ConsumerGroup", "#ConsumerTime"], events));
+    for events in deliveries.values() {
+        print_events("Sub", ["#ConsumerGroup", "#ConsumerTime"], events);
+    }
     Ok(())
 }
 

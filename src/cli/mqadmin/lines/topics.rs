@@ -16,7 +16,9 @@ use crate::proto::message::names::{is_dlq_topic, is_retry_topic};
 use crate::proto::remoting::response;
 
 pub(super) async fn list(cluster: &Cluster) -> Result<()> {
-    cluster.admin.topics().await?.iter().for_each(|topic| say!("{topic}"));
+    for topic in cluster.admin.topics().await? {
+        say!("{topic}");
+    }
     Ok(())
 }
 
@@ -52,14 +54,18 @@ pub(super) async fn groups(cluster: &Cluster) -> Result<()> {
         if groups.is_empty() {
             table.row([&name, &topic, &""]);
         }
-        groups.iter().for_each(|group| table.row([&name, &topic, group]));
+        for group in &groups {
+            table.row([&name, &topic, group]);
+        }
     }
     Ok(())
 }
 
 pub(super) async fn route(cluster: &Cluster, topic: &str) -> Result<()> {
     let route = serde_json::to_string_pretty(&cluster.route(topic).await?)?;
-    route.lines().for_each(|line| say!("{}", line.replacen("\": ", "\":", 1)));
+    for line in route.lines() {
+        say!("{}", line.replacen("\": ", "\":", 1));
+    }
     Ok(())
 }
 
@@ -96,7 +102,9 @@ pub(super) async fn queues(cluster: &Cluster, topic: &str) -> Result<()> {
 pub(super) async fn clusters(cluster: &Cluster, topic: &str) -> Result<()> {
     let brokers = cluster.route(topic).await?.broker_datas;
     cluster.name_lost_brokers().await;
-    BTreeSet::from_iter(brokers.into_iter().map(|broker| broker.cluster)).iter().for_each(|name| say!("{name}"));
+    for name in BTreeSet::from_iter(brokers.into_iter().map(|broker| broker.cluster)) {
+        say!("{name}");
+    }
     Ok(())
 }
 
@@ -192,7 +200,9 @@ pub(super) async fn updated(cluster: &Cluster, topic: &str, names_broker: bool) 
     if names_broker && !order_conf.is_empty() {
         say!("set broker orderConf. isOrder=true, orderConf=[{order_conf}]");
     }
-    masters(cluster).await?.iter().for_each(|master| say!("create topic to {master} success."));
+    for master in masters(cluster).await? {
+        say!("create topic to {master} success.");
+    }
     if !names_broker && !order_conf.is_empty() {
         say!("set cluster orderConf. isOrder=true, orderConf=[{order_conf}]");
     }

@@ -142,7 +142,11 @@ impl AddArgs {
                 }
             }
         }
-        flags.extend(service.filter(|_| !self.standby).map(|service| ("--service-address", service.address())));
+        if !self.standby {
+            if let Some(service) = service {
+                flags.push(("--service-address", service.address()));
+            }
+        }
         words.extend(flags.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]));
         words
     }

@@ -91,12 +91,12 @@ pub(super) fn name(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn node(text: &str) -> Result<Node, String> {
-    match text.trim().rsplit_once(':').filter(|_| values::ip(text.trim()).is_none()) {
-        Some((host, port)) => {
+    match text.trim().rsplit_once(':') {
+        Some((host, port)) if values::ip(text.trim()).is_none() => {
             check_peer(text.trim())?;
             Ok(Node { host: name(host)?, port: port.parse().ok() })
         }
-        None => Ok(Node { host: name(text)?, port: None }),
+        _ => Ok(Node { host: name(text)?, port: None }),
     }
 }
 
@@ -287,7 +287,9 @@ pub(super) fn create_all(env: &Env, files: &[NewFile]) -> Result<()> {
 
 /// Creates and syncs a file. Fails if it exists.
 async fn create(disk: &dyn Disk, NewFile { path, content, is_private }: &NewFile) -> std::io::Result<()> {
-    path.parent().map_or(Ok(()), |folder| disk.create_dir_all(folder))?;
+    if let Some(folder) = path.parent() {
+        disk.create_dir_all(folder)?;
+    }
     let file = if *is_private { disk.create_private(path)? } else { disk.open(path, OpenMode::CreateNew)? };
     file.write_at(0, content.as_bytes())?;
     file.sync().await

@@ -53,7 +53,10 @@ impl Secrets {
         let own = data.join("secrets").join(ADMIN);
         // A node that has run with `--secure` already has its administrator.
         let has_own = env.disk.exists(&own);
-        let admin_file = folder.as_ref().filter(|_| !has_own).map_or(own, NodeFolder::admin_file);
+        let admin_file = match &folder {
+            Some(folder) if !has_own => folder.admin_file(),
+            _ => own,
+        };
         Ok((args.secure || has_own || folder.is_some()).then_some(Secrets { folder, admin_file }))
     }
 

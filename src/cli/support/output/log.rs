@@ -54,11 +54,15 @@ pub fn talk_line(text: &str) -> String {
 
 /// Logs events of `level` and above, unless `METAQ_LOG` chooses others. Only the first call of a process counts.
 pub fn start_logging(level: &str) {
-    let filter = EnvFilter::try_from_env("METAQ_LOG").unwrap_or_else(|_| EnvFilter::new(level));
+    let mut filter = EnvFilter::try_from_env("METAQ_LOG").unwrap_or_else(|_| EnvFilter::new(level));
     // openraft logs every failed heartbeat, so its log is off by default. The controller logs the important events
     // once.
     let is_asked_for = std::env::var("METAQ_LOG").is_ok_and(|chosen| chosen.contains("openraft"));
-    let filter = "openraft=off".parse().into_iter().filter(|_| !is_asked_for).fold(filter, EnvFilter::add_directive);
+    if !is_asked_for {
+        if let Ok(directive) = "openraft=off".parse() {
+            filter = filter.add_directive(directive);
+        }
+    }
     let log = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_ansi(std::env::var_os("NO_COLOR").is_none() && io::stderr().is_terminal())

@@ -62,9 +62,12 @@ impl ConfirmArgs {
     /// [`ConfirmArgs::apply`] for a plan whose result is its changes. They are printed unless the prompt has shown
     /// them.
     pub async fn apply_and_list<R: Record>(&self, plan: Plan<Vec<R>, Vec<R>>) -> Result<()> {
-        let done = self.apply(plan, Listing::from).await?;
-        done.filter(|rows| if rows.is_empty() { self.list.json.json } else { self.yes })
-            .map_or(Ok(()), |rows| self.list.print(rows))
+        let Some(rows) = self.apply(plan, Listing::from).await? else { return Ok(()) };
+        let prints_rows = if rows.is_empty() { self.list.json.json } else { self.yes };
+        if prints_rows {
+            self.list.print(rows)?;
+        }
+        Ok(())
     }
 }
 
