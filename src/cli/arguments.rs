@@ -10,7 +10,7 @@ use super::support::output::choose_log_format;
 use super::support::show::ListArgs;
 use super::{mqadmin, Cli};
 
-/// Stands for every command in [`OTHER_WORDS`].
+/// Stands for every command in [`FOREIGN_WORD_HINTS`].
 const ANY: &str = "*";
 
 const NO_PURGE: &str =
@@ -19,7 +19,7 @@ const NO_PURGE: &str =
 
 /// Subcommands and options of Kafka's and other tools. Each entry has the metaq command that the word follows (empty:
 /// none), the word, and a hint on what to type instead.
-const OTHER_WORDS: &[(&str, &str, &str)] = &[
+const FOREIGN_WORD_HINTS: &[(&str, &str, &str)] = &[
     ("", "produce", "send messages with `metaq send TOPIC [BODY]...`"),
     ("", "consume", "read messages with `metaq tail TOPIC`; add `--group GROUP` to consume as a group"),
     ("", "version", "print the version with `metaq --version`"),
@@ -84,7 +84,7 @@ pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, Er
     move_options_behind_command(&root, &mut words);
     spell_out_proxy_options(&mut words);
     correct_mqadmin_case(&root, &mut words);
-    let mut matches = root.try_get_matches_from_mut(&words).map_err(|error| with_our_word(error, &words))?;
+    let mut matches = root.try_get_matches_from_mut(&words).map_err(|error| with_metaq_hint(error, &words))?;
     choose_log_format(&matches);
     Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut root))
 }
@@ -159,12 +159,12 @@ fn option_len(command: &Command, word: &str) -> Option<usize> {
     Some(1 + usize::from(option.get_action().takes_values() && !has_value))
 }
 
-/// Replaces clap's spelling suggestion by a specific hint if the unknown word is one of [`OTHER_WORDS`], or a command
+/// Replaces clap's spelling suggestion by a specific hint if the unknown word is one of [`FOREIGN_WORD_HINTS`], or a command
 /// of Apache's `mqadmin`.
-fn with_our_word(mut error: Error, words: &[OsString]) -> Error {
+fn with_metaq_hint(mut error: Error, words: &[OsString]) -> Error {
     let unknown = error.get(ContextKind::InvalidSubcommand).or(error.get(ContextKind::InvalidArg));
     let (Some(ContextValue::String(unknown)), Some(first)) = (unknown, words.get(1)) else { return error };
-    let known = OTHER_WORDS.iter().find(|(command, word, _)| {
+    let known = FOREIGN_WORD_HINTS.iter().find(|(command, word, _)| {
         let expected_first = if command.is_empty() { word } else { command };
         word == unknown && (first == expected_first || *command == ANY)
     });

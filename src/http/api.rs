@@ -28,10 +28,10 @@ use crate::env::real::process::on_blocking_thread;
 pub(super) const PREFIX: &str = "/api/v1/";
 /// Maximum number of operations that run concurrently. Each has a thread.
 pub(super) const OPERATIONS_MAX: usize = 4;
-/// Maximum number of concurrent [`SURVEYS`], in addition to the other operations.
-pub(super) const SURVEYS_MAX: usize = 16;
+/// Maximum number of concurrent [`FAN_OUT_READS`], in addition to the other operations.
+pub(super) const FAN_OUT_READS_MAX: usize = 16;
 /// Reads that query every server, and so wait for an unresponsive one. Their results are small.
-const SURVEYS: [&str; 4] = ["/health", "/brokers", "/stats", "/replica-groups"];
+const FAN_OUT_READS: [&str; 4] = ["/health", "/brokers", "/stats", "/replica-groups"];
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// Maximum body size of a login request, which needs no authentication.
 const LOGIN_BYTES_MAX: usize = 32 << 10;
@@ -67,14 +67,14 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     let takes_json =
         |name: &str| operation.parameters().iter().any(|(own, arg)| own == name && Operation::takes_json(arg));
     let body = read(site, body, BODY_BYTES_MAX).await?;
-    let mut turns = Vec::new();
+    let mut permits = Vec::new();
     // A plan takes over a hundred times the size of its definition.
     if operation.path == "/definition" && body.len() > SMALL_BODY_BYTES {
-        turns.push(take_turn(site, &site.large_definitions).await?);
+        permits.push(acquire_permit(site, &site.large_definitions).await?);
     }
     // Parameters take many times the body's size, so only the operations that run have theirs.
-    let is_survey = !changes && body.is_empty() && SURVEYS.contains(&operation.path);
-    turns.push(take_turn(site, if is_survey { &site.surveys } else { &site.operations }).await?);
+    let is_fan_out_read = !changes && body.is_empty() && FAN_OUT_READS.contains(&operation.path);
+    permits.push(acquire_permit(site, if is_fan_out_read { &site.fan_out_reads } else { &site.operations }).await?);
     if body.len() > SMALL_BODY_BYTES {
         if let Some(credentials) = &credentials {
             login::require_any_right(site, peer.remote, credentials).await?;
@@ -88,7 +88,7 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
         tracing::info!(user, peer = %peer.remote, method, path, "a change is requested over HTTP");
     }
     let connection = (servers.nameservers.clone(), site.client_for(peer.remote, credentials));
-    let result = run(turns, operation, subject, parameters, connection).await;
+    let result = run(permits, operation, subject, parameters, connection).await;
     if changes && !is_dry_run {
         if let Err(problem) = &result {
             tracing::info!(user, method, path, status = problem.status().as_u16(), "the change has failed");
@@ -105,16 +105,17 @@ fn may_change_anonymously(site: &Site, peer: Peer, head: &Parts) -> bool {
 }
 
 fn find(method: &str, path: &str) -> Result<(&'static Operation, Option<String>), Problem> {
-    let here: Vec<_> = OPERATIONS.iter().filter_map(|operation| Some((operation, operation.matches(path)?))).collect();
-    match here.iter().find(|(operation, _)| operation.method == method) {
+    let matching: Vec<_> =
+        OPERATIONS.iter().filter_map(|operation| Some((operation, operation.matches(path)?))).collect();
+    match matching.iter().find(|(operation, _)| operation.method == method) {
         Some((operation, subject)) => {
             Ok((operation, subject.map(|subject| percent_decode_str(subject).decode_utf8_lossy().into_owned())))
         }
-        None if here.is_empty() => {
+        None if matching.is_empty() => {
             Err(Problem::new(StatusCode::NOT_FOUND, "no such operation").hint("/api/v1/openapi.json lists all"))
         }
         None => {
-            let methods: Vec<&str> = here.iter().map(|(operation, _)| operation.method).collect();
+            let methods: Vec<&str> = matching.iter().map(|(operation, _)| operation.method).collect();
             Err(Problem::new(StatusCode::METHOD_NOT_ALLOWED, format!("this path takes {}", methods.join(", "))))
         }
     }
@@ -131,22 +132,22 @@ async fn read(site: &Site, body: Incoming, len_max: usize) -> Result<Bytes, Prob
     }
 }
 
-async fn take_turn(site: &Site, turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Problem> {
-    match select(Box::pin(Arc::clone(turns).acquire_owned()), site.env.clock.sleep(WAIT_LIMIT)).await {
-        Either::Left((turn, _)) => turn.map_err(|_| Problem::internal()),
+async fn acquire_permit(site: &Site, permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Problem> {
+    match select(Box::pin(Arc::clone(permits).acquire_owned()), site.env.clock.sleep(WAIT_LIMIT)).await {
+        Either::Left((permit, _)) => permit.map_err(|_| Problem::internal()),
         Either::Right(_) => Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many operations are running")),
     }
 }
 
 async fn run(
-    turns: Vec<OwnedSemaphorePermit>,
+    permits: Vec<OwnedSemaphorePermit>,
     operation: &'static Operation,
     subject: Option<String>,
     parameters: Parameters,
     connection: (String, ClientOptions),
 ) -> Result<Reply, Problem> {
     let work = move || {
-        let _turns = turns;
+        let _permits = permits;
         operation.run(subject, parameters, connection)
     };
     on_blocking_thread(work).await.ok_or_else(Problem::internal)?

@@ -35,8 +35,8 @@ const LIFETIME: Duration = Duration::from_secs(60);
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
 
 pub(super) async fn accept(site: Arc<Site>, mut listener: Box<dyn Listener>, purpose: Purpose) {
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    while let Ok(place) = Arc::clone(&places).acquire_owned().await {
+    let connection_permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    while let Ok(connection_permit) = Arc::clone(&connection_permits).acquire_owned().await {
         let Ok((stream, peer)) = listener.accept().await else {
             site.env.clock.sleep(PAUSE_AFTER_ERROR).await;
             continue;
@@ -46,7 +46,7 @@ pub(super) async fn accept(site: Arc<Site>, mut listener: Box<dyn Listener>, pur
             if let Some(Err(error)) = isolate_connection(peer, Box::pin(serve(site, stream, purpose))).await {
                 tracing::debug!(%error, "an HTTP connection failed");
             }
-            drop(place);
+            drop(connection_permit);
         });
     }
 }
@@ -57,7 +57,7 @@ async fn serve(site: Arc<Site>, stream: Box<dyn Stream>, purpose: Purpose) -> an
     let clock = Arc::clone(&site.env.clock);
     let service = service_fn(move |request| {
         let site = Arc::clone(&site);
-        async move { Ok::<_, Infallible>(with_room(&site, routes::respond(&site, purpose, peer, request).await)) }
+        async move { Ok::<_, Infallible>(charge_unread_budget(&site, routes::respond(&site, purpose, peer, request).await)) }
     });
     let mut builder = http1::Builder::new();
     // With `writev`, hyper keeps the body and not a copy, so the body counts as unread until it is written.
@@ -74,11 +74,11 @@ async fn serve(site: Arc<Site>, stream: Box<dyn Stream>, purpose: Purpose) -> an
 
 /// Counts a large body against [`UNREAD_BYTES_MAX`] until it is written, or responds with 429 if it does not fit. A
 /// body larger than the limit takes the whole budget.
-fn with_room(site: &Site, reply: Reply) -> Response<Full<Bytes>> {
+fn charge_unread_budget(site: &Site, reply: Reply) -> Response<Full<Bytes>> {
     let len = reply.body().len();
     let kib = if len <= SMALL_BYTES { 0 } else { len.min(UNREAD_BYTES_MAX) >> 10 };
     match Arc::clone(&site.unread).try_acquire_many_owned(kib as u32) {
-        Ok(room) => reply.map(|bytes| Full::new(Bytes::from_owner(Counted { bytes, _room: room }))),
+        Ok(permit) => reply.map(|bytes| Full::new(Bytes::from_owner(Counted { bytes, _permit: permit }))),
         Err(_) => {
             let busy = Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many responses are unread; try again later");
             busy.into_reply().map(Full::from)
@@ -88,7 +88,7 @@ fn with_room(site: &Site, reply: Reply) -> Response<Full<Bytes>> {
 
 struct Counted {
     bytes: Vec<u8>,
-    _room: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 impl AsRef<[u8]> for Counted {

@@ -235,7 +235,7 @@ async fn ask_for_any_right(client: &Client) -> Result<(), Problem> {
 
 /// Whether the first broker that responds authenticates these credentials. The user needs no right for that.
 async fn is_accepted(site: &Site, options: ClientOptions) -> anyhow::Result<bool> {
-    let _turn = site.operations.acquire().await?;
+    let _permit = site.operations.acquire().await?;
     let nameservers = site.servers.get().map_or("", |servers| &servers.nameservers);
     let client = Client::within(&site.env, nameservers, Scope::default(), options)?;
     let verdict = ask_brokers(&client).await;

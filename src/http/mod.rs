@@ -125,7 +125,7 @@ struct Site {
     client: ClientOptions,
     /// The environment with which the API reports a visitor's address to the brokers. It has the inner credentials only
     /// if there is no whitelist: one that lists a reverse proxy's address would give every visitor all rights.
-    voucher: Env,
+    forwarding_env: Env,
     logins: login::Logins,
     servers: OnceLock<Servers>,
     /// The file of `up --apply` is not applied yet.
@@ -134,7 +134,7 @@ struct Site {
     runtime: Handle,
     started: Millis,
     operations: Arc<Semaphore>,
-    surveys: Arc<Semaphore>,
+    fan_out_reads: Arc<Semaphore>,
     large_definitions: Arc<Semaphore>,
     scrapes: Arc<Semaphore>,
     /// The memory budget for responses that clients have not read, in KiB.
@@ -144,7 +144,7 @@ struct Site {
 impl Site {
     /// How the API connects for a visitor, whose address then counts for rights and in the brokers' logs.
     fn client_for(&self, visitor: SocketAddr, credentials: Option<Credentials>) -> ClientOptions {
-        ClientOptions { credentials, on_behalf: Some(self.voucher.on_behalf_of(visitor)), ..self.client.clone() }
+        ClientOptions { credentials, on_behalf: Some(self.forwarding_env.on_behalf_of(visitor)), ..self.client.clone() }
     }
 }
 
@@ -238,13 +238,13 @@ async fn open(
     let tls = security::own_client_tls(&env, &security, &folder);
     let site = Arc::new(Site {
         client: protection.client().unwrap_or(ClientOptions { tls, ..ClientOptions::new() }),
-        voucher: if protection.is_strict() { member } else { env.clone() },
+        forwarding_env: if protection.is_strict() { member } else { env.clone() },
         logins: login::Logins::new(protection),
         servers: OnceLock::new(),
         is_applying: AtomicBool::new(false),
         started: env.clock.now(),
         operations: Arc::new(Semaphore::new(api::OPERATIONS_MAX)),
-        surveys: Arc::new(Semaphore::new(api::SURVEYS_MAX)),
+        fan_out_reads: Arc::new(Semaphore::new(api::FAN_OUT_READS_MAX)),
         large_definitions: Arc::new(Semaphore::new(1)),
         scrapes: Arc::new(Semaphore::new(1)),
         unread: Arc::new(Semaphore::new(listen::UNREAD_BYTES_MAX >> 10)),

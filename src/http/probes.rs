@@ -41,12 +41,12 @@ pub(super) async fn readiness(site: &Arc<Site>, query: Option<&str>) -> Result<R
     if query == Some("relay") && !brokers(site).all(|broker| broker.node.member().is_some()) {
         return Ok(verdict(Some("a broker here has no automatic failover, so it does not relay".to_owned())));
     }
-    in_turn(site, |site| verdict(failure(site))).await
+    run_serially(site, |site| verdict(failure(site))).await
 }
 
 /// Whether a request for `/masterz` is a load balancer's check, which says so with `?balancer`. The HAProxy files up to 0.6.0
 /// do not, but unlike any HTTP client they send no header.
-pub(super) fn is_balancers(query: Option<&str>, headers: &HeaderMap) -> bool {
+pub(super) fn is_balancer_check(query: Option<&str>, headers: &HeaderMap) -> bool {
     headers.is_empty() || query.is_some_and(|query| query.split('&').any(|word| word == "balancer"))
 }
 
@@ -57,8 +57,8 @@ pub(super) async fn mastership(site: &Site, balancer: Option<IpAddr>, query: Opt
     let named = parameters().find_map(|pair| pair.strip_prefix("broker="));
     let takes_any = named.is_none() && parameters().any(|word| word == "any");
     let name = named.or_else(|| Some(site.servers.get()?.groups.first()?));
-    let is_meant = |it: &Arc<Backend>| takes_any || name == Some(&it.node.settings().config.broker_name);
-    let brokers: Vec<_> = brokers(site).filter(is_meant).collect();
+    let is_selected = |it: &Arc<Backend>| takes_any || name == Some(&it.node.settings().config.broker_name);
+    let brokers: Vec<_> = brokers(site).filter(is_selected).collect();
     if let Some(from) = balancer {
         for broker in &brokers {
             broker.node.on_balancer_check(from, takes_any);
@@ -86,7 +86,7 @@ pub(super) async fn metrics(site: &Arc<Site>) -> Result<Reply, Problem> {
             Some(nameserver) => registered_brokers(site, nameserver).await,
             None => None,
         };
-    in_turn(site, move |site| {
+    run_serially(site, move |site| {
         let mut report = Report::default();
         for broker in brokers(site) {
             add_broker(&mut report, &broker);
@@ -99,7 +99,7 @@ pub(super) async fn metrics(site: &Arc<Site>) -> Result<Reply, Problem> {
         }
         standby_metrics::add(&mut report, &lags);
         report.gauge(READY, &[], f64::from(u8::from(failure(site).is_none())));
-        add_other_guards(&mut report, site);
+        add_non_broker_security(&mut report, site);
         add_process(&mut report, site);
         reply(StatusCode::OK, METRICS_TEXT, report.into_text())
     })
@@ -107,11 +107,11 @@ pub(super) async fn metrics(site: &Arc<Site>) -> Result<Reply, Problem> {
 }
 
 /// Runs work that may wait for the disk, one at a time.
-async fn in_turn(site: &Arc<Site>, work: impl FnOnce(&Site) -> Reply + Send + 'static) -> Result<Reply, Problem> {
-    let turn = Arc::clone(&site.scrapes).acquire_owned().await;
+async fn run_serially(site: &Arc<Site>, work: impl FnOnce(&Site) -> Reply + Send + 'static) -> Result<Reply, Problem> {
+    let permit = Arc::clone(&site.scrapes).acquire_owned().await;
     let site = Arc::clone(site);
     let reply = process::on_blocking_thread(move || {
-        let _turn = turn;
+        let _permit = permit;
         work(&site)
     });
     reply.await.ok_or_else(Problem::internal)
@@ -133,8 +133,8 @@ fn failure(site: &Site) -> Option<String> {
     if site.is_applying.load(Ordering::Relaxed) {
         return Some("applying the definition file".to_owned());
     }
-    let of_controller = servers.controller.as_ref().and_then(|controller| controller_failure(&controller.status()));
-    of_controller.or_else(|| {
+    let controller_reason = servers.controller.as_ref().and_then(|controller| controller_failure(&controller.status()));
+    controller_reason.or_else(|| {
         servers.brokers.iter().find_map(|broker| {
             // In a process with several replica groups, a stopped broker may only have been retired.
             let is_stopping = || servers.groups.len() == 1 || brokers(site).next().is_none();
@@ -142,17 +142,17 @@ fn failure(site: &Site) -> Option<String> {
             let standing = broker.node.failover.as_ref().map(|failover| failover.standing());
             // An added replica group forms only once a rolling update reaches a second node, so it must not block that
             // update.
-            let is_further = servers.groups.first() != Some(&broker.node.settings().config.broker_name);
-            if is_further && standing.as_ref().is_some_and(|standing| standing.id.is_none()) {
+            let is_added_group = servers.groups.first() != Some(&broker.node.settings().config.broker_name);
+            if is_added_group && standing.as_ref().is_some_and(|standing| standing.id.is_none()) {
                 return None;
             }
-            let of_member = standing.and_then(|standing| standing.why_not_ready()).map(str::to_owned);
+            let member_reason = standing.and_then(|standing| standing.why_not_ready()).map(str::to_owned);
             // Behind a service address, the broker's own failures do not count: replicas fill their disks together, and
             // consumers have no other address. A master hands over if another member can relieve it.
             let has_one_address =
                 broker.node.failover.is_some() && !broker.node.settings().extra.service_address.is_empty();
-            if of_member.is_some() || has_one_address {
-                return of_member;
+            if member_reason.is_some() || has_one_address {
+                return member_reason;
             }
             own_failure(broker.status().runtime_info())
         })
@@ -167,7 +167,7 @@ async fn registered_brokers(site: &Site, nameserver: SocketAddr) -> Option<usize
 }
 
 /// Adds the certificate and refusal metrics of the NameServer, or of `metaq console`.
-fn add_other_guards(report: &mut Report, site: &Site) {
+fn add_non_broker_security(report: &mut Report, site: &Site) {
     let Some(servers) = site.servers.get() else { return };
     let (kind, entrance, audit) = match &servers.nameserver_security {
         Some(security) => ("nameserver", &security.entrance, Some(&*security.audit)),
@@ -207,9 +207,9 @@ mod tests {
     fn a_script_that_looks_for_the_master_is_no_balancer() {
         let of_client = HeaderMap::from_iter([(HOST, HeaderValue::from_static("a:5557"))]);
         for query in [None, Some("any"), Some("broker=balancer")] {
-            assert!(!is_balancers(query, &of_client), "{query:?}");
-            assert!(is_balancers(query, &HeaderMap::new()), "the released HAProxy files");
+            assert!(!is_balancer_check(query, &of_client), "{query:?}");
+            assert!(is_balancer_check(query, &HeaderMap::new()), "the released HAProxy files");
         }
-        assert!(is_balancers(Some("broker=broker-b&balancer"), &of_client));
+        assert!(is_balancer_check(Some("broker=broker-b&balancer"), &of_client));
     }
 }

@@ -15,12 +15,12 @@ pub(super) fn controller_failure(status: &Status) -> Option<String> {
 }
 
 pub(super) fn add_controller(report: &mut Report, status: &Status) {
-    for (name, is_so) in [
+    for (name, is_true) in [
         (("metaq_controller_leader", "1 while this controller leads a majority."), status.is_leader),
         (("metaq_controller_has_leader", "1 while this controller hears from a leader."), status.leader.is_some()),
         (("metaq_controller_voter", "1 while this controller votes."), status.is_voter),
     ] {
-        report.gauge(name, &[], f64::from(u8::from(is_so)));
+        report.gauge(name, &[], f64::from(u8::from(is_true)));
     }
     report.gauge(
         ("metaq_controller_term", "Raft's term; each election of a leader raises it."),

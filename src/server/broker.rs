@@ -112,7 +112,8 @@ impl BrokerHandle {
             advertised.set_port(extra.advertised_port);
         }
         let (copy, copied_group) = standby.unzip();
-        let failover = group_settings.map(|of_group| Failover::new(env, &settings, of_group, failure.clone(), copy));
+        let failover =
+            group_settings.map(|shared_settings| Failover::new(env, &settings, shared_settings, failure.clone(), copy));
         if let Some((failover, group)) = failover.as_ref().zip(copied_group) {
             failover.take_group(group);
         }
@@ -171,17 +172,17 @@ impl BrokerHandle {
 
     /// Completes once the broker has sent its current state to its NameServers.
     pub async fn registered(&self) {
-        let _ = self.runs.present().children.owner.registrar.registered().await;
+        let _ = self.runs.current_run().children.owner.registrar.registered().await;
     }
 
     /// Where slaves are served; `None` if that port was taken.
     pub fn ha_address(&self) -> Option<SocketAddr> {
-        self.runs.present().replication.master.as_ref().map(HaMasterHandle::address)
+        self.runs.current_run().replication.master.as_ref().map(HaMasterHandle::address)
     }
 
     /// The current state of replication.
     pub fn ha_status(&self) -> HaStatus {
-        self.runs.present().replication.ha.status()
+        self.runs.current_run().replication.ha.status()
     }
 
     /// The broker's metrics in Prometheus's text format, for a program that serves them itself. It may read the disk.
@@ -200,7 +201,7 @@ impl BrokerHandle {
     #[doc(hidden)]
     pub fn failover_status(&self) -> Option<FailoverStatus> {
         let standing = self.runs.setup.failover.as_ref()?.standing();
-        let run = self.runs.present();
+        let run = self.runs.current_run();
         let ha = &run.replication.ha;
         let store = &run.backend.log.store;
         let end = store.end().0;
@@ -211,7 +212,7 @@ impl BrokerHandle {
     /// The broker's whole state behind one facade. With failover, the facade is current until the broker reopens its
     /// store, and stays in memory as long as this handle.
     pub fn shared(&self) -> &Arc<Shared> {
-        self.facades.of(&self.runs.present())
+        self.facades.for_run(&self.runs.current_run())
     }
 
     /// The controllers' refusal of this broker, if that is why it has [failed](BrokerHandle::failed).
@@ -228,10 +229,10 @@ impl BrokerHandle {
 
     /// Completes with the reason if the broker cannot go on: one of its actors or tasks has died. Stop it then.
     pub async fn failed(&self) -> String {
-        let mut of_member = self.runs.setup.failure.subscribe();
-        let of_member = pin!(of_member.wait_for(Option::clone));
-        let of_task = pin!(self.tasks.failed());
-        let first = select(of_task, of_member).await;
+        let mut member_failure = self.runs.setup.failure.subscribe();
+        let member_failure = pin!(member_failure.wait_for(Option::clone));
+        let task_failure = pin!(self.tasks.failed());
+        let first = select(task_failure, member_failure).await;
         match first {
             Either::Left((failure, _)) => failure.to_string(),
             Either::Right((reason, _)) => reason,
@@ -250,7 +251,7 @@ impl BrokerHandle {
 
 impl BrokerHandle {
     pub(super) fn backend(&self) -> Arc<Backend> {
-        Arc::clone(&self.runs.present().backend)
+        Arc::clone(&self.runs.current_run().backend)
     }
 }
 
@@ -259,13 +260,14 @@ impl BrokerHandle {
 struct Facades(OnceLock<Box<(u64, Arc<Shared>, Facades)>>);
 
 impl Facades {
-    fn of(&self, run: &Run) -> &Arc<Shared> {
+    fn for_run(&self, run: &Run) -> &Arc<Shared> {
         let mut list = self;
-        let wanted = run.backend.node.incarnation;
+        let run_incarnation = run.backend.node.incarnation;
         loop {
-            let new = || (wanted, Arc::new(Shared::over(&run.backend, &run.children.owner)), Facades::default());
+            let new =
+                || (run_incarnation, Arc::new(Shared::over(&run.backend, &run.children.owner)), Facades::default());
             let (incarnation, facade, later) = &**list.0.get_or_init(|| Box::new(new()));
-            if *incarnation == wanted {
+            if *incarnation == run_incarnation {
                 return facade;
             }
             list = later;

@@ -39,14 +39,17 @@ pub(crate) async fn check_history(env: &Env, settings: &BrokerSettings) -> Resul
     let file = MemberFile::read(env, Path::new(&config.store_path_root_dir))?;
     if file.as_ref().map_or_else(|| has_run(env, config), |file| file.record().stage == Stage::MovingIn) {
         let (env, ..) = super::security::open(env, settings).await?;
-        comes_late(&env, settings, file.as_ref()).await?;
+        is_group_adopted(&env, settings, file.as_ref()).await?;
     }
     Ok(())
 }
 
 /// Sets the role in `settings` in which the store opens, and returns its member file and stage. Writes nothing. The
 /// stage is `None` without failover.
-pub(super) async fn settle(env: &Env, settings: &mut BrokerSettings) -> Result<(Option<MemberFile>, Option<Stage>)> {
+pub(super) async fn resolve_role_and_stage(
+    env: &Env,
+    settings: &mut BrokerSettings,
+) -> Result<(Option<MemberFile>, Option<Stage>)> {
     let config = &settings.config;
     let has_flag = settings.extra.enable_failover;
     let root = Path::new(&config.store_path_root_dir).to_owned();
@@ -62,8 +65,8 @@ pub(super) async fn settle(env: &Env, settings: &mut BrokerSettings) -> Result<(
     }
     let Some(stage) = opening.stage(|| has_run(env, config)) else { return Ok((None, None)) };
     // A store whose group was already adopted must not serve beside the elected master.
-    let is_late = has_flag && stage == Stage::MovingIn && comes_late(env, settings, file.as_ref()).await?;
-    let stage = if is_late { Stage::Member } else { stage };
+    let is_adopted = has_flag && stage == Stage::MovingIn && is_group_adopted(env, settings, file.as_ref()).await?;
+    let stage = if is_adopted { Stage::Member } else { stage };
     if let Some(id) = opening.slave_id(stage, PromotionRecord::of(env, config).read().is_some()) {
         settings.config.broker_role = BrokerRole::Slave;
         settings.config.broker_id = id;
@@ -72,7 +75,7 @@ pub(super) async fn settle(env: &Env, settings: &mut BrokerSettings) -> Result<(
 }
 
 /// Creates or updates `member.json`, or removes it from a store that runs without failover. The store must be locked.
-pub(super) async fn keep(
+pub(super) async fn update_member_file(
     env: &Env,
     root: &Path,
     file: Option<MemberFile>,
@@ -112,16 +115,16 @@ fn has_records(env: &Env, config: &BrokerConfig) -> bool {
 
 /// For a store that switches to failover: whether the controllers have already adopted its group. Fails if they adopted
 /// it with an unrelated log.
-async fn comes_late(env: &Env, settings: &BrokerSettings, file: Option<&MemberFile>) -> Result<bool> {
+async fn is_group_adopted(env: &Env, settings: &BrokerSettings, file: Option<&MemberFile>) -> Result<bool> {
     let Some(group) = adopted_group(env, settings).await else { return Ok(false) };
     let config = &settings.config;
     let root = Path::new(&config.store_path_root_dir);
     let is_listed = file.is_some_and(|file| group.id_of(file.record().store).is_some());
-    let fits = match EpochFile::open(&env.disk, root)?.epochs().last() {
+    let is_log_related = match EpochFile::open(&env.disk, root)?.epochs().last() {
         Some(last) => Epochs::are_related(last.number, group.epoch),
         None => !has_records(env, config),
     };
-    if !is_listed && !fits {
+    if !is_listed && !is_log_related {
         crate::sometimes!("a store of another history was refused at its start");
         bail!("{} cannot join {}, and was left as it is: {OTHER_HISTORY}", root.display(), config.broker_name);
     }

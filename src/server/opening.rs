@@ -55,8 +55,8 @@ pub(super) enum Start {
 /// Fails if a restore into `root` was interrupted, since the store then lacks a part of its log or its tables.
 pub(super) fn refuse_unfinished_restore(env: &Env, root: &Path) -> Result<()> {
     // The stores of additional replica groups are subfolders of the first group's store.
-    let of_groups = root.ancestors().take(2).map(|folder| folder.join(paths::RESTORING_GROUPS));
-    let is_unfinished = of_groups.chain([paths::restoring(root)]).any(|marker| env.disk.exists(&marker));
+    let group_markers = root.ancestors().take(2).map(|folder| folder.join(paths::RESTORING_GROUPS));
+    let is_unfinished = group_markers.chain([paths::restoring(root)]).any(|marker| env.disk.exists(&marker));
     anyhow::ensure!(
         !is_unfinished,
         "the restore into {} was not finished: run the same `metaq store restore` again",
@@ -77,7 +77,7 @@ pub(super) fn refuse_unfinished_recovery(env: &Env, root: &Path) -> Result<()> {
 
 /// Fails if a store restored from a broker with access control starts without it. A backup has no users, so the store
 /// would be open to all.
-pub(super) fn refuse_open_copy(env: &Env, settings: &BrokerSettings) -> Result<()> {
+pub(super) fn refuse_unprotected_restore(env: &Env, settings: &BrokerSettings) -> Result<()> {
     let root = Path::new(&settings.config.store_path_root_dir);
     anyhow::ensure!(
         settings.access.is_on() || !Origin::of_store(&*env.disk, root).has_access_control,
@@ -114,14 +114,14 @@ pub(super) async fn open(
         segment_size::record(&env.disk, root, config.mapped_file_size_commit_log).await?;
     }
     let mut opened = admitted.clone().open(env).await?;
-    let mended = repair_at_start(env, config, advertised, &opened).await;
+    let is_repaired = repair_at_start(env, config, advertised, &opened).await;
     if is_slave(config) {
         remove_timer_log(env, opened.store.root()).await?;
     }
-    let parked = is_slave(config)
+    let is_truncated = is_slave(config)
         && start != Start::Member
-        && park_surplus(env, config, &mut tables, &mut opened, start).await?;
-    if mended || parked {
+        && quarantine_diverged_tail(env, config, &mut tables, &mut opened, start).await?;
+    if is_repaired || is_truncated {
         drop(opened);
         opened = admitted.open(env).await?;
     }
@@ -143,11 +143,11 @@ pub(super) async fn open(
     }
     // A slave takes no sends.
     if !is_slave(config) {
-        let of_topic = |topic: &TopicConfig| deduplication_ms(topic, config.deduplication_window_ms as i64);
+        let window_ms_of = |topic: &TopicConfig| deduplication_ms(topic, config.deduplication_window_ms as i64);
         let table = &tables.topics.1.topic_config_table;
         let windows = Windows {
-            of: |topic: &str| table.get(topic).map_or(0, of_topic),
-            longest_ms: table.values().map(of_topic).max().unwrap_or(0),
+            of: |topic: &str| table.get(topic).map_or(0, window_ms_of),
+            longest_ms: table.values().map(window_ms_of).max().unwrap_or(0),
         };
         writer.set_deduplication(sent_lately(env, store, config, &windows)?);
         writer.forget_sends_to_deleted_topics().await;
@@ -206,7 +206,7 @@ async fn remove_timer_log(env: &Env, root: &Path) -> Result<()> {
 /// Quarantines the records of a slave that a promoted master lacks, confirmed or not: an operator has decided which log
 /// continues. This is safe only at startup, because readers and the index rely on confirmed records. Returns `true` if
 /// it truncated the log; the store must then be reopened.
-async fn park_surplus(
+async fn quarantine_diverged_tail(
     env: &Env,
     config: &BrokerConfig,
     tables: &mut ConfigFiles,

@@ -16,7 +16,7 @@ use crate::store::check::{extent, Extent};
 use crate::store::config_file::sync_names;
 use crate::store::paths;
 
-const OLD_MS: u64 = 86_400_000;
+const STALE_LOG_MS: u64 = 86_400_000;
 /// Segments end at multiples of this.
 const SEGMENT_UNIT: u64 = 1_024;
 
@@ -60,45 +60,48 @@ impl Recovery {
         if former.iter().next().is_none() {
             former = groups_set_aside(env, data);
         }
-        let mut it = Recovery {
+        let mut recovery = Recovery {
             env: env.clone(),
             data: data.to_owned(),
             stores: Vec::new(),
             gaps: Vec::new(),
             warnings: Vec::new(),
             locks: Vec::new(),
-            take_over: TakeOver::of(env, data)?,
+            take_over: TakeOver::open(env, data)?,
             has_past: false,
         };
-        match it.take_over.as_ref().map(TakeOver::stores) {
-            Some(of_standby) => {
-                for StandbyStore { name, place, root, log, is_whole } in of_standby {
-                    if it.add_store(&former, place, &root, &log)? && !is_whole {
-                        it.gaps.push(format!("the standby is not known to have caught up with {name}"));
+        match recovery.take_over.as_ref().map(TakeOver::stores) {
+            Some(standby_stores) => {
+                for StandbyStore { name, place, root, log, is_whole } in standby_stores {
+                    if recovery.add_store(&former, place, &root, &log)? && !is_whole {
+                        recovery.gaps.push(format!("the standby is not known to have caught up with {name}"));
                     }
                 }
             }
             None => {
                 for (root, log) in stores.into_iter().chain(other_brokers(env, data)) {
-                    it.add_store(&former, root.clone(), &root, &log)?;
+                    recovery.add_store(&former, root.clone(), &root, &log)?;
                 }
             }
         }
         let shown = data.display();
-        ensure!(!it.stores.is_empty(), "there is no store in {shown}: name the folder that the node has as --data");
         ensure!(
-            it.has_past,
+            !recovery.stores.is_empty(),
+            "there is no store in {shown}: name the folder that the node has as --data"
+        );
+        ensure!(
+            recovery.has_past,
             "{shown} has no message, and was never a member of a replica group: recover the surviving node"
         );
-        let is_found = |name: &str| it.stores.iter().any(|store| store.broker.as_deref() == Some(name));
+        let is_found = |name: &str| recovery.stores.iter().any(|store| store.broker.as_deref() == Some(name));
         let absent =
             Vec::from_iter(former.all_managed().map(|(name, _)| name).filter(|name| !is_found(name))).join(", ");
         if !absent.is_empty() {
-            it.gaps.push(format!(
+            recovery.gaps.push(format!(
                 "the cluster also had {absent}, of which {shown} has no store. Empty nodes would begin that anew"
             ));
         }
-        Ok(it)
+        Ok(recovery)
     }
 
     /// Adds the store in `root` and `log`, which the node will have in `place`. Returns whether there is one to recover.
@@ -135,13 +138,14 @@ impl Recovery {
     fn warn_of_log(&mut self, root: &Path, record: &MemberRecord, log: &Extent) {
         let shown = root.display();
         // A log can end with the marker that fills its last segment, which is no record.
-        let is_cut = record.clean.is_some_and(|clean| log.end < clean.end && !clean.end.is_multiple_of(SEGMENT_UNIT));
-        if is_cut || !log.is_contiguous {
+        let is_truncated =
+            record.clean.is_some_and(|clean| log.end < clean.end && !clean.end.is_multiple_of(SEGMENT_UNIT));
+        if is_truncated || !log.is_contiguous {
             self.gaps.push(format!(
                 "the log of {shown} lacks a part. Copy it again, or see what is left with `metaq store check`"
             ));
         }
-        if log.last_stored.is_some_and(|stored| self.env.clock.now().since(stored) > OLD_MS) {
+        if log.last_stored.is_some_and(|stored| self.env.clock.now().since(stored) > STALE_LOG_MS) {
             self.warnings.push(format!(
                 "the log of {shown} is more than a day old, and its retention has run on. To keep its messages, raise \
                  fileReservedTime"
@@ -178,9 +182,9 @@ impl Recovery {
 /// The replica groups as they were before a recovery, from the state of the node's controller, or else of its former
 /// standby.
 pub(super) fn groups_set_aside(env: &Env, data: &Path) -> Groups {
-    let of_controller = controller::former_groups(&*env.disk, data, true);
-    if of_controller.iter().next().is_some() {
-        of_controller
+    let from_controller = controller::former_groups(&*env.disk, data, true);
+    if from_controller.iter().next().is_some() {
+        from_controller
     } else {
         groups_of_standby(env, data)
     }

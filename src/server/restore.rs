@@ -119,9 +119,9 @@ impl Backups {
     /// If there is no such usable backup, or the matching ones belong to logs that have diverged.
     pub fn choose(&self, id: Option<&str>, at: Option<Millis>) -> Result<&FoundBackup> {
         let is_named = |name: &str| name.starts_with(id.unwrap_or_default());
-        let meant: Vec<_> =
+        let candidates: Vec<_> =
             self.all.iter().filter(|it| is_named(&it.name()) && at.is_none_or(|at| it.time <= at)).collect();
-        let newest = meant.iter().max_by_key(|it| it.order());
+        let newest = candidates.iter().max_by_key(|it| it.order());
         let is_newer = |name: &str| is_named(name) && at.is_none() && newest.is_none_or(|it| *it.name() < *name);
         if let Some((name, why)) = self.unusable.iter().find(|(name, _)| is_newer(name)) {
             bail!("backup {name} cannot be used: {why}; --id names another, which --list shows");
@@ -134,9 +134,9 @@ impl Backups {
             };
             bail!("the bucket has no backup under {}{which}", self.objects.prefix());
         };
-        let rivals: Vec<_> = meant.iter().filter(|it| !it.leads_to(newest)).collect();
+        let diverged: Vec<_> = candidates.iter().filter(|it| !it.leads_to(newest)).collect();
         let tips =
-            rivals.iter().filter(|it| !rivals.iter().any(|other| other.order() > it.order() && it.leads_to(other)));
+            diverged.iter().filter(|it| !diverged.iter().any(|other| other.order() > it.order() && it.leads_to(other)));
         let tips: BTreeSet<_> = tips.map(|it| it.name()).chain([newest.name()]).collect();
         ensure!(
             tips.len() == 1,

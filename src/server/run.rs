@@ -83,20 +83,21 @@ impl Run {
         let store_root = std::path::Path::new(&settings.config.store_path_root_dir);
         opening::refuse_unfinished_restore(env, store_root)?;
         opening::refuse_unfinished_recovery(env, store_root)?;
-        opening::refuse_open_copy(env, &settings)?;
+        opening::refuse_unprotected_restore(env, &settings)?;
         let is_size_open = setup.is_segment_size_open;
         if is_size_open {
             opening::find_segment_size(env, &mut settings)?;
         }
         let objects = tier::open_objects(env, &settings)?;
-        let (file, stage) = membership::settle(env, &mut settings).await?;
+        let (file, stage) = membership::resolve_role_and_stage(env, &mut settings).await?;
         let is_member = membership::is_member(stage);
         let is_new_store = !membership::has_run(env, &settings.config);
         // Until the member gets its group's state from the controllers, it cannot know which secrets were revoked
         // meanwhile.
-        let is_unheard = is_member && setup.failover.as_ref().is_some_and(|failover| failover.group().is_none());
-        if is_unheard || !is_member {
-            protection.access.withhold(Withheld { until_heard: is_unheard, ..Withheld::default() });
+        let awaits_group_state =
+            is_member && setup.failover.as_ref().is_some_and(|failover| failover.group().is_none());
+        if awaits_group_state || !is_member {
+            protection.access.withhold(Withheld { until_heard: awaits_group_state, ..Withheld::default() });
         }
         if !is_member {
             // Apache's controller mode gives all brokers the same role, so the settings do not say whose log counts.
@@ -141,7 +142,7 @@ impl Run {
         if role.is_slave() {
             PromotionRecord::of(env, config).remove().await?;
         }
-        let file = membership::keep(env, Path::new(&config.store_path_root_dir), file, stage).await?;
+        let file = membership::update_member_file(env, Path::new(&config.store_path_root_dir), file, stage).await?;
         if let Some(failover) = &setup.failover {
             failover.begin_run(env.rng.next_u64() >> 11, is_member);
         }
@@ -214,8 +215,9 @@ impl Run {
         if let Some(bucket) = bucket {
             log.tier.get_or_init(|| bucket);
         }
-        let known = Replication::new(&node, replication.ha.clone(), replication.replica.clone(), files.replica_group);
-        let backend = Backend::new(node, log, tables, known);
+        let replication_state =
+            Replication::new(&node, replication.ha.clone(), replication.replica.clone(), files.replica_group);
+        let backend = Backend::new(node, log, tables, replication_state);
         backend.maintenance.bind(maintenance);
         let owner = supervision.owner.get_or_init(|| backend.role_owner());
         backend.role.bind(root.clone());

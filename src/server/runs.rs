@@ -19,37 +19,37 @@ use crate::ha::member::messages::StartRefusal;
 /// How long sessions get to write their last responses.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
 /// How long unregistering from the NameServers may take when the store is reopened.
-const GOODBYE_LIMIT: Duration = Duration::from_millis(200);
+const UNREGISTER_LIMIT: Duration = Duration::from_millis(200);
 /// How long closing the store may take when it is reopened.
 const CLOSE_LIMIT: Duration = Duration::from_secs(60);
 
 pub(super) struct Runs {
     pub setup: Setup,
     pub front: Front,
-    present: Mutex<Arc<Run>>,
+    current_run: Mutex<Arc<Run>>,
     /// Held while a run ends. `true` once no run is open, and none follows.
     is_over: futures::lock::Mutex<bool>,
 }
 
 impl Runs {
     pub(super) fn new(setup: Setup, front: Front, first: Run) -> Arc<Runs> {
-        let runs = Arc::new(Runs { setup, front, present: Mutex::new(Arc::new(first)), is_over: false.into() });
+        let runs = Arc::new(Runs { setup, front, current_run: Mutex::new(Arc::new(first)), is_over: false.into() });
         if let Some(failover) = runs.setup.failover.clone() {
             spawn(reopen_when_asked(Arc::downgrade(&runs), failover));
         }
         runs
     }
 
-    pub(super) fn present(&self) -> Arc<Run> {
-        Arc::clone(&lock(&self.present))
+    pub(super) fn current_run(&self) -> Arc<Run> {
+        Arc::clone(&lock(&self.current_run))
     }
 
     async fn reopen(&self) -> Result<()> {
         crate::sometimes!("a member opened its store again");
-        let run = self.present();
+        let run = self.current_run();
         let file = run.agent.stop().await;
         self.front.detach().await;
-        run.children.owner.registrar.unregister(GOODBYE_LIMIT).await;
+        run.children.owner.registrar.unregister(UNREGISTER_LIMIT).await;
         if let Err(error) = run.stop(CLOSE_LIMIT, file).await {
             tracing::warn!("the store was not closed cleanly: {error:#}");
         }
@@ -65,7 +65,7 @@ impl Runs {
         let (next, file) = Run::start(&self.setup, settings, run.replication.ha.left_behind()).await?;
         next.backend.node.set_stored_settings(stored);
         let next = Arc::new(next);
-        *lock(&self.present) = Arc::clone(&next);
+        *lock(&self.current_run) = Arc::clone(&next);
         self.front.attach(&next.backend).await;
         next.announce(file).await
     }
@@ -73,7 +73,7 @@ impl Runs {
     /// Stops the broker, ports first and store last. A master with failover hands over before that.
     pub(super) async fn stop(&self, limit: Duration) -> Result<()> {
         let mut is_over = self.is_over.lock().await;
-        let run = self.present();
+        let run = self.current_run();
         if std::mem::replace(&mut *is_over, true) {
             self.front.drain(DRAIN_LIMIT).await;
             return Ok(());
@@ -104,7 +104,7 @@ impl Runs {
         let listener = self.setup.env.net.listen(address).await?;
         let is_over = self.is_over.lock().await;
         if !*is_over {
-            self.front.take_grpc(&self.present().backend, listener, address);
+            self.front.take_grpc(&self.current_run().backend, listener, address);
         }
         Ok(())
     }
@@ -135,6 +135,6 @@ pub(crate) struct Watched(pub(super) Weak<Runs>);
 
 impl Watched {
     pub(crate) fn upgrade(&self) -> Option<Arc<Backend>> {
-        Some(Arc::clone(&self.0.upgrade()?.present().backend))
+        Some(Arc::clone(&self.0.upgrade()?.current_run().backend))
     }
 }

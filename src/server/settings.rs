@@ -17,8 +17,9 @@ pub(super) fn at_start(env: &Env, given: &BrokerSettings) -> Result<(InEffect, O
             name => name,
         };
     }
-    let of_group = given.extra.enable_failover.then(|| GroupSettings::load_into(env, &mut in_effect)).transpose()?;
-    Ok((in_effect, of_group))
+    let group_settings =
+        given.extra.enable_failover.then(|| GroupSettings::load_into(env, &mut in_effect)).transpose()?;
+    Ok((in_effect, group_settings))
 }
 
 /// [`at_start`] with what the later steps of a start add: `tls.config.file`, the store's segment size, and the warnings

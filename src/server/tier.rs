@@ -38,7 +38,7 @@ pub(super) fn open_objects(env: &Env, settings: &BrokerSettings) -> Result<Optio
         }
         BucketUrl::Server { is_tls, authority, path } => match env.bucket() {
             Some(bucket) => bucket,
-            None => server(env, settings, is_tls, authority, &path)?,
+            None => open_s3(env, settings, is_tls, authority, &path)?,
         },
     };
     Ok(Some(Objects::new(env, bucket, &config.broker_cluster_name, &config.broker_name)))
@@ -57,7 +57,7 @@ fn resolved(env: &Env, path: &Path) -> PathBuf {
 }
 
 #[cfg(feature = "tokio")]
-fn server(
+fn open_s3(
     env: &Env,
     settings: &BrokerSettings,
     is_tls: bool,
@@ -83,33 +83,33 @@ fn server(
             ("x-amz-server-side-encryption-aws-kms-key-id", &extra.tiered_store_kms_key_id),
         ]
         .into_iter()
-        .filter_map(|(header, value)| Some((header, given(value)?)))
+        .filter_map(|(header, value)| Some((header, non_empty(value)?)))
         .collect(),
     };
     ensure!(
-        given(&extra.tiered_store_kms_key_id).is_none() || given(&extra.tiered_store_encryption).is_some(),
+        non_empty(&extra.tiered_store_kms_key_id).is_none() || non_empty(&extra.tiered_store_encryption).is_some(),
         "tieredStoreKmsKeyId needs tieredStoreEncryption, such as aws:kms"
     );
     let way = Way {
-        trusted: given(&extra.tiered_store_trust_cert_path).map(PathBuf::from),
-        proxy: given(&extra.tiered_store_proxy),
+        trusted: non_empty(&extra.tiered_store_trust_cert_path).map(PathBuf::from),
+        proxy: non_empty(&extra.tiered_store_proxy),
     };
-    Ok(Arc::new(S3::open(env, options, way, source_of(settings)?).map_err(anyhow::Error::msg)?))
+    Ok(Arc::new(S3::open(env, options, way, credentials_source(settings)?).map_err(anyhow::Error::msg)?))
 }
 
 #[cfg(feature = "tokio")]
-fn given(value: &str) -> Option<String> {
+fn non_empty(value: &str) -> Option<String> {
     Some(value.trim().to_owned()).filter(|value| !value.is_empty())
 }
 
 #[cfg(feature = "tokio")]
-fn source_of(settings: &BrokerSettings) -> Result<crate::net::s3::Source> {
+fn credentials_source(settings: &BrokerSettings) -> Result<crate::net::s3::Source> {
     use crate::net::s3::Source;
 
     let extra = &settings.extra;
     let name = extra.tiered_store_credentials_source.trim();
     let needed = |key: &str, value: &str| {
-        given(value).with_context(|| format!("tieredStoreCredentialsSource={name} needs {key}"))
+        non_empty(value).with_context(|| format!("tieredStoreCredentialsSource={name} needs {key}"))
     };
     for (key, value, sources) in [
         ("tieredStoreCredentialsFile", &extra.tiered_store_credentials_file, &["file"][..]),
@@ -119,24 +119,24 @@ fn source_of(settings: &BrokerSettings) -> Result<crate::net::s3::Source> {
         ("tieredStoreCredentialsCommand", &extra.tiered_store_credentials_command, &["process"]),
     ] {
         ensure!(
-            given(value).is_none() || sources.contains(&name),
+            non_empty(value).is_none() || sources.contains(&name),
             "{key} needs tieredStoreCredentialsSource={}",
             sources.join(" or ")
         );
     }
     Ok(match name {
         "webIdentity" => Source::WebIdentity {
-            url: given(&extra.tiered_store_credentials_url)
+            url: non_empty(&extra.tiered_store_credentials_url)
                 .unwrap_or_else(|| sts_url(extra.tiered_store_region.trim())),
             role: needed("tieredStoreRoleArn", &extra.tiered_store_role_arn)?,
             token_file: needed("tieredStoreTokenFile", &extra.tiered_store_token_file)?.into(),
         },
         "container" => Source::Container {
             url: needed("tieredStoreCredentialsUrl", &extra.tiered_store_credentials_url)?,
-            token_file: given(&extra.tiered_store_token_file).map(PathBuf::from),
+            token_file: non_empty(&extra.tiered_store_token_file).map(PathBuf::from),
         },
         "process" => Source::Process(needed("tieredStoreCredentialsCommand", &extra.tiered_store_credentials_command)?),
-        _ => given(&extra.tiered_store_credentials_file).map_or(Source::None, |file| Source::File(file.into())),
+        _ => non_empty(&extra.tiered_store_credentials_file).map_or(Source::None, |file| Source::File(file.into())),
     })
 }
 
@@ -148,7 +148,7 @@ fn sts_url(region: &str) -> String {
 }
 
 #[cfg(not(feature = "tokio"))]
-fn server(_: &Env, _: &BrokerSettings, _: bool, _: String, _: &str) -> Result<Arc<dyn Bucket>> {
+fn open_s3(_: &Env, _: &BrokerSettings, _: bool, _: String, _: &str) -> Result<Arc<dyn Bucket>> {
     bail!("tieredStoreUrl: a server needs the crate's default features; this build has only file:///")
 }
 

@@ -92,19 +92,19 @@ pub fn run(bench: &Bench, args: BacklogArgs) -> Result<ExitCode> {
 /// Sends until the topic has `--messages` messages.
 fn fill(bench: &Bench, broker: &PrivateBroker, args: &BacklogArgs) -> Result<Vec<Part>> {
     let target = broker.target(&bench.clock, TOPIC)?;
-    let mut there: u64 = target.ends(&bench.clock)?.iter().sum();
+    let mut stored: u64 = target.ends(&bench.clock)?.iter().sum();
     let mut parts = Vec::new();
-    while there < args.messages {
-        let wanted = (args.messages - there).min((args.messages / PARTS).max(1));
-        let part = Extent::until(wanted);
+    while stored < args.messages {
+        let step_messages = (args.messages - stored).min((args.messages / PARTS).max(1));
+        let part = Extent::until(step_messages);
         let sent = bench.produce(&target, sends(args.size), part)?;
         sent.refuse_errors()?;
-        there += sent.messages.max(1);
-        let part = Part { messages: there, rate: sent.rate(), memory: process::anonymous_memory(broker.process())? };
+        stored += sent.messages.max(1);
+        let part = Part { messages: stored, rate: sent.rate(), memory: process::anonymous_memory(broker.process())? };
         tell!(
             "{:>3} %  {:>13} messages  {:>9}/s  {:.1} MB anonymous",
-            there * 100 / args.messages,
-            grouped(there),
+            stored * 100 / args.messages,
+            grouped(stored),
             grouped(part.rate as u64),
             part.memory as f64 / 1e6
         );
@@ -138,16 +138,16 @@ fn compare(bench: &Bench, ground: &Ground, large: &PrivateBroker, args: &Backlog
     done(Beside::measure("send batches of 32", rounds, |_| send(&few, batches), |_| send(&many, batches))?);
     let pull = |target: &Target, starts| bench.consume_from(target, starts, round());
     let ends = many.ends(&bench.clock)?;
-    let of_few = || pull(&few, vec![0; ends.len()]);
+    let pull_few = || pull(&few, vec![0; ends.len()]);
     // Read the small broker's messages once: the sends may have evicted them from the page cache.
     bench.consume_from(&few, vec![0; ends.len()], extent(5.0, None))?;
     let newest = ends.iter().map(|end| end.saturating_sub(NEW_MESSAGES / ends.len() as u64));
     let newest: Vec<u64> = newest.collect();
-    done(Beside::measure("pull the newest", rounds, |_| of_few(), |_| pull(&many, newest.clone()))?);
+    done(Beside::measure("pull the newest", rounds, |_| pull_few(), |_| pull(&many, newest.clone()))?);
     // Each round reads a different part of the older half, since a part that was read before would be in the page
     // cache.
     let oldest = |round: usize| ends.iter().map(|end| end / 2 * round as u64 / rounds as u64).collect();
-    done(Beside::measure("pull the oldest", rounds, |_| of_few(), |round| pull(&many, oldest(round)))?);
+    done(Beside::measure("pull the oldest", rounds, |_| pull_few(), |round| pull(&many, oldest(round)))?);
     let memory = [&small, large].map(|broker| process::anonymous_memory(broker.process()));
     done(from_disk(bench, ground, (small, large), rounds)?);
     let [few, many] = [memory[0].as_ref(), memory[1].as_ref()].map(|bytes| bytes.copied().unwrap_or_default());

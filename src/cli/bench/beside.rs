@@ -39,15 +39,17 @@ impl Beside {
                 (reference(round)?, first)
             });
         }
-        let middle = |of: &dyn Fn(&(Measured, Measured)) -> f64| median(&mut pairs.iter().map(of).collect::<Vec<_>>());
-        let mut ratios: Vec<f64> = pairs.iter().map(|(there, here)| here.rate() / there.rate().max(1e-9)).collect();
+        let median_of =
+            |figure: &dyn Fn(&(Measured, Measured)) -> f64| median(&mut pairs.iter().map(figure).collect::<Vec<_>>());
+        let mut ratios: Vec<f64> =
+            pairs.iter().map(|(reference, here)| here.rate() / reference.rate().max(1e-9)).collect();
         let ratio = median(&mut ratios);
         Ok(Beside {
             name,
-            reference: middle(&|pair| pair.0.rate()),
-            here: middle(&|pair| pair.1.rate()),
+            reference: median_of(&|pair| pair.0.rate()),
+            here: median_of(&|pair| pair.1.rate()),
             ratio: [ratio, ratios.first().copied().unwrap_or(0.0), ratios.last().copied().unwrap_or(0.0)],
-            p99_micros: [middle(&|pair| pair.0.micros(0.99)), middle(&|pair| pair.1.micros(0.99))],
+            p99_micros: [median_of(&|pair| pair.0.micros(0.99)), median_of(&|pair| pair.1.micros(0.99))],
         })
     }
 

@@ -35,7 +35,7 @@ pub struct Consume {
     started: bool,
     stopped: bool,
     /// The next offset to pull, by link and slot.
-    places: Vec<Vec<u64>>,
+    next_offsets: Vec<Vec<u64>>,
     /// The number of slots that are still reading.
     reading: usize,
     /// What has been measured so far.
@@ -52,7 +52,7 @@ impl Consume {
             limit: limit.unwrap_or(u64::MAX),
             started: false,
             stopped: false,
-            places: Vec::new(),
+            next_offsets: Vec::new(),
             reading: 0,
             measured: Measured::default(),
         }
@@ -69,7 +69,7 @@ impl Consume {
 
     fn pull(&mut self, number: usize, link: &mut Link, now: u64) {
         let Some(slot) = link.take(now) else { return };
-        let offset = self.places[number][slot as usize];
+        let offset = self.next_offsets[number][slot as usize];
         let numbers = Numbers { slot, queue: self.queue(slot), key: 0, offset };
         self.groups[number % self.groups.len()].write(link.out(), numbers);
     }
@@ -80,7 +80,7 @@ impl Load for Consume {
         if !std::mem::replace(&mut self.started, true) {
             for (number, link) in links.iter_mut().enumerate() {
                 let slots = link.free();
-                self.places.push((0..slots as u32).map(|slot| self.start(slot)).collect());
+                self.next_offsets.push((0..slots as u32).map(|slot| self.start(slot)).collect());
                 self.reading += slots;
                 for _ in 0..slots {
                     self.pull(number, link, now);
@@ -100,25 +100,26 @@ impl Load for Consume {
         let next = answer.field("nextBeginOffset").unwrap_or_default().max(0) as u64;
         let start = self.start(answer.slot);
         let queue = self.queue(answer.slot);
-        let place = &mut self.places[number][answer.slot as usize];
+        let pull_offset = &mut self.next_offsets[number][answer.slot as usize];
         let mut records = 0;
         if answer.code == response::SUCCESS {
-            records = count_records(answer.body, queue, *place..next)?;
-            if *place + records != next {
-                self.measured.error(GAP, || format!("pulled {records} messages between offsets {place} and {next}"));
+            records = count_records(answer.body, queue, *pull_offset..next)?;
+            if *pull_offset + records != next {
+                self.measured
+                    .error(GAP, || format!("pulled {records} messages between offsets {pull_offset} and {next}"));
             }
         }
         match answer.code {
             response::SUCCESS | response::PULL_NOT_FOUND if self.stopped => {}
             response::SUCCESS => {
-                *place = next;
+                *pull_offset = next;
                 self.measured.messages += records;
                 self.measured.bytes += answer.body.len() as u64;
                 self.measured.latency.record(now.saturating_sub(since), records);
             }
             response::PULL_NOT_FOUND if self.at_end == AtEnd::Wait => {}
-            response::PULL_NOT_FOUND if self.at_end == AtEnd::Again && *place > start => *place = start,
-            response::PULL_RETRY_IMMEDIATELY | response::PULL_OFFSET_MOVED => *place = next,
+            response::PULL_NOT_FOUND if self.at_end == AtEnd::Again && *pull_offset > start => *pull_offset = start,
+            response::PULL_RETRY_IMMEDIATELY | response::PULL_OFFSET_MOVED => *pull_offset = next,
             response::PULL_NOT_FOUND => {
                 self.reading -= 1;
                 if self.reading == 0 && self.measured.messages == 0 {

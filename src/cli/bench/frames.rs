@@ -296,13 +296,13 @@ fn put_hex(place: &mut [u8], mut number: u64) {
     }
 }
 
-fn find(text: &[u8], wanted: &[u8]) -> Option<usize> {
-    text.windows(wanted.len()).position(|window| window == wanted)
+fn find(text: &[u8], needle: &[u8]) -> Option<usize> {
+    text.windows(needle.len()).position(|window| window == needle)
 }
 
-fn find_all(text: &[u8], wanted: &[u8]) -> Vec<usize> {
-    let windows = text.windows(wanted.len()).enumerate();
-    windows.filter(|(_, window)| *window == wanted).map(|(at, _)| at).collect()
+fn find_all(text: &[u8], needle: &[u8]) -> Vec<usize> {
+    let windows = text.windows(needle.len()).enumerate();
+    windows.filter(|(_, window)| *window == needle).map(|(at, _)| at).collect()
 }
 
 #[cfg(test)]

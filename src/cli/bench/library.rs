@@ -22,7 +22,7 @@ use crate::env::{Clock, Retry};
 /// The number of sends in flight, for both the library and the minimal client.
 const IN_FLIGHT: usize = 64;
 /// The number of sends in flight when the library batches automatically.
-const GATHERING: usize = 512;
+const AUTO_BATCH_IN_FLIGHT: usize = 512;
 /// The maximum number of messages per pull.
 const RECORDS: u32 = 32;
 /// How long the first message may take.
@@ -107,11 +107,11 @@ impl Work<'_> {
         Ok(Client::with_options(&real::env(), self.nameservers, self.options.clone())?)
     }
 
-    async fn send(&self, gathers: Option<AutoBatch>) -> Result<Measured> {
+    async fn send(&self, batching: Option<AutoBatch>) -> Result<Measured> {
         let client = self.client()?;
         let producer = client.producer("metaq_bench_producer");
-        let (producer, at_once) = match gathers {
-            Some(batch) => (producer.auto_batch(batch).start()?, GATHERING),
+        let (producer, at_once) = match batching {
+            Some(batch) => (producer.auto_batch(batch).start()?, AUTO_BATCH_IN_FLIGHT),
             None => (producer.start()?, IN_FLIGHT),
         };
         let sent = AtomicU64::new(0);
@@ -186,8 +186,8 @@ impl Work<'_> {
 
     /// Waits until `total` messages are consumed, or the measuring time is over.
     async fn until(&self, consumed: &AtomicU64, total: u64) -> Result<()> {
-        let have_come = || consumed.load(Ordering::Relaxed) >= total;
-        Retry::every(self.clock, Duration::from_millis(2)).within(self.extent.span).until(have_come).await;
+        let all_consumed = || consumed.load(Ordering::Relaxed) >= total;
+        Retry::every(self.clock, Duration::from_millis(2)).within(self.extent.span).until(all_consumed).await;
         Ok(())
     }
 

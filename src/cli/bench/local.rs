@@ -40,7 +40,7 @@ impl Ground {
     }
 
     /// Pins a started server to [`Ground::cpu`], if that is set.
-    fn settle(&self, child: &Child) -> Result<()> {
+    fn pin_to_cpu(&self, child: &Child) -> Result<()> {
         match self.cpu {
             Some(cpu) => process::pin(child.id(), cpu).context("cannot pin a server to a CPU"),
             None => Ok(()),
@@ -95,20 +95,25 @@ struct Running {
 
 impl Running {
     /// Starts a server with `arguments`, and returns its output up to the line that begins with `last`.
-    fn start(ground: &Ground, folder: Arc<DataFolder>, arguments: &[String], last: &str) -> Result<(Running, Told)> {
+    fn start(
+        ground: &Ground,
+        folder: Arc<DataFolder>,
+        arguments: &[String],
+        last: &str,
+    ) -> Result<(Running, StartupOutput)> {
         let program = ground.program.clone().map_or_else(std::env::current_exe, Ok);
         let program = program.context("cannot find this program's executable")?;
         let mut command = Command::new(&program);
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).env("METAQ_LOG", "error");
         let child = process::spawn(&mut command).with_context(|| format!("cannot start {}", program.display()))?;
         let mut running = Running { child, folder };
-        ground.settle(&running.child)?;
+        ground.pin_to_cpu(&running.child)?;
         let output = running.child.stdout.take().context("the server has no output")?;
         let mut lines = Vec::new();
         for line in BufReader::new(output).lines() {
             lines.push(line?);
             if lines.last().is_some_and(|line| line.starts_with(last)) {
-                return Ok((running, Told(lines)));
+                return Ok((running, StartupOutput(lines)));
             }
         }
         bail!("a server did not start")
@@ -123,9 +128,9 @@ impl Drop for Running {
 }
 
 /// The lines that a server prints at start-up, which have its addresses.
-struct Told(Vec<String>);
+struct StartupOutput(Vec<String>);
 
-impl Told {
+impl StartupOutput {
     fn word_after(&self, name: &str) -> Option<&str> {
         self.0.iter().find_map(|line| {
             line.split([' ', ',']).filter(|word| !word.is_empty()).skip_while(|word| *word != name).nth(1)
@@ -167,11 +172,11 @@ impl PrivateBroker {
         for setting in ground.settings.iter().chain(settings) {
             arguments.extend(["--set".to_owned(), setting.clone()]);
         }
-        let (running, told) = Running::start(ground, Arc::clone(folder), &arguments, "ready")?;
+        let (running, startup) = Running::start(ground, Arc::clone(folder), &arguments, "ready")?;
         let ready_after = ground.env.clock.monotonic() - started;
-        let nameserver = told.address("nameserver")?;
-        let address = told.address("broker")?;
-        let grpc = told.word_after("grpc").map(str::to_owned);
+        let nameserver = startup.address("nameserver")?;
+        let address = startup.address("broker")?;
+        let grpc = startup.word_after("grpc").map(str::to_owned);
         Ok(PrivateBroker { running, nameserver, address, grpc, ready_after })
     }
 
@@ -250,8 +255,8 @@ impl PrivateSlave {
         for setting in &ground.settings {
             arguments.extend(["--set".to_owned(), setting.clone()]);
         }
-        let (running, told) = Running::start(ground, folder, &arguments, "ready")?;
-        Ok(PrivateSlave { running, address: told.address("broker")? })
+        let (running, startup) = Running::start(ground, folder, &arguments, "ready")?;
+        Ok(PrivateSlave { running, address: startup.address("broker")? })
     }
 
     /// The slave's listen address.
@@ -278,8 +283,8 @@ impl Sink {
         let folder = DataFolder::temporary(ground, "copy")?;
         let file = folder.path.join("copy").display().to_string();
         let arguments = ["bench", "copy-sink", "--to", &file, "--bytes", &bytes.to_string()].map(str::to_owned);
-        let (running, told) = Running::start(ground, folder, &arguments, "copy ")?;
-        Ok(Sink { _running: running, address: told.address("copy")? })
+        let (running, startup) = Running::start(ground, folder, &arguments, "copy ")?;
+        Ok(Sink { _running: running, address: startup.address("copy")? })
     }
 }
 
@@ -296,8 +301,8 @@ impl Probe {
         let folder = DataFolder::temporary(ground, "probe")?;
         let log: &Path = &folder.path.join("log");
         let arguments = ["bench", "probe-server", "--log", &log.display().to_string(), "--bytes", &bytes.to_string()];
-        let (running, told) = Running::start(ground, folder, &arguments.map(str::to_owned), "probe ")?;
-        Ok(Probe { running, serve: told.address("probe")?, echo: told.address("echo")? })
+        let (running, startup) = Running::start(ground, folder, &arguments.map(str::to_owned), "probe ")?;
+        Ok(Probe { running, serve: startup.address("probe")?, echo: startup.address("echo")? })
     }
 
     /// The target for the probe's port that serves sends and pulls.

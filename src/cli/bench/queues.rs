@@ -58,18 +58,18 @@ pub struct QueuesArgs {
 
 /// The broker's anonymous memory and number of open files.
 #[derive(Clone, Copy)]
-struct Holds {
+struct ResourceUsage {
     memory: u64,
     files: usize,
 }
 
-impl Holds {
-    fn of(broker: &PrivateBroker) -> Result<Holds> {
+impl ResourceUsage {
+    fn of(broker: &PrivateBroker) -> Result<ResourceUsage> {
         let process = broker.process();
-        Ok(Holds { memory: process::anonymous_memory(process)?, files: process::open_files(process)? })
+        Ok(ResourceUsage { memory: process::anonymous_memory(process)?, files: process::open_files(process)? })
     }
 
-    fn print(self, name: &str, queues: usize, before: Holds) {
+    fn print(self, name: &str, queues: usize, before: ResourceUsage) {
         let each = self.memory.saturating_sub(before.memory) / queues.max(1) as u64;
         say!("{name:<24} {:.1} MB anonymous, {each} B per queue  {} open files", self.memory as f64 / 1e6, self.files);
     }
@@ -86,18 +86,18 @@ pub fn run(bench: &Bench, args: QueuesArgs) -> Result<ExitCode> {
     let folder = DataFolder::temporary(&ground, "queues")?;
     let broker = PrivateBroker::start_in(&ground, &folder, &[])?;
     let target = broker.target(&bench.clock, TOPIC)?;
-    let empty = Holds::of(&broker)?;
+    let empty = ResourceUsage::of(&broker)?;
     let topics: Vec<String> =
         (0..args.queues.div_ceil(args.per_topic as usize)).map(|number| format!("metaq_queues_{number:06}")).collect();
     let mut value = serde_json::Map::new();
     value.insert("creation".to_owned(), create(bench, &target, &topics, &args)?);
-    let created = Holds::of(&broker)?;
+    let created = ResourceUsage::of(&broker)?;
 
     let sends = Sends { connections: 1, in_flight: 64, size: args.size, batch: 1, rate: None };
     let all = Target { queues: args.per_topic, ..target.clone() };
     let once = Extent { warmup: Duration::ZERO, span: PART_LIMIT, messages: Some(args.queues as u64) };
     let first = bench.produce_to(&all, &topics, sends, once)?;
-    let used = Holds::of(&broker)?;
+    let used = ResourceUsage::of(&broker)?;
     let round = Extent { warmup: Duration::from_millis(300), span: Duration::from_millis(1500), messages: None };
     let row = Beside::measure(
         "send, 1 × 64",
@@ -105,7 +105,7 @@ pub fn run(bench: &Bench, args: QueuesArgs) -> Result<ExitCode> {
         |_| bench.produce(&target, sends, round),
         |_| bench.produce_to(&all, &topics, sends, round),
     )?;
-    let busy = Holds::of(&broker)?;
+    let busy = ResourceUsage::of(&broker)?;
     if !args.json {
         say!("{:<24} {}/s  p99 {}", "first send to each", grouped(first.rate() as u64), span(first.micros(0.99)));
         Beside::print_head("four queues", "all queues");

@@ -96,7 +96,7 @@ impl Run<'_> {
         let mut replicated = Vec::new();
         let mut ratios = Vec::new();
         let mut cpu = [0.0; 2];
-        let prepare = || self.settle().and_then(|()| source.warm(end)).and_then(|()| ballast.fill());
+        let prepare = || self.sync_data_dir().and_then(|()| source.warm(end)).and_then(|()| ballast.fill());
         for round in 1..=self.args.rounds.max(1) {
             prepare()?;
             let sink = Sink::start(self.ground, end)?;
@@ -114,10 +114,10 @@ impl Run<'_> {
         let plain = median(&mut plain);
         let replicated = median(&mut replicated);
         let ratio = median(&mut ratios);
-        let ten = 10.0 * f64::from(1 << 30) / 1e6 / replicated;
+        let seconds_for_10_gib = 10.0 * f64::from(1 << 30) / 1e6 / replicated;
         if !self.args.json {
             say!("plain copy     {plain:>8.0} MB/s");
-            say!("a fresh slave  {replicated:>8.0} MB/s  ({ratio:.2} of it)  10 GiB in {ten:.1} s");
+            say!("a fresh slave  {replicated:>8.0} MB/s  ({ratio:.2} of it)  10 GiB in {seconds_for_10_gib:.1} s");
             say!("CPU            {:>8.2} ns per byte at the slave, {:.2} at its master", cpu[0], cpu[1]);
         }
         Ok(json!({
@@ -125,7 +125,7 @@ impl Run<'_> {
             "plainMegabytesPerSecond": plain,
             "megabytesPerSecond": replicated,
             "ratio": ratio,
-            "secondsFor10GiB": ten,
+            "secondsFor10GiB": seconds_for_10_gib,
             "slaveCpuNanosPerByte": cpu[0],
             "masterCpuNanosPerByte": cpu[1],
         }))
@@ -133,7 +133,7 @@ impl Run<'_> {
 
     /// Waits until the file system has deleted the previous copy. Otherwise the next copy's first fsync would wait for
     /// that.
-    fn settle(&self) -> Result<()> {
+    fn sync_data_dir(&self) -> Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().build()?;
         Ok(runtime.block_on(async { self.ground.env.disk.sync_dir(&self.ground.data).await })?)
     }
@@ -141,13 +141,13 @@ impl Run<'_> {
     /// Sends until the log has the size of `--log`, and returns its end position.
     fn fill(&self, target: &Target) -> Result<u64> {
         let sends = Sends { connections: 1, in_flight: 8, size: self.args.size, batch: 32, rate: None };
-        let wanted = self.args.log << 20;
+        let target_bytes = self.args.log << 20;
         loop {
             let end = self.log_end(&target.address)?;
-            if end >= wanted {
+            if end >= target_bytes {
                 return Ok(end);
             }
-            let messages = (wanted - end) / (self.args.size as u64 + 128) + 32;
+            let messages = (target_bytes - end) / (self.args.size as u64 + 128) + 32;
             let extent = Extent { warmup: Duration::ZERO, span: LIMIT, messages: Some(messages) };
             self.bench.produce(target, sends, extent)?;
         }

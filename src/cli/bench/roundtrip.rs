@@ -25,11 +25,11 @@ pub struct Roundtrip {
     limit: u64,
     started: bool,
     stopped: bool,
-    place: u64,
+    pull_offset: u64,
     /// When the current pull was sent; `None` until the queue's end is known.
     pulling_since: Option<u64>,
     /// The message in flight: its number and its send time.
-    on_its_way: Option<(u64, u64)>,
+    in_flight: Option<(u64, u64)>,
     next_send: u64,
     sent: u64,
     /// The number of messages that were not delivered in time.
@@ -50,9 +50,9 @@ impl Roundtrip {
             limit: limit.unwrap_or(u64::MAX),
             started: false,
             stopped: false,
-            place: BEYOND,
+            pull_offset: BEYOND,
             pulling_since: None,
-            on_its_way: None,
+            in_flight: None,
             next_send: 0,
             sent: 0,
             missed: 0,
@@ -63,14 +63,14 @@ impl Roundtrip {
 
     fn pull(&mut self, link: &mut Link, now: u64) {
         if let Some(slot) = link.take(now) {
-            self.pull.write(link.out(), Numbers { slot, offset: self.place, ..Numbers::default() });
+            self.pull.write(link.out(), Numbers { slot, offset: self.pull_offset, ..Numbers::default() });
         }
     }
 
     fn delivered(&mut self, answer: &Answer<'_>, now: u64) {
         for body in answer.records().filter_map(body_of) {
             let mark = body.first_chunk().map(|mark| u64::from_be_bytes(*mark));
-            let Some((_, sent_at)) = self.on_its_way.take_if(|(number, _)| Some(*number) == mark) else { continue };
+            let Some((_, sent_at)) = self.in_flight.take_if(|(number, _)| Some(*number) == mark) else { continue };
             self.delivery.messages += 1;
             self.delivery.bytes += body.len() as u64;
             self.delivery.latency.record(now - sent_at, 1);
@@ -86,12 +86,12 @@ impl Load for Roundtrip {
         if !std::mem::replace(&mut self.started, true) {
             self.pull(&mut links[CONSUMER], now);
         }
-        if let Some((_, sent_at)) = self.on_its_way {
+        if let Some((_, sent_at)) = self.in_flight {
             if now < sent_at + MISSED_NANOS {
                 return Some(sent_at + MISSED_NANOS);
             }
             self.missed += 1;
-            self.on_its_way = None;
+            self.in_flight = None;
         }
         let due = self.next_send.max(self.pulling_since? + PARKED_NANOS);
         if now < due {
@@ -101,7 +101,7 @@ impl Load for Roundtrip {
             self.sent += 1;
             let numbers = Numbers { slot, key: self.sent, ..Numbers::default() };
             self.send.write_marked(links[PRODUCER].out(), numbers, self.sent);
-            self.on_its_way = Some((self.sent, now));
+            self.in_flight = Some((self.sent, now));
             self.next_send = now + self.nanos_between;
         }
         None
@@ -127,7 +127,7 @@ impl Load for Roundtrip {
             (CONSUMER, response::PULL_OFFSET_MOVED | response::PULL_NOT_FOUND | response::PULL_RETRY_IMMEDIATELY) => {}
             (_, code) => bail!("a request was refused with code {code}: {}", answer.remark()),
         }
-        self.place = answer.field("nextBeginOffset").unwrap_or_default().max(0) as u64;
+        self.pull_offset = answer.field("nextBeginOffset").unwrap_or_default().max(0) as u64;
         self.pulling_since = Some(now);
         self.pull(link, now);
         Ok(())

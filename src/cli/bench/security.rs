@@ -38,14 +38,14 @@ pub(super) fn run(bench: &Bench, common: &Common) -> Result<()> {
         PrivateBroker::start(&ground, &metrics)?,
     ];
     let user = ordinary_user(&brokers[2], &secret, &common.topic)?;
-    let ways = [
+    let client_options = [
         ClientOptions::new(),
         ClientOptions::new().tls(TlsOptions::new().insecure()),
         ClientOptions::new().credentials(user),
         ClientOptions::new(),
     ];
     let mut targets = Vec::new();
-    for (broker, options) in brokers.iter().zip(ways) {
+    for (broker, options) in brokers.iter().zip(client_options) {
         targets.push(broker.target_over(&bench.clock, &Wire::new(options)?, &common.topic)?);
         ceiling::preload(bench, &targets[targets.len() - 1], common.size)?;
     }
@@ -68,15 +68,15 @@ pub(super) fn run(bench: &Bench, common: &Common) -> Result<()> {
         };
         let rounds = (0..common.rounds.max(1)).map(round).collect::<Result<Vec<_>>>()?;
         for (at, with) in ["plain", "TLS", "ACL", "metrics"].into_iter().enumerate() {
-            let of = |figure: &dyn Fn(&[Measured]) -> f64| {
+            let median_of = |figure: &dyn Fn(&[Measured]) -> f64| {
                 median(&mut rounds.iter().map(|round| figure(round)).collect::<Vec<_>>())
             };
             rows.push(Cost {
                 work,
                 with,
-                messages_per_second: of(&|round| round[at].rate()) as i64,
-                ratio: of(&|round| round[at].rate() / round[0].rate()),
-                server_micros: of(&|round| round[at].server_micros().unwrap_or(0.0)),
+                messages_per_second: median_of(&|round| round[at].rate()) as i64,
+                ratio: median_of(&|round| round[at].rate() / round[0].rate()),
+                server_micros: median_of(&|round| round[at].server_micros().unwrap_or(0.0)),
             });
         }
     }

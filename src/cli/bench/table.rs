@@ -30,7 +30,7 @@ pub(crate) enum Format {
 }
 
 /// The results of a case that is not compared with the probe, in each output format.
-struct Found {
+struct CaseResult {
     lines: Vec<String>,
     value: Value,
     rows: Vec<TableRow>,
@@ -75,13 +75,13 @@ impl Table<'_> {
                 for row in &rows {
                     row.print();
                 }
-                for line in parts.iter().flat_map(|(_, found)| &found.lines) {
+                for line in parts.iter().flat_map(|(_, result)| &result.lines) {
                     say!("{line}");
                 }
             }
             Format::Json => {
                 let rows = ("rows".to_owned(), rows.iter().map(Row::to_json).collect());
-                let parts = parts.into_iter().map(|(name, found)| (name.to_owned(), found.value));
+                let parts = parts.into_iter().map(|(name, result)| (name.to_owned(), result.value));
                 say!("{}", Value::Object(parts.chain([rows]).collect()));
             }
             Format::Markdown => {
@@ -89,7 +89,7 @@ impl Table<'_> {
                 for row in &rows {
                     row.to_table_row().print();
                 }
-                for row in parts.iter().flat_map(|(_, found)| &found.rows) {
+                for row in parts.iter().flat_map(|(_, result)| &result.rows) {
                     row.print();
                 }
             }
@@ -133,7 +133,7 @@ impl Table<'_> {
     }
 
     /// Measures sends under `SYNC_FLUSH`, compared with a bare fdatasync.
-    fn sync_flush(&self) -> Result<Found> {
+    fn sync_flush(&self) -> Result<CaseResult> {
         let broker = PrivateBroker::start(self.ground, &["flushDiskType=SYNC_FLUSH".to_owned()])?;
         let target = broker.target(&self.bench.clock, self.topic)?;
         let file = self.ground.data.join(format!("metaq-bench-sync-{:016x}", self.ground.env.rng.next_u64()));
@@ -145,16 +145,16 @@ impl Table<'_> {
         for (name, connections, in_flight) in [("64 x 1", 64, 1), ("1 x 64", 1, 64), ("lone", 1, 1)] {
             let sends = Sends { connections, in_flight, size: self.size, batch: 1, rate: None };
             let mut rates = Vec::new();
-            let mut middles = Vec::new();
+            let mut p50s = Vec::new();
             for _ in 0..self.rounds {
                 let times = process::sync_times(&file, SYNCS)?;
                 bare.push(median(&mut times.iter().map(|time| time.as_secs_f64() * 1e6).collect::<Vec<_>>()));
                 let measured = self.bench.produce(&target, sends, self.extent_of("sync"))?;
                 rates.push(measured.rate());
-                middles.push(measured.micros(0.5));
+                p50s.push(measured.micros(0.5));
             }
             let rate = median(&mut rates);
-            let p50 = median(&mut middles);
+            let p50 = median(&mut p50s);
             lines.push(format!(
                 "{:<20} {:>12}/s  p50 {}",
                 format!("SYNC_FLUSH {name}"),
@@ -178,11 +178,11 @@ impl Table<'_> {
         value.insert("bareSyncMicros".to_owned(), json!(bare));
         let row = TableRow::plain("`SYNC_FLUSH`, lone send, p50", span(lone), "");
         rows.push(TableRow { reference: format!("a bare fdatasync: {}", span(bare)), ratio: Some(lone / bare), ..row });
-        Ok(Found { lines, value: Value::Object(value), rows })
+        Ok(CaseResult { lines, value: Value::Object(value), rows })
     }
 
     /// Measures the latency from a send to its delivery by long polling.
-    fn roundtrip(&self) -> Result<Found> {
+    fn roundtrip(&self) -> Result<CaseResult> {
         let broker = PrivateBroker::start(self.ground, &[])?;
         let target = broker.target(&self.bench.clock, self.topic)?;
         let round = self.extent_of("roundtrip");
@@ -204,11 +204,11 @@ impl Table<'_> {
         });
         let row =
             TableRow::plain("send to delivery by long polling: p50; p99", format!("{}; {}", span(p50), span(p99)), "");
-        Ok(Found { lines: vec![line], value, rows: vec![row] })
+        Ok(CaseResult { lines: vec![line], value, rows: vec![row] })
     }
 
     /// Measures a broker's start-up time, and its memory and CPU use while idle.
-    fn idle(&self) -> Result<Found> {
+    fn idle(&self) -> Result<CaseResult> {
         let clock = &self.bench.clock;
         let mut readies = Vec::new();
         let mut firsts = Vec::new();
@@ -247,8 +247,8 @@ impl Table<'_> {
             ),
             TableRow::plain("idle: anonymous memory; CPU", idle, "≤ 10 MB; ≤ 0.3 %"),
         ];
-        Ok(Found { lines, value, rows })
+        Ok(CaseResult { lines, value, rows })
     }
 }
 
-type Part<'a> = fn(&Table<'a>) -> Result<Found>;
+type Part<'a> = fn(&Table<'a>) -> Result<CaseResult>;

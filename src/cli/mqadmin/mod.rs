@@ -125,7 +125,7 @@ pub fn run(args: MqadminArgs, run_words: impl FnOnce(Vec<String>) -> Result<Exit
     let lines = if args.json { None } else { Lines::of(&args.command) };
     let words = translate(args)?;
     let Some(lines) = lines else { return run_words(words) };
-    if lines.follow_a_change() {
+    if lines.reports_a_change() {
         run_words(words.clone())?;
     }
     lines.print(nameservers, &words)

@@ -58,7 +58,7 @@ impl ApplyAtStart {
             }
         }
         let mut retry = Retry::every(&env.clock, Duration::from_millis(250)).within(REFUSED_LIMIT);
-        let mut has_told = false;
+        let mut has_printed_note = false;
         let outcome = loop {
             let plan = definition::apply(
                 cluster.clone(),
@@ -73,7 +73,7 @@ impl ApplyAtStart {
                 _ if retry.is_over() => break Err(error),
                 _ => {}
             }
-            if !std::mem::replace(&mut has_told, true) {
+            if !std::mem::replace(&mut has_printed_note, true) {
                 tell!("note: waiting to apply the file: {}", story(&error));
             }
             retry.pause().await;

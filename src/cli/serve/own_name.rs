@@ -48,12 +48,12 @@ async fn until_resolved(env: &Env, key: &str, host: &str) -> Result<()> {
         return Ok(());
     }
     let mut retry = Retry::every(&env.clock, Duration::from_secs(1)).within(LIMIT);
-    let mut has_said = false;
+    let mut has_printed_note = false;
     while let Err(error) = env.resolve(host).await {
         if retry.is_over() {
             bail!("this broker's own name `{host}` does not resolve: {error}. Correct the name, {key} or --advertise");
         }
-        if !std::mem::replace(&mut has_said, true) {
+        if !std::mem::replace(&mut has_printed_note, true) {
             tell!("waiting up to {} s for this broker's own name `{host}` ({key}): {error}", LIMIT.as_secs());
         }
         retry.pause().await;

@@ -40,10 +40,10 @@ impl LateNews {
         let asking = async move {
             let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(500));
             loop {
-                let heard = Heard::ask(&cluster).await;
-                if heard.is_current {
+                let response = RetiredGroups::ask(&cluster).await;
+                if response.is_current {
                     cluster.client.close().await;
-                    return &heard.retired - &reused;
+                    return &response.retired - &reused;
                 }
                 retry.pause().await;
             }
@@ -60,16 +60,16 @@ impl LateNews {
 }
 
 #[derive(Default)]
-struct Heard {
+struct RetiredGroups {
     retired: BTreeSet<String>,
     is_current: bool,
 }
 
-impl Heard {
-    async fn ask(cluster: &Cluster) -> Heard {
-        let Ok(known) = cluster.admin.known_groups().await else { return Heard::default() };
+impl RetiredGroups {
+    async fn ask(cluster: &Cluster) -> RetiredGroups {
+        let Ok(known) = cluster.admin.known_groups().await else { return RetiredGroups::default() };
         let is_current = known.controllers.as_ref().is_none_or(|all| all.have_majority());
-        Heard { retired: known.retired, is_current }
+        RetiredGroups { retired: known.retired, is_current }
     }
 }
 
@@ -100,14 +100,14 @@ pub async fn leave_out(
     }
     let first = configs[0].clone();
     let cluster = own_cluster(env, &first, None)?;
-    let heard = hear(&cluster, &first.config.broker_name, &left_out).await;
+    let response = query_retired(&cluster, &first.config.broker_name, &left_out).await;
     cluster.client.close().await;
-    let heard = heard?;
+    let response = response?;
 
-    for name in heard.retired.intersection(&reused) {
+    for name in response.retired.intersection(&reused) {
         tell!("note: {name} was retired and has no folder here, so it starts as a new replica group");
     }
-    let retired = &heard.retired - &reused;
+    let retired = &response.retired - &reused;
     for settings in configs.extract_if(.., |settings| retired.contains(&settings.config.broker_name)) {
         tell!("note: {} is retired, and is not started", settings.config.broker_name);
         env.disk.create_dir_all(Path::new(&settings.config.store_path_root_dir))?;
@@ -115,20 +115,22 @@ pub async fn leave_out(
     let remaining =
         configs.first_mut().ok_or_else(|| Failure::refused("every replica group of this node is retired"))?;
     remaining.extra.grpc_server_port = first.extra.grpc_server_port;
-    Ok(if heard.is_current { LateNews::none() } else { LateNews::ask(own_cluster(env, &first, None)?, reused) })
+    Ok(if response.is_current { LateNews::none() } else { LateNews::ask(own_cluster(env, &first, None)?, reused) })
 }
 
 /// Queries which groups are retired. Fails unless all groups in `left_out` are, because their messages would be
 /// unreachable.
-async fn hear(cluster: &Cluster, first: &str, left_out: &[u16]) -> Result<Heard> {
-    let missed = |heard: &Heard| left_out.iter().copied().rfind(|group| !heard.retired.contains(&name(first, *group)));
-    let mut heard = Heard::default();
+async fn query_retired(cluster: &Cluster, first: &str, left_out: &[u16]) -> Result<RetiredGroups> {
+    let missed = |response: &RetiredGroups| {
+        left_out.iter().copied().rfind(|group| !response.retired.contains(&name(first, *group)))
+    };
+    let mut response = RetiredGroups::default();
     let is_settled = async || {
-        heard = Heard::ask(cluster).await;
-        heard.is_current || !left_out.is_empty() && missed(&heard).is_none()
+        response = RetiredGroups::ask(cluster).await;
+        response.is_current || !left_out.is_empty() && missed(&response).is_none()
     };
     cluster.until(if left_out.is_empty() { START_LIMIT } else { LEFT_OUT_LIMIT }, is_settled).await;
-    let Some(group) = missed(&heard) else { return Ok(heard) };
+    let Some(group) = missed(&response) else { return Ok(response) };
     let name = name(first, group);
     let failure = Failure::usage(format!("the data directory has a store of {name}, which is not retired"));
     let retire = words!("`metaq broker retire {}`", name);

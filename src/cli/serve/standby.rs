@@ -32,7 +32,7 @@ use crate::server::standby::{Standby, StandbyFailure, StandbySetup};
 /// How long a starting standby waits to learn whether the cluster refuses it, in ms.
 const FIRST_CONTACT_MS: u64 = 5_000;
 /// The flags of `up` that conflict with `--standby`: those about clients, or about which brokers to run.
-const OF_NODES: [&str; 10] = [
+const CONFLICTING_FLAGS: [&str; 10] = [
     "slaves",
     "groups",
     "temporary",
@@ -49,7 +49,7 @@ const OF_NODES: [&str; 10] = [
 pub struct StandbyArgs {
     /// Copy every replica group of the cluster at --peers, and serve no client. The cluster calls this standby NAME
     /// (default: this machine's name)
-    #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "", conflicts_with_all = OF_NODES)]
+    #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "", conflicts_with_all = CONFLICTING_FLAGS)]
     pub standby: Option<String>,
 }
 

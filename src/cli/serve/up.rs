@@ -189,7 +189,7 @@ pub fn up(
         let flags = match secrets {
             Some(secrets) => secrets.announce(&broker.node().settings().stored, reachable(nameserver.address()), &root),
             None if has_peers => words!(" -n {}", nameservers),
-            None => named(reachable(nameserver.address())),
+            None => nameserver_flag(reachable(nameserver.address())),
         };
         let others = brokers.others.iter().map(|it| it.node.settings().config.broker_name.clone()).collect();
         let applying = Box::pin(apply.run(&env, definition, broker, others));
@@ -265,7 +265,7 @@ impl Brokers {
         let Brokers { first, others, grpc_turn } = self;
         let has_others = !others.is_empty();
         let name = first[0].node().settings().config.broker_name.clone();
-        let of_first = async {
+        let first_group_failure = async {
             let why = match select(pin!(first_failure(first)), pin!(news.clone().of(&name))).await {
                 Either::Left((why, _)) => why,
                 Either::Right(_) => BrokerFailure::Retired(format!("{name} is retired")),
@@ -280,8 +280,10 @@ impl Brokers {
             *grpc_turn = None;
             pending().await
         };
-        let failures =
-            others.iter_mut().map(|group| group.failed(news.clone()).boxed_local()).chain([of_first.boxed_local()]);
+        let failures = others
+            .iter_mut()
+            .map(|group| group.failed(news.clone()).boxed_local())
+            .chain([first_group_failure.boxed_local()]);
         exit_code(stop, select_all(failures).map(|(why, ..)| why)).await
     }
 
@@ -293,10 +295,10 @@ impl Brokers {
 
 fn print_group(GroupThread { node, address, .. }: &GroupThread) {
     let settings = node.settings();
-    let told = Some(settings.extra.service_address.clone())
+    let advertised = Some(settings.extra.service_address.clone())
         .filter(|it| !it.is_empty())
         .unwrap_or_else(|| node.route_address());
-    say!("group       {} on {address}, clients are told {told}", settings.config.broker_name);
+    say!("group       {} on {address}, clients are told {advertised}", settings.config.broker_name);
 }
 
 /// The NameServer's listen address. Any client that reaches a NameServer can change its routes, so it defaults to
@@ -317,7 +319,7 @@ fn default_outside_port(nameserver: SocketAddr) -> Result<u16, UsageError> {
 }
 
 /// The ` -n …` option for a hint; empty if the NameServer is at the default address.
-fn named(nameserver: SocketAddr) -> String {
+fn nameserver_flag(nameserver: SocketAddr) -> String {
     if nameserver == SocketAddr::from(([127, 0, 0, 1], 9876)) {
         String::new()
     } else {

@@ -21,8 +21,8 @@ use crate::server::BrokerHandle;
 const STOP_LIMIT: Duration = Duration::from_secs(30);
 /// How long a failure is reported, in ms. It is reported only if the copy lags by more than this, since each election
 /// causes short failures.
-const TROUBLE_MS: u64 = 15_000;
-const TROUBLE_CHARS_MAX: usize = 400;
+const FAILURE_REPORT_MS: u64 = 15_000;
+const FAILURE_CHARS_MAX: usize = 400;
 
 /// What all copies of a standby share.
 pub(super) struct Site {
@@ -136,20 +136,20 @@ impl Copy {
     }
 
     fn trouble(&self, site: &Site, own: Completeness) -> Option<String> {
-        const OUTRUN: &str = "the master has deleted messages that this copy lacks";
-        if let Some(bytes) = self.missing_room(site).filter(|bytes| *bytes > 0) {
+        const LOG_GAP: &str = "the master has deleted messages that this copy lacks";
+        if let Some(bytes) = self.missing_disk_bytes(site).filter(|bytes| *bytes > 0) {
             let folder = site.folder.store(&self.name);
             return Some(format!(
-                "{OUTRUN}, and the disk lacks {bytes} bytes for a new one beside it: add space, or stop the standby and remove {}",
+                "{LOG_GAP}, and the disk lacks {bytes} bytes for a new one beside it: add space, or stop the standby and remove {}",
                 folder.display()
             ));
         }
         let clock = &site.env.clock;
-        let is_old = own.whole_at.is_none_or(|at| clock.now().since(at) >= TROUBLE_MS);
+        let is_lagging = own.whole_at.is_none_or(|at| clock.now().since(at) >= FAILURE_REPORT_MS);
         let failure = lock(&self.shared.failure).clone();
-        let failure = failure.filter(|(_, at)| is_old && clock.monotonic_ms().since(*at) < TROUBLE_MS);
-        let failure = failure.map(|(why, _)| why.chars().take(TROUBLE_CHARS_MAX).collect::<String>());
-        let replacing = format!("{OUTRUN}, so it is kept as it is until a new one is whole");
+        let failure = failure.filter(|(_, at)| is_lagging && clock.monotonic_ms().since(*at) < FAILURE_REPORT_MS);
+        let failure = failure.map(|(why, _)| why.chars().take(FAILURE_CHARS_MAX).collect::<String>());
+        let replacing = format!("{LOG_GAP}, so it is kept as it is until a new one is whole");
         match failure {
             Some(why) if self.is_replacement => Some(format!("{replacing}; the new one fails: {why}")),
             None if self.is_replacement => Some(replacing),
@@ -159,7 +159,7 @@ impl Copy {
 
     /// The additional free bytes that a replacement store would need; `None` unless the master has deleted records that
     /// this store lacks. A replacement must not fill the disk that the other groups' copies share.
-    fn missing_room(&self, site: &Site) -> Option<u64> {
+    fn missing_disk_bytes(&self, site: &Site) -> Option<u64> {
         let log_bytes = (*lock(&self.shared.outrun_by))?;
         if self.is_replacement {
             return Some(0);
@@ -171,10 +171,10 @@ impl Copy {
 
     /// Whether [`Copy::change_stores`] is due.
     pub(super) fn has_to_change_stores(&self, site: &Site) -> bool {
-        self.missing_room(site) == Some(0) || self.is_whole_replacement()
+        self.missing_disk_bytes(site) == Some(0) || self.is_caught_up_replacement()
     }
 
-    fn is_whole_replacement(&self) -> bool {
+    fn is_caught_up_replacement(&self) -> bool {
         let Completeness { whole_at, offsets_at } = self.completeness();
         self.is_replacement && whole_at.is_some() && offsets_at.is_some()
     }
@@ -184,7 +184,7 @@ impl Copy {
     pub(super) async fn change_stores(self, site: &Site, known: &mut KnownGroup) -> Result<()> {
         let Site { env, folder, .. } = site;
         let name = &self.name.clone();
-        let whole = self.is_whole_replacement().then(|| self.completeness());
+        let whole = self.is_caught_up_replacement().then(|| self.completeness());
         self.stop().await?;
         if let Some(completeness) = whole {
             crate::sometimes!("a standby replaced a copy by a new one that was whole");

@@ -18,10 +18,10 @@ const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
 pub(super) const LIMIT: Duration = Duration::from_secs(8);
 const CONTROLLERS_MAX: usize = 32;
 /// The leader counts as out of reach after this long, in ms.
-const UNHEARD_MS: u64 = 10_000;
+const LEADER_SILENCE_MS: u64 = 10_000;
 /// How long another standby with the same name is tolerated, in ms. The controllers forget a former process of this one
 /// well within that time.
-const RIVAL_MS: u64 = 10_000;
+const NAME_CONFLICT_MS: u64 = 10_000;
 
 pub(super) struct Links {
     pub env: Env,
@@ -38,8 +38,8 @@ struct State {
     copies: BTreeMap<String, CopyReport>,
     /// The controllers, by address.
     controllers: BTreeMap<String, Controller>,
-    leader_heard: Option<Millis>,
-    rival_since: Option<Millis>,
+    last_leader_response: Option<Millis>,
+    name_conflict_since: Option<Millis>,
 }
 
 #[derive(Default)]
@@ -71,7 +71,7 @@ impl Links {
         for address in addresses {
             if state.controllers.len() < CONTROLLERS_MAX && !state.controllers.contains_key(&address) {
                 state.controllers.insert(address.clone(), Controller::default());
-                spawn(Arc::clone(self).beat(address));
+                spawn(Arc::clone(self).send_heartbeats(address));
             }
         }
     }
@@ -109,20 +109,24 @@ impl Links {
         self.state().controllers.iter().filter(|(_, it)| is_own(it)).map(|(address, _)| address.clone()).collect()
     }
 
-    pub(super) fn has_heard_leader(&self) -> bool {
-        self.state().leader_heard.is_some()
+    pub(super) fn has_leader_responded(&self) -> bool {
+        self.state().last_leader_response.is_some()
     }
 
     /// The reason, if the cluster refuses this standby.
     pub(super) fn refusal(&self) -> Option<String> {
         let state = self.state();
-        if state.leader_heard.is_none() && state.controllers.values().all(|controller| controller.knows_no_standbys) {
+        if state.last_leader_response.is_none()
+            && state.controllers.values().all(|controller| controller.knows_no_standbys)
+        {
             let why =
                 "the NameServers of --peers serve no standby: they need automatic failover, and release 0.7.0 or later";
             return Some(why.to_owned());
         }
-        let has_rival = state.rival_since.is_some_and(|since| self.env.clock.monotonic_ms().since(since) >= RIVAL_MS);
-        has_rival.then(|| {
+        let has_name_conflict = state
+            .name_conflict_since
+            .is_some_and(|since| self.env.clock.monotonic_ms().since(since) >= NAME_CONFLICT_MS);
+        has_name_conflict.then(|| {
             format!(
                 "another standby runs under the name {}: stop it, or start this one with `--standby NAME`",
                 self.name
@@ -132,14 +136,14 @@ impl Links {
 
     pub(super) fn status(&self) -> StandbyStatus {
         let state = self.state();
-        let silent_ms = self.env.clock.monotonic_ms().since(state.leader_heard.unwrap_or(self.began));
+        let silent_ms = self.env.clock.monotonic_ms().since(state.last_leader_response.unwrap_or(self.began));
         let lag = |(broker, copy): (&String, &CopyReport)| StandbyLag {
             standby: self.name.clone(),
             broker: broker.clone(),
             silent_ms,
             ..StandbyLag::of(copy, None, self.env.clock.now())
         };
-        let trouble = (state.leader_heard.is_none() || silent_ms >= UNHEARD_MS).then(|| {
+        let trouble = (state.last_leader_response.is_none() || silent_ms >= LEADER_SILENCE_MS).then(|| {
             let failed =
                 state.controllers.iter().filter_map(|(at, it)| Some(format!("{at}: {}", it.trouble.as_ref()?)));
             match Vec::from_iter(failed).join("; ") {
@@ -150,7 +154,7 @@ impl Links {
         StandbyStatus { name: self.name.clone(), lags: state.copies.iter().map(lag).collect(), trouble }
     }
 
-    async fn beat(self: Arc<Self>, address: String) {
+    async fn send_heartbeats(self: Arc<Self>, address: String) {
         let remote = Remote::new(&self.env, &address, RemoteLimits::connect_within(LIMIT));
         let mut digest = None;
         while !self.is_stopped() {
@@ -176,8 +180,8 @@ impl Links {
         let now = self.env.clock.monotonic_ms();
         let mut state = self.state();
         if answer.leads {
-            state.leader_heard = Some(now);
-            state.rival_since = if answer.has_rival { state.rival_since.or(Some(now)) } else { None };
+            state.last_leader_response = Some(now);
+            state.name_conflict_since = if answer.has_rival { state.name_conflict_since.or(Some(now)) } else { None };
         }
         let controller = state.controllers.entry(address.to_owned()).or_default();
         if controller.trouble.is_some() {

@@ -82,7 +82,7 @@ pub struct Standby {
     saved: KnownCluster,
     /// The state at the last periodic save, and its time. It is saved one period later, when the stores have that data
     /// on disk.
-    settling: (KnownCluster, Millis),
+    pending_save: (KnownCluster, Millis),
     saving: Trouble,
     _lock: Box<dyn FileLock>,
 }
@@ -110,8 +110,8 @@ impl Standby {
         let id = STANDBY_IDS_FROM + u64::from(crc32fast::hash(name.as_bytes())) % STANDBY_IDS_FROM;
         let links = Links::new(security.env, name);
         let kv_file = data.join(&nameserver.kv_config_path);
-        let asked = Arc::clone(&links);
-        let beside = Beside { standby: Some(Arc::new(move || asked.status())), ..Beside::default() };
+        let status_links = Arc::clone(&links);
+        let beside = Beside { standby: Some(Arc::new(move || status_links.status())), ..Beside::default() };
         let no_controller = ControllerConfig::default();
         let nameserver =
             NameServerHandle::start_beside(env, nameserver, &settings.security, &no_controller, address, &data, beside)
@@ -122,7 +122,7 @@ impl Standby {
             site: Site { env: env.clone(), folder, id, settings_of },
             links,
             nameserver,
-            settling: (known.clone(), env.clock.monotonic_ms()),
+            pending_save: (known.clone(), env.clock.monotonic_ms()),
             known,
             saved,
             copies: BTreeMap::new(),
@@ -138,7 +138,7 @@ impl Standby {
 
     /// Whether the controllers and all masters have responded and accepted this standby.
     pub fn has_begun(&self) -> bool {
-        self.links.has_heard_leader() && !self.copies.is_empty() && self.copies.values().all(Copy::has_begun)
+        self.links.has_leader_responded() && !self.copies.is_empty() && self.copies.values().all(Copy::has_begun)
     }
 
     /// Acts on what the controllers have sent, updates the heartbeats, and pauses for a moment. Do not cancel it.
@@ -155,7 +155,7 @@ impl Standby {
         taken.map_err(|misfit| self.refusal(&misfit))?;
         self.save().await?;
         for name in Vec::from_iter(self.known.groups.keys().cloned()) {
-            self.tend(&name).await?;
+            self.reconcile_copy(&name).await?;
         }
         let mut reports = BTreeMap::new();
         for (name, known) in &mut self.known.groups {
@@ -168,7 +168,7 @@ impl Standby {
     }
 
     /// Starts, stops or informs the broker of this replica group.
-    async fn tend(&mut self, name: &str) -> Result<(), StandbyFailure> {
+    async fn reconcile_copy(&mut self, name: &str) -> Result<(), StandbyFailure> {
         let Some(known) = self.known.groups.get_mut(name) else { return Ok(()) };
         if let Some(failure) = self.copies.get(name).and_then(Copy::failure) {
             return Err(failure);
@@ -200,13 +200,13 @@ impl Standby {
 
     fn refusal(&self, misfit: &Misfit) -> StandbyFailure {
         let folder = &self.site.folder;
-        let anew = format!("keep {} under another name, and start the standby again", folder.root().display());
+        let advice = format!("keep {} under another name, and start the standby again", folder.root().display());
         StandbyFailure::Refused(match misfit {
             Misfit::OtherCluster => {
-                format!("this folder has the copy of another cluster: check --peers and --data. To copy this cluster, {anew}")
+                format!("this folder has the copy of another cluster: check --peers and --data. To copy this cluster, {advice}")
             }
             Misfit::Recovered => {
-                format!("this copy is from before the recovery of its cluster, and may have messages that the cluster lacks: {anew}")
+                format!("this copy is from before the recovery of its cluster, and may have messages that the cluster lacks: {advice}")
             }
             Misfit::FoundedAnew(name) => format!(
                 "the cluster has a new replica group {name}, and this is the copy of the former one: move {} away, and start \
@@ -220,13 +220,13 @@ impl Standby {
     async fn save(&mut self) -> Result<()> {
         let has_new_groups = !self.known.has_same_groups(&self.saved);
         let now = self.site.env.clock.monotonic_ms();
-        let is_due = now.since(self.settling.1) >= SAVE_EVERY_MS;
+        let is_due = now.since(self.pending_save.1) >= SAVE_EVERY_MS;
         if !has_new_groups && !is_due {
             return Ok(());
         }
-        let durable = self.known.with_completeness_of(if is_due { &self.settling.0 } else { &self.saved });
+        let durable = self.known.with_completeness_of(if is_due { &self.pending_save.0 } else { &self.saved });
         if is_due {
-            self.settling = (self.known.clone(), now);
+            self.pending_save = (self.known.clone(), now);
         }
         if durable == self.saved {
             return Ok(());

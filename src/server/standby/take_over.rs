@@ -37,7 +37,7 @@ pub(crate) struct StandbyStore {
 
 impl TakeOver {
     /// Locks and reads the standby's folder in `data`, without changing it. `None` if there is none.
-    pub(crate) fn of(env: &Env, data: &Path) -> Result<Option<TakeOver>> {
+    pub(crate) fn open(env: &Env, data: &Path) -> Result<Option<TakeOver>> {
         let folder = Folder::in_data(&env.disk, data);
         if !folder.exists() {
             return Ok(None);
@@ -56,12 +56,12 @@ impl TakeOver {
         for (name, known) in &self.known.groups {
             let place = self.place_of(name);
             let source = self.folder.best_store(name);
-            let with = |part: &str| {
+            let folder_with = |part: &str| {
                 let unmoved = source.clone().filter(|source| self.env.disk.exists(&source.join(part)));
                 unmoved.unwrap_or_else(|| place.clone())
             };
-            let root = with("config");
-            let log = with("commitlog").join("commitlog");
+            let root = folder_with("config");
+            let log = folder_with("commitlog").join("commitlog");
             stores.push(StandbyStore {
                 name: name.clone(),
                 place,
@@ -123,10 +123,10 @@ pub(crate) fn refuse_standby_folder(env: &Env, data: &Path) -> Result<()> {
 /// their folders occupied.
 pub(super) fn refuse_node_folder(env: &Env, data: &Path) -> Result<()> {
     let former = Folder::after_take_over(&env.disk, data);
-    let of_node = [paths::config_dir(data), data.join("commitlog"), former.root().to_owned()];
+    let node_paths = [paths::config_dir(data), data.join("commitlog"), former.root().to_owned()];
     let further = (2..=GROUPS_MAX).map(|number| group_layout::folder(data, number));
     anyhow::ensure!(
-        !of_node.into_iter().chain(further).any(|path| env.disk.exists(&path)),
+        !node_paths.into_iter().chain(further).any(|path| env.disk.exists(&path)),
         "{} is a node's folder: start it without --standby, or keep it under another name and start the standby on an \
          empty one",
         data.display()

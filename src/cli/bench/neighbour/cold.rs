@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{ensure, Context, Result};
 
 use super::queries::Queries;
-use super::{Done, Neighbour, Scene, Turn};
+use super::{Measurement, Neighbour, NeighbourThroughput, Setup};
 use crate::cli::bench::consume::{AtEnd, Consume};
 use crate::cli::bench::frames::Template;
 use crate::cli::bench::local::{DataFolder, PrivateBroker};
@@ -31,50 +31,50 @@ pub(super) struct ColdStore {
 }
 
 impl ColdStore {
-    pub(super) fn fill(scene: &Scene<'_>, messages: u64) -> Result<ColdStore> {
+    pub(super) fn fill(setup: &Setup<'_>, messages: u64) -> Result<ColdStore> {
         tell!("storing a backlog of {} messages", grouped(messages));
-        let folder = DataFolder::temporary(&scene.ground, "backlog")?;
-        let broker = PrivateBroker::start_in(&scene.ground, &folder, &[])?;
+        let folder = DataFolder::temporary(&setup.ground, "backlog")?;
+        let broker = PrivateBroker::start_in(&setup.ground, &folder, &[])?;
         let targets =
-            TOPICS.iter().map(|topic| broker.target(&scene.bench.clock, topic)).collect::<Result<Vec<_>>>()?;
-        let sends = Sends { connections: 1, in_flight: 64, size: scene.size, batch: 1, rate: None };
-        let sent = scene.bench.produce_to(&targets[0], &TOPICS.map(str::to_owned), sends, Extent::until(messages))?;
+            TOPICS.iter().map(|topic| broker.target(&setup.bench.clock, topic)).collect::<Result<Vec<_>>>()?;
+        let sends = Sends { connections: 1, in_flight: 64, size: setup.size, batch: 1, rate: None };
+        let sent = setup.bench.produce_to(&targets[0], &TOPICS.map(str::to_owned), sends, Extent::until(messages))?;
         sent.refuse_errors()?;
         Ok(ColdStore { folder, messages })
     }
 
     /// Evicts the store, starts a broker on it, and runs `neighbour` beside the producer.
-    pub(super) fn turn(
+    pub(super) fn measure(
         &self,
-        scene: &Scene<'_>,
+        setup: &Setup<'_>,
         neighbour: Neighbour,
         control: Option<&PrivateBroker>,
-    ) -> Result<Turn> {
+    ) -> Result<Measurement> {
         // Evict while the broker is stopped: the kernel keeps the pages that a running broker has mapped.
         self.folder.evict()?;
-        let broker = PrivateBroker::start_in(&scene.ground, &self.folder, &[])?;
-        let backlog = broker.target(&scene.bench.clock, TOPICS[0])?;
-        let producer = scene.warm_up(control.unwrap_or(&broker))?;
-        self.check_cold(scene, &broker)?;
+        let broker = PrivateBroker::start_in(&setup.ground, &self.folder, &[])?;
+        let backlog = broker.target(&setup.bench.clock, TOPICS[0])?;
+        let producer = setup.warm_up(control.unwrap_or(&broker))?;
+        self.check_cold(setup, &broker)?;
         let reads = || files::device_reads(broker.process()).context("cannot read the broker's I/O counters");
-        scene.beside(&producer, || {
+        setup.beside(&producer, || {
             let before = reads()?;
             let (count, elapsed) = match neighbour {
-                Neighbour::Query => self.query(scene, &backlog)?,
-                _ => consume(scene, &backlog)?,
+                Neighbour::Query => self.query(setup, &backlog)?,
+                _ => consume(setup, &backlog)?,
             };
             let read = reads()? - before;
             let name = neighbour.name();
             ensure!(count > 0, "the neighbour `{name}` received no message in {:.1} s", elapsed.as_secs_f64());
             ensure!(read > 0, "the data was not cold: the broker read nothing from the disk for `{name}`");
             let per_second = |amount: u64| amount as f64 / elapsed.as_secs_f64();
-            Ok(Done { rate: per_second(count), read_bytes_per_second: per_second(read) })
+            Ok(NeighbourThroughput { rate: per_second(count), read_bytes_per_second: per_second(read) })
         })
     }
 
-    fn check_cold(&self, scene: &Scene<'_>, broker: &PrivateBroker) -> Result<()> {
+    fn check_cold(&self, setup: &Setup<'_>, broker: &PrivateBroker) -> Result<()> {
         // Records are longer than their bodies, so this much of the log is backlog for certain.
-        let bytes = self.messages * scene.size as u64;
+        let bytes = self.messages * setup.size as u64;
         let mut left = bytes;
         let mut cached = 0;
         for (path, len) in broker.segments()? {
@@ -92,19 +92,19 @@ impl ColdStore {
         Ok(())
     }
 
-    fn query(&self, scene: &Scene<'_>, target: &Target) -> Result<(u64, Duration)> {
+    fn query(&self, setup: &Setup<'_>, target: &Target) -> Result<(u64, Duration)> {
         let topics = TOPICS.len() as u64;
         let mut load = Queries::new(&target.topic, self.messages / topics, topics);
-        let elapsed = scene.bench.run(target, AT_ONCE as usize, &mut load, scene.span)?;
+        let elapsed = setup.bench.run(target, AT_ONCE as usize, &mut load, setup.span)?;
         Ok((load.found, elapsed))
     }
 }
 
 /// Reads each queue once from its beginning. A second pass would be served from the page cache.
-fn consume(scene: &Scene<'_>, target: &Target) -> Result<(u64, Duration)> {
+fn consume(setup: &Setup<'_>, target: &Target) -> Result<(u64, Duration)> {
     let pull = Template::pull(&target.topic, &target.broker, GROUP, AT_ONCE, false);
     let queues = target.queues as usize;
     let mut load = Consume::new(vec![pull], vec![0; queues], AtEnd::Stop, None);
-    let elapsed = scene.bench.run(target, queues, &mut load, scene.span)?;
+    let elapsed = setup.bench.run(target, queues, &mut load, setup.span)?;
     Ok((load.measured.messages, elapsed))
 }

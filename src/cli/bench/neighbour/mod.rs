@@ -81,7 +81,7 @@ enum Neighbour {
 }
 
 /// The neighbour's throughput during one measurement.
-struct Done {
+struct NeighbourThroughput {
     /// Messages, queries or deleted megabytes per second.
     rate: f64,
     /// The broker's disk reads during the measurement.
@@ -89,15 +89,15 @@ struct Done {
 }
 
 /// One measurement of the producer's sends while a neighbour works.
-struct Turn {
+struct Measurement {
     sends: Measured,
     /// The producer's sends just before the neighbour began.
     alone: Measured,
-    neighbour: Done,
+    neighbour: NeighbourThroughput,
 }
 
 /// The parameters that all measurements share.
-struct Scene<'a> {
+struct Setup<'a> {
     bench: &'a Bench,
     ground: Ground,
     size: usize,
@@ -111,17 +111,17 @@ pub(crate) fn run(bench: &Bench, args: NeighbourArgs) -> Result<()> {
     let data = args.data.unwrap_or_else(std::env::temp_dir);
     let ground = Ground { env: real::env(), data, settings: args.set, cpu: None, program: args.metaq };
     let [warmup, span] = [args.warmup, args.seconds].map(|seconds| Duration::from_secs_f64(seconds.clamp(0.0, 1e6)));
-    let scene = Scene { bench, ground, size: args.size as usize, warmup, span, rounds: args.rounds };
+    let setup = Setup { bench, ground, size: args.size as usize, warmup, span, rounds: args.rounds };
     let wants = |neighbour| args.only.is_empty() || args.only.contains(&neighbour);
     let mut reports = Vec::new();
     if wants(Neighbour::Backlog) || wants(Neighbour::Query) {
-        let store = ColdStore::fill(&scene, args.messages)?;
+        let store = ColdStore::fill(&setup, args.messages)?;
         for neighbour in [Neighbour::Backlog, Neighbour::Query].into_iter().filter(|neighbour| wants(*neighbour)) {
-            reports.push(scene.compare(neighbour, |control| store.turn(&scene, neighbour, control))?);
+            reports.push(setup.compare(neighbour, |control| store.measure(&setup, neighbour, control))?);
         }
     }
     if wants(Neighbour::Expiry) {
-        reports.push(scene.compare(Neighbour::Expiry, |control| FullSegment::fill(&scene)?.turn(&scene, control))?);
+        reports.push(setup.compare(Neighbour::Expiry, |control| FullSegment::fill(&setup)?.measure(&setup, control))?);
     }
     if args.json {
         say!("{}", json!({ "rows": reports.iter().map(Report::to_json).collect::<Vec<_>>() }));
@@ -139,20 +139,24 @@ pub(crate) fn run(bench: &Bench, args: NeighbourArgs) -> Result<()> {
     Ok(())
 }
 
-impl Scene<'_> {
-    /// Runs the rounds of one neighbour. `turn` is given the second broker if the producer is to send there.
-    fn compare(&self, neighbour: Neighbour, turn: impl Fn(Option<&PrivateBroker>) -> Result<Turn>) -> Result<Report> {
+impl Setup<'_> {
+    /// Runs the rounds of one neighbour. `measure` is given the second broker if the producer is to send there.
+    fn compare(
+        &self,
+        neighbour: Neighbour,
+        measure: impl Fn(Option<&PrivateBroker>) -> Result<Measurement>,
+    ) -> Result<Report> {
         let second = PrivateBroker::start(&self.ground, &[])?;
         let mut rounds = Vec::new();
         for round in 1..=self.rounds {
             // Alternate whether the shared broker or the control goes first.
             let (shared, control) = if round % 2 == 1 {
-                (turn(None)?, turn(Some(&second))?)
+                (measure(None)?, measure(Some(&second))?)
             } else {
-                let control = turn(Some(&second))?;
-                (turn(None)?, control)
+                let control = measure(Some(&second))?;
+                (measure(None)?, control)
             };
-            let [p99, control_p99] = [&shared, &control].map(|turn| span(turn.sends.micros(0.99)));
+            let [p99, control_p99] = [&shared, &control].map(|measurement| span(measurement.sends.micros(0.99)));
             tell!("{}: round {round} of {}: p99 {p99}, control {control_p99}", neighbour.name(), self.rounds);
             rounds.push((shared, control));
         }
@@ -172,7 +176,11 @@ impl Scene<'_> {
     }
 
     /// Measures the producer for exactly as long as `neighbour` works, which has a thread of its own.
-    fn beside(&self, target: &Target, neighbour: impl FnOnce() -> Result<Done> + Send) -> Result<Turn> {
+    fn beside(
+        &self,
+        target: &Target,
+        neighbour: impl FnOnce() -> Result<NeighbourThroughput> + Send,
+    ) -> Result<Measurement> {
         let extent = Extent { warmup: Duration::ZERO, span: self.warmup.max(STEP), messages: None };
         let alone = self.bench.produce(target, self.sends(), extent)?;
         let mut client = Client::connect(&self.bench.clock, target, 1, in_flight(self.sends()))?;
@@ -190,6 +198,6 @@ impl Scene<'_> {
         // Sends that fail or never return have no latency, and would make the p99 look better.
         ensure!(client.outstanding() == 0, "the broker did not respond to {} sends", client.outstanding());
         load.measured.refuse_errors().context("the producer failed")?;
-        Ok(Turn { sends: load.measured, alone, neighbour })
+        Ok(Measurement { sends: load.measured, alone, neighbour })
     }
 }

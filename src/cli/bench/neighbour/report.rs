@@ -2,7 +2,7 @@
 
 use serde_json::{json, Value};
 
-use super::{Neighbour, Turn};
+use super::{Measurement, Neighbour};
 use crate::cli::bench::markdown::TableRow;
 use crate::cli::bench::measured::{grouped, median, span};
 use crate::cli::support::output::say;
@@ -50,19 +50,19 @@ pub(super) struct Report {
 }
 
 impl Report {
-    pub(super) fn of(neighbour: Neighbour, rounds: &[(Turn, Turn)]) -> Report {
-        let medians = |of: fn(&Turn) -> f64| {
+    pub(super) fn of(neighbour: Neighbour, rounds: &[(Measurement, Measurement)]) -> Report {
+        let medians = |of: fn(&Measurement) -> f64| {
             let (mut shared, mut control): (Vec<_>, Vec<_>) =
                 rounds.iter().map(|pair| (of(&pair.0), of(&pair.1))).unzip();
             [median(&mut shared), median(&mut control)]
         };
         Report {
             neighbour,
-            p99_micros: medians(|turn| turn.sends.micros(0.99)),
-            alone_p99_micros: medians(|turn| turn.alone.micros(0.99)),
-            max_micros: medians(|turn| turn.sends.latency.max() as f64 / 1e3),
-            rate: medians(|turn| turn.neighbour.rate),
-            read_megabytes: medians(|turn| turn.neighbour.read_bytes_per_second / 1e6),
+            p99_micros: medians(|measurement| measurement.sends.micros(0.99)),
+            alone_p99_micros: medians(|measurement| measurement.alone.micros(0.99)),
+            max_micros: medians(|measurement| measurement.sends.latency.max() as f64 / 1e3),
+            rate: medians(|measurement| measurement.neighbour.rate),
+            read_megabytes: medians(|measurement| measurement.neighbour.read_bytes_per_second / 1e6),
         }
     }
 

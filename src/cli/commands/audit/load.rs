@@ -65,7 +65,7 @@ impl Load {
         self.waiting.lock().expect("no holder panics").is_empty()
     }
 
-    fn took(&self, sent: &[Sent]) {
+    fn record_sent(&self, sent: &[Sent]) {
         // The messages of one send share its status.
         match sent.first().map(|sent| sent.durability) {
             None | Some(Durability::AsAsked) => {
@@ -105,12 +105,12 @@ pub async fn produce(client: Client, load: Arc<Load>) -> Result<(), Error> {
     let mut due = env.clock.monotonic();
     while !load.stop.load(Ordering::Relaxed) {
         let outcome = send(&env, &producer, &load).await;
-        let is_smooth = |sent: &Sent| sent.durability == Durability::AsAsked && sent.failed_attempts.is_empty();
-        if !outcome.as_ref().is_ok_and(|sent| sent.iter().all(is_smooth)) {
+        let is_clean_success = |sent: &Sent| sent.durability == Durability::AsAsked && sent.failed_attempts.is_empty();
+        if !outcome.as_ref().is_ok_and(|sent| sent.iter().all(is_clean_success)) {
             *load.troubled_at.lock().expect("no holder panics") = Some(env.clock.monotonic());
         }
         match outcome {
-            Ok(sent) => load.took(&sent),
+            Ok(sent) => load.record_sent(&sent),
             Err(error) => {
                 tracing::debug!(%error, "a send failed");
                 load.send_failed(error.to_string());

@@ -22,11 +22,11 @@ const QUIET: Duration = Duration::from_secs(10);
 
 /// A deposed master that is cut off from its peers reports no lag while its successor accepts sends. It redirects
 /// clients within this time.
-const DEPOSED_ANSWERS: Duration = Duration::from_secs(10);
+const DEPOSED_MASTER_WINDOW: Duration = Duration::from_secs(10);
 
 /// Whether a group that has shown no lag since `quiet_since` has consumed everything.
 fn is_settled(now: Duration, quiet_since: Duration, came_again: bool, troubled_at: Option<Duration>) -> bool {
-    let may_be_deposed = troubled_at.is_some_and(|at| now < at + DEPOSED_ANSWERS);
+    let may_be_deposed = troubled_at.is_some_and(|at| now < at + DEPOSED_MASTER_WINDOW);
     !may_be_deposed && (came_again || now >= quiet_since + QUIET)
 }
 
@@ -117,18 +117,18 @@ async fn read_queue(cluster: &Cluster, queue: &MessageQueue, recorder: &Recorder
     let mut reader = reader.start().await?;
     let mut read = 0;
     let mut next = min;
-    let mut last_came = cluster.env.clock.monotonic();
+    let mut last_message_at = cluster.env.clock.monotonic();
     while next < max {
         let messages: Vec<Arc<Received>> = reader.poll(POLL).await?;
         let now = cluster.env.clock.monotonic();
-        if messages.is_empty() && now.saturating_sub(last_came) > limit {
+        if messages.is_empty() && now.saturating_sub(last_message_at) > limit {
             return Err(unread().into());
         }
         for message in messages.iter().filter(|message| message.offset < max) {
             recorder.found(message);
             read += 1;
             next = message.offset + 1;
-            last_came = now;
+            last_message_at = now;
         }
     }
     reader.close().await;

@@ -40,7 +40,7 @@ fn rates(samples: &VecDeque<Sample>) -> Option<(f64, f64)> {
 }
 
 /// Counts the backlog on brokers where the group has no offset yet. They report it only if the request names the topic.
-async fn not_begun(cluster: &Cluster, args: &LagArgs, lag: &Lag) -> Result<i64> {
+async fn backlog_without_offsets(cluster: &Cluster, args: &LagArgs, lag: &Lag) -> Result<i64> {
     let mut waiting = 0;
     for topic in lag.queues.iter().map(|queue| queue.topic.as_str()).collect::<BTreeSet<_>>() {
         waiting += cluster.admin.lag(&args.group, Some(topic)).await?.total();
@@ -87,29 +87,31 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
         let mut total = sum(&lag, |it| it.lag);
         let rates = rates(&samples);
         if total == 0 && args.topic.is_none() {
-            total = not_begun(&cluster, args, &lag).await?;
+            total = backlog_without_offsets(&cluster, args, &lag).await?;
         }
         // A broker that has left the routes was not queried, so its lag is unknown.
         let registered = cluster.admin.clusters().await?.broker_addr_table;
         brokers_seen.extend(lag.queues.iter().map(|queue| queue.broker.clone()));
         let gone = brokers_seen.iter().find(|broker| !registered.contains_key(*broker));
-        let done_in = rates.filter(|(come, go)| total > 0 && go > come).map(|(come, go)| total as f64 / (go - come));
+        let done_in = rates
+            .filter(|(in_rate, out_rate)| total > 0 && out_rate > in_rate)
+            .map(|(in_rate, out_rate)| total as f64 / (out_rate - in_rate));
         let done_in_ms = done_in.map(|seconds| (seconds * 1000.0) as i64);
         let (in_per_second, out_per_second) = rates.unzip();
         let row = TotalLag { at: cluster.now(), lag: total, in_per_second, out_per_second, done_in_ms };
-        let is_heard = match &template {
+        let is_written = match &template {
             Some(template) => write_data(&template.fill(&row.into_cells(), &screen)),
             None if list.json.json => print_json(&row),
             None => {
                 let cells = row.into_cells();
-                let [at, lag, come, go] = [0, 1, 2, 3].map(|at| cells[at].human(screen.zone));
+                let [at, lag, in_rate, out_rate] = [0, 1, 2, 3].map(|at| cells[at].human(screen.zone));
                 let done_in = done_in_ms.map_or_else(|| "-".to_owned(), span);
-                write_data(format!("{at:<23}  {lag:>10}  {come:>9}  {go:>9}  {done_in}").as_bytes())
+                write_data(format!("{at:<23}  {lag:>10}  {in_rate:>9}  {out_rate:>9}  {done_in}").as_bytes())
             }
         };
         // A group that has consumed nothing yet is not done, although no broker reports a lag for it.
         let is_done = total == 0 && !lag.queues.is_empty() && gone.is_none();
-        if !is_heard || is_done && watched.exit_when_done {
+        if !is_written || is_done && watched.exit_when_done {
             tell_expired(sum(&lag, |it| it.expired));
             return Ok(());
         }

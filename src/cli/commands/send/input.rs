@@ -16,7 +16,7 @@ const LINE_MAX: u64 = BODY_MAX as u64 + 64 * 1024;
 const JSON_LINE_MAX: u64 = 6 * LINE_MAX;
 const UTF_8_BOM: &[u8] = b"\xEF\xBB\xBF";
 const UTF_16_BOMS: [&[u8]; 2] = [b"\xFF\xFE", b"\xFE\xFF"];
-const AS_IT_IS: &str = "`-f FILE` sends a file as one message, byte for byte";
+const FILE_HINT: &str = "`-f FILE` sends a file as one message, byte for byte";
 
 /// A non-empty line of the input.
 pub struct Line {
@@ -48,14 +48,14 @@ pub fn lines(input: impl AsyncBufRead + Unpin, is_json: bool) -> impl stream::St
 fn text_of(raw: &[u8], number: u64, line_max: u64) -> Result<&[u8], Failure> {
     if number == 1 && UTF_16_BOMS.iter().any(|bom| raw.starts_with(bom)) {
         let failure = Failure::usage("standard input is UTF-16");
-        return Err(failure.hint("convert it with `iconv -f UTF-16 -t UTF-8`").hint(AS_IT_IS));
+        return Err(failure.hint("convert it with `iconv -f UTF-16 -t UTF-8`").hint(FILE_HINT));
     }
     let ended = raw.strip_suffix(b"\n");
     let text = ended.unwrap_or(raw);
     let text = &text[..text.iter().rposition(|byte| *byte != b'\r').map_or(0, |last| last + 1)];
     if number == 1 && ended.is_none() && text.contains(&b'\r') {
         let failure = Failure::usage("the lines of standard input end with CR alone");
-        return Err(failure.hint(r"convert them with `tr '\r' '\n'`").hint(AS_IT_IS));
+        return Err(failure.hint(r"convert them with `tr '\r' '\n'`").hint(FILE_HINT));
     }
     if ended.is_none() && raw.len() as u64 == line_max {
         return Err(Failure::usage(format!("line {number} has more than {BODY_MAX} bytes, the maximum message size")));

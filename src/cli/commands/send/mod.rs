@@ -143,12 +143,12 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
     }
     // A line of only white space is a valid plain body, but is skipped with `--split` or JSON input.
     let is_json = args.input == Input::Json;
-    let counts = |line: &Line| ready(args.split.is_none() && !is_json || !line.text.trim_ascii().is_empty());
-    let lines = lines(BufReader::new(tokio::io::stdin()), is_json).try_filter(counts);
+    let is_message = |line: &Line| ready(args.split.is_none() && !is_json || !line.text.trim_ascii().is_empty());
+    let lines = lines(BufReader::new(tokio::io::stdin()), is_json).try_filter(is_message);
     let has_noted_delay = Cell::new(args.send.delay.is_some() || args.send.at.is_some());
     let prepare = |line: Line| {
         let number = line.number;
-        let content = if is_json { saved(&line, args) } else { split(line, args.split.as_deref()) }?;
+        let content = if is_json { parse_json_line(&line, args) } else { split(line, args.split.as_deref()) }?;
         if content.had_delay && !has_noted_delay.replace(true) {
             tell!("note: the delay among the properties of line {number} has no effect; use `--delay` or `--at`");
         }
@@ -170,7 +170,7 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
     Ok(())
 }
 
-fn saved(Line { number, text }: &Line, args: &SendArgs) -> Result<Content> {
+fn parse_json_line(Line { number, text }: &Line, args: &SendArgs) -> Result<Content> {
     let content = Content::parse(text).map_err(|reason| Failure::usage(format!("line {number}: {reason}")))?;
     if args.send.ordered && args.send.keys.is_empty() && content.keys.is_empty() && content.message_group().is_none() {
         return Err(Failure::usage(format!("line {number} has no key, which `--ordered` needs")).into());

@@ -220,7 +220,7 @@ fn print(report: &CheckReport, directory: &Path) {
         }
         damages => {
             say!("CORRUPT   {}{repairs}", count(damages, "finding", "findings"));
-            for line in WHAT_NOW.lines() {
+            for line in CORRUPTION_HINTS.lines() {
                 tell!("{line}");
             }
         }
@@ -232,7 +232,7 @@ fn print(report: &CheckReport, directory: &Path) {
     }
 }
 
-const WHAT_NOW: &str = "\
+const CORRUPTION_HINTS: &str = "\
 hint: back up the store directory first
 hint: in commitlog: start the broker; it keeps every readable message and logs what is lost
 hint: in consumequeue: move `queueTable` and `queueTable.bak` away and start the broker; it repairs every entry

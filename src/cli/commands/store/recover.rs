@@ -17,7 +17,7 @@ use crate::config::group_layout::{self, GROUPS_MAX};
 use crate::env::{real, Env, Millis};
 use crate::server::recovery::{FoundStore, Recovery};
 
-pub(super) const WHAT_NOW: &str =
+pub(super) const NEXT_STEP: &str =
     "the folder is ready: start this node with --peers, and the others on empty folders, in any order";
 
 /// Seed a new cluster from a stopped node's folder, after the other nodes are lost
@@ -79,7 +79,7 @@ async fn recover(env: &Env, args: RecoverArgs) -> Result<()> {
     let is_refused = !recovery.gaps.is_empty() && !force;
     let found = recovery.stores.clone();
     let rows = move || Vec::from_iter(found.iter().map(|store| row(store, &roots)));
-    let next_steps = if recovery.is_take_over() { after_take_over(&rows()) } else { vec![WHAT_NOW.to_owned()] };
+    let next_steps = if recovery.is_take_over() { after_take_over(&rows()) } else { vec![NEXT_STEP.to_owned()] };
     let copies = if alone { "with one copy" } else { "once a second node has copied it" };
     let what = format!(
         "begin a new cluster from {}, which takes sends {copies}, and refuses the former nodes",

@@ -141,10 +141,10 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
 /// Fails if the bucket has backups of replica groups beyond `--groups`. Without that flag it only warns, since they may
 /// be independent brokers.
 async fn check_other_groups(env: &Env, args: &RestoreArgs, settings: &BrokerSettings) -> Result<()> {
-    let wanted = args.groups.unwrap_or(1);
+    let requested = args.groups.unwrap_or(1);
     let only_warns = args.list || args.groups.is_none();
     let mut others = Vec::new();
-    for number in wanted + 1..=GROUPS_MAX {
+    for number in requested + 1..=GROUPS_MAX {
         let found = Group::find(env, settings.clone(), number).await;
         match found.context("cannot look for further replica groups; `--skip-other-groups` leaves that out") {
             Ok(group) if group.backups.all.is_empty() && group.backups.unusable.is_empty() => break,
@@ -160,7 +160,7 @@ async fn check_other_groups(env: &Env, args: &RestoreArgs, settings: &BrokerSett
         return Ok(());
     }
     let what = format!("the bucket also has backups of {}", others.join(", "));
-    let all = usize::from(wanted) + others.len();
+    let all = usize::from(requested) + others.len();
     let hint = format!("`--groups {all}` includes them, and `--skip-other-groups` leaves them out");
     if only_warns {
         tell!("warning: {what}; {hint}");
@@ -219,8 +219,8 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
     if chosen.iter().any(|backup| backup.origin.has_access_control) {
         tell!("the broker had access control, and a backup has no users: start the store with --secure, or as before");
     }
-    let is_of_members = chosen.iter().all(|backup| backup.origin.group.is_some());
-    if is_of_members {
+    let has_failover = chosen.iter().all(|backup| backup.origin.group.is_some());
+    if has_failover {
         tell!("note: of the settings, a backup has only those of the replica group; start with the former others");
     } else {
         tell!("note: a backup has no settings; start with the former ones, also those from `metaq cluster config set`");
@@ -231,8 +231,8 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
     }
     if !args.take_over {
         tell!("the store is ready; it only reads the bucket, since --take-over was not given");
-    } else if is_of_members {
-        tell!("{}", super::recover::WHAT_NOW);
+    } else if has_failover {
+        tell!("{}", super::recover::NEXT_STEP);
     } else {
         tell!("the store is ready; start it as the master, before any slave. For failover, first run `metaq store recover`");
     }

@@ -18,7 +18,7 @@ const NEW_QUEUES: Duration = Duration::from_secs(5);
 /// After this time without a message, the consumer checks whether it has reached the end of its queues.
 const IDLE: Duration = Duration::from_secs(2);
 /// How long the consumer waits for the rebalance to assign its queues. A message or a new queue restarts the wait.
-const SHARE_LIMIT: Duration = Duration::from_secs(60);
+const ASSIGNMENT_LIMIT: Duration = Duration::from_secs(60);
 
 /// Prints the messages after the ends of `ranges`, until `print` says to stop. New queues are read from their
 /// beginning.
@@ -38,15 +38,15 @@ pub async fn follow(
             sought => sought?,
         }
     }
-    let mut looked = cluster.env.clock.monotonic();
+    let mut queues_checked_at = cluster.env.clock.monotonic();
     loop {
-        if args.read.queue.is_none() && cluster.env.clock.monotonic() > looked + NEW_QUEUES {
+        if args.read.queue.is_none() && cluster.env.clock.monotonic() > queues_checked_at + NEW_QUEUES {
             let known = queues.len();
             queues.extend(cluster.admin.queues(&args.read.topic).await.unwrap_or_default());
             if queues.len() > known {
                 reader.assign(queues.iter().cloned().collect()).await?;
             }
-            looked = cluster.env.clock.monotonic();
+            queues_checked_at = cluster.env.clock.monotonic();
         }
         for message in reader.poll(POLL).await? {
             if print(&message)? != Printed::Fine {
@@ -82,7 +82,8 @@ pub async fn consume(
         }
         let has_share = consumer.has_share().await;
         let positions = consumer.positions();
-        if has_share && has_all(cluster, &args.read.topic, &positions).await? && consumer.positions() == positions {
+        if has_share && is_caught_up(cluster, &args.read.topic, &positions).await? && consumer.positions() == positions
+        {
             if positions.is_empty() {
                 tell!("note: nothing was read, because all queues are assigned to other members of the group");
             }
@@ -91,7 +92,7 @@ pub async fn consume(
         if positions.len() > queues {
             queues = positions.len();
             idle_since = cluster.env.clock.monotonic();
-        } else if !has_share && idle >= SHARE_LIMIT {
+        } else if !has_share && idle >= ASSIGNMENT_LIMIT {
             let failure = Failure::unreachable(format!(
                 "the rebalance did not assign this consumer its queues of `{}`",
                 args.read.topic
@@ -104,7 +105,7 @@ pub async fn consume(
 }
 
 /// Whether each position is at the end of its queue.
-async fn has_all(cluster: &Cluster, topic: &str, positions: &[(MessageQueue, i64)]) -> Result<bool> {
+async fn is_caught_up(cluster: &Cluster, topic: &str, positions: &[(MessageQueue, i64)]) -> Result<bool> {
     let ends = cluster.admin.topic_stats(topic).await?.offset_table;
     for (queue, position) in positions {
         let is_at_end = ends.get(queue).is_some_and(|ends| *position >= ends.max_offset);

@@ -68,23 +68,23 @@ impl Printer {
         match &self.template {
             Some(template) => self.pending.extend(template.fill(&Message::of(excerpt).into_cells(), &self.screen)),
             None if self.json => append_json(&mut self.pending, &Message::of(excerpt), usize::MAX),
-            None => self.pending.extend(self.for_eyes(&excerpt)),
+            None => self.pending.extend(self.human_line(&excerpt)),
         }
         self.left = self.left.saturating_sub(1);
         if another_follows && self.left > 0 && self.pending.len() < PENDING_BYTES_MAX {
             self.pending.push(b'\n');
             return Ok(Printed::Fine);
         }
-        let is_heard = write_data(&self.pending);
+        let is_written = write_data(&self.pending);
         self.pending.clear();
-        Ok(match (is_heard, self.left) {
+        Ok(match (is_written, self.left) {
             (false, _) => Printed::Unheard,
             (true, 0) => Printed::Enough,
             (true, _) => Printed::Fine,
         })
     }
 
-    fn for_eyes(&self, Excerpt { message, is_truncated }: &Excerpt) -> Vec<u8> {
+    fn human_line(&self, Excerpt { message, is_truncated }: &Excerpt) -> Vec<u8> {
         let time = time_text(message.stored_at, self.screen.zone);
         let place = format!("{}/{}@{}", message.queue.broker_name, message.queue.queue_id, message.offset);
         let mut line = format!("{time}  {}  ", escaped(place.as_bytes()));

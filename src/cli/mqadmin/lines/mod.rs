@@ -126,7 +126,7 @@ impl Lines {
     }
 
     /// Whether the output reports a change, which has to be made first.
-    pub(super) fn follow_a_change(&self) -> bool {
+    pub(super) fn reports_a_change(&self) -> bool {
         matches!(self, Lines::Read(_, Reading::TopicUpdated(_) | Reading::TopicDeleted(_) | Reading::GroupUpdated(_)))
     }
 

@@ -31,15 +31,15 @@ const PATH_BYTES_MAX: usize = 4096;
 pub(super) struct NodeFolder {
     path: PathBuf,
     /// The file in the data directory to save `path` in; `None` if it is saved already.
-    note: Option<PathBuf>,
+    path_file: Option<PathBuf>,
 }
 
 impl NodeFolder {
     /// Opens the `given` folder, or else the one that the data directory was last started with.
     pub(super) fn of(env: &Env, data: &Path, given: Option<&Path>) -> Result<Option<NodeFolder>> {
-        let note = data.join(REMEMBERED);
-        let read = env.disk.exists(&note).then(|| env.disk.read_to_end(&note, PATH_BYTES_MAX)).transpose();
-        let read = read.with_context(|| format!("cannot read {}", note.display()))?;
+        let path_file = data.join(REMEMBERED);
+        let read = env.disk.exists(&path_file).then(|| env.disk.read_to_end(&path_file, PATH_BYTES_MAX)).transpose();
+        let read = read.with_context(|| format!("cannot read {}", path_file.display()))?;
         let remembered = read.map(|bytes| PathBuf::from(String::from_utf8_lossy(&bytes).trim_end_matches('\n')));
         let Some(path) = given.map(std::path::absolute).transpose()?.or(remembered.clone()) else { return Ok(None) };
         if let Some((missing, _)) = NEEDED.iter().find(|(file, _)| !env.disk.exists(&path.join(file))) {
@@ -47,13 +47,13 @@ impl NodeFolder {
             let hint = "--secure-dir takes the folder that `metaq secure init` made for this host, such as DIR/a";
             return Err(failure.hint(hint).into());
         }
-        Ok(Some(NodeFolder { note: (remembered.as_ref() != Some(&path)).then_some(note), path }))
+        Ok(Some(NodeFolder { path_file: (remembered.as_ref() != Some(&path)).then_some(path_file), path }))
     }
 
     /// Saves the folder's path in the data directory, so that later starts need no `--secure-dir`.
     pub(super) async fn remember(&self, env: &Env) -> Result<()> {
-        if let Some(note) = &self.note {
-            private_file::save(&*env.disk, note, format!("{}\n", self.path.display()).as_bytes()).await?;
+        if let Some(path_file) = &self.path_file {
+            private_file::save(&*env.disk, path_file, format!("{}\n", self.path.display()).as_bytes()).await?;
         }
         Ok(())
     }

@@ -51,7 +51,7 @@ impl OfNameServer {
 
 /// Whether `key` is a NameServer setting that brokers lack. Of the keys that both have, the NameServer of `up` gets
 /// those of failover.
-fn is_only_nameservers(key: &str) -> bool {
+fn is_nameserver_only_key(key: &str) -> bool {
     let has = |listed: Vec<(String, String)>| listed.iter().any(|(known, _)| known == key);
     has(nameserver_keys()) && !has(keys::list(&BrokerSettings::default()))
 }
@@ -134,7 +134,7 @@ pub fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_peers: b
     }
     layers.extend(variables);
     layers.extend(sets);
-    layers.retain(|key| !is_only_nameservers(key));
+    layers.retain(|key| !is_nameserver_only_key(key));
     default_acl_file(&mut layers, None);
     conflicts::apply(layers, &mut settings)?;
     Ok(settings)
@@ -225,7 +225,7 @@ fn given(mut layers: Layers, peers: Option<&str>, sets: &[String]) -> Result<Lay
 /// environment and the flags. The caller adds the broker's security settings.
 pub fn nameserver_in(data: &Path, peers: Option<&str>, sets: &[String]) -> Result<OfNameServer> {
     let mut sets = given(environment::of_nameserver()?, peers, sets)?;
-    sets.retain(|key| ControllerConfig::has(key) || is_only_nameservers(key));
+    sets.retain(|key| ControllerConfig::has(key) || is_nameserver_only_key(key));
     let mut all = OfNameServer::default();
     let mut layers = Layers::default();
     layers

@@ -15,20 +15,20 @@ use self::log::talk_line;
 pub use self::log::{choose_log_format, start_logging, with_log_format};
 
 /// The first error in writing to standard output, other than a closed pipe. Global, as standard output is.
-static UNWRITTEN: OnceLock<io::Error> = OnceLock::new();
+static WRITE_ERROR: OnceLock<io::Error> = OnceLock::new();
 
 /// Whether a write to standard output succeeded. Records an error other than a closed pipe for [`all_written`].
 pub fn written(result: io::Result<()>) -> bool {
     let Err(error) = result else { return true };
     if error.kind() != io::ErrorKind::BrokenPipe {
-        let _ = UNWRITTEN.set(error);
+        let _ = WRITE_ERROR.set(error);
     }
     false
 }
 
 /// Fails if a write to standard output has failed, other than on a closed pipe.
 pub fn all_written() -> anyhow::Result<()> {
-    UNWRITTEN.get().map_or(Ok(()), |error| Err(anyhow::anyhow!("cannot write to standard output: {error}")))
+    WRITE_ERROR.get().map_or(Ok(()), |error| Err(anyhow::anyhow!("cannot write to standard output: {error}")))
 }
 
 /// Writes a line to standard output without escaping; `false` if the write failed, as on a closed pipe.
