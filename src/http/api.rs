@@ -35,7 +35,7 @@ const FAN_OUT_READS: [&str; 4] = ["/health", "/brokers", "/stats", "/replica-gro
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// Maximum body size of a login request, which needs no authentication.
 const LOGIN_BYTES_MAX: usize = 32 << 10;
-/// How long a body may take to arrive, and an operation may wait for its turn.
+/// How long a body may take to arrive, and how long an operation may wait for a permit to run.
 const WAIT_LIMIT: Duration = Duration::from_secs(10);
 
 pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incoming>) -> Result<Reply, Problem> {
@@ -68,11 +68,11 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
         |name: &str| operation.parameters().iter().any(|(own, arg)| own == name && Operation::takes_json(arg));
     let body = read(site, body, BODY_BYTES_MAX).await?;
     let mut permits = Vec::new();
-    // A plan takes over a hundred times the size of its definition.
+    // The plan for a definition file needs more than a hundred times the file's size in memory.
     if operation.path == "/definition" && body.len() > SMALL_BODY_BYTES {
         permits.push(acquire_permit(site, &site.large_definitions).await?);
     }
-    // Parameters take many times the body's size, so only the operations that run have theirs.
+    // Parsed parameters need many times the body's size in memory, so parse them only once the operation has a permit.
     let is_fan_out_read = !changes && body.is_empty() && FAN_OUT_READS.contains(&operation.path);
     permits.push(acquire_permit(site, if is_fan_out_read { &site.fan_out_reads } else { &site.operations }).await?);
     if body.len() > SMALL_BODY_BYTES {

@@ -13,7 +13,7 @@ use crate::admin::text::append_json;
 pub(super) const LIMITS: Limits =
     Limits { time: Some(Duration::from_secs(20)), result_bytes: 16 << 20, ..Limits::NONE };
 
-/// What a route can return.
+/// A result that an API route can return.
 pub(super) trait Data {
     /// The type whose JSON schema describes the result.
     type Described: JsonSchema;
@@ -32,7 +32,7 @@ impl<T: Serialize + JsonSchema> Data for T {
     }
 }
 
-/// Records that are serialized as they come. As structs they would take several times the memory.
+/// A JSON array whose records are serialized as they are pushed. As structs they would take several times the memory.
 pub(super) struct JsonArray<T>(Vec<u8>, PhantomData<T>);
 
 impl<T: Serialize> JsonArray<T> {

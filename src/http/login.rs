@@ -36,7 +36,8 @@ pub(crate) enum Protection {
     On {
         has_exceptions: bool,
     },
-    /// This process has no broker, so it queries one. It uses these options if they differ from its own TLS settings.
+    /// This process has no broker, so it asks one whether a login is required. The client options are set if they
+    /// differ from the process's own TLS settings.
     Unknown(Option<Box<ClientOptions>>),
 }
 

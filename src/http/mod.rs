@@ -60,12 +60,12 @@ pub(crate) struct HttpArgs {
     http_check_host: bool,
 }
 
-/// The server that the port belongs to.
+/// The settings that the HTTP port takes from the broker, NameServer or console that it belongs to.
 pub(crate) struct Host {
     pub security: SecurityConfig,
-    /// The folder of its self-signed certificate.
+    /// The folder of the server's self-signed certificate.
     pub folder: PathBuf,
-    /// The names for that certificate.
+    /// The host names for the self-signed certificate.
     pub names: Vec<String>,
     pub protection: Protection,
     /// The address of the metrics port that `metricsExporterType` enables, and the value of `metricsPlainText`.
@@ -116,7 +116,7 @@ struct Servers {
     groups: Vec<String>,
 }
 
-/// What all requests share.
+/// The state that all HTTP requests share.
 struct Site {
     env: Env,
     args: HttpArgs,
@@ -125,7 +125,7 @@ struct Site {
     client: ClientOptions,
     /// The environment with which the API reports a visitor's address to the brokers. It has the inner credentials only
     /// if there is no whitelist: one that lists a reverse proxy's address would give every visitor all rights.
-    forwarding_env: Env,
+    vouching_env: Env,
     logins: login::Logins,
     servers: OnceLock<Servers>,
     /// The file of `up --apply` is not applied yet.
@@ -144,7 +144,7 @@ struct Site {
 impl Site {
     /// How the API connects for a visitor, whose address then counts for rights and in the brokers' logs.
     fn client_for(&self, visitor: SocketAddr, credentials: Option<Credentials>) -> ClientOptions {
-        ClientOptions { credentials, on_behalf: Some(self.forwarding_env.on_behalf_of(visitor)), ..self.client.clone() }
+        ClientOptions { credentials, on_behalf: Some(self.vouching_env.on_behalf_of(visitor)), ..self.client.clone() }
     }
 }
 
@@ -179,14 +179,14 @@ impl Http {
         Ok(Http { running: Some((thread, site)), lines })
     }
 
-    /// While this is set, `/readyz` fails.
+    /// Marks the file of `up --apply` as being applied. `/readyz` fails meanwhile.
     pub(crate) fn set_applying(&self, is_applying: bool) {
         if let Some((_, site)) = &self.running {
             site.is_applying.store(is_applying, Ordering::Relaxed);
         }
     }
 
-    /// Serves these servers from now on.
+    /// Attaches the started NameServer and brokers, so that the API and the probes use them from now on.
     pub(crate) fn serve(&self, nameservers: String, own: Option<&NameServerHandle>, brokers: Vec<Watched>) {
         if let Some((_, site)) = &self.running {
             let names =
@@ -238,7 +238,7 @@ async fn open(
     let tls = security::own_client_tls(&env, &security, &folder);
     let site = Arc::new(Site {
         client: protection.client().unwrap_or(ClientOptions { tls, ..ClientOptions::new() }),
-        forwarding_env: if protection.is_strict() { member } else { env.clone() },
+        vouching_env: if protection.is_strict() { member } else { env.clone() },
         logins: login::Logins::new(protection),
         servers: OnceLock::new(),
         is_applying: AtomicBool::new(false),

@@ -44,8 +44,8 @@ pub(super) async fn readiness(site: &Arc<Site>, query: Option<&str>) -> Result<R
     run_serially(site, |site| verdict(failure(site))).await
 }
 
-/// Whether a request for `/masterz` is a load balancer's check, which says so with `?balancer`. The HAProxy files up to 0.6.0
-/// do not, but unlike any HTTP client they send no header.
+/// Whether a request for `/masterz` is a load balancer's health check, which is marked with `?balancer`. The HAProxy
+/// configurations shipped up to 0.6.0 lack that mark, but unlike any HTTP client they send no header.
 pub(super) fn is_balancer_check(query: Option<&str>, headers: &HeaderMap) -> bool {
     headers.is_empty() || query.is_some_and(|query| query.split('&').any(|word| word == "balancer"))
 }

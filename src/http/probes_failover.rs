@@ -1,5 +1,5 @@
-//! The readiness of a node with automatic failover. It is ready once it could take over from another, so that a rolling
-//! update may stop the next one.
+//! The readiness and the metrics of a controller. A node with automatic failover is ready once it could take over from
+//! another node, so that a rolling update may stop the next node.
 
 use crate::actors::controller::Status;
 use crate::frontend::metrics::Report;

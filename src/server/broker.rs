@@ -144,7 +144,7 @@ impl BrokerHandle {
         })
     }
 
-    /// The address it listens on.
+    /// The broker's listen address.
     pub fn address(&self) -> SocketAddr {
         self.runs.front.address()
     }
@@ -159,12 +159,12 @@ impl BrokerHandle {
         self.runs.front.old_clients_address()
     }
 
-    /// Where gRPC clients are served; `None` without such a port.
+    /// The listen address for gRPC clients; `None` if the broker has no gRPC port.
     pub fn grpc_address(&self) -> Option<SocketAddr> {
         self.runs.front.grpc_address()
     }
 
-    /// With failover: serves gRPC clients at the address that a retired member of this process has left.
+    /// Opens the gRPC port at `address`, which a retired broker of this process has released. Needs failover.
     #[cfg(feature = "tokio")]
     pub(crate) async fn take_grpc(&self, address: SocketAddr) -> Result<()> {
         self.tasks.run(&*self.runs.setup.env.clock, Box::pin(self.runs.take_grpc(address))).await?
@@ -175,7 +175,7 @@ impl BrokerHandle {
         let _ = self.runs.current_run().children.owner.registrar.registered().await;
     }
 
-    /// Where slaves are served; `None` if that port was taken.
+    /// The listen address for replication to slaves (the HA port); `None` if that port was taken.
     pub fn ha_address(&self) -> Option<SocketAddr> {
         self.runs.current_run().replication.master.as_ref().map(HaMasterHandle::address)
     }
@@ -255,7 +255,8 @@ impl BrokerHandle {
     }
 }
 
-/// The facades that [`BrokerHandle::shared`] has lent out: a linked list with one for each run in which it was called.
+/// Keeps alive the values that [`BrokerHandle::shared`] has returned by reference. This linked list has one entry for
+/// each [`Run`] in which that method was called.
 #[derive(Default)]
 struct Facades(OnceLock<Box<(u64, Arc<Shared>, Facades)>>);
 

@@ -42,7 +42,8 @@ impl Children {
         Children { backend: Arc::clone(backend), owner: Arc::clone(owner), supervisor }
     }
 
-    /// Starts the actors that apply the tables' effects. They write nothing to the log.
+    /// Starts the actors that register the metadata tables with the NameServers and save them to disk. These actors
+    /// write nothing to the commit log.
     pub(super) async fn start_metadata(&self, files: TableFiles) -> Result<(), StartError> {
         let Backend { node, log, tables, replication, maintenance, role, .. } = &*self.backend;
         let arguments = RegistrarArguments { node: node.clone(), tables: tables.clone(), role: role.clone() };
@@ -126,7 +127,8 @@ impl Children {
         self.backend.tier.spawn(TierActor, arguments, self.supervisor.clone()).await
     }
 
-    /// Stops the writers, saves the tables and completes the index. Returns the first error in saving.
+    /// Stops the actors that append to the log, saves the tables and completes the index. Returns the first error
+    /// in saving.
     pub(super) async fn stop(&self) -> Result<(), NotApplied> {
         let _ = self.backend.tier.stop().await;
         // State that these fail to save is rebuilt from the log at the next start.

@@ -29,7 +29,7 @@ pub(super) struct Front {
     member: Option<Member>,
 }
 
-/// The parts that outlive a run with failover, and serve the next one.
+/// The parts that a broker with failover keeps while it reopens its store, so that they serve the next run too.
 struct Member {
     service: Arc<MemberService>,
     threads: Arc<SessionThreads>,

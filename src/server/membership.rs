@@ -25,7 +25,8 @@ pub(super) fn is_member(stage: Option<Stage>) -> bool {
     stage == Some(Stage::Member)
 }
 
-/// Whether the store has run before, and the controllers may have to adopt its group.
+/// Whether a broker has run on this store before. The controllers may then have to adopt its replica group, that is,
+/// continue from its data instead of forming an empty group.
 pub(super) fn has_past(file: Option<&MemberFile>, stage: Option<Stage>) -> bool {
     let has_group = file.map(MemberFile::record).is_some_and(|it| it.group.is_some() || it.recovery.is_some());
     stage == Some(Stage::MovingIn) || is_member(stage) && has_group
@@ -44,8 +45,8 @@ pub(crate) async fn check_history(env: &Env, settings: &BrokerSettings) -> Resul
     Ok(())
 }
 
-/// Sets the role in `settings` in which the store opens, and returns its member file and stage. Writes nothing. The
-/// stage is `None` without failover.
+/// Decides the role in which the store opens, and puts it into `settings`. Returns the store's `member.json` and its
+/// stage in the switch to failover, which is `None` without failover. Writes no file.
 pub(super) async fn resolve_role_and_stage(
     env: &Env,
     settings: &mut BrokerSettings,
@@ -95,7 +96,8 @@ pub(super) async fn update_member_file(
     }
 }
 
-/// Whether a broker has served from the store. Apache's have no epochs, and a first start that crashed leaves an empty segment.
+/// Whether a broker has served from the store. No single file tells: Apache RocketMQ's stores have no epoch file, and a
+/// first start that crashed leaves an empty segment.
 pub(super) fn has_run(env: &Env, config: &BrokerConfig) -> bool {
     let root = Path::new(&config.store_path_root_dir);
     let files = [EpochFile::path(root), paths::config_dir(root).join("topics.json")];

@@ -22,12 +22,13 @@ use crate::env::{spawn, Canary, Env};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Announcements, by broker name, that keep the controllers from forming a new replica group while this node opens its
-/// store of that group.
+/// Tells the controllers, for each broker name, that this node is still opening its store. They then do not form a new
+/// replica group of that name.
 pub struct StoresOpening(BTreeMap<String, Announcement>);
 
 impl StoresOpening {
-    /// Call it once the node's brokers have started. Each announcement ends when the controllers hear its broker.
+    /// Keeps each announcement until the controllers' leader has responded to a heartbeat of its broker. Call this once
+    /// the node's brokers have started.
     pub(crate) fn hand_over_to(mut self, brokers: impl Iterator<Item = Arc<Node>>) {
         for node in brokers {
             let Some(announcement) = self.0.remove(&node.settings().config.broker_name) else { continue };

@@ -41,7 +41,7 @@ pub(super) struct ConfigFiles {
     pub replica_group: KnownGroup,
 }
 
-/// What kind of start this is.
+/// The kind of start, which decides how a log tail that the master lacks is truncated.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Start {
     /// Without failover, in the role that the settings give.

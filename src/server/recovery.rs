@@ -1,5 +1,5 @@
-//! `metaq store recover`: makes each store in a stopped node's folder the founder of a new replica group, and has the
-//! node's controller begin a new cluster. No log or table changes.
+//! `metaq store recover`: starts a new cluster from a stopped node's data directory. Each store becomes the first
+//! member of a new replica group, and the node's controller starts anew. Commit logs and metadata tables do not change.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,7 +17,7 @@ use crate::store::config_file::sync_names;
 use crate::store::paths;
 
 const STALE_LOG_MS: u64 = 86_400_000;
-/// Segments end at multiples of this.
+/// Commit log segments end at multiples of this number of bytes.
 const SEGMENT_UNIT: u64 = 1_024;
 
 /// One store of a node.
@@ -33,7 +33,8 @@ pub struct FoundStore {
     pub log_end: u64,
 }
 
-/// The plan to recover a stopped node's folder. It holds the locks, so no server can start there while it exists.
+/// The plan to recover a stopped node's data directory. The plan holds the stores' locks, so no server can start on
+/// the directory while the plan exists.
 pub struct Recovery {
     env: Env,
     data: PathBuf,
@@ -54,7 +55,7 @@ impl Recovery {
     /// folder of its log.
     ///
     /// # Errors
-    /// If a server runs there, or there is nothing to recover.
+    /// If a server runs on `data`, or there is nothing to recover.
     pub fn plan(env: &Env, data: &Path, stores: Vec<(PathBuf, PathBuf)>) -> Result<Recovery> {
         let mut former = controller::former_groups(&*env.disk, data, false);
         if former.iter().next().is_none() {
@@ -104,7 +105,8 @@ impl Recovery {
         Ok(recovery)
     }
 
-    /// Adds the store in `root` and `log`, which the node will have in `place`. Returns whether there is one to recover.
+    /// Adds to the plan the store with its tables in `root` and its commit log in `log`. `place` is the store's folder
+    /// after the recovery. Returns `false` if there is no store, or its replica group is retired.
     fn add_store(&mut self, former: &Groups, place: PathBuf, root: &Path, log: &Path) -> Result<bool> {
         let env = &self.env;
         super::opening::refuse_unfinished_restore(env, root)?;
@@ -130,7 +132,8 @@ impl Recovery {
         Ok(true)
     }
 
-    /// Whether the folder is a standby's.
+    /// Whether this recovery is a take-over: the data directory belongs to a standby (`metaq up --standby`), and its
+    /// copies become the stores of a normal node.
     pub fn is_take_over(&self) -> bool {
         self.take_over.is_some()
     }
@@ -190,7 +193,8 @@ pub(super) fn groups_set_aside(env: &Env, data: &Path) -> Groups {
     }
 }
 
-/// The stores that a take-over has left for `metaq broker`, each with its log.
+/// The stores that a standby's take-over has moved to `brokers/`, each with its commit log folder. `metaq broker` has
+/// to run these, because `metaq up` does not.
 fn other_brokers(env: &Env, data: &Path) -> impl Iterator<Item = (PathBuf, PathBuf)> {
     let folder = data.join(OTHER_BROKERS);
     let entries = env.disk.read_dir(&folder).unwrap_or_default();

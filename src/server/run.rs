@@ -43,7 +43,7 @@ use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::PhysicalOffset;
 use crate::store::{paths, Opened};
 
-/// The configuration that all runs of a broker share.
+/// The configuration that a broker keeps when it reopens its store, and so shares between all its [`Run`]s.
 pub(super) struct Setup {
     pub env: Env,
     pub hosts: OwnHosts,
@@ -118,8 +118,8 @@ impl Run {
         };
         let is_first_run = |failover: &&Failover| failover.standing().start == 0;
         let opened = match setup.failover.as_ref().filter(is_first_run) {
-            // Announce the opening, so that empty members do not found the group meanwhile. Recovery runs on another
-            // thread, since it would block the heartbeats.
+            // Tell the controllers that this store is opening, so that empty members do not form the replica group
+            // meanwhile. Recovery runs on another thread, since it would block the heartbeats.
             Some(failover) if membership::has_past(file.as_ref(), stage) => {
                 failover.announce_opening(advertised.to_string(), env.rng.next_u64() >> 11);
                 let own = env.clone();
@@ -249,8 +249,8 @@ impl Run {
         }
 
         let run = Run { backend, children, replication, agent: AgentHandle::default(), root };
-        // Settle the users now, so that a started master can serve its first request. The `NeighboursActor` retries a
-        // failure.
+        // Confirm or replace the provisional users now, so that a started master can serve its first request. The
+        // `NeighboursActor` retries a failure.
         let _ = neighbours::settle_users(&run.neighbours_parts()).await;
         Ok((run, file))
     }

@@ -53,12 +53,14 @@ impl Runs {
         if let Err(error) = run.stop(CLOSE_LIMIT, file).await {
             tracing::warn!("the store was not closed cleanly: {error:#}");
         }
-        // Saved settings that need a restart wait for that of the process. Only promised settings take effect now.
+        // Saved settings that need a restart wait until the process restarts. Only the settings that clients rely on
+        // (`config::promises`) take effect now.
         let node = &run.backend.node;
         let Settings { running, stored, .. } = (*node.settings()).clone();
         let mut settings = promises::put_in_effect(&running, &stored);
         if node.member().is_some() {
-            // Unless its group was released, the next run is a member again and takes no role from here.
+            // This role counts only if the replica group has left automatic failover. Otherwise the next run is a
+            // member again, and ignores it.
             settings.config.broker_role = BrokerRole::AsyncMaster;
             settings.config.broker_id = 0;
         }
@@ -89,7 +91,8 @@ impl Runs {
         let file = run.agent.stop().await;
         let is_retired = self.setup.failover.as_ref().and_then(Failover::start_refusal) == Some(StartRefusal::Retired);
         if is_retired && retirement::is_closed(&run.backend.node.settings()) {
-            // The retirement is finished. If this fails, a member that returns stays closed, and health says so.
+            // The retirement is finished, so clear the setting that refuses sends. If that fails, a member that returns
+            // still refuses them, and `metaq cluster health` reports it.
             let _ = run.backend.tables.flusher.update_settings(retirement::setting("")).await;
         }
         if let Some(failover) = &self.setup.failover {
@@ -129,7 +132,7 @@ async fn reopen_when_asked(runs: Weak<Runs>, failover: Failover) {
     }
 }
 
-/// Reaches the present run without keeping a stopped broker's files open.
+/// A weak reference to a broker's current run. It does not keep a stopped broker's files open.
 #[derive(Clone)]
 pub(crate) struct Watched(pub(super) Weak<Runs>);
 

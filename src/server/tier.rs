@@ -18,7 +18,7 @@ fn url_of(settings: &BrokerSettings) -> Result<BucketUrl> {
     BucketUrl::parse(&settings.extra.tiered_store_url).map_err(|why| anyhow!("tieredStoreUrl: {why}"))
 }
 
-/// The objects of this broker name; `None` without a bucket.
+/// Opens the objects that the bucket has under this broker's name; `None` if no bucket is configured.
 pub(super) fn open_objects(env: &Env, settings: &BrokerSettings) -> Result<Option<Objects>> {
     let config = &settings.config;
     let bucket: Arc<dyn Bucket> = match url_of(settings)? {

@@ -84,7 +84,7 @@ impl Source {
     /// Uses the files of `folder`, in the order of their names.
     ///
     /// # Errors
-    /// If it cannot be read.
+    /// If the folder cannot be read.
     pub fn folder(disk: &Arc<dyn Disk>, clock: &Arc<dyn Clock>, folder: PathBuf) -> Result<Source> {
         let entries = disk.read_dir(&folder).with_context(|| format!("cannot read {}", folder.display()))?;
         let files = entries.into_iter().map(|entry| folder.join(entry.name)).collect();
@@ -95,7 +95,7 @@ impl Source {
     /// them.
     ///
     /// # Errors
-    /// If they cannot be read.
+    /// If the files cannot be read.
     pub fn warm(&self, bytes: u64) -> Result<()> {
         for _ in 0..2 {
             self.read(bytes, |_| Ok(()))?;

@@ -34,7 +34,7 @@ pub struct Template {
     pub payload: u64,
 }
 
-/// What changes from one request to the next.
+/// The values that are patched into a [`Template`] for each request.
 #[derive(Clone, Copy, Default)]
 pub struct Numbers {
     /// The request's slot, which the response returns as [`Answer::slot`].

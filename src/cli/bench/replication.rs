@@ -153,7 +153,7 @@ impl Run<'_> {
         }
     }
 
-    /// A fresh slave copies the log up to `end`.
+    /// Starts a slave with an empty store, and measures how it replicates the master's log up to `end`.
     fn copied(&self, master: &PrivateBroker, end: u64) -> Result<Copied> {
         let clock = &self.bench.clock;
         let slave = PrivateSlave::start(self.ground, master)?;

@@ -1,4 +1,4 @@
-//! One file or folder for each command. It parses, calls an operation of `admin`, and prints.
+//! One module for each command. A module parses the arguments, calls an operation of `admin`, and prints the result.
 
 pub mod acl;
 pub mod audit;

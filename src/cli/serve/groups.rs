@@ -38,7 +38,7 @@ pub struct GroupsArgs {
     pub groups: u16,
 }
 
-/// The settings that each replica group after the first has of its own, as `key=value`. They override `--set`.
+/// The settings that must differ for each replica group after the first, as `key=value`. They override `--set`.
 pub fn own_settings(first: &BrokerSettings, data: &Path, group: u16) -> Vec<String> {
     let pairs = [
         ("brokerName", name(&first.config.broker_name, group)),

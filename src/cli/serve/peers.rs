@@ -1,4 +1,4 @@
-//! The `--peers` option of `metaq up` and `metaq nameserver`, and what a node of such a cluster cannot do.
+//! The `--peers` option of `metaq up` and `metaq nameserver`, and the checks of flags and settings that it needs.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -36,7 +36,7 @@ fn listed(text: &str) -> Result<String, &'static str> {
     values::addresses(text).next().map(|_| text.to_owned()).ok_or("it lists no address")
 }
 
-/// Refuses the flags of `up` that do not go with peers.
+/// Refuses the flags of `up` that conflict with `--peers`.
 pub fn check_flags(args: &Given<UpArgs>, secure: bool, controller: &ControllerConfig) -> Result<()> {
     let peers = controller.peers();
     let remote = peers.iter().find(|peer| !is_loopback(peer));

@@ -22,7 +22,8 @@ use crate::env::{Env, Retry};
 
 /// How long a starting node waits to learn which groups are retired.
 const START_LIMIT: Duration = Duration::from_secs(1);
-/// How long a node with stores beyond `--groups` waits to learn which groups are retired. It starts only if theirs are.
+/// How long a node with stores beyond `--groups` waits to learn which groups are retired. The node starts only if the
+/// groups of all those stores are retired.
 const LEFT_OUT_LIMIT: Duration = Duration::from_secs(8);
 
 /// The retired broker names that a node learns only after its start. The node has to stop their members itself, because
@@ -86,7 +87,7 @@ pub fn reused(env: &Env, data: &Path, first: &BrokerSettings, groups: u16) -> BT
     deleted.into_iter().map(|group| name(&first.config.broker_name, group)).collect()
 }
 
-/// Takes the retired groups out of `configs`, except the `reused` names. The first of the others gets the gRPC port.
+/// Removes the retired groups from `configs`, except the `reused` names. The first remaining group gets the gRPC port.
 pub async fn leave_out(
     env: &Env,
     data: &Path,

@@ -128,9 +128,9 @@ impl Layers {
         self.entries.retain(|entry| entry.key != key);
     }
 
-    /// Removes the keys that are not `wanted`.
-    pub(crate) fn retain(&mut self, wanted: impl Fn(&str) -> bool) {
-        self.entries.retain(|entry| wanted(&entry.key));
+    /// Keeps only the keys for which `keep` returns `true`.
+    pub(crate) fn retain(&mut self, keep: impl Fn(&str) -> bool) {
+        self.entries.retain(|entry| keep(&entry.key));
     }
 
     /// The last value of a key, which is the effective one.
@@ -166,8 +166,8 @@ impl Layers {
 
     /// Passes the last value of each key to `set`, and prints the warnings.
     ///
-    /// # Errors Lists every value that was refused. Missing features come first: they explain why other values are
-    /// invalid.
+    /// # Errors
+    /// Lists every value that was refused. Missing features come first: they explain why other values are invalid.
     pub(crate) fn apply(self, mut set: impl FnMut(&str, &str) -> Result<(), SetError>) -> Result<()> {
         let mut failed = Vec::new();
         for entry in keys::that_count(self.entries, |entry| (&entry.key, &entry.value)) {

@@ -1,5 +1,5 @@
-//! A standby's copy of one replica group: the broker that fills it, and its replacement when the master has deleted
-//! what it lacks.
+//! A standby's copy of one replica group. A local broker replicates the master's log into a store. If the master has
+//! deleted records that this store lacks, a second store is filled and then replaces it.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -107,12 +107,13 @@ impl Copy {
         Completeness { whole_at: freshness.whole_at(), offsets_at: lock(&self.shared.offsets).applied_at() }
     }
 
-    /// Whether the broker has heard from its master, which has then accepted its settings.
+    /// Whether the master has responded to this copy's broker, which means that it has accepted the broker's settings.
     pub(super) fn has_begun(&self) -> bool {
         lock(&self.shared.freshness).master_end().is_some()
     }
 
-    /// Brings `known` up to date. The report is about the store that a take-over would use.
+    /// Records the copy's progress in `known`, and returns the report for the next heartbeat. Both describe the store
+    /// that a take-over would use, not an unfinished replacement.
     pub(super) fn report(&self, site: &Site, known: &mut KnownGroup) -> CopyReport {
         let own = self.completeness();
         if !self.is_replacement {

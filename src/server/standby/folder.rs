@@ -32,7 +32,7 @@ impl Folder {
         Folder { disk: Arc::clone(disk), root: data.join("standby") }
     }
 
-    /// Where a take-over leaves what the node does not use.
+    /// The standby's folder as a take-over has renamed it. It keeps the files that the node does not use.
     pub(crate) fn after_take_over(disk: &Arc<dyn Disk>, data: &Path) -> Folder {
         Folder { disk: Arc::clone(disk), root: data.join("standby.former") }
     }
@@ -132,7 +132,7 @@ impl Folder {
     }
 }
 
-/// Moves all that `from` holds, if it exists, into `to`.
+/// Moves every entry of the folder `from` into the folder `to`. Does nothing if `from` does not exist.
 pub(super) async fn move_entries(disk: &dyn Disk, from: &Path, to: &Path) -> io::Result<()> {
     if disk.exists(from) {
         for entry in disk.read_dir(from)? {

@@ -51,7 +51,8 @@ pub(super) async fn keep_copying(links: Arc<Links>, file: PathBuf) {
     }
 }
 
-/// The checksum of each namespace, except for those about the first site's servers and commands.
+/// The checksum of each KV namespace. metaq's own namespaces are left out, because they describe the servers and
+/// commands of the primary site.
 async fn digests_at(nameserver: &Remote) -> Result<KvTable> {
     let mut digests = ask(nameserver, list("").with(KV_DIGESTS, "true")).await?;
     digests.table.retain(|namespace, _| !namespace.starts_with(OWN_KV_PREFIX));

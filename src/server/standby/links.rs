@@ -17,10 +17,10 @@ const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
 /// The timeout for connecting, and for a response. A distant link may lose a packet several times.
 pub(super) const LIMIT: Duration = Duration::from_secs(8);
 const CONTROLLERS_MAX: usize = 32;
-/// The leader counts as out of reach after this long, in ms.
+/// The controllers' leader counts as unreachable after this long without a response, in ms.
 const LEADER_SILENCE_MS: u64 = 10_000;
-/// How long another standby with the same name is tolerated, in ms. The controllers forget a former process of this one
-/// well within that time.
+/// How long another standby with the same name is tolerated, in ms. The controllers forget this standby's previous
+/// process well within that time.
 const NAME_CONFLICT_MS: u64 = 10_000;
 
 pub(super) struct Links {
@@ -65,7 +65,7 @@ impl Links {
         lock(&self.state)
     }
 
-    /// Begins the heartbeats to those of these controllers that are new.
+    /// Starts heartbeats to each controller in `addresses` that gets none yet.
     pub(super) fn add(self: &Arc<Self>, addresses: Vec<String>) {
         let mut state = self.state();
         for address in addresses {

@@ -1,4 +1,5 @@
-//! `metaq up --standby`: runs a learner of every replica group of a cluster. docs/internals/standby.md is the guide.
+//! `metaq up --standby`: runs a learner, a replica that is never elected, for every replica group of a cluster.
+//! docs/internals/standby.md is the guide.
 
 mod copy;
 mod folder;
@@ -30,7 +31,8 @@ use crate::store::Trouble;
 
 /// How often [`Standby::step`] is to be called.
 const STEP_EVERY: Duration = Duration::from_millis(100);
-/// How often the copies' completeness is saved, in ms. Their logs and offsets reach the disk within that time.
+/// How often the standby saves how far each copy has caught up, in ms. The copies' logs and offsets reach the disk
+/// within that time.
 const SAVE_EVERY_MS: u64 = 10_000;
 
 /// Gives the settings of the broker with this name and store folder.
@@ -167,7 +169,7 @@ impl Standby {
         Ok(())
     }
 
-    /// Starts, stops or informs the broker of this replica group.
+    /// Starts or stops the broker that copies the replica group `name`, or passes it the group's new state.
     async fn reconcile_copy(&mut self, name: &str) -> Result<(), StandbyFailure> {
         let Some(known) = self.known.groups.get_mut(name) else { return Ok(()) };
         if let Some(failure) = self.copies.get(name).and_then(Copy::failure) {

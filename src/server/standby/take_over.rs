@@ -31,7 +31,7 @@ pub(crate) struct StandbyStore {
     /// Where the store's tables and its log are now. An interrupted take-over may have moved only one of them.
     pub root: PathBuf,
     pub log: PathBuf,
-    /// Whether it has ever caught up.
+    /// Whether the standby's copy has ever caught up with the master.
     pub is_whole: bool,
 }
 
@@ -81,7 +81,7 @@ impl TakeOver {
         }
     }
 
-    /// Moves each store to its place. It can be repeated.
+    /// Moves each store to the folder in which the node will have it. This is safe to repeat after an interruption.
     pub(crate) async fn move_stores(&self) -> Result<()> {
         let disk = &*self.env.disk;
         for name in self.known.groups.keys() {

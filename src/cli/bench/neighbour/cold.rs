@@ -20,7 +20,7 @@ use crate::env::real::process::files;
 const TOPICS: [&str; 4] = ["metaq_backlog_0", "metaq_backlog_1", "metaq_backlog_2", "metaq_backlog_3"];
 /// The number of messages per pull, and of queries in flight, so that both request the same number of records at once.
 const AT_ONCE: u32 = 32;
-/// The share of the backlog that may be cached when a turn begins; a start reads a little of the log.
+/// The share of the backlog that may be cached when a measurement begins. A starting broker reads a little of the log.
 const CACHED_PERCENT_MAX: u64 = 25;
 
 /// A store with a backlog. Its broker is stopped between measurements, so that the store can be evicted from the page

@@ -1,7 +1,8 @@
 //! `metaq bench neighbour`: what another client's disk work costs a producer.
 //!
-//! The neighbour always works on the same broker. The producer sends to that broker, and for the control to a second one,
-//! so both turns share the disk and the processors alike and differ only in sharing a process.
+//! The other client, the noisy neighbour, always works on the same broker. In each round the producer is measured on
+//! that broker, and as a control on a second broker. Both measurements share the disk and the processors with the
+//! neighbour, and differ only in whether they share its broker process.
 
 mod cold;
 mod expiry;

@@ -47,15 +47,12 @@ const QUEUES: usize = 16;
 
 /// A message to be stored.
 pub struct Message<'a> {
-    /// Its topic.
     pub topic: &'a [u8],
     /// The queue's number within the topic.
     pub queue: i64,
     /// The born timestamp, set by the producer.
     pub born: i64,
-    /// Its body.
     pub body: &'a [u8],
-    /// Its properties.
     pub properties: &'a [u8],
     /// The store timestamp.
     pub stored: Millis,

@@ -20,8 +20,8 @@ const POLL: Duration = Duration::from_millis(500);
 /// to a member in another process, where this one cannot see it.
 const QUIET: Duration = Duration::from_secs(10);
 
-/// A deposed master that is cut off from its peers reports no lag while its successor accepts sends. It redirects
-/// clients within this time.
+/// A deposed master that is cut off from its peers reports no lag while its successor accepts sends. The deposed master
+/// redirects clients within this time.
 const DEPOSED_MASTER_WINDOW: Duration = Duration::from_secs(10);
 
 /// Whether a group that has shown no lag since `quiet_since` has consumed everything.

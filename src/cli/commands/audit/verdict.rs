@@ -67,7 +67,8 @@ pub fn verdict(env: &Env, paths: &[PathBuf], terms: TermsArgs, json: JsonArg) ->
 
 /// Reads the histories of these files and folders.
 ///
-/// # Errors If a file cannot be read, or is not a history.
+/// # Errors
+/// If a file cannot be read, or is not a history.
 pub fn read_all(env: &Env, paths: &[PathBuf]) -> Result<Vec<Recorded>> {
     let read = |path: &PathBuf| read(env, path).with_context(|| format!("history {} cannot be read", path.display()));
     all_files(env, paths)?.iter().map(read).collect()

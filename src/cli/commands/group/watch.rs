@@ -39,7 +39,8 @@ fn rates(samples: &VecDeque<Sample>) -> Option<(f64, f64)> {
     (seconds > 0.0).then(|| (rate(first.end, last.end), rate(first.committed, last.committed)))
 }
 
-/// Counts the backlog on brokers where the group has no offset yet. They report it only if the request names the topic.
+/// Counts the backlog on brokers where the group has no offset yet. Brokers report that backlog only if the request
+/// names the topic.
 async fn backlog_without_offsets(cluster: &Cluster, args: &LagArgs, lag: &Lag) -> Result<i64> {
     let mut waiting = 0;
     for topic in lag.queues.iter().map(|queue| queue.topic.as_str()).collect::<BTreeSet<_>>() {

@@ -38,7 +38,7 @@ pub struct SecureArgs {
     secure_dir: Option<PathBuf>,
 }
 
-/// Where a secure data directory has its secrets.
+/// The locations of the certificates and secrets of a node that runs with `--secure` or `--secure-dir`.
 pub struct Secrets {
     /// The folder of `--secure-dir`. Without one, the node creates its own secrets.
     folder: Option<NodeFolder>,

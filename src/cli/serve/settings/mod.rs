@@ -49,8 +49,8 @@ impl OfNameServer {
     }
 }
 
-/// Whether `key` is a NameServer setting that brokers lack. Of the keys that both have, the NameServer of `up` gets
-/// those of failover.
+/// Whether `key` is a NameServer setting that brokers lack. Among the keys that both servers have, `metaq up` passes
+/// only the controller's keys to its NameServer.
 fn is_nameserver_only_key(key: &str) -> bool {
     let has = |listed: Vec<(String, String)>| listed.iter().any(|(known, _)| known == key);
     has(nameserver_keys()) && !has(keys::list(&BrokerSettings::default()))

@@ -4,7 +4,7 @@
 //! failure to write data, such as a full disk, fails the command when it ends.
 //!
 //! `say!`, `tell!` and the log each print one line with control characters escaped, so no caller has to escape text from
-//! clients. The words of a command in a hint go through `words!`.
+//! clients. The arguments of a command line in a hint go through `words!`, which quotes them for the shell.
 
 mod log;
 
