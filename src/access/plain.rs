@@ -123,9 +123,10 @@ impl Account {
                 let is_all_denied = allowed == Actions::NONE;
                 // Use an exact name: `*` is not a wildcard in `plain_acl.yml`.
                 if let Some(why) = Resource::Exact(kind, name.to_owned()).idle_reason() {
-                    let restricts = match names::is_retry_topic(name) {
-                        true => is_all_denied,
-                        false => default.without(allowed) != Actions::NONE || is_special && is_all_denied,
+                    let restricts = if names::is_retry_topic(name) {
+                        is_all_denied
+                    } else {
+                        default.without(allowed) != Actions::NONE || is_special && is_all_denied
                     };
                     if restricts {
                         return Err(format!("`{}` would have no effect: {why}", shown(line)));

@@ -167,7 +167,10 @@ impl fmt::Display for Entry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let EntryInfo { actions, decision, resource, source_ips } = self.info();
         write!(f, "{decision} {} on {resource}", actions.join(","))?;
-        source_ips.map_or(Ok(()), |from| write!(f, " from {}", from.join(",")))
+        if let Some(from) = source_ips {
+            write!(f, " from {}", from.join(","))?;
+        }
+        Ok(())
     }
 }
 
@@ -180,7 +183,8 @@ pub(crate) struct Policy {
 impl Policy {
     pub(crate) fn of(entries: Vec<Entry>) -> Result<Policy, String> {
         let mut policy = Policy::default();
-        policy.put(entries).map(|()| policy)
+        policy.put(entries)?;
+        Ok(policy)
     }
 
     pub(crate) fn entries(&self) -> &[Entry] {
@@ -220,7 +224,7 @@ impl Policy {
     /// consume always gets the route and the configuration of that topic or group.
     pub(crate) fn decide(&self, right: &Right<'_>, ip: Option<IpAddr>) -> Option<&Entry> {
         let name = right.name.as_deref();
-        let group = name.filter(|_| right.kind == Kind::Topic).and_then(names::group_of_dlq_topic);
+        let group = if right.kind == Kind::Topic { name.and_then(names::group_of_dlq_topic) } else { None };
         let decision = |action: Actions| {
             let own = self.most_specific(right.kind, name, action, ip);
             if group.is_none() {

@@ -457,9 +457,10 @@ fn missed_change<'a>(change: MissedChange) -> Needs<'a> {
         }
     };
     // Never return an empty list: a NameServer also calls this without the body, and would then serve any client.
-    match change.edits.is_empty() {
-        true => smallvec![Need::cluster(Actions::UPDATE)],
-        false => change.edits.into_iter().map(need).collect(),
+    if change.edits.is_empty() {
+        smallvec![Need::cluster(Actions::UPDATE)]
+    } else {
+        change.edits.into_iter().map(need).collect()
     }
 }
 

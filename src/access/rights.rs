@@ -36,7 +36,10 @@ impl Actions {
             None => Err(format!("`{}` is not an action; {}", shown(name), expected())),
         };
         let all = names.iter().try_fold(Actions::NONE, |all, name| one(name.as_ref().trim()).map(|one| all | one))?;
-        Some(all).filter(|all| *all != Actions::NONE).ok_or_else(|| format!("an action is missing; {}", expected()))
+        if all == Actions::NONE {
+            return Err(format!("an action is missing; {}", expected()));
+        }
+        Ok(all)
     }
 
     pub(crate) fn names(self) -> Vec<String> {
@@ -153,7 +156,8 @@ impl<'a> Need<'a> {
         };
         let topic = record.topic();
         let text = record.properties();
-        let real = properties::find(&text, properties::REAL_TOPIC).filter(|_| system::is_internal_topic(&topic));
+        let real =
+            if system::is_internal_topic(&topic) { properties::find(&text, properties::REAL_TOPIC) } else { None };
         Need::topic(real.unwrap_or(&topic).to_owned(), actions)
     }
 

@@ -268,7 +268,10 @@ impl Rules {
             crate::sometimes!("a member that may be stale withheld an ordinary user");
             return Err(Denied::Withheld(name.to_owned()));
         }
-        user.enabled.then(|| Who::User(Arc::clone(user), proof)).ok_or_else(|| Denied::Disabled(name.to_owned()))
+        if !user.enabled {
+            return Err(Denied::Disabled(name.to_owned()));
+        }
+        Ok(Who::User(Arc::clone(user), proof))
     }
 
     /// Authenticates again, under these rules, a caller that earlier rules accepted. Fails if its credentials were

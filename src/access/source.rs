@@ -31,10 +31,11 @@ impl Source {
         let Some(named) = head.ext.str(CALLER_ADDRESS) else { return Ok(peer.into()) };
         let named: SocketAddr =
             named.parse().map_err(|_| Unfit::Malformed(format!("the field `{CALLER_ADDRESS}` is not IP:PORT")))?;
-        Ok(match members.iter().any(|member| is_vouched(head, named, &member.secret)) {
-            true => named.into(),
-            false => Source { peer, claimed: Some(named) },
-        })
+        if members.iter().any(|member| is_vouched(head, named, &member.secret)) {
+            Ok(named.into())
+        } else {
+            Ok(Source { peer, claimed: Some(named) })
+        }
     }
 
     /// Whether `holds` is true for the peer address and for any claimed address.

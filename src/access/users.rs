@@ -105,7 +105,8 @@ impl User {
 
     fn of(info: &UserInfo) -> Result<User, String> {
         let mut user = User::new(info.username.as_deref().unwrap_or_default(), info.password.as_deref())?;
-        user.take_settings(info).map(|()| user)
+        user.take_settings(info)?;
+        Ok(user)
     }
 
     fn take_settings(&mut self, info: &UserInfo) -> Result<(), String> {
@@ -191,7 +192,11 @@ impl Table {
         let is_repeat = (by_super || !known.is_super)
             && (&known.secret, known.is_super, known.enabled) == (&user.secret, user.is_super, user.enabled)
             && (user.limits.is_empty() || user.limits == known.limits);
-        is_repeat.then_some(()).ok_or(ChangeError::Exists(user.name))
+        if is_repeat {
+            Ok(())
+        } else {
+            Err(ChangeError::Exists(user.name))
+        }
     }
 
     /// Updates the fields that are set in `info`. A new secret replaces all earlier ones at once.
@@ -283,7 +288,9 @@ impl Table {
     /// Builds the table of an Apache broker from its responses to AUTH_LIST_USER (3005) and AUTH_LIST_ACL (3010).
     pub(crate) fn of_lists(users: &[UserInfo], acls: Vec<AclInfo>) -> Result<Table, ChangeError> {
         let mut table = Table::default();
-        users.iter().try_for_each(|user| table.create_user(user, true))?;
+        for user in users {
+            table.create_user(user, true)?;
+        }
         for mut acl in acls {
             // Drop the entries for namespaces. Apache's broker stores them, but no request needs one.
             for policy in &mut acl.policies {

@@ -60,7 +60,9 @@ impl ControllerConfig {
     /// Validates the values. The error is the reason.
     pub(crate) fn check(&self) -> Result<(), String> {
         let peers = self.peers();
-        peers.iter().try_for_each(|peer| check_peer(peer))?;
+        for peer in &peers {
+            check_peer(peer)?;
+        }
         if let Some(twice) = peers.windows(2).find(|pair| pair[0] == pair[1]) {
             return Err(format!("{} is listed twice", twice[0]));
         }

@@ -33,8 +33,10 @@ impl Encoding {
         let text = if let Charset::Utf16 { big_endian } = charset {
             let unit = |pair: &[u8]| u16::from_be_bytes(ordered([pair[0], pair[1]], big_endian));
             let units: Vec<u16> = bytes.chunks_exact(2).map(unit).collect();
-            let text = String::from_utf16(&units).ok().filter(|_| bytes.len().is_multiple_of(2));
-            text.ok_or("it begins as UTF-16 but is not valid UTF-16; save it as UTF-8")?
+            match String::from_utf16(&units) {
+                Ok(text) if bytes.len().is_multiple_of(2) => text,
+                _ => return Err("it begins as UTF-16 but is not valid UTF-16; save it as UTF-8".to_owned()),
+            }
         } else if let Ok(text) = std::str::from_utf8(bytes) {
             text.to_owned()
         } else {

@@ -116,7 +116,9 @@ pub(crate) fn that_count<T>(entries: Vec<T>, pair: impl Fn(&T) -> (&String, &Str
 /// If one enables a feature that metaq lacks. This is checked first, because it explains why other values are invalid.
 pub(super) fn pairs(server: Server, text: &str) -> Result<Vec<(String, String)>, SetError> {
     let pairs = that_count(properties::parse(text), |(key, value)| (key, value));
-    pairs.iter().try_for_each(|(key, value)| offered(server, key, value))?;
+    for (key, value) in &pairs {
+        offered(server, key, value)?;
+    }
     Ok(pairs)
 }
 
@@ -125,7 +127,11 @@ pub(super) fn requested_pairs(server: Server, text: &str) -> Result<Vec<(String,
     if text.len() > properties::BYTES_MAX {
         return Err(SetError::TooLarge);
     }
-    Some(pairs(server, text)?).filter(|pairs| pairs.len() <= REQUEST_KEYS_MAX).ok_or(SetError::TooLarge)
+    let pairs = pairs(server, text)?;
+    if pairs.len() > REQUEST_KEYS_MAX {
+        return Err(SetError::TooLarge);
+    }
+    Ok(pairs)
 }
 
 /// `settings` with one checked value replaced; `None` for a key of Apache's that has no effect with this value.
@@ -137,17 +143,19 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
 ) -> Result<Option<S>, SetError> {
     let (key, value) = security::canonical(key, value);
     offered(server, key, value)?;
-    if let Some(default) = security::default_of(key).filter(|_| !fields(settings).contains_key(key)) {
-        // Apache's defaults for these two keys differ from metaq's. They matter only to servers that use TLS.
-        let is_idle = default.eq_ignore_ascii_case(value.trim())
-            || ["tls.client.authServer", "tls.test.mode.enable"].contains(&key);
-        let reason = match server {
-            Server::Broker => "BrokerConfig does not have this key; use BrokerSettings",
-            Server::NameServer => {
-                "these settings do not have this key; a NameServer takes only those of SecurityConfig"
-            }
-        };
-        return if is_idle { Ok(None) } else { Err(SetError::bad_value(key, value, reason.to_owned())) };
+    if let Some(default) = security::default_of(key) {
+        if !fields(settings).contains_key(key) {
+            // Apache's defaults for these two keys differ from metaq's. They matter only to servers that use TLS.
+            let is_idle = default.eq_ignore_ascii_case(value.trim())
+                || ["tls.client.authServer", "tls.test.mode.enable"].contains(&key);
+            let reason = match server {
+                Server::Broker => "BrokerConfig does not have this key; use BrokerSettings",
+                Server::NameServer => {
+                    "these settings do not have this key; a NameServer takes only those of SecurityConfig"
+                }
+            };
+            return if is_idle { Ok(None) } else { Err(SetError::bad_value(key, value, reason.to_owned())) };
+        }
     }
     // `BrokerConfig` lacks these Apache keys. It ignores them, unless they enable the metrics port.
     let extra = ["metricsExporterType", "metricsPromExporterHost", "metricsPromExporterPort", "priorityOrderAsc"];

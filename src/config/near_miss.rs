@@ -11,8 +11,10 @@ const PROTECTING: [&str; 2] = ["bindAddress", "configBlackList"];
 
 /// At start-up, turns an unknown key that resembles a security setting into a fatal error. Other errors are unchanged.
 pub(crate) fn at_start(key: &str, error: SetError) -> SetError {
-    let is_unknown = matches!(error, SetError::UnknownKey { .. });
-    match is_unknown.then(|| meant(key)).flatten().filter(|meant| protects(meant)) {
+    if !matches!(error, SetError::UnknownKey { .. }) {
+        return error;
+    }
+    match meant(key).filter(|meant| protects(meant)) {
         Some(nearest) => SetError::NearMiss { key: keys::shown(key), nearest },
         None => error,
     }

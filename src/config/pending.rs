@@ -40,7 +40,9 @@ impl Pending {
     /// The running values of the pending keys, one `key=value` per line; `None` if there are none.
     pub(crate) fn in_effect(&self) -> Option<String> {
         let mut text = String::new();
-        self.0.iter().for_each(|entry| properties::write(&mut text, &entry.key, &entry.in_effect));
+        for entry in &self.0 {
+            properties::write(&mut text, &entry.key, &entry.in_effect);
+        }
         (!text.is_empty()).then_some(text)
     }
 }

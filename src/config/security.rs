@@ -181,7 +181,7 @@ impl SecurityConfig {
         {
             "set innerClientAuthenticationCredentials or innerCredentialsFile, not both"
         } else {
-            return keys::list(self).iter().try_for_each(|(key, value)| checked(key, value));
+            return check_values(self);
         };
         Err(reason.to_owned())
     }
@@ -232,7 +232,7 @@ impl AccessConfig {
         } else if (self.acl_enable || self.migrate_auth_from_v1_enabled) && self.acl_file.is_empty() {
             "set aclFile to the path of plain_acl.yml"
         } else {
-            return keys::list(self).iter().try_for_each(|(key, value)| checked(key, value));
+            return check_values(self);
         };
         Err(reason.to_owned())
     }
@@ -297,9 +297,12 @@ pub(super) fn check_value(key: &str, value: &str) -> Result<(), String> {
     }
 }
 
-/// Validates one value of a struct that a program has built field by field. The error names the key.
-fn checked(key: &str, value: &str) -> Result<(), String> {
-    values::check(key, value).map_err(|reason| format!("{key}: {reason}"))
+/// Validates each value of a struct that a program has built field by field. The error names the key.
+fn check_values(settings: &impl Serialize) -> Result<(), String> {
+    for (key, value) in keys::list(settings) {
+        values::check(&key, &value).map_err(|reason| format!("{key}: {reason}"))?;
+    }
+    Ok(())
 }
 
 /// Parses the request codes of a whitelist.

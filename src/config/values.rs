@@ -34,7 +34,9 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
         return Err("it contains a control character or a malformed escape; write a backslash as `\\\\`".to_owned());
     }
     let number = value.parse::<u64>().ok();
-    number.map_or(Ok(()), |number| rows::of(key).check_range(number))?;
+    if let Some(number) = number {
+        rows::of(key).check_range(number)?;
+    }
     let reason = match key {
         "storePathRootDir" | "kvConfigPath" | "configStorePath" if value.is_empty() => "a path is expected",
         "namesrvAddr" if !addresses(value).all(is_host_and_port) => "HOST:PORT is expected, several separated by `;`",
@@ -132,7 +134,7 @@ pub(super) fn is_host_and_port(address: &str) -> bool {
 
 /// Host and port of an address that clients are to connect to. The error is the reason.
 pub(crate) fn reachable_address(address: &str) -> Result<(&str, u16), &'static str> {
-    let parts = address.rsplit_once(':').filter(|_| is_host_and_port(address));
+    let parts = if is_host_and_port(address) { address.rsplit_once(':') } else { None };
     let (host, port) =
         parts.and_then(|(host, port)| Some((host, port.parse().ok()?))).ok_or("HOST:PORT is expected")?;
     if ip(host).is_some_and(|ip| ip.is_unspecified()) {

@@ -310,9 +310,15 @@ fn walk(text: &str) -> impl Iterator<Item = Step> + '_ {
         let depth_of_parent = (!ends).then_some(open.len());
         match &event {
             Event::MappingEnd { .. } | Event::SequenceEnd { .. } => drop(open.pop()),
-            Event::Scalar { value, .. } => open.last_mut().into_iter().for_each(|parent| parent.on_item(Some(value))),
+            Event::Scalar { value, .. } => {
+                if let Some(parent) = open.last_mut() {
+                    parent.on_item(Some(value));
+                }
+            }
             Event::Alias { .. } | Event::MappingStart { .. } | Event::SequenceStart { .. } => {
-                open.last_mut().into_iter().for_each(|parent| parent.on_item(None));
+                if let Some(parent) = open.last_mut() {
+                    parent.on_item(None);
+                }
             }
             _ => return None,
         }

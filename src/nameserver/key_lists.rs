@@ -12,7 +12,7 @@ impl NameServer {
     /// again, while nothing repairs a KV entry that missed a change.
     pub(super) fn key_queues(&self, topic: &str) -> Option<&str> {
         let own = self.routes.key_queues(topic);
-        let entry = self.kv.get(ORDER_TOPIC_CONFIG, topic).filter(|_| self.settings().order_message_enable);
+        let entry = if self.settings().order_message_enable { self.kv.get(ORDER_TOPIC_CONFIG, topic) } else { None };
         let Some((own, entry)) = own.zip(entry) else { return own.or(entry) };
         let own_queues = parse(own);
         let entry_queues = parse(entry);

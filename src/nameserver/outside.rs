@@ -27,7 +27,10 @@ impl RouteTable {
         for (broker, queues) in route.broker_datas.iter_mut().zip(&mut route.queue_datas) {
             let Some(group) = self.open_to_outside(&broker.broker_name, &claims) else { continue };
             group.show_outside(broker);
-            if let Some(shared) = group.shared_outside_address().filter(|_| group.epoch.is_some()) {
+            if group.epoch.is_none() {
+                continue;
+            }
+            if let Some(shared) = group.shared_outside_address() {
                 broker.broker_addrs = [(MASTER_ID, shared.to_owned())].into();
                 if self.topics.awaits_master(topic, &broker.broker_name) {
                     queues.perm |= PERM_WRITE;
@@ -107,11 +110,12 @@ impl Group {
 
     /// Lists each outside address once, and leaves out the slaves that have none.
     fn show_outside(&self, broker: &mut BrokerData) {
-        let relay = self.outside_addresses().next().filter(|_| self.epoch.is_some());
+        let relay = if self.epoch.is_some() { self.outside_addresses().next() } else { None };
         let mut listed = BTreeSet::new();
         broker.broker_addrs.retain(|id, address| {
             let is_master = *id == MASTER_ID;
-            let Some(outside) = self.outside_address_of(address).or(relay.filter(|_| is_master)) else {
+            let fallback = if is_master { relay } else { None };
+            let Some(outside) = self.outside_address_of(address).or(fallback) else {
                 return is_master;
             };
             outside.clone_into(address);

@@ -198,9 +198,12 @@ impl RouteTable {
         }
         group.zone = new.zone.map(str::to_owned);
         let newest = group.members.get(&new.broker_id).filter(|member| member.address == new.address);
-        let connection = newest.map_or(connection, |member| match self.canaries.has(Canary::OldConnectionCounts) {
-            true => member.connection,
-            false => member.connection.max(connection),
+        let connection = newest.map_or(connection, |member| {
+            if self.canaries.has(Canary::OldConnectionCounts) {
+                member.connection
+            } else {
+                member.connection.max(connection)
+            }
         });
         let fresh = group.members.insert(new.broker_id, member_of(now, connection, new, traits)).is_none();
         if fresh {
@@ -281,8 +284,10 @@ impl RouteTable {
             self.topics.set_key_queues(topic, name, traits.key_queues.and_then(|lists| lists.get(topic).copied()));
         }
         // A slave's table may lag behind its master's, so what it does not name is not gone.
-        for topic in traits.removed.filter(|_| is_master).unwrap_or_default() {
-            self.topics.remove_topic(topic, Some(&BTreeSet::from([&**name])));
+        if is_master {
+            for topic in traits.removed.unwrap_or_default() {
+                self.topics.remove_topic(topic, Some(&BTreeSet::from([&**name])));
+            }
         }
         let counts_as_complete = self.settings.delete_topic_with_broker_registration && traits.removed.is_none();
         let complete = is_master && (new.complete || counts_as_complete);
@@ -351,7 +356,10 @@ fn is_outranked(group: &Group, new: &Registration<'_>) -> bool {
 
 /// The master that the broker with this id should follow: none for the master itself.
 fn master_for(broker_id: i64, group: &Group) -> Option<Master> {
-    let master = group.members.get(&MASTER_ID).filter(|_| broker_id != MASTER_ID)?;
+    if broker_id == MASTER_ID {
+        return None;
+    }
+    let master = group.members.get(&MASTER_ID)?;
     Some(Master { address: master.address.clone(), ha_address: master.ha_address.clone() })
 }
 

@@ -62,8 +62,10 @@ impl NameServer {
             return refused("crc32 not match".into());
         }
         let has_failover = ext.bool(HAS_FAILOVER) == Some(true);
-        if let Some(remark) = self.refusal_of_retired(&asked.broker_name).filter(|_| !has_failover) {
-            return refused(remark);
+        if !has_failover {
+            if let Some(remark) = self.refusal_of_retired(&asked.broker_name) {
+                return refused(remark);
+            }
         }
         // Reads all three forms: plain, compressed (whatever the header says) and, before version 37, the bare table.
         let registered = match RegisterBrokerBody::decode(body) {

@@ -177,7 +177,7 @@ impl NameServer {
         {
             return Ok(Response::error(response::SYSTEM_ERROR, "name server not ready"));
         }
-        let zone = ext.str("__ZONE_NAME").filter(|_| ext.bool("__ZONE_MODE") == Some(true));
+        let zone = if ext.bool("__ZONE_MODE") == Some(true) { ext.str("__ZONE_NAME") } else { None };
         let Some(mut route) = self.routes.route(&topic, zone.as_deref()) else {
             let remark = format!("No topic route info in name server for the topic: {topic}{FAQ}");
             return Ok(Response::error(response::TOPIC_NOT_EXIST, remark));

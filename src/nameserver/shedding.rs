@@ -118,7 +118,7 @@ impl Shedding {
     /// Updates the freshness from the view of this NameServer's controller. Call it several times a second.
     pub(crate) fn on_overview(&mut self, overview: &Overview, now: Millis) {
         let lasted = |since: &mut Option<Millis>, is_so: bool| {
-            *since = since.or(Some(now)).filter(|_| is_so);
+            *since = if is_so { since.or(Some(now)) } else { None };
             since.map_or(0, |since| now.since(since))
         };
         let managed = overview.groups.values().filter(|report| report.group.as_ref().is_some_and(|it| !it.manual));
@@ -145,7 +145,7 @@ impl Shedding {
         let may_be_stale = self.freshness != Freshness::Fresh;
         let is_beside_master = self.closes_beside_master && !self.masters_beside.is_empty();
         let is_due = |client: &mut Client| {
-            client.overdue_since = client.overdue_since.or(Some(now)).filter(|_| may_be_stale);
+            client.overdue_since = if may_be_stale { client.overdue_since.or(Some(now)) } else { None };
             let is_quiet = now.since(client.last_request) >= QUIET_MS;
             match client.overdue_since {
                 Some(since) => is_quiet || now.since(since) >= BUSY_MS_MAX,

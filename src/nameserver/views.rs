@@ -56,7 +56,11 @@ impl RouteTable {
 
     /// The list of queues that the brokers of an ordered topic have registered with it.
     pub(super) fn key_queues(&self, topic: &str) -> Option<&str> {
-        self.topics.key_queues(topic).filter(|_| !self.canaries.has(Canary::KeysFollowLiveBrokers))
+        let key_queues = self.topics.key_queues(topic)?;
+        if self.canaries.has(Canary::KeysFollowLiveBrokers) {
+            return None;
+        }
+        Some(key_queues)
     }
 
     /// All brokers and clusters.

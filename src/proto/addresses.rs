@@ -115,8 +115,10 @@ fn pattern(text: &str) -> Option<Pattern> {
     }
     let (separator, count, radix, max) = if text.contains(':') { (':', 8, 16, u16::MAX) } else { ('.', 4, 10, 255) };
     let parts = |text: &str| -> Option<Vec<Part>> {
-        let texts = text.split(separator).filter(|_| !text.is_empty());
-        texts.map(|text| part(text, radix, max)).collect()
+        if text.is_empty() {
+            return Some(Vec::new());
+        }
+        text.split(separator).map(|text| part(text, radix, max)).collect()
     };
     // `::` stands for zeros, and a `*` at the end for all that remains.
     let (mut front, filler, back) = match text.split_once("::") {

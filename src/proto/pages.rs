@@ -116,7 +116,10 @@ pub struct Pages<T> {
 impl<T: Paged> Pages<T> {
     /// Prepares to fetch the table of request `code`, in pages of about `bytes`.
     pub fn new(code: i32, bytes: usize) -> Pages<T> {
-        let request = T::FLAG.into_iter().fold(Command::request(code), |request, flag| request.with(flag, "true"));
+        let mut request = Command::request(code);
+        if let Some(flag) = T::FLAG {
+            request = request.with(flag, "true");
+        }
         Pages::of(request, bytes)
     }
 
@@ -179,9 +182,11 @@ where
     let mut page: Vec<(&K, &V)> = Vec::new();
     for (key, value) in table.range::<str, _>((after.map_or(Unbounded, Excluded), Unbounded)) {
         let len = key.borrow().len() + bytes(value);
-        if let Some((last, _)) = page.last().filter(|_| left == 0 || len > PAGE_BYTES) {
-            let last = (*last).borrow().to_owned();
-            return (page, Some(last));
+        if left == 0 || len > PAGE_BYTES {
+            if let Some((last, _)) = page.last() {
+                let last = (*last).borrow().to_owned();
+                return (page, Some(last));
+            }
         }
         left = left.saturating_sub(len);
         page.push((key, value));

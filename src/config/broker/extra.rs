@@ -261,9 +261,10 @@ impl ExtraConfig {
             ("minInvisibleTimeMillsForRecv", self.min_invisible_time_mills_for_recv),
             ("maxInvisibleTimeMills", self.max_invisible_time_mills),
         ];
-        times
-            .iter()
-            .try_for_each(|(key, ms)| values::check(key, &ms.to_string()).map_err(|why| format!("{key}: {why}")))
+        for (key, ms) in times {
+            values::check(key, &ms.to_string()).map_err(|why| format!("{key}: {why}"))?;
+        }
+        Ok(())
     }
 }
 

@@ -121,8 +121,14 @@ impl StoredGroups {
 
     pub(crate) fn change_start(&mut self, StartChange { group, topic, start }: StartChange) {
         match start {
-            Some(start) => _ = self.history_table.entry(group).or_default().starts.insert(topic, start),
-            None => _ = self.history_table.get_mut(&group).map(|history| history.starts.remove(&topic)),
+            Some(start) => {
+                self.history_table.entry(group).or_default().starts.insert(topic, start);
+            }
+            None => {
+                if let Some(history) = self.history_table.get_mut(&group) {
+                    history.starts.remove(&topic);
+                }
+            }
         }
     }
 

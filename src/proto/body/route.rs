@@ -60,10 +60,10 @@ impl TopicRouteData {
     /// them.
     pub(crate) fn without_standbys(mut self) -> TopicRouteData {
         let is_standby = |queues: &&QueueData| {
-            let name = queues
-                .broker_name
-                .strip_suffix(STANDBY_SUFFIX)
-                .filter(|_| !super::permission::is_readable(queues.perm));
+            if super::permission::is_readable(queues.perm) {
+                return false;
+            }
+            let name = queues.broker_name.strip_suffix(STANDBY_SUFFIX);
             name.is_some_and(|name| self.broker_datas.iter().any(|broker| broker.broker_name == name))
         };
         let names: BTreeSet<String> =

@@ -37,7 +37,9 @@ pub fn requests(bytes: &[u8]) {
         assert!(
             frame::weigh::<SendMessageRequest>(bytes).unwrap() >= request.messages.capacity() * size_of::<Message>()
         );
-        request.messages.iter().for_each(|message| drop(stored(message)));
+        for message in &request.messages {
+            stored(message);
+        }
     }
 }
 

@@ -27,7 +27,10 @@ impl ReceiptHandle {
     pub(crate) fn text(&self) -> String {
         let mut text = self.receipt.text();
         text.extend([" ", itoa::Buffer::new().format(self.position)]);
-        text.extend(self.receipt.lite_topic.iter().flat_map(|name| [" ", name]));
+        if let Some(name) = &self.receipt.lite_topic {
+            text.push(' ');
+            text.push_str(name);
+        }
         text
     }
 }

@@ -100,7 +100,9 @@ fn floor_boundary(text: &str, max: usize) -> usize {
 pub(crate) fn hex(bytes: &[u8]) -> String {
     let digit = |value: u8| char::from(b"0123456789ABCDEF"[usize::from(value)]);
     let mut text = String::with_capacity(2 * bytes.len());
-    bytes.iter().for_each(|byte| text.extend([digit(byte >> 4), digit(byte & 15)]));
+    for byte in bytes {
+        text.extend([digit(byte >> 4), digit(byte & 15)]);
+    }
     text
 }
 
@@ -126,12 +128,14 @@ impl<'a> Signed<'a> {
     /// the signature.
     pub(crate) fn is_by(&self, secret: &Secret) -> bool {
         let digits = self.signature.as_bytes();
-        let mut signature = [0; SIGNATURE_LEN];
-        let value = |at: usize| char::from(digits[at]).to_digit(16).map(|value| value as u8);
-        let mut read =
-            |at: usize| value(2 * at).zip(value(2 * at + 1)).map(|(high, low)| signature[at] = high << 4 | low);
-        if digits.len() != 2 * SIGNATURE_LEN || !(0..SIGNATURE_LEN).all(|at| read(at).is_some()) {
+        if digits.len() != 2 * SIGNATURE_LEN {
             return false;
+        }
+        let value = |at: usize| char::from(digits[at]).to_digit(16).map(|value| value as u8);
+        let mut signature = [0_u8; SIGNATURE_LEN];
+        for (at, byte) in signature.iter_mut().enumerate() {
+            let Some((high, low)) = value(2 * at).zip(value(2 * at + 1)) else { return false };
+            *byte = high << 4 | low;
         }
         !self.date_time.is_empty() && secret.mac().chain_update(self.date_time).verify_slice(&signature).is_ok()
     }

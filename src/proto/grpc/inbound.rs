@@ -45,9 +45,10 @@ pub(crate) fn topic(resource: &Option<Resource>) -> Result<&str, Status> {
 
 pub(crate) fn topic_name(name: &str) -> Result<&str, Status> {
     names::validate_topic(name).map_err(|error| Status::refusal(code::ILLEGAL_TOPIC, error.remark()))?;
-    match system::is_system_topic(name) {
-        true => Err(Status::refusal(code::ILLEGAL_TOPIC, format!("topic `{name}` belongs to the system"))),
-        false => Ok(name),
+    if system::is_system_topic(name) {
+        Err(Status::refusal(code::ILLEGAL_TOPIC, format!("topic `{name}` belongs to the system")))
+    } else {
+        Ok(name)
     }
 }
 
@@ -59,9 +60,10 @@ pub(crate) fn group(resource: &Option<Resource>) -> Result<&str, Status> {
         return Err(illegal(format!("a group's name has at most {GROUP_BYTES_MAX} characters")));
     }
     names::validate_group(name).map_err(|error| illegal(error.remark()))?;
-    match system::is_system_group(name) || name == system::TOOLS_GROUP {
-        true => Err(illegal(format!("group `{name}` belongs to the system"))),
-        false => Ok(name),
+    if system::is_system_group(name) || name == system::TOOLS_GROUP {
+        Err(illegal(format!("group `{name}` belongs to the system")))
+    } else {
+        Ok(name)
     }
 }
 
@@ -76,9 +78,10 @@ pub(crate) fn expression(filter: &Option<FilterExpression>) -> Result<(Expressio
 }
 
 pub(crate) fn lite_topic(name: &str) -> Result<&str, Status> {
-    match lite::is_name(name) {
-        true => Ok(name),
-        false => Err(Status::refusal(code::ILLEGAL_LITE_TOPIC, lite::NAME_RULE)),
+    if lite::is_name(name) {
+        Ok(name)
+    } else {
+        Err(Status::refusal(code::ILLEGAL_LITE_TOPIC, lite::NAME_RULE))
     }
 }
 
@@ -199,9 +202,10 @@ fn body(body: &Bytes, encoding: i32, max: usize) -> Result<(Bytes, i32), Status>
         encoding::GZIP => (body.clone(), sys_flag::COMPRESSED),
         other => return Err(Status::refusal(code::BAD_REQUEST, format!("unknown body encoding {other}"))),
     };
-    match body.is_empty() {
-        true => Err(Status::refusal(code::MESSAGE_BODY_EMPTY, "the message's body is empty")),
-        false => Ok((body, packing)),
+    if body.is_empty() {
+        Err(Status::refusal(code::MESSAGE_BODY_EMPTY, "the message's body is empty"))
+    } else {
+        Ok((body, packing))
     }
 }
 
@@ -272,7 +276,9 @@ fn own_properties(message: &Message, system: &SystemProperties, limits: &Limits)
     let keys = system.keys.iter().filter(|key| !key.is_empty()).map(String::as_str).collect::<Vec<_>>().join(" ");
     let all =
         [(TAGS, tag), (KEYS, &keys), (SHARDING_KEY, group), (TRACE_CONTEXT, trace), (BORN_HOST, &system.born_host)];
-    all.iter().for_each(|(name, value)| properties::append(&mut text, name, value));
+    for (name, value) in all {
+        properties::append(&mut text, name, value);
+    }
     Ok(text)
 }
 

@@ -55,7 +55,9 @@ pub(crate) fn message(topic: &str, record: &RecordView<'_>, body_bytes_max: usiz
             user_properties.insert(name.to_owned(), value.to_owned());
         }
     }
-    user_properties.extend(receipt.map(|receipt| (TRANSACTION_ID.to_owned(), receipt.to_owned())));
+    if let Some(receipt) = receipt {
+        user_properties.insert(TRANSACTION_ID.to_owned(), receipt.to_owned());
+    }
     if system.message_id.is_empty() {
         system.message_id = ids::offset_message_id(record.store_host(), record.physical_offset());
     }
@@ -73,9 +75,10 @@ pub(crate) fn message(topic: &str, record: &RecordView<'_>, body_bytes_max: usiz
         (system.lite_topic.is_some(), message_type::LITE),
     ];
     system.message_type = kinds.iter().find(|(is, _)| *is).map_or(message_type::NORMAL, |(_, kind)| *kind);
-    system.dead_letter_queue = origin
-        .filter(|_| names::is_dlq_topic(topic))
-        .map(|origin| DeadLetterQueue { topic: origin.to_owned(), message_id: system.message_id.clone() });
+    if names::is_dlq_topic(topic) {
+        system.dead_letter_queue =
+            origin.map(|origin| DeadLetterQueue { topic: origin.to_owned(), message_id: system.message_id.clone() });
+    }
     Message { topic: Resource::named(topic), user_properties, system_properties: Some(system), body }
 }
 

@@ -68,10 +68,13 @@ impl<'a> Iterator for Items<'a> {
             return None;
         }
         let at = std::mem::replace(&mut self.at, self.batch.len());
-        Some(item(self.batch, at).map(|(item, size)| {
-            self.at = at + size;
-            item
-        }))
+        match item(self.batch, at) {
+            Ok((item, size)) => {
+                self.at = at + size;
+                Some(Ok(item))
+            }
+            Err(error) => Some(Err(error)),
+        }
     }
 }
 

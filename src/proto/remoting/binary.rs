@@ -43,7 +43,10 @@ pub(crate) fn with_lossy_values(header: &[u8]) -> Option<Vec<u8>> {
         out.extend((piece.len() as u32).to_be_bytes());
         out.extend_from_slice(piece);
     };
-    let mut reader = (header.len() <= HEADER_BYTES_MAX).then_some(Reader { rest: header })?;
+    if header.len() > HEADER_BYTES_MAX {
+        return None;
+    }
+    let mut reader = Reader { rest: header };
     let mut out = reader.array::<NUMBERS_LEN>("the numbers").ok()?.to_vec();
     put4(&mut out, reader.piece4("the remark").ok()?);
     let mut fields = Reader { rest: reader.piece4("the ext fields").ok()? };

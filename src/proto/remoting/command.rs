@@ -105,7 +105,10 @@ impl Command {
         for (position, field) in head.ext.iter().enumerate() {
             let name = field.name.str();
             let repeated = head.ext.as_slice()[position + 1..].iter().any(|later| later.name.str() == name);
-            if let Some(value) = field.value.filter(|_| !repeated) {
+            if repeated {
+                continue;
+            }
+            if let Some(value) = field.value {
                 ext.push(&name, &value.str());
             }
         }

@@ -73,7 +73,9 @@ impl ExtSink for ExtList {
 
 impl<N: AsRef<str>, V: AsRef<str>> Extend<(N, V)> for ExtList {
     fn extend<I: IntoIterator<Item = (N, V)>>(&mut self, fields: I) {
-        fields.into_iter().for_each(|(name, value)| self.push(name.as_ref(), value.as_ref()));
+        for (name, value) in fields {
+            self.push(name.as_ref(), value.as_ref());
+        }
     }
 }
 

@@ -251,9 +251,10 @@ impl<'a> Scanner<'a> {
 
     #[inline(always)]
     fn expect(&mut self, token: u8, what: &'static str) -> Result<(), HeadError> {
-        match self.token(token) {
-            true => Ok(()),
-            false => Err(self.expected(what)),
+        if self.token(token) {
+            Ok(())
+        } else {
+            Err(self.expected(what))
         }
     }
 

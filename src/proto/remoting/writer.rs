@@ -139,9 +139,10 @@ impl ExtWriter<'_> {
         if self.serialization != Serialization::Json || first_to_escape(name.as_bytes()).is_some() {
             return self.put(name, value);
         }
-        match std::mem::take(&mut self.first) {
-            true => self.out.push(b'"'),
-            false => push_plain(self.out, ",\""),
+        if std::mem::take(&mut self.first) {
+            self.out.push(b'"');
+        } else {
+            push_plain(self.out, ",\"");
         }
         push_plain(self.out, name);
         push_plain(self.out, "\":\"");

@@ -142,7 +142,10 @@ impl std::fmt::Display for Change {
                 for ((topic, id), kept) in raised {
                     write!(f, "; {topic}/{id} expires below offset {}", kept.lowest)?;
                 }
-                deleted.iter().try_for_each(|(topic, id)| write!(f, "; {topic}/{id} is deleted"))
+                for (topic, id) in deleted {
+                    write!(f, "; {topic}/{id} is deleted")?;
+                }
+                Ok(())
             }
             Change::Tail(_) => write!(f, "a tail of the log is added"),
             Change::Backup(_) => write!(f, "a backup is added"),
@@ -303,7 +306,9 @@ impl Catalog {
     fn remove(&mut self, dropped: Dropped, at: u64) {
         self.unswept.start = self.unswept.start.max(dropped.swept_to).max(dropped.ranges_to);
         self.queues.extend(dropped.raised);
-        dropped.deleted.into_iter().for_each(|name| self.replace(name, None));
+        for name in dropped.deleted {
+            self.replace(name, None);
+        }
         self.leave(dropped.left_to, at);
         for (from, number) in dropped.packs {
             let place = self.range_after(from);
@@ -322,7 +327,9 @@ impl Catalog {
     fn leave(&mut self, position: u64, at: u64) {
         if position > self.whole_from {
             let places = self.range_after(self.whole_from)..self.range_after(position);
-            self.ranges.range_mut(places).for_each(|range| range.drop_packs(|it| it.is_rest, at, &mut self.trash));
+            for range in self.ranges.range_mut(places) {
+                range.drop_packs(|pack| pack.is_rest, at, &mut self.trash);
+            }
             self.whole_from = position;
         }
     }

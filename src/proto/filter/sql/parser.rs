@@ -288,9 +288,10 @@ impl<'a> Parser<'a> {
     }
 
     fn negated(&self, negated: bool, part: Part) -> Result<Part, SqlError> {
-        match negated {
-            false => Ok(part),
-            true => self.above(part.start, part.depth, Node::Not(part.node.into())),
+        if negated {
+            self.above(part.start, part.depth, Node::Not(part.node.into()))
+        } else {
+            Ok(part)
         }
     }
 
