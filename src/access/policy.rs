@@ -253,23 +253,25 @@ impl Policy {
     fn most_specific(&self, kind: Kind, name: Option<&str>, action: Actions, ip: Option<IpAddr>) -> Option<&Entry> {
         let (patterns, exact) =
             self.entries.split_at(self.entries.partition_point(|entry| exact_name(entry).is_none()));
-        let wanted = name.map(|name| (kind, name));
-        let exact = exact[exact.partition_point(|entry| exact_name(entry) < wanted)..].iter();
+        let exact_key = name.map(|name| (kind, name));
+        let exact = exact[exact.partition_point(|entry| exact_name(entry) < exact_key)..].iter();
         let covers = |entry: &&Entry| match &entry.resource {
-            Resource::Prefix(of, prefix) => *of == kind && name.unwrap_or_default().starts_with(prefix),
+            Resource::Prefix(prefix_kind, prefix) => {
+                *prefix_kind == kind && name.unwrap_or_default().starts_with(prefix)
+            }
             _ => true,
         };
-        let matching = patterns.iter().filter(covers).chain(exact.take_while(|entry| exact_name(entry) == wanted));
+        let matching = patterns.iter().filter(covers).chain(exact.take_while(|entry| exact_name(entry) == exact_key));
         matching
             .filter(|entry| entry.actions.overlaps(action))
             .filter(|entry| entry.from.is_empty() || ip.is_some_and(|ip| entry.from.contains(ip)))
             .max_by_key(|entry| (entry.rank(), !entry.allows))
     }
 
-    /// The entries for which `wanted` is true, in the format of requests and of `access.json`.
-    pub(crate) fn infos(&self, wanted: impl Fn(&Entry) -> bool) -> Vec<PolicyInfo> {
+    /// The entries for which `include` is true, in the format of requests and of `access.json`.
+    pub(crate) fn infos(&self, include: impl Fn(&Entry) -> bool) -> Vec<PolicyInfo> {
         let info = |policy: PolicyType| {
-            let entries = self.entries.iter().filter(|entry| entry.policy == policy && wanted(entry));
+            let entries = self.entries.iter().filter(|entry| entry.policy == policy && include(entry));
             PolicyInfo { entries: entries.map(Entry::info).collect(), policy_type: Some(format!("{policy:?}")) }
         };
         [PolicyType::Custom, PolicyType::Default]

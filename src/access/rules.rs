@@ -242,7 +242,7 @@ impl Rules {
 
     fn identify(&self, source: Source, name: &str, signed: impl Fn(&Secret) -> bool) -> Result<Who, Denied> {
         /// A dummy secret that is checked for an unknown user, so that the refusal takes as long as for a known one.
-        static NOBODYS: LazyLock<Secret> = LazyLock::new(|| Secret::new(""));
+        static DUMMY_SECRET: LazyLock<Secret> = LazyLock::new(|| Secret::new(""));
         if let Some(member) = self.member(name, &signed) {
             return Ok(Who::Member(Arc::clone(member)));
         }
@@ -251,7 +251,7 @@ impl Rules {
             return Err(Denied::Withheld(name.to_owned()));
         }
         let Some(user) = self.table.users.get(name) else {
-            std::hint::black_box(signed(&NOBODYS));
+            std::hint::black_box(signed(&DUMMY_SECRET));
             return Err(Denied::Signature(name.to_owned()));
         };
         let proof = if signed(&user.secret) {
@@ -278,7 +278,7 @@ impl Rules {
     /// revoked.
     pub(crate) fn renew(&self, caller: &Caller) -> Result<Caller, Denied> {
         let source = caller.source();
-        let again = |name: &str, used: Option<&Secret>| {
+        let reidentify = |name: &str, used: Option<&Secret>| {
             self.identify(source, name, |secret| Some(secret) == used).map_err(|denied| match denied {
                 Denied::Withheld(_) => denied,
                 _ => Denied::Revoked(name.to_owned()),
@@ -288,10 +288,10 @@ impl Rules {
             _ if self.trusts(source) => Who::Trusted,
             Who::Trusted => return Err(Denied::Unsigned),
             Who::Anonymous => Who::Anonymous,
-            Who::Member(member) => again(&member.user, Some(&member.secret))?,
-            Who::User(user, Proof::Secret) => again(&user.name, Some(&user.secret))?,
-            Who::User(user, Proof::PreviousSecret) => again(&user.name, user.previous_secret.as_ref())?,
-            Who::User(user, Proof::Address) => again(&user.name, None)?,
+            Who::Member(member) => reidentify(&member.user, Some(&member.secret))?,
+            Who::User(user, Proof::Secret) => reidentify(&user.name, Some(&user.secret))?,
+            Who::User(user, Proof::PreviousSecret) => reidentify(&user.name, user.previous_secret.as_ref())?,
+            Who::User(user, Proof::Address) => reidentify(&user.name, None)?,
         };
         Ok(Caller { who, ..*caller })
     }

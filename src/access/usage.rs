@@ -56,7 +56,7 @@ pub(crate) struct Silence<'a>(&'a Meter);
 impl Usage {
     /// Counts a connection for `party`. Returns `None` if the party already has `limit` other connections.
     pub(crate) fn enter(&self, party: &Party, connection: ConnectionId, limit: Option<i64>) -> Option<Presence> {
-        let meter = lock(&self.0).of(party);
+        let meter = lock(&self.0).get_or_create(party);
         let mut connections = lock(&meter.connections);
         meter.connections_max.store(limit.unwrap_or(0) as usize, Relaxed);
         let counted = connections.len().saturating_sub(meter.silent.load(Relaxed));
@@ -76,7 +76,7 @@ impl Usage {
 }
 
 impl Meters {
-    fn of(&mut self, party: &Party) -> Arc<Meter> {
+    fn get_or_create(&mut self, party: &Party) -> Arc<Meter> {
         if self.by_party.len() >= self.busy + IDLE_MAX {
             self.by_party.retain(|_, meter| Arc::strong_count(meter) > 1);
             self.busy = self.by_party.len();
@@ -107,15 +107,15 @@ impl Meter {
     }
 
     /// Charges a send to the limit of `rate` bytes a second, and returns how long it must wait. Returns `None`, and
-    /// charges nothing, if the wait would exceed `patience`. The wait depends on earlier sends, not on this one's size.
+    /// charges nothing, if the wait would exceed `wait_max`. The wait depends on earlier sends, not on this one's size.
     /// `now` is monotonic.
-    pub(crate) fn take_turn(&self, bytes: usize, rate: i64, patience: Duration, now: Duration) -> Option<Duration> {
+    pub(crate) fn take_turn(&self, bytes: usize, rate: i64, wait_max: Duration, now: Duration) -> Option<Duration> {
         if self.rate.swap(rate as u64, Relaxed) != rate as u64 {
             self.paid_at.store(0, Relaxed);
         }
         let cost = (bytes as u128 * 1_000_000_000 / rate.max(1) as u128) as u64;
         let wait = |paid_at| Duration::from_nanos(paid_at).saturating_sub(now + BURST);
-        let pay = |paid_at: u64| (wait(paid_at) <= patience).then(|| paid_at.max(now.as_nanos() as u64) + cost);
+        let pay = |paid_at: u64| (wait(paid_at) <= wait_max).then(|| paid_at.max(now.as_nanos() as u64) + cost);
         let wait = self.paid_at.fetch_update(Relaxed, Relaxed, pay).ok().map(wait);
         crate::sometimes!(wait.is_none(), "a send was refused at its user's rate");
         match wait {

@@ -103,13 +103,13 @@ impl User {
         })
     }
 
-    fn of(info: &UserInfo) -> Result<User, String> {
+    fn from_info(info: &UserInfo) -> Result<User, String> {
         let mut user = User::new(info.username.as_deref().unwrap_or_default(), info.password.as_deref())?;
-        user.take_settings(info)?;
+        user.apply_settings(info)?;
         Ok(user)
     }
 
-    fn take_settings(&mut self, info: &UserInfo) -> Result<(), String> {
+    fn apply_settings(&mut self, info: &UserInfo) -> Result<(), String> {
         let flag = |text: &Option<String>, [yes, no]: [&str; 2]| match text.as_deref().unwrap_or_default() {
             "" => Ok(None),
             text if text.eq_ignore_ascii_case(yes) => Ok(Some(true)),
@@ -186,7 +186,7 @@ impl Table {
     /// Creates a user. Repeating the same request succeeds. Here and below, `by_super` says whether the caller is a
     /// super user.
     pub(crate) fn create_user(&mut self, info: &UserInfo, by_super: bool) -> Result<(), ChangeError> {
-        let user = User::of(info)?;
+        let user = User::from_info(info)?;
         let Some(known) = self.users.get(&user.name) else { return self.put(user, by_super) };
         // Only a super user may repeat a super user's creation. Otherwise the result would confirm a guessed secret.
         let is_repeat = (by_super || !known.is_super)
@@ -202,7 +202,7 @@ impl Table {
     /// Updates the fields that are set in `info`. A new secret replaces all earlier ones at once.
     pub(crate) fn update_user(&mut self, info: &UserInfo, by_super: bool) -> Result<(), ChangeError> {
         let mut user = self.copy_of(info.username.as_deref().unwrap_or_default())?;
-        user.take_settings(info)?;
+        user.apply_settings(info)?;
         if let Some(secret) = info.password.as_deref().filter(|secret| !secret.is_empty()) {
             user.secret = checked_secret(secret)?;
             user.previous_secret = None;
@@ -365,7 +365,7 @@ impl Table {
             let user = User {
                 previous_secret: stored.previous_password.as_deref().map(checked_secret).transpose()?,
                 policy: Policy::of(Entry::parse_all(&stored.policies)?)?,
-                ..User::of(&stored.info)?
+                ..User::from_info(&stored.info)?
             };
             Ok((user.name.clone(), Arc::new(user)))
         };

@@ -63,8 +63,8 @@ impl SetError {
 
 /// The value for display: a placeholder if it is or may contain a secret.
 pub(crate) fn hidden<'a>(key: &str, value: &'a str) -> &'a str {
-    let may_hold_one = key == "tieredStoreUrl" && value.contains(['@', '?', '#']);
-    if may_hold_one || security::is_secret(key) && !value.is_empty() {
+    let may_hold_secret = key == "tieredStoreUrl" && value.contains(['@', '?', '#']);
+    if may_hold_secret || security::is_secret(key) && !value.is_empty() {
         security::HIDDEN
     } else {
         value
@@ -117,7 +117,7 @@ pub(crate) fn that_count<T>(entries: Vec<T>, pair: impl Fn(&T) -> (&String, &Str
 pub(super) fn pairs(server: Server, text: &str) -> Result<Vec<(String, String)>, SetError> {
     let pairs = that_count(properties::parse(text), |(key, value)| (key, value));
     for (key, value) in &pairs {
-        offered(server, key, value)?;
+        check_supported(server, key, value)?;
     }
     Ok(pairs)
 }
@@ -142,11 +142,11 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
     value: &str,
 ) -> Result<Option<S>, SetError> {
     let (key, value) = security::canonical(key, value);
-    offered(server, key, value)?;
+    check_supported(server, key, value)?;
     if let Some(default) = security::default_of(key) {
         if !fields(settings).contains_key(key) {
             // Apache's defaults for these two keys differ from metaq's. They matter only to servers that use TLS.
-            let is_idle = default.eq_ignore_ascii_case(value.trim())
+            let has_no_effect = default.eq_ignore_ascii_case(value.trim())
                 || ["tls.client.authServer", "tls.test.mode.enable"].contains(&key);
             let reason = match server {
                 Server::Broker => "BrokerConfig does not have this key; use BrokerSettings",
@@ -154,16 +154,16 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
                     "these settings do not have this key; a NameServer takes only those of SecurityConfig"
                 }
             };
-            return if is_idle { Ok(None) } else { Err(SetError::bad_value(key, value, reason.to_owned())) };
+            return if has_no_effect { Ok(None) } else { Err(SetError::bad_value(key, value, reason.to_owned())) };
         }
     }
     // `BrokerConfig` lacks these Apache keys. It ignores them, unless they enable the metrics port.
     let extra = ["metricsExporterType", "metricsPromExporterHost", "metricsPromExporterPort", "priorityOrderAsc"];
     if server == Server::Broker && extra.contains(&key) && !fields(settings).contains_key(key) {
-        let is_idle = key != extra[0] || ["", "DISABLE"].contains(&&*value.trim().to_uppercase());
+        let has_no_effect = key != extra[0] || ["", "DISABLE"].contains(&&*value.trim().to_uppercase());
         let refusal =
             || SetError::NotOffered { key: shown(key), value: shown(value), feature: "exporter in a library" };
-        return if is_idle { Ok(None) } else { Err(refusal()) };
+        return if has_no_effect { Ok(None) } else { Err(refusal()) };
     }
     let refusable = || server.refused().map(|refused| refused.key);
     if refusable().chain(server.harmless()).any(|listed| listed == key) {
@@ -189,7 +189,7 @@ pub(crate) fn is_harmless(key: &str) -> bool {
     Server::Broker.harmless().chain(Server::NameServer.harmless()).any(|listed| listed == key)
 }
 
-fn offered(server: Server, key: &str, value: &str) -> Result<(), SetError> {
+fn check_supported(server: Server, key: &str, value: &str) -> Result<(), SetError> {
     match server.refused().find(|refused| refused.key == key && !refused.accepts(value)) {
         Some(refused) => Err(SetError::NotOffered { key: shown(key), value: shown(value), feature: refused.feature }),
         None => Ok(()),
@@ -255,8 +255,8 @@ pub fn nearest<'a>(key: &str, keys: impl Iterator<Item = &'a str>) -> Option<&'a
     if key.len() > KEY_BYTES_MAX {
         return None;
     }
-    let close = |candidate: &&str| distance(&key.to_lowercase(), &candidate.to_lowercase());
-    let (distance, nearest) = keys.map(|candidate| (close(&candidate), candidate)).min()?;
+    let distance_to = |candidate: &&str| distance(&key.to_lowercase(), &candidate.to_lowercase());
+    let (distance, nearest) = keys.map(|candidate| (distance_to(&candidate), candidate)).min()?;
     (distance <= 2.max(key.len() / 4)).then_some(nearest)
 }
 

@@ -7,25 +7,27 @@ use super::nameserver::NameServerSettings;
 use super::security;
 
 /// Security settings besides those of TLS and access control.
-const PROTECTING: [&str; 2] = ["bindAddress", "configBlackList"];
+const OTHER_SECURITY_KEYS: [&str; 2] = ["bindAddress", "configBlackList"];
 
 /// At start-up, turns an unknown key that resembles a security setting into a fatal error. Other errors are unchanged.
 pub(crate) fn at_start(key: &str, error: SetError) -> SetError {
     if !matches!(error, SetError::UnknownKey { .. }) {
         return error;
     }
-    match meant(key).filter(|meant| protects(meant)) {
+    match intended_key(key).filter(|nearest| is_security_key(nearest)) {
         Some(nearest) => SetError::NearMiss { key: keys::shown(key), nearest },
         None => error,
     }
 }
 
-fn protects(key: &str) -> bool {
-    security::default_of(key).is_some() || PROTECTING.contains(&key) || PROXY_SECURITY.iter().any(|it| it.key == key)
+fn is_security_key(key: &str) -> bool {
+    security::default_of(key).is_some()
+        || OTHER_SECURITY_KEYS.contains(&key)
+        || PROXY_SECURITY.iter().any(|it| it.key == key)
 }
 
 /// The broker or NameServer key that is most similar to `key`.
-fn meant(key: &str) -> Option<String> {
+fn intended_key(key: &str) -> Option<String> {
     // Strip quotes, and a value after a full-width `=`.
     let key = key.split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)).find(|word| !word.is_empty())?;
     let served = [keys::list(&BrokerSettings::default()), keys::list(&NameServerSettings::default())].concat();
@@ -35,9 +37,9 @@ fn meant(key: &str) -> Option<String> {
             known.push(key);
         }
     }
-    let wanted = stem(key);
+    let key_stem = stem(key);
     let known = known.iter().copied();
-    known.clone().find(|known| stem(known) == wanted).or_else(|| keys::nearest(key, known)).map(str::to_owned)
+    known.clone().find(|known| stem(known) == key_stem).or_else(|| keys::nearest(key, known)).map(str::to_owned)
 }
 
 /// Normalizes a key for comparison. Apache's switches have the prefix `enable` or the suffix `Enable` or `Enabled`, its

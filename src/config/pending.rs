@@ -15,14 +15,18 @@ struct Entry {
 }
 
 impl Pending {
-    /// Collects the keys that differ between `running` and `saved`, and for which `wait` is true.
-    pub(crate) fn between<S: PartialEq + Serialize>(running: &S, saved: &S, wait: impl Fn(&str) -> bool) -> Pending {
+    /// Collects the keys that differ between `running` and `saved`, and for which `needs_restart` is true.
+    pub(crate) fn between<S: PartialEq + Serialize>(
+        running: &S,
+        saved: &S,
+        needs_restart: impl Fn(&str) -> bool,
+    ) -> Pending {
         let mut pending = Pending::default();
         if running == saved {
             return pending;
         }
         for ((key, in_effect), (_, saved)) in keys::list(running).into_iter().zip(keys::list(saved)) {
-            if in_effect != saved && wait(&key) {
+            if in_effect != saved && needs_restart(&key) {
                 let [in_effect, saved] = [in_effect, saved].map(|value| keys::shown(keys::hidden(&key, &value)));
                 pending.0.push(Entry { key, in_effect, saved });
             }

@@ -124,7 +124,7 @@ pub(super) fn of(key: &str) -> Row {
     OF_BROKER.get(key).or_else(|| OF_NAME_SERVER.get(key)).copied().unwrap_or(Row::PLAIN)
 }
 
-/// The broker's keys whose rows are `wanted`.
-pub(super) fn broker_keys(wanted: fn(&Row) -> bool) -> Vec<&'static str> {
-    OF_BROKER.iter().filter(|(_, row)| wanted(row)).map(|(key, _)| key.as_str()).collect()
+/// The broker's keys whose rows satisfy `predicate`.
+pub(super) fn broker_keys(predicate: fn(&Row) -> bool) -> Vec<&'static str> {
+    OF_BROKER.iter().filter(|(_, row)| predicate(row)).map(|(key, _)| key.as_str()).collect()
 }

@@ -265,7 +265,7 @@ pub(super) fn canonical<'a>(key: &'a str, value: &'a str) -> (&'a str, &'a str) 
         "useTLS" => "tls.enable",
         key => key,
     };
-    let word = words_of(key).iter().find(|word| word.eq_ignore_ascii_case(value.trim()));
+    let word = keywords_of(key).iter().find(|word| word.eq_ignore_ascii_case(value.trim()));
     let value = match (key, value.trim()) {
         ("tls.server.need.client.auth", "") => "none",
         ("tls.enable" | "tls.client.authServer" | "tls.test.mode.enable", "") => "false",
@@ -275,7 +275,7 @@ pub(super) fn canonical<'a>(key: &'a str, value: &'a str) -> (&'a str, &'a str) 
     (key, value)
 }
 
-fn words_of(key: &str) -> &'static [&'static str] {
+fn keywords_of(key: &str) -> &'static [&'static str] {
     match key {
         "tls.server.mode" => &["disabled", "permissive", "enforcing"],
         "tls.server.need.client.auth" => &["none", "optional", "require"],
@@ -285,7 +285,7 @@ fn words_of(key: &str) -> &'static [&'static str] {
 
 /// Checks one value. The error is the reason, and holds no secret.
 pub(super) fn check_value(key: &str, value: &str) -> Result<(), String> {
-    let words = words_of(key);
+    let words = keywords_of(key);
     match key {
         _ if !words.is_empty() && !words.contains(&value) => Err(format!("one of {} is expected", words.join(", "))),
         _ if value.is_empty() => Ok(()),

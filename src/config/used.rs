@@ -25,7 +25,7 @@ impl fmt::Display for Replacement {
 /// The replacement for a value; `None` if the value is used as it is.
 pub(super) fn replacement(key: &str, value: &str) -> Option<Replacement> {
     if key == "deleteWhen" {
-        return of_hours(value);
+        return delete_when_replacement(value);
     }
     let given = value.trim().parse::<u64>().ok()?;
     let (min, max) = bounds(key);
@@ -41,7 +41,7 @@ pub(super) fn replacement(key: &str, value: &str) -> Option<Replacement> {
     Some(Replacement { used: used.to_string(), cause: format!("{key} is {given}, which is {place}") })
 }
 
-fn of_hours(value: &str) -> Option<Replacement> {
+fn delete_when_replacement(value: &str) -> Option<Replacement> {
     let parts = value.split(';').map(str::trim).filter(|part| !part.is_empty());
     let (hours, others): (Vec<&str>, Vec<&str>) = parts.partition(|part| hour(part).is_some());
     if hours.is_empty() {

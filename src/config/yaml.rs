@@ -70,14 +70,14 @@ pub(crate) fn read_all<T: DeserializeOwned>(text: &str, values_max: usize) -> Re
 fn read_up_to<T: DeserializeOwned>(
     text: &str,
     values_max: usize,
-    most: usize,
+    documents_max: usize,
     too_many: &str,
 ) -> Result<Vec<T>, YamlError> {
     let text = &*with_spaces_before_comments(text.strip_prefix('\u{feff}').unwrap_or(text));
-    let documents = serde_saphyr::iter_from_str_with_options(text, options(text.len(), values_max, most));
+    let documents = serde_saphyr::iter_from_str_with_options(text, options(text.len(), values_max, documents_max));
     let documents: Vec<T> =
-        documents.take(most + 1).collect::<Result<_, _>>().map_err(|error| explain(text, &error))?;
-    if documents.len() > most {
+        documents.take(documents_max + 1).collect::<Result<_, _>>().map_err(|error| explain(text, &error))?;
+    if documents.len() > documents_max {
         return Err(YamlError { place: None, reason: too_many.to_owned(), quotes_the_file: false });
     }
     Ok(documents)
@@ -98,9 +98,9 @@ impl serde::Serialize for Quoting<'_> {
     fn serialize<S: serde::Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
         use serde_json::Value;
 
-        let is_sign = |letter: char| !letter.is_ascii() && !letter.is_alphanumeric();
+        let is_symbol = |letter: char| !letter.is_ascii() && !letter.is_alphanumeric();
         match self.0 {
-            Value::String(text) if text.contains(is_sign) => {
+            Value::String(text) if text.contains(is_symbol) => {
                 serde::Serialize::serialize(&serde_saphyr::DoubleQuoted(text.as_str()), out)
             }
             Value::Array(items) => out.collect_seq(items.iter().map(Quoting)),

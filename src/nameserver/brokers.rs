@@ -54,7 +54,7 @@ pub(super) struct Member {
 impl Member {
     /// Records a request from the broker on `connection`. The broker is tied to its newest connection, so the late
     /// close of an older one does not remove it.
-    pub fn heard(&mut self, now: Millis, connection: ConnectionId) {
+    pub fn on_heartbeat(&mut self, now: Millis, connection: ConnectionId) {
         self.last_seen = now;
         self.connection = self.connection.max(connection);
     }
@@ -79,7 +79,7 @@ pub(super) struct Group {
     /// With automatic failover: when its last master unregistered.
     pub master_left: Option<Millis>,
     /// The member whose full topic table the routes reflect, if only its own updates were applied since.
-    pub table_of: Option<TableSource>,
+    pub table_source: Option<TableSource>,
 }
 
 /// The process whose topics are in the routes.
@@ -108,7 +108,7 @@ impl Group {
     }
 
     /// Notifies the remaining members that the one with the smallest id is gone.
-    pub fn tell_offline(&self, broker: &str, offline_address: &str, effects: &mut Vec<Effect>) {
+    pub fn notify_offline(&self, broker: &str, offline_address: &str, effects: &mut Vec<Effect>) {
         let Some(change) = self.min_change(broker) else { return };
         let change = MinBrokerChange { offline_address: Some(offline_address.to_owned()), ..change };
         for member in self.members.values() {
@@ -117,7 +117,7 @@ impl Group {
     }
 
     /// Notifies the other members that one with a smaller id has registered.
-    pub fn tell_new_minimum(&self, broker: &str, effects: &mut Vec<Effect>) {
+    pub fn notify_new_min_id(&self, broker: &str, effects: &mut Vec<Effect>) {
         let Some(change) = self.min_change(broker) else { return };
         let ha_address = self.members.get(&change.min_broker_id).map(|member| member.ha_address.clone());
         let change = MinBrokerChange { ha_address, ..change };

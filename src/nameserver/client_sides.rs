@@ -41,12 +41,12 @@ impl Sighting {
 
 /// When a client last asked for one topic at each port.
 #[derive(Clone, Copy, Debug, Default)]
-struct Asked {
+struct LastRequests {
     inside: Option<Millis>,
     outside: Option<Millis>,
 }
 
-impl Asked {
+impl LastRequests {
     fn sighting(self, now: Millis) -> Option<Sighting> {
         let is_recent = |at: Option<Millis>| at.is_some_and(|at| now.since(at) < KEPT_MS);
         if is_recent(self.outside) {
@@ -59,7 +59,7 @@ impl Asked {
 
 #[derive(Debug, Default)]
 pub(crate) struct ClientSides {
-    topics: BTreeMap<String, BTreeMap<IpAddr, Asked>>,
+    topics: BTreeMap<String, BTreeMap<IpAddr, LastRequests>>,
     entries: usize,
     swept: Option<Millis>,
 }
@@ -76,25 +76,25 @@ impl ClientSides {
             return;
         }
         self.entries += usize::from(is_new);
-        let asked = self.topics.entry(topic.to_owned()).or_default().entry(client).or_default();
+        let requests = self.topics.entry(topic.to_owned()).or_default().entry(client).or_default();
         match side {
-            Side::Inside => asked.inside = Some(now),
-            Side::Outside => asked.outside = Some(now),
+            Side::Inside => requests.inside = Some(now),
+            Side::Outside => requests.outside = Some(now),
         }
     }
 
     pub(crate) fn find(&self, topic: &str, client: IpAddr, now: Millis) -> Option<Sighting> {
         let clients = self.topics.get(topic)?;
-        if let Some(own) = clients.get(&client).and_then(|asked| asked.sighting(now)) {
+        if let Some(own) = clients.get(&client).and_then(|requests| requests.sighting(now)) {
             return Some(own);
         }
-        let is_outside = |asked: &Asked| asked.sighting(now) == Some(Sighting::Outside);
+        let is_outside = |requests: &LastRequests| requests.sighting(now) == Some(Sighting::Outside);
         (is_retry_topic(topic) && clients.values().any(is_outside)).then_some(Sighting::GroupOutside)
     }
 
     fn sweep(&mut self, now: Millis) {
         self.topics.retain(|_, clients| {
-            clients.retain(|_, asked| asked.sighting(now).is_some());
+            clients.retain(|_, requests| requests.sighting(now).is_some());
             !clients.is_empty()
         });
         self.entries = self.topics.values().map(BTreeMap::len).sum();

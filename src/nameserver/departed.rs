@@ -12,9 +12,9 @@ const NAMES_MAX: usize = 64;
 
 /// The topics of each departed broker name.
 #[derive(Default)]
-pub(super) struct Departed(BTreeMap<String, Left>);
+pub(super) struct Departed(BTreeMap<String, DepartedBroker>);
 
-struct Left {
+struct DepartedBroker {
     /// The topics of its last registration.
     topics: BTreeSet<String>,
     /// Whether one of these topics has key queues and is on no other broker.
@@ -26,17 +26,17 @@ impl Departed {
     /// unknown.
     pub(super) fn note(&mut self, broker: &str, topics: BTreeSet<String>, has_keys: bool, entries_max: usize) {
         self.0.remove(broker);
-        let entries = self.0.values().map(|left| left.topics.len()).sum::<usize>() + topics.len();
+        let entries = self.0.values().map(|departed| departed.topics.len()).sum::<usize>() + topics.len();
         if self.0.len() >= NAMES_MAX || entries > entries_max {
             self.0.clear();
         }
         if !topics.is_empty() {
-            self.0.insert(broker.to_owned(), Left { topics, has_keys });
+            self.0.insert(broker.to_owned(), DepartedBroker { topics, has_keys });
         }
     }
 
     pub(super) fn with_keys(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().filter(|(_, left)| left.has_keys).map(|(name, _)| name.as_str())
+        self.0.iter().filter(|(_, departed)| departed.has_keys).map(|(name, _)| name.as_str())
     }
 }
 
@@ -46,7 +46,7 @@ impl NameServer {
         let response = json(&self.routes.unrouted.list());
         let Some(topic) = ext.str(ASKED_TOPIC) else { return response };
         let down = self.routes.departed.0.iter().filter(|(name, _)| !self.routes.brokers.contains_key(name.as_str()));
-        let without = down.filter(|(_, left)| !left.topics.contains(&*topic)).map(|(name, _)| name.as_str());
+        let without = down.filter(|(_, departed)| !departed.topics.contains(&*topic)).map(|(name, _)| name.as_str());
         response.with(WITHOUT_TOPIC, serde_json::Value::from_iter(without).to_string())
     }
 }

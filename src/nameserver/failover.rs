@@ -74,7 +74,7 @@ impl RouteTable {
 
 #[cfg(test)]
 mod tests {
-    use super::super::registration::Traits;
+    use super::super::registration::RegistrationExtras;
     use super::super::{Queues, Registered, Registration};
     use super::*;
     use crate::env::ConnectionId;
@@ -107,8 +107,8 @@ mod tests {
             complete: true,
             filter_servers: &[],
         };
-        let traits = Traits { has_failover, ..Traits::default() };
-        let registered = table.register_member(Millis(0), ConnectionId(connection), &new, traits, &mut Vec::new());
+        let extras = RegistrationExtras { has_failover, ..RegistrationExtras::default() };
+        let registered = table.register_member(Millis(0), ConnectionId(connection), &new, extras, &mut Vec::new());
         table.check();
         registered.unwrap()
     }

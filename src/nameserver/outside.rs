@@ -126,12 +126,16 @@ impl Group {
 
 #[cfg(test)]
 mod tests {
-    use super::super::registration::Traits;
+    use super::super::registration::RegistrationExtras;
     use super::super::service_addresses::tests::{group, in_words, lose, register};
     use super::*;
 
-    fn member(has_failover: bool, address: &str) -> Traits<'_> {
-        Traits { has_failover, outside_address: Some(address).filter(|it| !it.is_empty()), ..Traits::default() }
+    fn member(has_failover: bool, address: &str) -> RegistrationExtras<'_> {
+        RegistrationExtras {
+            has_failover,
+            outside_address: Some(address).filter(|it| !it.is_empty()),
+            ..RegistrationExtras::default()
+        }
     }
 
     fn shown(table: &RouteTable) -> String {

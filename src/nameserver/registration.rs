@@ -52,7 +52,7 @@ pub struct Registration<'a> {
 
 /// The fields that metaq's brokers add to a [`Registration`].
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Traits<'a> {
+pub(super) struct RegistrationExtras<'a> {
     /// Whether controllers elect the master of this broker name.
     pub has_failover: bool,
     /// The broker's `serviceAddress`.
@@ -116,7 +116,7 @@ impl RouteTable {
         new: &Registration<'_>,
         effects: &mut Vec<Effect>,
     ) -> Result<Registered, RegisterError> {
-        self.register_member(now, connection, new, Traits::default(), effects)
+        self.register_member(now, connection, new, RegistrationExtras::default(), effects)
     }
 
     /// [`RouteTable::register`] with metaq's additional fields. With failover, an address moves between id 0 and its
@@ -126,10 +126,10 @@ impl RouteTable {
         now: Millis,
         connection: ConnectionId,
         new: &Registration<'_>,
-        traits @ Traits { has_failover, service_address, .. }: Traits<'_>,
+        extras @ RegistrationExtras { has_failover, service_address, .. }: RegistrationExtras<'_>,
         effects: &mut Vec<Effect>,
     ) -> Result<Registered, RegisterError> {
-        if let Err(refusal) = self.admit(new, traits) {
+        if let Err(refusal) = self.admit(new, extras) {
             // A refused registration still counts as a heartbeat, so that one topic too many does not expire the
             // broker.
             self.heard(now, connection, new.broker, new.address);
@@ -141,7 +141,7 @@ impl RouteTable {
         let name = self.name_of(new.broker);
         let group = self.brokers.entry(name.clone()).or_default();
         if let Some(member) = group.members.get_mut(&new.broker_id).filter(|member| is_late(member, connection, new)) {
-            member.heard(now, connection);
+            member.on_heartbeat(now, connection);
             return Ok(Registered { master: master_for(new.broker_id, group), ..Registered::default() });
         }
         if has_failover && group.at_mut(new.address).is_some_and(|member| member.connection > connection) {
@@ -156,7 +156,7 @@ impl RouteTable {
                 crate::sometimes!("a deposed master's late registration was left out");
                 return Ok(Registered { outranked_by, ..Registered::default() });
             }
-            if let Some(Pass { held_back }) = self.said.pass((name, new.broker_id), now) {
+            if let Some(Pass { held_back }) = self.conflict_warnings.pass((name, new.broker_id), now) {
                 tracing::warn!(
                     broker = new.broker,
                     id = new.broker_id,
@@ -177,7 +177,7 @@ impl RouteTable {
         if let Some(was) = &displaced {
             self.unrouted.note(now, rival(new, was));
             crate::sometimes!("a broker took another one's place");
-            if let Some(Pass { held_back }) = self.said.pass((Arc::clone(&name), new.broker_id), now) {
+            if let Some(Pass { held_back }) = self.conflict_warnings.pass((Arc::clone(&name), new.broker_id), now) {
                 tracing::warn!(
                     broker = new.broker,
                     id = new.broker_id,
@@ -205,12 +205,12 @@ impl RouteTable {
                 member.connection.max(connection)
             }
         });
-        let fresh = group.members.insert(new.broker_id, member_of(now, connection, new, traits)).is_none();
+        let fresh = group.members.insert(new.broker_id, member_of(now, connection, new, extras)).is_none();
         if fresh {
             tracing::info!(broker = new.broker, id = new.broker_id, address = new.address, "broker registered");
         }
         if min_before.is_some_and(|min| new.broker_id < min) && self.settings.notify_min_broker_id_changed {
-            group.tell_new_minimum(new.broker, effects);
+            group.notify_new_min_id(new.broker, effects);
         }
         let is_prime_slave = new.acting_master.is_some() && group.min_id() == Some(new.broker_id);
         let master = master_for(new.broker_id, group);
@@ -218,9 +218,9 @@ impl RouteTable {
             // Behind a service address, sends reach the next master before this NameServer hears of it.
             let takes_sends = new.broker_id == MASTER_ID || has_failover && group.service_address().is_some();
             let source = TableSource { broker_id: new.broker_id, connection, takes_sends };
-            let goes_on = !fresh && group.table_of == Some(source);
-            group.table_of = (new.complete || goes_on).then_some(source);
-            self.take_topics(&name, (new, traits), fresh, takes_sends);
+            let has_same_source = !fresh && group.table_source == Some(source);
+            group.table_source = (new.complete || has_same_source).then_some(source);
+            self.apply_topics(&name, (new, extras), fresh, takes_sends);
         }
         Ok(Registered { master, displaced, outranked_by: None })
     }
@@ -230,22 +230,22 @@ impl RouteTable {
         let Some(group) = self.brokers.get(new.broker) else { return false };
         let is_member = group.members.get(&new.broker_id).is_some_and(|member| member.address == new.address);
         let is_source = |source: TableSource| (source.broker_id, source.connection) == (new.broker_id, connection);
-        is_member && (group.min_id() != Some(new.broker_id) || group.table_of.is_some_and(is_source))
+        is_member && (group.min_id() != Some(new.broker_id) || group.table_source.is_some_and(is_source))
     }
 
     /// Refuses illegal names and registrations beyond the limits, before anything is changed.
-    fn admit(&self, new: &Registration<'_>, traits: Traits<'_>) -> Result<(), RegisterError> {
+    fn admit(&self, new: &Registration<'_>, extras: RegistrationExtras<'_>) -> Result<(), RegisterError> {
         check_names(new)?;
-        if traits.service_address.is_some_and(|address| !legal_name(address)) {
+        if extras.service_address.is_some_and(|address| !legal_name(address)) {
             return Err(RegisterError::IllegalName("serviceAddress"));
         }
-        if traits.outside_address.is_some_and(|address| !legal_name(address)) {
+        if extras.outside_address.is_some_and(|address| !legal_name(address)) {
             return Err(RegisterError::IllegalName("outsideAddress"));
         }
         let known = self.brokers.get(new.broker).is_some_and(|group| group.members.contains_key(&new.broker_id));
         // An elected master states whether its table is complete. After a partial one, the route would show it with
         // read-only queues.
-        let is_update = new.topics.len() == 1 || traits.has_failover && new.broker_id == MASTER_ID && !new.complete;
+        let is_update = new.topics.len() == 1 || extras.has_failover && new.broker_id == MASTER_ID && !new.complete;
         if !known && is_update {
             return Err(RegisterError::SingleTopicFirst);
         }
@@ -261,10 +261,10 @@ impl RouteTable {
         Ok(())
     }
 
-    fn take_topics(
+    fn apply_topics(
         &mut self,
         name: &Arc<str>,
-        (new, traits): (&Registration<'_>, Traits<'_>),
+        (new, extras): (&Registration<'_>, RegistrationExtras<'_>),
         fresh: bool,
         takes_sends: bool,
     ) {
@@ -281,15 +281,15 @@ impl RouteTable {
             let perm = if takes_sends { queues.perm } else { queues.perm & !PERM_WRITE };
             self.topics.accept(topic, name, Queues { perm, ..*queues }, fresh);
             self.topics.set_awaits_master(topic, name, perm != queues.perm);
-            self.topics.set_key_queues(topic, name, traits.key_queues.and_then(|lists| lists.get(topic).copied()));
+            self.topics.set_key_queues(topic, name, extras.key_queues.and_then(|lists| lists.get(topic).copied()));
         }
         // A slave's table may lag behind its master's, so what it does not name is not gone.
         if is_master {
-            for topic in traits.removed.unwrap_or_default() {
+            for topic in extras.removed.unwrap_or_default() {
                 self.topics.remove_topic(topic, Some(&BTreeSet::from([&**name])));
             }
         }
-        let counts_as_complete = self.settings.delete_topic_with_broker_registration && traits.removed.is_none();
+        let counts_as_complete = self.settings.delete_topic_with_broker_registration && extras.removed.is_none();
         let complete = is_master && (new.complete || counts_as_complete);
         if complete && self.topics.count_of(name) > new.topics.len() {
             let named: BTreeSet<&str> = new.topics.iter().map(|(topic, _)| *topic).collect();
@@ -363,12 +363,12 @@ fn master_for(broker_id: i64, group: &Group) -> Option<Master> {
     Some(Master { address: master.address.clone(), ha_address: master.ha_address.clone() })
 }
 
-fn member_of(now: Millis, connection: ConnectionId, new: &Registration<'_>, traits: Traits<'_>) -> Member {
+fn member_of(now: Millis, connection: ConnectionId, new: &Registration<'_>, extras: RegistrationExtras<'_>) -> Member {
     Member {
         address: new.address.to_owned(),
         ha_address: new.ha_address.to_owned(),
-        service_address: traits.service_address.map(str::to_owned),
-        outside_address: traits.outside_address.map(str::to_owned),
+        service_address: extras.service_address.map(str::to_owned),
+        outside_address: extras.outside_address.map(str::to_owned),
         cluster: new.cluster.to_owned(),
         connection,
         last_seen: now,
@@ -402,8 +402,8 @@ mod tests {
             filter_servers: &[],
         };
         let connection = ConnectionId(broker_id as u64);
-        let traits = Traits { removed, ..Traits::default() };
-        table.register_member(Millis(0), connection, &new, traits, &mut Vec::new()).unwrap();
+        let extras = RegistrationExtras { removed, ..RegistrationExtras::default() };
+        table.register_member(Millis(0), connection, &new, extras, &mut Vec::new()).unwrap();
         table.has_table_of(connection, &new)
     }
 

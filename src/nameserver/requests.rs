@@ -11,7 +11,7 @@ use crate::proto::remoting::requests::{
 use crate::proto::remoting::{response, ExtFields, FieldError, Response};
 
 use super::kv::ORDER_TOPIC_CONFIG;
-use super::registration::{Master, Registered, Registration, Traits};
+use super::registration::{Master, Registered, Registration, RegistrationExtras};
 use super::server::json;
 use super::topics::Queues;
 use super::{Effect, NameServer};
@@ -57,13 +57,13 @@ impl NameServer {
         effects: &mut Vec<Effect>,
     ) -> Result<Response, FieldError> {
         let refused = |remark: String| Ok(Response::error(response::SYSTEM_ERROR, remark));
-        let asked = RegisterBroker::decode(ext)?;
-        if asked.body_crc32 != 0 && asked.body_crc32 != body_checksum(body) {
+        let header = RegisterBroker::decode(ext)?;
+        if header.body_crc32 != 0 && header.body_crc32 != body_checksum(body) {
             return refused("crc32 not match".into());
         }
         let has_failover = ext.bool(HAS_FAILOVER) == Some(true);
         if !has_failover {
-            if let Some(remark) = self.refusal_of_retired(&asked.broker_name) {
+            if let Some(remark) = self.refusal_of_retired(&header.broker_name) {
                 return refused(remark);
             }
         }
@@ -76,14 +76,14 @@ impl NameServer {
         let topics: Vec<(&str, Queues)> =
             table.topic_config_table.iter().map(|(name, topic)| (name.as_str(), queues_of(topic))).collect();
         let registration = Registration {
-            cluster: &asked.cluster_name,
-            broker: &asked.broker_name,
-            broker_id: asked.broker_id,
-            address: &asked.broker_addr,
-            ha_address: &asked.ha_server_addr,
-            zone: asked.zone_name.as_deref(),
-            timeout_ms: asked.heartbeat_timeout_millis,
-            acting_master: asked.enable_acting_master,
+            cluster: &header.cluster_name,
+            broker: &header.broker_name,
+            broker_id: header.broker_id,
+            address: &header.broker_addr,
+            ha_address: &header.ha_server_addr,
+            zone: header.zone_name.as_deref(),
+            timeout_ms: header.heartbeat_timeout_millis,
+            acting_master: header.enable_acting_master,
             version: table.data_version,
             topics: &topics,
             complete: ext.bool(COMPLETE_TOPIC_TABLE) == Some(true),
@@ -100,7 +100,7 @@ impl NameServer {
         let Ok(removed) = removed.transpose() else {
             return refused(format!("{REMOVED_TOPICS} must be a JSON array of names"));
         };
-        let traits = Traits {
+        let extras = RegistrationExtras {
             has_failover,
             service_address: service_address.as_deref(),
             outside_address: outside_address.as_deref(),
@@ -108,20 +108,20 @@ impl NameServer {
             removed: removed.as_deref(),
         };
         let Registered { master, displaced, outranked_by } =
-            match self.routes.register_member(now, connection, &registration, traits, effects) {
+            match self.routes.register_member(now, connection, &registration, extras, effects) {
                 Ok(registered) => registered,
                 Err(error) => return refused(error.to_string()),
             };
-        self.note_name(&asked.broker_name, (!has_failover).then_some(&asked.cluster_name));
+        self.note_name(&header.broker_name, (!has_failover).then_some(&header.cluster_name));
         let mut answer = Response::success();
-        let is_ours = registration.complete || removed.is_some();
-        if is_ours && self.routes.has_table_of(connection, &registration) {
+        let is_from_metaq = registration.complete || removed.is_some();
+        if is_from_metaq && self.routes.has_table_of(connection, &registration) {
             answer = answer.with(HAS_TOPIC_TABLE, "true");
         }
         if let Some(Master { address, ha_address }) = master {
-            let told =
+            let master_addresses =
                 RegisterBrokerResponse { ha_server_addr: Some(ha_address.into()), master_addr: Some(address.into()) };
-            answer = answer.with_ext(&told);
+            answer = answer.with_ext(&master_addresses);
         }
         if let Some(displaced) = displaced {
             answer = answer.with(DISPLACED_ADDRESS, displaced);
@@ -156,8 +156,8 @@ impl NameServer {
         connection: ConnectionId,
         ext: &ExtFields<'_>,
     ) -> Result<Response, FieldError> {
-        let heard = BrokerHeartbeat::decode(ext)?;
-        self.routes.heard(now, connection, &heard.broker_name, &heard.broker_addr);
+        let header = BrokerHeartbeat::decode(ext)?;
+        self.routes.heard(now, connection, &header.broker_name, &header.broker_addr);
         Ok(Response::success())
     }
 
@@ -175,8 +175,8 @@ impl NameServer {
                 return Ok(Response::error(response::SYSTEM_ERROR, remark));
             }
         };
-        let asked = QueryDataVersion::decode(ext)?;
-        let known = self.routes.heard(now, connection, &asked.broker_name, &asked.broker_addr);
+        let header = QueryDataVersion::decode(ext)?;
+        let known = self.routes.heard(now, connection, &header.broker_name, &header.broker_addr);
         let answer = known.map_or_else(Response::success, |known| json(&known));
         Ok(answer.with_ext(&QueryDataVersionResponse { changed: known != Some(version) }))
     }

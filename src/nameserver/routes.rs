@@ -25,27 +25,27 @@ pub struct RouteTable {
     pub(super) brokers: BrokerTable,
     pub(super) topics: TopicTable,
     /// Rate-limits the warnings about brokers that share one name and id.
-    pub(super) said: LogLimit<(Arc<str>, i64)>,
+    pub(super) conflict_warnings: LogLimit<(Arc<str>, i64)>,
     pub(super) unrouted: Unrouted,
     pub(super) departed: Departed,
     pub(super) canaries: Canaries,
 }
 
 /// How often it is logged that a broker replaces another. Two that share a name do so every few seconds.
-const SAY_EVERY: Duration = Duration::from_secs(60);
+const CONFLICT_WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 impl RouteTable {
     /// An empty table.
     pub fn new(settings: NameServerSettings) -> Self {
         let brokers = BrokerTable::default();
         let topics = TopicTable::default();
-        let said = LogLimit::new(SAY_EVERY);
+        let conflict_warnings = LogLimit::new(CONFLICT_WARNING_INTERVAL);
         let unrouted = Unrouted::default();
         RouteTable {
             settings,
             brokers,
             topics,
-            said,
+            conflict_warnings,
             unrouted,
             departed: Departed::default(),
             canaries: Canaries::default(),
@@ -85,13 +85,13 @@ impl RouteTable {
     /// Removes the brokers whose latest connection was `connection`, which has closed.
     pub fn connection_closed(&mut self, connection: ConnectionId, effects: &mut Vec<Effect>) {
         for (name, id) in self.members_where(|member| member.connection == connection) {
-            self.lose(&name, id, "its connection closed", effects);
+            self.remove_lost(&name, id, "its connection closed", effects);
         }
     }
 
     /// Removes brokers that were silent for too long, and closes connections that no other broker uses.
     pub fn expire(&mut self, now: Millis, effects: &mut Vec<Effect>) {
-        for ((broker, id), times) in self.said.on_tick(now) {
+        for ((broker, id), times) in self.conflict_warnings.on_tick(now) {
             tracing::warn!(
                 broker = &*broker,
                 id,
@@ -105,7 +105,7 @@ impl RouteTable {
         for (name, id) in self.members_where(|member| member.expired(now.plus(early))) {
             crate::sometimes!("a silent broker expired");
             let connection = self.brokers[&name].members[&id].connection;
-            self.lose(&name, id, "its heartbeat timed out", effects);
+            self.remove_lost(&name, id, "its heartbeat timed out", effects);
             if self.members_where(|member| member.connection == connection).is_empty() {
                 effects.push(Effect::Close(connection));
             }
@@ -116,7 +116,7 @@ impl RouteTable {
     /// which is not added.
     pub fn heard(&mut self, now: Millis, connection: ConnectionId, broker: &str, address: &str) -> Option<DataVersion> {
         let member = self.brokers.get_mut(broker)?.at_mut(address)?;
-        member.heard(now, connection);
+        member.on_heartbeat(now, connection);
         Some(member.version)
     }
 
@@ -135,14 +135,14 @@ impl RouteTable {
     pub fn delete_topic(&mut self, topic: &str, cluster: Option<&str>) {
         let brokers = cluster.map(|cluster| names_in_cluster(&self.brokers, cluster));
         for broker in self.topics.remove_topic(topic, brokers.as_ref()) {
-            self.want_whole_table(&broker);
+            self.request_full_table(&broker);
         }
     }
 
     /// Requests the full topic table with this broker name's next registration, because a tool has changed its routes.
-    fn want_whole_table(&mut self, broker: &str) {
+    fn request_full_table(&mut self, broker: &str) {
         if let Some(group) = self.brokers.get_mut(broker) {
-            group.table_of = None;
+            group.table_source = None;
         }
     }
 
@@ -161,7 +161,7 @@ impl RouteTable {
             }
             crate::sometimes!("a single topic was registered at a NameServer");
             self.topics.accept(topic, name, *queues, true);
-            self.want_whole_table(broker);
+            self.request_full_table(broker);
         }
         Ok(())
     }
@@ -178,7 +178,7 @@ impl RouteTable {
 
     /// Removes a broker that did not unregister, and remembers it. The controllers know the absent members of a group
     /// with failover, so only its last one is remembered, in the place of its master.
-    fn lose(&mut self, broker: &str, broker_id: i64, why: &str, effects: &mut Vec<Effect>) {
+    fn remove_lost(&mut self, broker: &str, broker_id: i64, why: &str, effects: &mut Vec<Effect>) {
         let group = self.brokers.get(broker).filter(|group| group.epoch.is_none() || group.members.len() == 1);
         if let Some((group, member)) = group.and_then(|group| Some((group, group.members.get(&broker_id)?))) {
             let broker_id = if group.epoch.is_some() { MASTER_ID } else { broker_id };
@@ -206,7 +206,7 @@ impl RouteTable {
             self.topics.change_perm(broker, |perm| perm & !PERM_WRITE);
         }
         if was_minimum && self.settings.notify_min_broker_id_changed {
-            group.tell_offline(broker, &gone.address, effects);
+            group.notify_offline(broker, &gone.address, effects);
         }
     }
 
@@ -215,17 +215,17 @@ impl RouteTable {
         if self.brokers.get(broker).is_some_and(|group| group.members.is_empty()) {
             self.brokers.remove(broker);
             let topics = self.topics.names_where(|name, _| name == broker).map(str::to_owned).collect();
-            let has_keys = self.topics.alone_has_keys(broker);
+            let has_keys = self.topics.is_sole_holder_of_ordered_topic(broker);
             self.departed.note(broker, topics, has_keys, self.settings.max_route_entries);
             self.topics.remove_broker_unless(broker, |_| false);
             self.debug_check();
         }
     }
 
-    fn members_where(&self, wanted: impl Fn(&Member) -> bool) -> Vec<(Arc<str>, i64)> {
+    fn members_where(&self, predicate: impl Fn(&Member) -> bool) -> Vec<(Arc<str>, i64)> {
         let mut found = Vec::new();
         for (name, group) in &self.brokers {
-            found.extend(group.members.iter().filter(|(_, m)| wanted(m)).map(|(id, _)| (name.clone(), *id)));
+            found.extend(group.members.iter().filter(|(_, m)| predicate(m)).map(|(id, _)| (name.clone(), *id)));
         }
         found
     }

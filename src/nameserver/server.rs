@@ -218,15 +218,15 @@ impl NameServer {
     }
 
     fn member_group(&self, ext: &ExtFields<'_>) -> Result<Response, FieldError> {
-        let asked = GetBrokerMemberGroup::decode(ext)?;
-        let group = self.routes.member_group(&asked.cluster_name, &asked.broker_name);
+        let header = GetBrokerMemberGroup::decode(ext)?;
+        let group = self.routes.member_group(&header.cluster_name, &header.broker_name);
         Ok(json(&body::route::GetBrokerMemberGroupResponseBody { broker_member_group: group }))
     }
 
     fn delete_topic(&mut self, ext: &ExtFields<'_>) -> Result<Response, FieldError> {
-        let asked = DeleteTopicInNamesrv::decode(ext)?;
-        let cluster = asked.cluster_name.filter(|cluster| !cluster.is_empty());
-        self.routes.delete_topic(&asked.topic, cluster.as_deref());
+        let header = DeleteTopicInNamesrv::decode(ext)?;
+        let cluster = header.cluster_name.filter(|cluster| !cluster.is_empty());
+        self.routes.delete_topic(&header.topic, cluster.as_deref());
         Ok(Response::success())
     }
 
@@ -276,10 +276,10 @@ impl NameServer {
     }
 
     fn delete_kv(&self, ext: &ExtFields<'_>, effects: &mut Vec<Effect>) -> Result<Response, FieldError> {
-        let asked = DeleteKvConfig::decode(ext)?;
+        let header = DeleteKvConfig::decode(ext)?;
         let mut kv = self.kv.clone();
         // Saved also if the key is not there: a put whose save failed may have left it in the file.
-        kv.delete(&asked.namespace, &asked.key);
+        kv.delete(&header.namespace, &header.key);
         effects.push(Effect::SaveKvConfig(kv));
         Ok(Response::success())
     }

@@ -72,36 +72,36 @@ impl RouteTable {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::super::registration::Traits;
+    use super::super::registration::RegistrationExtras;
     use super::super::{Queues, RegisterError};
     use super::*;
     use crate::env::{ConnectionId, Millis};
 
-    const ELECTED: Traits<'_> = Traits {
+    const ELECTED: RegistrationExtras<'_> = RegistrationExtras {
         has_failover: true,
         service_address: Some("lb"),
         outside_address: None,
         key_queues: None,
         removed: None,
     };
-    const BY_HAND: Traits<'_> = Traits { has_failover: false, ..ELECTED };
-    const UNSET: Traits<'_> = Traits { service_address: None, ..ELECTED };
+    const BY_HAND: RegistrationExtras<'_> = RegistrationExtras { has_failover: false, ..ELECTED };
+    const UNSET: RegistrationExtras<'_> = RegistrationExtras { service_address: None, ..ELECTED };
 
     /// Process `n` has the address `hN` and the connection `n`.
     pub(in crate::nameserver) fn register(
         table: &mut RouteTable,
         n: u64,
         place: (&str, i64),
-        traits: Traits<'_>,
+        extras: RegistrationExtras<'_>,
     ) -> Result<(), RegisterError> {
-        register_part(table, n, place, traits, true)
+        register_part(table, n, place, extras, true)
     }
 
     fn register_part(
         table: &mut RouteTable,
         n: u64,
         place: (&str, i64),
-        traits: Traits<'_>,
+        extras: RegistrationExtras<'_>,
         complete: bool,
     ) -> Result<(), RegisterError> {
         let queues = Queues { read: 4, write: 4, perm: 6, system_flag: 0 };
@@ -119,14 +119,14 @@ pub(super) mod tests {
             complete,
             filter_servers: &[],
         };
-        table.register_member(Millis(0), ConnectionId(n), &new, traits, &mut Vec::new()).map(drop)
+        table.register_member(Millis(0), ConnectionId(n), &new, extras, &mut Vec::new()).map(drop)
     }
 
     /// Group `a`, whose master is process 0.
-    pub(in crate::nameserver) fn group(members: &[Traits<'_>]) -> RouteTable {
+    pub(in crate::nameserver) fn group(members: &[RegistrationExtras<'_>]) -> RouteTable {
         let mut table = RouteTable::new(Default::default());
-        for (n, traits) in (0..).zip(members) {
-            register(&mut table, n, ("a", n as i64), *traits).unwrap();
+        for (n, extras) in (0..).zip(members) {
+            register(&mut table, n, ("a", n as i64), *extras).unwrap();
         }
         table
     }
@@ -189,7 +189,7 @@ pub(super) mod tests {
 
     #[test]
     fn the_master_decides_between_members_that_have_an_address() {
-        let other = Traits { service_address: Some("other"), ..ELECTED };
+        let other = RegistrationExtras { service_address: Some("other"), ..ELECTED };
         assert_eq!(shown(&group(&[other, ELECTED])), "a 6 {0: other}");
         let mut table = group(&[UNSET, UNSET, ELECTED]);
         assert_eq!(shown(&table), "a 6 {0: lb}");
@@ -202,10 +202,10 @@ pub(super) mod tests {
         let mut table = group(&[ELECTED]);
         register(&mut table, 5, ("b", 0), ELECTED).unwrap();
         assert_eq!(shown(&table), "a 6 {0: h0}, b 6 {0: h5}");
-        register(&mut table, 5, ("b", 0), Traits { service_address: Some("other"), ..ELECTED }).unwrap();
+        register(&mut table, 5, ("b", 0), RegistrationExtras { service_address: Some("other"), ..ELECTED }).unwrap();
         assert_eq!(shown(&table), "a 6 {0: lb}, b 6 {0: other}");
         let long = "x".repeat(2_000);
-        let endless = Traits { service_address: Some(&long), ..ELECTED };
+        let endless = RegistrationExtras { service_address: Some(&long), ..ELECTED };
         assert_eq!(register(&mut table, 5, ("b", 0), endless), Err(RegisterError::IllegalName("serviceAddress")));
     }
 }

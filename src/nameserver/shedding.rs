@@ -70,7 +70,7 @@ pub(crate) struct Shedding {
     clients: BTreeMap<ConnectionId, Client>,
     brokers: BTreeSet<ConnectionId>,
     /// Those of `brokers` that are elected masters on this machine.
-    masters_beside: BTreeSet<ConnectionId>,
+    local_masters: BTreeSet<ConnectionId>,
     leaderless_since: Option<Millis>,
     master_unheard_since: Option<Millis>,
     freshness: Freshness,
@@ -93,9 +93,9 @@ impl Shedding {
                 self.brokers.insert(connection);
                 let is_master = matches!(head.ext.i64("brokerId"), Ok(Some(MASTER_ID)));
                 if is_local && is_master && head.ext.bool(HAS_FAILOVER) == Some(true) {
-                    self.masters_beside.insert(connection);
+                    self.local_masters.insert(connection);
                 } else {
-                    self.masters_beside.remove(&connection);
+                    self.local_masters.remove(&connection);
                 }
             }
             request::GET_ROUTEINFO_BY_TOPIC if !self.brokers.contains(&connection) && !is_from_metaq(head) => {
@@ -112,30 +112,30 @@ impl Shedding {
     pub(crate) fn on_closed(&mut self, connection: ConnectionId) {
         self.clients.remove(&connection);
         self.brokers.remove(&connection);
-        self.masters_beside.remove(&connection);
+        self.local_masters.remove(&connection);
     }
 
     /// Updates the freshness from the view of this NameServer's controller. Call it several times a second.
     pub(crate) fn on_overview(&mut self, overview: &Overview, now: Millis) {
-        let lasted = |since: &mut Option<Millis>, is_so: bool| {
-            *since = if is_so { since.or(Some(now)) } else { None };
+        let duration_ms = |since: &mut Option<Millis>, condition: bool| {
+            *since = if condition { since.or(Some(now)) } else { None };
             since.map_or(0, |since| now.since(since))
         };
         let managed = overview.groups.values().filter(|report| report.group.as_ref().is_some_and(|it| !it.manual));
-        let leaderless_ms = lasted(&mut self.leaderless_since, overview.leader.is_none());
-        let hears_nobody = managed.clone().all(|report| report.living.is_empty());
+        let leaderless_ms = duration_ms(&mut self.leaderless_since, overview.leader.is_none());
+        let has_no_heartbeats = managed.clone().all(|report| report.living.is_empty());
         // A group that is stopped, or has lost its master, looks the same at every NameServer.
-        let may_serve = |report: &&GroupReport| hears_nobody || report.living.values().any(|it| !it.misses_master);
+        let may_serve = |report: &&GroupReport| has_no_heartbeats || report.living.values().any(|it| !it.misses_master);
         let misses_a_master = managed.clone().filter(may_serve).any(has_unheard_master);
-        let unheard_ms = lasted(&mut self.master_unheard_since, misses_a_master);
+        let unheard_ms = duration_ms(&mut self.master_unheard_since, misses_a_master);
         let groups = managed.clone().count();
-        let whole = managed.filter(|report| is_whole(report)).count();
-        self.freshness = match (groups, whole) {
+        let alive_groups = managed.filter(|report| is_in_sync_set_alive(report)).count();
+        self.freshness = match (groups, alive_groups) {
             _ if leaderless_ms < LEADERLESS_MS && unheard_ms < MASTER_UNHEARD_MS => Freshness::Fresh,
             (0, _) => Freshness::MayBeStale,
             (_, 0) => Freshness::CutOff,
             // Only controllers are lost: every electable broker registers here, and the other NameServers may be dead.
-            _ if whole == groups => Freshness::Fresh,
+            _ if alive_groups == groups => Freshness::Fresh,
             _ => Freshness::MayBeStale,
         };
     }
@@ -143,7 +143,7 @@ impl Shedding {
     /// The connections to close now, after their responses.
     pub(crate) fn on_tick(&mut self, now: Millis) -> Vec<ConnectionId> {
         let may_be_stale = self.freshness != Freshness::Fresh;
-        let is_beside_master = self.closes_beside_master && !self.masters_beside.is_empty();
+        let is_beside_master = self.closes_beside_master && !self.local_masters.is_empty();
         let is_due = |client: &mut Client| {
             client.overdue_since = if may_be_stale { client.overdue_since.or(Some(now)) } else { None };
             let is_quiet = now.since(client.last_request) >= QUIET_MS;
@@ -161,8 +161,8 @@ impl Shedding {
 /// Whether a route request comes from metaq's library or broker. In every release they report the language Java and set
 /// `acceptStandardJsonOnly`, which Java's client never does. A close would only make them reconnect.
 fn is_from_metaq(head: &Head<'_>) -> bool {
-    let asked = GetRouteInfoByTopic::decode(&head.ext);
-    head.language == Language::Java && asked.is_ok_and(|asked| asked.accept_standard_json_only == Some(true))
+    let header = GetRouteInfoByTopic::decode(&head.ext);
+    head.language == Language::Java && header.is_ok_and(|header| header.accept_standard_json_only == Some(true))
 }
 
 /// Whether the group's master sends no heartbeats to this controller. Then its registrations, which take the same path,
@@ -171,9 +171,9 @@ fn has_unheard_master(report: &GroupReport) -> bool {
     report.group.as_ref().and_then(|group| group.master).is_some_and(|id| !report.living.contains_key(&id))
 }
 
-fn is_whole(report: &GroupReport) -> bool {
-    let is_heard = |id| report.living.contains_key(id);
-    report.group.as_ref().is_some_and(|group| group.master.is_some() && group.set.iter().all(is_heard))
+fn is_in_sync_set_alive(report: &GroupReport) -> bool {
+    let is_alive = |id| report.living.contains_key(id);
+    report.group.as_ref().is_some_and(|group| group.master.is_some() && group.set.iter().all(is_alive))
 }
 
 #[cfg(test)]

@@ -52,17 +52,17 @@ impl TopicTable {
     /// RocketMQ compares data versions instead. There, a lost registration can leave stale queues for good, and any
     /// topic change restores a wiped write permission on all topics.
     pub fn accept(&mut self, topic: &str, broker: &Arc<str>, queues: Queues, fresh: bool) {
-        let news = Entry { registered: queues, shown: queues, key_queues: None, awaits_master: false };
+        let new_entry = Entry { registered: queues, shown: queues, key_queues: None, awaits_master: false };
         let Some(brokers) = self.topics.get_mut(topic) else {
-            self.topics.insert(topic.to_owned(), BTreeMap::from([(broker.clone(), news)]));
+            self.topics.insert(topic.to_owned(), BTreeMap::from([(broker.clone(), new_entry)]));
             self.count_one(broker);
             return;
         };
         match brokers.get_mut(broker) {
-            Some(entry) if fresh || entry.registered != queues => *entry = news,
+            Some(entry) if fresh || entry.registered != queues => *entry = new_entry,
             Some(_) => {}
             None => {
-                brokers.insert(broker.clone(), news);
+                brokers.insert(broker.clone(), new_entry);
                 self.count_one(broker);
             }
         }
@@ -88,7 +88,7 @@ impl TopicTable {
     }
 
     /// Whether a topic with key queues is only at this broker.
-    pub fn alone_has_keys(&self, broker: &str) -> bool {
+    pub fn is_sole_holder_of_ordered_topic(&self, broker: &str) -> bool {
         let mut alone = self.topics.values().filter(|brokers| brokers.len() == 1);
         alone.any(|brokers| brokers.get(broker).is_some_and(|entry| entry.key_queues.is_some()))
     }
@@ -176,11 +176,11 @@ impl TopicTable {
         self.topics.keys().map(String::as_str)
     }
 
-    /// The names of the topics with a broker whose name and queues satisfy `wanted`.
-    pub fn names_where(&self, mut wanted: impl FnMut(&str, Queues) -> bool) -> impl Iterator<Item = &str> {
+    /// The names of the topics with a broker whose name and queues satisfy `predicate`.
+    pub fn names_where(&self, mut predicate: impl FnMut(&str, Queues) -> bool) -> impl Iterator<Item = &str> {
         self.topics
             .iter()
-            .filter(move |(_, brokers)| brokers.iter().any(|(name, entry)| wanted(name, entry.shown)))
+            .filter(move |(_, brokers)| brokers.iter().any(|(name, entry)| predicate(name, entry.shown)))
             .map(|(topic, _)| topic.as_str())
     }
 

@@ -109,12 +109,12 @@ impl RouteTable {
 
     /// The topics with unit flags.
     pub fn unit_topics(&self, list: UnitList) -> TopicList {
-        let wanted = |flag: i32| match list {
+        let is_selected = |flag: i32| match list {
             UnitList::Unit => flag & UNIT != 0,
             UnitList::UnitSubscription => flag & UNIT_SUBSCRIPTION != 0,
             UnitList::UnitSubscriptionOnly => flag & (UNIT | UNIT_SUBSCRIPTION) == UNIT_SUBSCRIPTION,
         };
-        topic_list(self.topics.names_where(|_, queues| wanted(queues.system_flag)))
+        topic_list(self.topics.names_where(|_, queues| is_selected(queues.system_flag)))
     }
 
     fn clusters(&self) -> BTreeMap<String, BTreeSet<String>> {

@@ -237,8 +237,8 @@ fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
                     values::check_requested(&key, &value)
                         .map_err(|reason| SetError::bad_value(&key, &value, reason))?;
                 }
-                let counts = if rows::of(&key).is_live { &mut update.now } else { &mut update.at_next_start };
-                counts.push(key.clone());
+                let key_list = if rows::of(&key).is_live { &mut update.now } else { &mut update.at_next_start };
+                key_list.push(key.clone());
                 update.changes.push((key, value));
             }
             Ok(None) => update.ignored.push(Warning::WithoutEffect { key }),

@@ -116,7 +116,7 @@ pub(crate) struct Checked {
 pub(crate) fn message(topic: &str, message: &Message, limits: &Limits) -> Result<Checked, Status> {
     let absent = SystemProperties::default();
     let system = message.system_properties.as_ref().unwrap_or(&absent);
-    let (body, packing) = body(&message.body, system.body_encoding, limits.body_bytes_max)?;
+    let (body, compression_flag) = body(&message.body, system.body_encoding, limits.body_bytes_max)?;
     let mut text = own_properties(message, system, limits)?;
     // Recall handles separate their parts by spaces.
     if !is_text(&system.message_id) || system.message_id.contains(' ') || system.message_id.len() > MESSAGE_ID_BYTES_MAX
@@ -149,11 +149,11 @@ pub(crate) fn message(topic: &str, message: &Message, limits: &Limits) -> Result
         properties::append(&mut text, TIMER_DELIVER_MS, &due.to_string());
         kind = message_type::DELAY;
     }
-    let mut sys_flag = packing;
+    let mut sys_flag = compression_flag;
     if system.message_type == message_type::TRANSACTION {
         mark_half(topic, system, &mut text)?;
         kind = message_type::TRANSACTION;
-        sys_flag = packing | sys_flag::TRANSACTION_PREPARED;
+        sys_flag = compression_flag | sys_flag::TRANSACTION_PREPARED;
     }
     let mut group_hash = group.map(hash::java_hash);
     if system.message_type == message_type::LITE || !system.lite_topic().is_empty() {
@@ -191,7 +191,7 @@ fn mark_half(topic: &str, system: &SystemProperties, text: &mut String) -> Resul
 /// The body to store and its sysFlag bits. SDKs mean zlib or gzip by GZIP. Remoting clients read only zlib, so gzip is unpacked.
 fn body(body: &Bytes, encoding: i32, max: usize) -> Result<(Bytes, i32), Status> {
     let too_large = || Status::refusal(code::MESSAGE_BODY_TOO_LARGE, format!("a body has at most {max} bytes"));
-    let (body, packing) = match encoding {
+    let (body, compression_flag) = match encoding {
         _ if body.len() > max => return Err(too_large()),
         0 | encoding::IDENTITY => (body.clone(), 0),
         encoding::GZIP if packed::is_gzip(body) => match packed::gunzip_within(body, max as u64) {
@@ -205,7 +205,7 @@ fn body(body: &Bytes, encoding: i32, max: usize) -> Result<(Bytes, i32), Status>
     if body.is_empty() {
         Err(Status::refusal(code::MESSAGE_BODY_EMPTY, "the message's body is empty"))
     } else {
-        Ok((body, packing))
+        Ok((body, compression_flag))
     }
 }
 

@@ -23,24 +23,28 @@ pub fn offset_message_id(host: SocketAddr, at: PhysicalOffset) -> String {
     offset_message_ids(&mut Vec::new(), host, std::iter::once(at)).to_owned()
 }
 
-/// The ids of a batch, which are all of one broker, joined by `,`. `room` is the buffer that holds the result.
-pub fn offset_message_ids(room: &mut Vec<u8>, host: SocketAddr, records: impl Iterator<Item = PhysicalOffset>) -> &str {
-    room.clear();
+/// The ids of a batch, which are all of one broker, joined by `,`. `buffer` holds the result.
+pub fn offset_message_ids(
+    buffer: &mut Vec<u8>,
+    host: SocketAddr,
+    records: impl Iterator<Item = PhysicalOffset>,
+) -> &str {
+    buffer.clear();
     let port = hex_digits(u32::from(host.port())).to_be_bytes();
     for at in records {
         match host.ip() {
-            IpAddr::V4(address) => room.extend_from_slice(&hex_digits(address.to_bits()).to_be_bytes()),
+            IpAddr::V4(address) => buffer.extend_from_slice(&hex_digits(address.to_bits()).to_be_bytes()),
             IpAddr::V6(address) => {
-                room.extend_from_slice(&long_hex_digits((address.to_bits() >> 64) as u64));
-                room.extend_from_slice(&long_hex_digits(address.to_bits() as u64));
+                buffer.extend_from_slice(&long_hex_digits((address.to_bits() >> 64) as u64));
+                buffer.extend_from_slice(&long_hex_digits(address.to_bits() as u64));
             }
         }
-        room.extend_from_slice(&port);
-        room.extend_from_slice(&long_hex_digits(at.0));
-        room.push(b',');
+        buffer.extend_from_slice(&port);
+        buffer.extend_from_slice(&long_hex_digits(at.0));
+        buffer.push(b',');
     }
-    room.pop();
-    std::str::from_utf8(room).expect("digits are text")
+    buffer.pop();
+    std::str::from_utf8(buffer).expect("digits are text")
 }
 
 /// Appends an address in upper-case hex, 8 or 32 digits.

@@ -187,7 +187,7 @@ fn fields(bytes: &[u8], total_size: i32, magic: u32, crc: BodyCrc) -> Result<Rec
         return Err(RecordError::Length { field: "head" });
     }
     let (born, store) = host_sizes(i32_at(bytes, SYS_FLAG_AT));
-    let mut rest = Rest { bytes, at: BORN_HOST_AT + born + 8 + store + 4 + 8 };
+    let mut rest = Cursor { bytes, at: BORN_HOST_AT + born + 8 + store + 4 + 8 };
     let length = rest.length(4, "body")?;
     let body = rest.take(length, "body")?;
     if crc == BodyCrc::Verify && !body.is_empty() {
@@ -250,12 +250,12 @@ pub(super) fn host_sizes(sys_flag: i32) -> (usize, usize) {
 }
 
 /// A cursor over a record that checks every length.
-struct Rest<'a> {
+struct Cursor<'a> {
     bytes: &'a [u8],
     at: usize,
 }
 
-impl<'a> Rest<'a> {
+impl<'a> Cursor<'a> {
     #[inline]
     fn take(&mut self, count: usize, field: &'static str) -> Result<&'a [u8], RecordError> {
         let end = self.at.checked_add(count).filter(|end| *end <= self.bytes.len());

@@ -189,9 +189,9 @@ impl Trace {
 
     /// Whether the event is about the message with this id, or with this key.
     pub fn is_about(&self, id_or_key: &str) -> bool {
-        let in_place =
+        let is_offset_id =
             matches!(&self.kind, TraceKind::Sent { offset_message_id, .. } if offset_message_id == id_or_key);
-        in_place
+        is_offset_id
             || self.message_id.split(',').any(|id| id == id_or_key)
             || self.keys.split(' ').any(|key| key == id_or_key)
     }

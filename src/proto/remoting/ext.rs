@@ -118,7 +118,7 @@ impl<'a> ExtFields<'a> {
 
     /// The field `name` as a boolean. As in Java, anything but `true` is false. `None` if absent or null.
     pub fn bool(&self, name: &str) -> Option<bool> {
-        self.get(name).map(truth)
+        self.get(name).map(boolean)
     }
 }
 
@@ -189,7 +189,7 @@ pub(crate) fn beginning(text: &str) -> String {
 
 /// Reads a boolean the way Java does. C++ clients send `0` and `1`, and Java takes both for false.
 #[inline]
-pub(super) fn truth(text: Text<'_>) -> bool {
+pub(super) fn boolean(text: Text<'_>) -> bool {
     text.with(|text| text.eq_ignore_ascii_case("true"))
 }
 

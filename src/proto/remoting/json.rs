@@ -35,7 +35,7 @@ pub(super) fn read<'a>(header: &'a [u8], head: &mut Head<'a>) -> Result<(), Head
                 Member::ExtFields | Member::Other => {}
             }
         }
-        more = scanner.goes_on(OBJECT)?;
+        more = scanner.has_next_item(OBJECT)?;
     }
     head.code = code.ok_or(HeadError::NotANumber("code"))?;
     head.opaque = opaque.ok_or(HeadError::NotANumber("opaque"))?;
@@ -79,7 +79,7 @@ fn ext_fields<'a>(scanner: &mut Scanner<'a>, fields: &mut ExtFields<'a>) -> Resu
     let mut more = scanner.open(OBJECT)?;
     while more {
         fields.push(scanner.name()?, scanner.value(0)?)?;
-        more = scanner.goes_on(OBJECT)?;
+        more = scanner.has_next_item(OBJECT)?;
     }
     Ok(())
 }
@@ -113,7 +113,7 @@ impl<'a> Scanner<'a> {
 
     /// Reads the comma or the closing bracket after an item. Returns `false` for the bracket.
     #[inline(always)]
-    fn goes_on(&mut self, (_, close): Brackets) -> Result<bool, HeadError> {
+    fn has_next_item(&mut self, (_, close): Brackets) -> Result<bool, HeadError> {
         if self.token(b',') {
             return Ok(true);
         }
@@ -134,7 +134,7 @@ impl<'a> Scanner<'a> {
     #[inline(always)]
     fn member(&mut self) -> Result<Member, HeadError> {
         for (name, member) in &MEMBERS {
-            if let Some(rest) = self.behind_name(name) {
+            if let Some(rest) = self.after_name(name) {
                 self.rest = rest;
                 return Ok(*member);
             }
@@ -144,7 +144,7 @@ impl<'a> Scanner<'a> {
     }
 
     #[inline(always)]
-    fn behind_name(self, name: &str) -> Option<&'a str> {
+    fn after_name(self, name: &str) -> Option<&'a str> {
         match self.rest.as_bytes().get(..name.len() + 3)? {
             [b'"', inside @ .., b'"', b':'] if inside == name.as_bytes() => self.rest.get(name.len() + 3..),
             _ => None,
@@ -160,7 +160,7 @@ impl<'a> Scanner<'a> {
         let from = self.rest;
         match from.as_bytes() {
             [b'-' | b'0'..=b'9', ..] => self.number()?,
-            _ => *self = self.behind_rare_value(depth)?,
+            _ => *self = self.skip_rare_value(depth)?,
         }
         Ok(Some(&from[..from.len() - self.rest.len()]).filter(|text| *text != "null").map(Text::plain))
     }
@@ -222,7 +222,7 @@ impl<'a> Scanner<'a> {
     }
 
     #[cold]
-    fn behind_rare_value(mut self, depth: u32) -> Result<Self, HeadError> {
+    fn skip_rare_value(mut self, depth: u32) -> Result<Self, HeadError> {
         let brackets = match self.peek() {
             Some(b'n') => return self.word("null").map(|()| self),
             Some(b't') => return self.word("true").map(|()| self),
@@ -238,7 +238,7 @@ impl<'a> Scanner<'a> {
                 self.name()?;
             }
             self.value(depth + 1)?;
-            more = self.goes_on(brackets)?;
+            more = self.has_next_item(brackets)?;
         }
         Ok(self)
     }
@@ -279,7 +279,7 @@ impl<'a> Scanner<'a> {
     #[inline(always)]
     fn peek(&mut self) -> Option<u8> {
         if let [..=b' ', ..] = self.rest.as_bytes() {
-            self.rest = behind_blanks(self.rest);
+            self.rest = skip_whitespace(self.rest);
         }
         self.rest.bytes().next()
     }
@@ -291,7 +291,7 @@ impl<'a> Scanner<'a> {
 }
 
 #[cold]
-fn behind_blanks(text: &str) -> &str {
+fn skip_whitespace(text: &str) -> &str {
     text.trim_start_matches([' ', '\n', '\r', '\t'])
 }
 

@@ -173,8 +173,8 @@ impl LogRange {
         self.packs.iter().map(|pack| self.pack(pack)).chain([self.index()])
     }
 
-    fn drop_packs(&mut self, goes: impl Fn(&Pack) -> bool, dropped_at: u64, trash: &mut VecDeque<Trash>) {
-        let gone: Vec<_> = self.packs.extract_if(.., |pack| goes(pack)).collect();
+    fn drop_packs(&mut self, should_drop: impl Fn(&Pack) -> bool, dropped_at: u64, trash: &mut VecDeque<Trash>) {
+        let gone: Vec<_> = self.packs.extract_if(.., |pack| should_drop(pack)).collect();
         trash.extend(gone.iter().map(|pack| Trash { object: self.pack(pack), dropped_at }));
     }
 }
@@ -275,7 +275,7 @@ impl Catalog {
     fn add(&mut self, Added { range, cut_at, queues }: Added, at: u64) {
         // Only a promotion of a slave that was still copying leaves a gap.
         if range.from > self.to {
-            self.leave(range.from, at);
+            self.drop_restore_packs(range.from, at);
         }
         for (name, added) in queues {
             match self.queues.get_mut(&name) {
@@ -309,7 +309,7 @@ impl Catalog {
         for name in dropped.deleted {
             self.replace(name, None);
         }
-        self.leave(dropped.left_to, at);
+        self.drop_restore_packs(dropped.left_to, at);
         for (from, number) in dropped.packs {
             let place = self.range_after(from);
             if let Some(range) = self.ranges.get_mut(place).filter(|range| range.from == from) {
@@ -324,7 +324,7 @@ impl Catalog {
     }
 
     /// Drops the packs below `position` that only a restore needs, since no backup will need that part of the log.
-    fn leave(&mut self, position: u64, at: u64) {
+    fn drop_restore_packs(&mut self, position: u64, at: u64) {
         if position > self.whole_from {
             let places = self.range_after(self.whole_from)..self.range_after(position);
             for range in self.ranges.range_mut(places) {

@@ -32,7 +32,7 @@ impl<'a> Message<'a> {
         let looked_for = &names[..names.len().min(IN_ONE_PASS)];
         for (name, value) in properties::iterate(text) {
             // Of a repeated name the last one counts.
-            if let Some(place) = looked_for.iter().position(|wanted| **wanted == *name) {
+            if let Some(place) = looked_for.iter().position(|known| **known == *name) {
                 values[place] = Some(value);
             }
         }
@@ -50,10 +50,10 @@ impl<'a> Message<'a> {
     pub(super) fn truth(&self, node: &'a Node) -> Option<bool> {
         match node {
             Node::Constant(Constant::Boolean(truth)) => Some(*truth),
-            Node::Not(of) => self.truth(of).map(|truth| !truth),
+            Node::Not(operand) => self.truth(operand).map(|truth| !truth),
             Node::And(all) => chain(all.iter().map(|node| self.truth(node)), false),
             Node::Or(any) => chain(any.iter().map(|node| self.truth(node)), true),
-            Node::Condition(of) => match self.value(of) {
+            Node::Condition(operand) => match self.value(operand) {
                 Value::Null => None,
                 Value::Boolean(truth) => Some(truth),
                 _ => Some(false),
@@ -75,12 +75,12 @@ impl<'a> Message<'a> {
                 let (low, high) = self.limits(parts);
                 chain([low.map(Ordering::is_lt), high.map(Ordering::is_gt)], true)
             }
-            Node::IsNull(of) => Some(matches!(self.value(of), Value::Null)),
+            Node::IsNull(operand) => Some(matches!(self.value(operand), Value::Null)),
             Node::In(place, texts) => {
                 let text = self.property(*place)?;
                 Some(texts.binary_search_by(|listed| (**listed).cmp(text)).is_ok())
             }
-            Node::Like(like, of) => Some(self.like(like, of)),
+            Node::Like(like, operand) => Some(self.like(like, operand)),
             Node::Constant(_) | Node::Property(_) | Node::Negate(_) => None,
         }
     }
@@ -93,7 +93,7 @@ impl<'a> Message<'a> {
             Node::Constant(Constant::Double(number)) => Value::Double(*number),
             Node::Constant(Constant::Text(text)) => Value::Text(text),
             Node::Property(place) => self.property(*place).map_or(Value::Null, Value::Text),
-            Node::Negate(of) => match self.value(of) {
+            Node::Negate(operand) => match self.value(operand) {
                 Value::Integer(number) => number.checked_neg().map_or(Value::Null, Value::Integer),
                 Value::Double(number) => Value::Double(-number),
                 _ => Value::Null,
@@ -110,8 +110,8 @@ impl<'a> Message<'a> {
 
     /// Evaluates CONTAINS, STARTSWITH or ENDSWITH. False, even with NOT, if the value is not a string or the pattern is
     /// empty.
-    fn like(&self, like: &'a Like, of: &'a Node) -> bool {
-        let Value::Text(text) = self.value(of) else { return false };
+    fn like(&self, like: &'a Like, operand: &'a Node) -> bool {
+        let Value::Text(text) = self.value(operand) else { return false };
         if like.text.is_empty() {
             return false;
         }

@@ -51,7 +51,7 @@ const WORDS: [(&str, Word); 12] = [
 const SYMBOLS: [&str; 11] = ["<>", ">=", "<=", "=", ">", "<", "+", "-", "(", ")", ","];
 
 /// Syntax that users know from other languages, with the error message for each.
-const HABITS: [(&str, &str); 7] = [
+const UNSUPPORTED_SYNTAX: [(&str, &str); 7] = [
     ("!=", "use `<>` for not equal"),
     ("!", "use `NOT` to negate"),
     ("&&", "use `AND` instead"),
@@ -151,8 +151,8 @@ impl<'a> Lexer<'a> {
     fn double(&self, start: usize, text: &str) -> Result<Token<'a>, SqlError> {
         let value: f64 = text.parse().map_err(|_| self.error(start, "invalid number"))?;
         let mantissa = text.split(['e', 'E']).next().unwrap_or_default();
-        let vanished = value == 0.0 && mantissa.bytes().any(|byte| matches!(byte, b'1'..=b'9'));
-        if vanished || !value.is_finite() {
+        let underflows = value == 0.0 && mantissa.bytes().any(|byte| matches!(byte, b'1'..=b'9'));
+        if underflows || !value.is_finite() {
             return Err(self.error(start, format!("{text} is out of range for a double")));
         }
         Ok(Token::Double(value))
@@ -182,8 +182,8 @@ impl<'a> Lexer<'a> {
             self.at += symbol.len();
             return Ok(Token::Symbol(symbol));
         }
-        let habit = HABITS.iter().find(|(habit, _)| rest.starts_with(habit));
-        let what = habit.map_or("unexpected character", |(_, instead)| instead);
+        let unsupported = UNSUPPORTED_SYNTAX.iter().find(|(syntax, _)| rest.starts_with(syntax));
+        let what = unsupported.map_or("unexpected character", |(_, hint)| hint);
         Err(self.error(self.at, what))
     }
 

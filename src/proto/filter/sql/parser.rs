@@ -63,10 +63,10 @@ impl<'a> Parser<'a> {
     fn chain(
         &mut self,
         word: Word,
-        link: fn(&mut Self) -> Result<Part, SqlError>,
+        parse_operand: fn(&mut Self) -> Result<Part, SqlError>,
         join: fn(Vec<Node>) -> Node,
     ) -> Result<Part, SqlError> {
-        let first = link(self)?;
+        let first = parse_operand(self)?;
         if self.token != Token::Word(word) {
             return Ok(first);
         }
@@ -75,12 +75,12 @@ impl<'a> Parser<'a> {
         let mut depth = first.depth;
         let mut nodes = vec![first.node];
         while self.accept_word(word)? {
-            let next = link(self)?;
+            let next = parse_operand(self)?;
             let next = self.condition(next)?;
             depth = depth.max(next.depth);
             nodes.push(next.node);
         }
-        self.above(start, depth, join(nodes))
+        self.new_part(start, depth, join(nodes))
     }
 
     fn equality(&mut self) -> Result<Part, SqlError> {
@@ -94,7 +94,7 @@ impl<'a> Parser<'a> {
                     self.advance()?;
                     let not = self.accept_word(Word::Not)?;
                     self.expect(&Token::Word(Word::Null), "NULL")?;
-                    left = self.above(start, left.depth, Node::IsNull(left.node.into()))?;
+                    left = self.new_part(start, left.depth, Node::IsNull(left.node.into()))?;
                     left = self.negated(not, left)?;
                     continue;
                 }
@@ -105,7 +105,7 @@ impl<'a> Parser<'a> {
             let right = self.comparison()?;
             self.check_equal(operator, &left, &right)?;
             let depth = left.depth.max(right.depth);
-            left = self.above(start, depth, Node::Equal((left.node, right.node).into()))?;
+            left = self.new_part(start, depth, Node::Equal((left.node, right.node).into()))?;
             left = self.negated(unequal, left)?;
         }
     }
@@ -135,7 +135,7 @@ impl<'a> Parser<'a> {
     fn predicate(&mut self, left: Part, negated: bool) -> Result<Result<Part, Part>, SqlError> {
         let place = match self.token {
             Token::Word(Word::Between) => return self.between(left, negated).map(Ok),
-            Token::Word(Word::In) => return self.one_of(left, negated).map(Ok),
+            Token::Word(Word::In) => return self.in_list(left, negated).map(Ok),
             Token::Word(Word::Contains) => Place::Anywhere,
             Token::Word(Word::StartsWith) => Place::Start,
             Token::Word(Word::EndsWith) => Place::End,
@@ -144,7 +144,7 @@ impl<'a> Parser<'a> {
         self.advance()?;
         let text = self.string()?;
         let like = Node::Like(Like { place, negated, text }, left.node.into());
-        self.above(left.start, left.depth, like).map(Ok)
+        self.new_part(left.start, left.depth, like).map(Ok)
     }
 
     fn order(&mut self, left: Part, order: Order) -> Result<Part, SqlError> {
@@ -153,7 +153,7 @@ impl<'a> Parser<'a> {
         let right = self.unary()?;
         self.check_number(&right)?;
         let depth = left.depth.max(right.depth);
-        self.above(left.start, depth, Node::Order(order, (left.node, right.node).into()))
+        self.new_part(left.start, depth, Node::Order(order, (left.node, right.node).into()))
     }
 
     fn between(&mut self, value: Part, negated: bool) -> Result<Part, SqlError> {
@@ -169,10 +169,10 @@ impl<'a> Parser<'a> {
         }
         let depth = value.depth.max(low.depth).max(high.depth);
         let parts = (value.node, low.node, high.node).into();
-        self.above(value.start, depth, if negated { Node::NotBetween(parts) } else { Node::Between(parts) })
+        self.new_part(value.start, depth, if negated { Node::NotBetween(parts) } else { Node::Between(parts) })
     }
 
-    fn one_of(&mut self, left: Part, negated: bool) -> Result<Part, SqlError> {
+    fn in_list(&mut self, left: Part, negated: bool) -> Result<Part, SqlError> {
         let Node::Property(name) = left.node else {
             return Err(self.lexer.error(left.start, "IN takes a property on its left"));
         };
@@ -186,7 +186,7 @@ impl<'a> Parser<'a> {
         self.expect(&Token::Symbol(")"), "`,` or `)`")?;
         texts.sort();
         texts.dedup();
-        let found = self.above(left.start, left.depth, Node::In(name, texts.into()))?;
+        let found = self.new_part(left.start, left.depth, Node::In(name, texts.into()))?;
         self.negated(negated, found)
     }
 
@@ -203,18 +203,18 @@ impl<'a> Parser<'a> {
             }
             Token::Symbol("-") => {
                 self.advance()?;
-                let of = self.unary()?;
-                match of.node {
+                let operand = self.unary()?;
+                match operand.node {
                     Node::Constant(Constant::Integer(number)) => self.constant(start, Constant::Integer(-number)),
                     Node::Constant(Constant::Double(number)) => self.constant(start, Constant::Double(-number)),
-                    node => self.above(start, of.depth, Node::Negate(node.into())),
+                    node => self.new_part(start, operand.depth, Node::Negate(node.into())),
                 }
             }
             Token::Word(Word::Not) => {
                 self.advance()?;
-                let of = self.unary()?;
-                let of = self.condition(of)?;
-                self.above(start, of.depth, Node::Not(of.node.into()))
+                let operand = self.unary()?;
+                let operand = self.condition(operand)?;
+                self.new_part(start, operand.depth, Node::Not(operand.node.into()))
             }
             _ => self.primary(),
         };
@@ -232,13 +232,13 @@ impl<'a> Parser<'a> {
             Token::Word(Word::False) => Constant::Boolean(false),
             Token::Word(Word::Null) => Constant::Null,
             Token::Name(name) => {
-                let node = Node::Property(self.place_of(name));
+                let node = Node::Property(self.property_index(name));
                 if self.names.len() > PROPERTIES_MAX {
                     let what = format!("an expression may use at most {PROPERTIES_MAX} different properties");
                     return Err(self.lexer.error(start, what));
                 }
                 self.advance()?;
-                return self.above(start, 0, node);
+                return self.new_part(start, 0, node);
             }
             Token::Symbol("(") => {
                 self.advance()?;
@@ -255,7 +255,7 @@ impl<'a> Parser<'a> {
         self.constant(start, constant)
     }
 
-    fn place_of(&mut self, name: &str) -> usize {
+    fn property_index(&mut self, name: &str) -> usize {
         self.names.iter().position(|known| **known == *name).unwrap_or_else(|| {
             self.names.push(name.into());
             self.names.len() - 1
@@ -276,11 +276,11 @@ impl<'a> Parser<'a> {
     }
 
     fn constant(&self, start: usize, constant: Constant) -> Result<Part, SqlError> {
-        self.above(start, 0, Node::Constant(constant))
+        self.new_part(start, 0, Node::Constant(constant))
     }
 
     /// Wraps `node`, whose children are `depth` deep, and enforces the depth limit.
-    fn above(&self, start: usize, depth: usize, node: Node) -> Result<Part, SqlError> {
+    fn new_part(&self, start: usize, depth: usize, node: Node) -> Result<Part, SqlError> {
         if depth >= DEPTH_MAX {
             return Err(self.too_deep(start));
         }
@@ -289,7 +289,7 @@ impl<'a> Parser<'a> {
 
     fn negated(&self, negated: bool, part: Part) -> Result<Part, SqlError> {
         if negated {
-            self.above(part.start, part.depth, Node::Not(part.node.into()))
+            self.new_part(part.start, part.depth, Node::Not(part.node.into()))
         } else {
             Ok(part)
         }
@@ -297,7 +297,7 @@ impl<'a> Parser<'a> {
 
     fn condition(&self, part: Part) -> Result<Part, SqlError> {
         match part.node {
-            Node::Property(_) => self.above(part.start, part.depth, Node::Condition(part.node.into())),
+            Node::Property(_) => self.new_part(part.start, part.depth, Node::Condition(part.node.into())),
             _ if part.node.is_boolean() => Ok(part),
             _ => Err(self.lexer.error(part.start, "this is a value, not a condition")),
         }
@@ -346,10 +346,10 @@ impl<'a> Parser<'a> {
         self.advance()
     }
 
-    fn unexpected(&self, wanted: &str) -> SqlError {
+    fn unexpected(&self, expected: &str) -> SqlError {
         let what = match self.token {
-            Token::End => format!("expected {wanted}, but the expression ends"),
-            _ => format!("expected {wanted}"),
+            Token::End => format!("expected {expected}, but the expression ends"),
+            _ => format!("expected {expected}"),
         };
         self.lexer.error(self.start, what)
     }

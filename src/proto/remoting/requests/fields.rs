@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::proto::remoting::ext::{integer, truth};
+use crate::proto::remoting::ext::{boolean, integer};
 use crate::proto::remoting::{ExtSink, FieldError, Text};
 
 /// Declares the ext fields of a request or response:
@@ -119,7 +119,7 @@ impl FieldValue<'_> for i64 {
 impl FieldValue<'_> for bool {
     #[inline(always)]
     fn read(name: &'static str, text: Option<Text<'_>>) -> Result<Self, FieldError> {
-        text.map(truth).ok_or(FieldError::Missing(name))
+        text.map(boolean).ok_or(FieldError::Missing(name))
     }
 
     fn write(&self, name: &'static str, sink: &mut impl ExtSink) {
