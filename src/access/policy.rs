@@ -62,7 +62,7 @@ impl Resource {
         }
     }
 
-    /// Whether it is `*`, or all resources of a kind.
+    /// Whether the resource is `*`, or all resources of a kind, such as `Topic:*`.
     fn is_general(&self) -> bool {
         self.specificity() <= 1
     }
@@ -120,7 +120,7 @@ pub(crate) struct Entry {
     pub policy: PolicyType,
     pub resource: Resource,
     pub actions: Actions,
-    /// The client addresses that it applies to; all if empty.
+    /// The client addresses that the entry applies to; all if empty.
     pub from: Addresses,
     pub allows: bool,
 }

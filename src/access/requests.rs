@@ -401,8 +401,8 @@ pub(crate) fn is_between_servers(head: &Head<'_>) -> bool {
     matches!(needs(head.code, &ExtFields::default(), b"{}").as_deref(), Ok([Need::Super(AS_SERVER)]))
 }
 
-/// Whether a broker stores the change that this request makes. If so, the audit log's line is written there, with the
-/// outcome.
+/// Whether a broker records the change that this request makes. If so, the code that records the change also writes the
+/// audit log's line, with the outcome.
 pub(crate) fn is_recorded(code: i32) -> bool {
     changes_users(code)
         || matches!(

@@ -123,8 +123,8 @@ impl<'a> Need<'a> {
             return Need::Super("use a topic that holds messages of other topics");
         }
         if let Some(group) = names::group_of_marks_topic(&name) {
-            // A marks topic has the rights of its dead-letter topic. It holds no message content, so `List` can read it
-            // too.
+            // A marks topic records which dead letters were redriven or discarded, and has the rights of its
+            // dead-letter topic. It holds no message content, so `List` can read it too.
             let actions = if actions.overlaps(Actions::SUB) { actions | Actions::WATCH } else { actions };
             return Need::topic(names::dlq_topic(group), actions);
         }

@@ -19,11 +19,12 @@ pub(crate) const SMALL_BODY_BYTES: usize = 64 << 10;
 pub(crate) struct Mode {
     pub authenticates: bool,
     authorizes: bool,
-    /// The setting `secretsForInnerClients`.
+    /// The setting `secretsForInnerClients`: a client with the inner credentials may read users' secrets.
     pub tells_secrets: bool,
     cluster: String,
-    /// The request codes that need no signature. Those in `free_codes` need no right.
+    /// The request codes that need no signature.
     unsigned_codes: Vec<i32>,
+    /// The request codes that need no right.
     free_codes: Vec<i32>,
 }
 
@@ -69,7 +70,7 @@ pub(crate) struct Withheld {
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
     pub peer: SocketAddr,
-    /// See [`Source::claimed`].
+    /// A caller address that the request claims, but no server vouches for. See [`Source::claimed`].
     claimed: Option<SocketAddr>,
     who: Who,
 }

@@ -98,8 +98,8 @@ fn last_of_each<T>(mut entries: Vec<T>, key: impl Fn(&T) -> &String) -> Vec<T> {
     entries
 }
 
-/// The effective entries: the last of each key. If they include `enableFailover=true`, the entries that it implies are
-/// dropped.
+/// The effective entries: the last of each key. If they include `enableFailover=true`, the entries that failover
+/// implies, such as `brokerId=-1`, are dropped.
 pub(crate) fn that_count<T>(entries: Vec<T>, pair: impl Fn(&T) -> (&String, &String)) -> Vec<T> {
     let mut entries = last_of_each(entries, |entry| pair(entry).0);
     let is_failover =
@@ -145,7 +145,8 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
     check_supported(server, key, value)?;
     if let Some(default) = security::default_of(key) {
         if !fields(settings).contains_key(key) {
-            // Apache's defaults for these two keys differ from metaq's. They matter only to servers that use TLS.
+            // `settings` lacks this security key, so only its default is accepted. The two keys below take any value:
+            // Apache's defaults for them differ from metaq's, and they matter only to servers that use TLS.
             let has_no_effect = default.eq_ignore_ascii_case(value.trim())
                 || ["tls.client.authServer", "tls.test.mode.enable"].contains(&key);
             let reason = match server {

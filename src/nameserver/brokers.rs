@@ -33,11 +33,11 @@ pub(super) struct Member {
     pub address: String,
     /// `ip:port` that slaves dial to replicate.
     pub ha_address: String,
-    /// `host:port` that clients are to dial for its whole group.
+    /// `host:port` that clients are to dial for the broker's whole replica group, such as a load balancer's.
     pub service_address: Option<String>,
-    /// `host:port` at which clients of the outside port reach it.
+    /// `host:port` at which clients of the NameServer's outside port reach the broker.
     pub outside_address: Option<String>,
-    /// The cluster it registered under.
+    /// The cluster that the broker registered under.
     pub cluster: String,
     /// The connection of the broker's last request.
     pub connection: ConnectionId,
@@ -45,7 +45,7 @@ pub(super) struct Member {
     pub last_seen: Millis,
     /// The heartbeat timeout, in milliseconds.
     pub timeout_ms: i64,
-    /// Version of the topic table it registered last.
+    /// The version of the topic table in the broker's last registration.
     pub version: DataVersion,
     /// Addresses of its filter servers (legacy).
     pub filter_servers: Vec<String>,
@@ -76,7 +76,7 @@ pub(super) struct Group {
     pub acting_master: bool,
     /// With automatic failover: the epoch of the last master that registered, or 0.
     pub epoch: Option<i64>,
-    /// With automatic failover: when its last master unregistered.
+    /// With automatic failover: when the group's last master unregistered.
     pub master_left: Option<Millis>,
     /// The member whose full topic table the routes reflect, if only its own updates were applied since.
     pub table_source: Option<TableSource>,
@@ -101,8 +101,8 @@ impl Group {
         self.members.values().next().map_or("", |member| &member.cluster)
     }
 
-    /// The service address of its master, else of the first slave that has one. So it stays while members are restarted to
-    /// add the setting, whichever of them is elected.
+    /// The service address of the master, else of the first slave that has one. The fallback keeps the address in the
+    /// routes during a rolling restart that adds the setting, whichever member is elected.
     pub fn service_address(&self) -> Option<&str> {
         self.members.values().find_map(|member| member.service_address.as_deref())
     }

@@ -1,5 +1,6 @@
-//! Remembers at which port clients request routes. Clients inside and outside reach the same port of a broker, so only
-//! a NameServer knows which of the broker's addresses a client was given.
+//! Remembers whether each client requests routes at the NameServer's ordinary port or at its outside port. Clients
+//! inside and outside the cluster's network reach the same port of a broker, so only a NameServer knows which of the
+//! broker's addresses a client was given.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -12,7 +13,7 @@ use crate::proto::message::names::is_retry_topic;
 const KEPT_MS: u64 = 120_000;
 /// The most pairs of a topic and a client that are remembered.
 const ENTRIES_MAX: usize = 100_000;
-/// Above the longest name of a retry topic.
+/// The longest topic name that is remembered. No retry topic's name is this long.
 const TOPIC_BYTES_MAX: usize = 512;
 
 /// The port at which a NameServer has seen a client. If NameServers disagree, the greatest value wins.

@@ -1,5 +1,5 @@
-//! Remembers the topics of broker names that have left the routes, so that a command about one topic can tell whether it
-//! needs a replica group that is down. Only the template's route depends on this.
+//! Remembers the topics of broker names that have left the routes, so that a command about one topic can tell whether
+//! it needs a replica group that is down. The only route that depends on this is that of the template topic `TBW102`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ const NAMES_MAX: usize = 64;
 pub(super) struct Departed(BTreeMap<String, DepartedBroker>);
 
 struct DepartedBroker {
-    /// The topics of its last registration.
+    /// The topics of the broker name's last registration.
     topics: BTreeSet<String>,
     /// Whether one of these topics has key queues and is on no other broker.
     has_keys: bool,

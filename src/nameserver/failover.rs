@@ -23,8 +23,9 @@ impl RouteTable {
         }
     }
 
-    /// Shows a slave as the master during a switch-over; it relays to the next one. A Java producer that polls then
-    /// would otherwise drop the group's queues for 30 s, and its selector would move keys.
+    /// Shows a slave as the master during a switch-over. The slave relays requests to the next master. Otherwise a Java
+    /// producer that polls its route in the gap would drop the group's queues for 30 s, and its queue selector would
+    /// map keys to other queues.
     pub(super) fn bridge_switch_overs(&self, now: Millis, topic: &str, route: &mut TopicRouteData) {
         for (broker, queues) in route.broker_datas.iter_mut().zip(&mut route.queue_datas) {
             let left = self.brokers.get(broker.broker_name.as_str()).and_then(|group| group.master_left);

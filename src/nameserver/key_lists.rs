@@ -18,7 +18,7 @@ impl NameServer {
         let entry_queues = parse(entry);
         // Apache's tool does not sort the brokers, and their order decides a key's queue.
         let has_same_queues = own_queues == entry_queues;
-        // A command for one of several clusters changes only the entry.
+        // If the topic spans several clusters, a command for one of them changes only the KV entry.
         let brokers = own_queues.keys().chain(entry_queues.keys());
         let clusters: BTreeSet<&str> = brokers.filter_map(|broker| self.cluster_of(broker)).collect();
         Some(if has_same_queues || clusters.len() > 1 { entry } else { own })

@@ -20,8 +20,8 @@ type Claims<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
 impl RouteTable {
     /// Turns a route with the brokers' own addresses into one for clients outside.
     ///
-    /// With failover, an address that all members share leads to the next master before this NameServer hears of it. So such a
-    /// route stays as it is during an election.
+    /// With failover, an outside address that all members share leads to the next master even before that master
+    /// registers here. The route of such a group therefore does not change during an election.
     pub(super) fn show_outside_route(&self, topic: &str, route: &mut TopicRouteData) {
         let claims = self.outside_claims();
         for (broker, queues) in route.broker_datas.iter_mut().zip(&mut route.queue_datas) {
@@ -51,7 +51,7 @@ impl RouteTable {
         info
     }
 
-    /// The outside address of the broker that has this address inside.
+    /// The outside address of the broker that is registered with the address `inside`.
     pub(super) fn outside_address_of(&self, inside: &str) -> Option<&str> {
         self.brokers.values().find_map(|group| group.outside_address_of(inside))
     }

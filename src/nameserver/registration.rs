@@ -225,7 +225,8 @@ impl RouteTable {
         Ok(Registered { master, displaced, outranked_by: None })
     }
 
-    /// Whether a broker that has just registered need not send its whole table: the routes have it, or follow another member.
+    /// Whether a broker that has just registered can skip sending its full topic table. It can if the routes already
+    /// reflect that table, or take their topics from another member.
     pub(super) fn has_table_of(&self, connection: ConnectionId, new: &Registration<'_>) -> bool {
         let Some(group) = self.brokers.get(new.broker) else { return false };
         let is_member = group.members.get(&new.broker_id).is_some_and(|member| member.address == new.address);
@@ -283,7 +284,7 @@ impl RouteTable {
             self.topics.set_awaits_master(topic, name, perm != queues.perm);
             self.topics.set_key_queues(topic, name, extras.key_queues.and_then(|lists| lists.get(topic).copied()));
         }
-        // A slave's table may lag behind its master's, so what it does not name is not gone.
+        // Only a master removes topics: a slave's table may lag behind its master's.
         if is_master {
             for topic in extras.removed.unwrap_or_default() {
                 self.topics.remove_topic(topic, Some(&BTreeSet::from([&**name])));

@@ -31,7 +31,8 @@ pub struct RouteTable {
     pub(super) canaries: Canaries,
 }
 
-/// How often it is logged that a broker replaces another. Two that share a name do so every few seconds.
+/// The interval between warnings that one broker has replaced another. Two brokers with the same name and id replace
+/// each other every few seconds.
 const CONFLICT_WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 impl RouteTable {
@@ -63,7 +64,7 @@ impl RouteTable {
         effects: &mut Vec<Effect>,
     ) {
         self.unrouted.on_unregistered(address);
-        // With failover its id may have changed since it registered.
+        // With failover, the broker's id may have changed since it registered.
         let elected = self.brokers.get(broker).filter(|group| group.epoch.is_some());
         let listed = elected.and_then(|group| group.members.iter().find(|(_, member)| member.address == address));
         let broker_id = listed.map_or(broker_id, |(id, _)| *id);
@@ -176,8 +177,8 @@ impl RouteTable {
         self.topics.entries()
     }
 
-    /// Removes a broker that did not unregister, and remembers it. The controllers know the absent members of a group
-    /// with failover, so only its last one is remembered, in the place of its master.
+    /// Removes a broker that did not unregister, and lists it as lost. In a group with failover, the controllers know
+    /// the absent members, so only the last member to go is listed, under the master's id.
     fn remove_lost(&mut self, broker: &str, broker_id: i64, why: &str, effects: &mut Vec<Effect>) {
         let group = self.brokers.get(broker).filter(|group| group.epoch.is_none() || group.members.len() == 1);
         if let Some((group, member)) = group.and_then(|group| Some((group, group.members.get(&broker_id)?))) {

@@ -1,5 +1,5 @@
-//! Puts a replica group's service address, such as a load balancer's, into routes. They then stay valid when the master
-//! changes.
+//! Puts a replica group's service address, such as a load balancer's, into routes, so that they stay valid when the
+//! master changes.
 
 use std::collections::BTreeMap;
 

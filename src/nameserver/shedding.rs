@@ -36,8 +36,8 @@ pub(crate) enum Freshness {
     Fresh,
     /// Other NameServers may have newer routes.
     MayBeStale,
-    /// In addition, no replica group's whole in-sync set reaches this NameServer. Its routes are stale, or lead to no
-    /// working master.
+    /// As `MayBeStale`, and no replica group's whole in-sync set reaches this NameServer. The routes here are stale, or
+    /// lead to no working master.
     CutOff,
 }
 
@@ -65,11 +65,12 @@ struct Client {
 /// Decides when this NameServer makes its clients move to another one.
 #[derive(Default)]
 pub(crate) struct Shedding {
-    /// `closeClientsBesideMaster`.
+    /// The setting `closeClientsBesideMaster`: close Java clients' idle connections while a master runs on this
+    /// machine.
     closes_beside_master: bool,
     clients: BTreeMap<ConnectionId, Client>,
     brokers: BTreeSet<ConnectionId>,
-    /// Those of `brokers` that are elected masters on this machine.
+    /// The connections in `brokers` that belong to elected masters on this machine.
     local_masters: BTreeSet<ConnectionId>,
     leaderless_since: Option<Millis>,
     master_unheard_since: Option<Millis>,
@@ -85,7 +86,8 @@ impl Shedding {
         self.freshness
     }
 
-    /// `is_local` says that the connection comes from this machine.
+    /// Records a request, whose code tells brokers from clients. `is_local` says that the connection comes from this
+    /// machine.
     pub(crate) fn on_request(&mut self, connection: ConnectionId, is_local: bool, head: &Head<'_>, now: Millis) {
         match head.code {
             request::REGISTER_BROKER | request::BROKER_HEARTBEAT | request::QUERY_DATA_VERSION => {

@@ -1,7 +1,8 @@
 //! Disables automatic topic creation in a cluster while one of its replica groups is down.
 //!
-//! A producer that finds no route asks for that of the template `TBW102`, and its send creates the topic there. But the topic may
-//! exist at the missing group, with a type and with keys in its queues.
+//! A producer that finds no route asks for the route of the template topic `TBW102`, and its send creates the topic at
+//! one of that route's brokers. But the topic may already exist at the missing group, with a message type and with
+//! ordered keys in its queues.
 
 use super::NameServer;
 use crate::proto::body::TopicRouteData;

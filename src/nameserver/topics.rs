@@ -30,7 +30,7 @@ struct Entry {
     registered: Queues,
     /// The queues as clients see them. An operator may have changed the write permission.
     shown: Queues,
-    /// The topic's attribute `key.queues` there.
+    /// The topic's attribute `key.queues` at this broker name.
     key_queues: Option<Box<str>>,
     /// Whether a slave has registered the topic as writable, but it is shown as read-only because there is no master.
     awaits_master: bool,

@@ -13,7 +13,7 @@ const BROKERS_MAX: usize = 1024;
 /// How long a displaced or fenced broker is remembered. One that still runs is noted again at least once a minute.
 const SILENT_MS_MAX: u64 = 300_000;
 
-/// By address, each with the time when it was last noted.
+/// The brokers that are missing from the routes, by address, each with the time when it was last noted.
 #[derive(Debug, Default)]
 pub(super) struct Unrouted(BTreeMap<String, (UnroutedBroker, Millis)>);
 

@@ -46,7 +46,7 @@ pub struct Group {
     pub members: BTreeMap<u64, Member>,
     /// The in-sync set. A byte is confirmed when all of these have it.
     pub set: BTreeSet<u64>,
-    /// Members of the set that may have lost part of their log.
+    /// Members of the in-sync set that may have lost part of their log.
     pub doubted: BTreeSet<u64>,
     /// The master's `minInSyncReplicas`.
     pub min_in_sync: usize,
@@ -81,7 +81,7 @@ pub struct Group {
     /// After a recovery, [`Group::min_in_sync`] grows with the set until it reaches the master's setting.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) serves_alone: bool,
-    /// See [`Recovery::time`].
+    /// When `metaq store recover` recovered the group's folder: [`Recovery::time`].
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) recovered_at: Option<Millis>,
     /// The names of the standbys that have copied the group, and were not forgotten.
@@ -127,7 +127,7 @@ impl Group {
         self.vacated.get(&id) == Some(&report.process)
     }
 
-    /// The members of the set that are not doubted. Each has all that was ever confirmed.
+    /// The members of the in-sync set that are not in `doubted`. Each has every record that was ever confirmed.
     pub fn trusted(&self) -> impl Iterator<Item = u64> + '_ {
         self.set.difference(&self.doubted).copied()
     }
@@ -155,9 +155,9 @@ impl Group {
 pub struct Heartbeat {
     /// The `brokerName`.
     pub name: String,
-    /// See [`Member::store`].
+    /// The random id of the broker's store: [`Member::store`].
     pub store: u64,
-    /// See [`Member::start`].
+    /// The random id of the broker's current start. Once committed, it is [`Member::start`].
     pub start: u64,
     /// The response may wait this long for a version of the group above `seen`, in ms.
     pub wait_ms: u64,
@@ -291,11 +291,13 @@ pub struct Application {
     pub group: Option<u64>,
     /// The id of the broker's previous start, if that ended in a clean stop and the log is as it was then.
     pub clean_start: Option<u64>,
-    /// For the adoption of a group that the controllers do not know.
+    /// What the broker's store remembers of its group. The controllers need this to adopt a group that they do not
+    /// know.
     pub past: Past,
 }
 
-/// What a store remembers of its group.
+/// What a broker's store remembers of its replica group. The controllers use this to *adopt* the group, that is, to
+/// begin managing it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
@@ -323,9 +325,10 @@ pub struct Past {
 pub(crate) struct Recovery {
     /// Each [`Group::id`] that the store has belonged to, the latest first.
     pub former_groups: Vec<u64>,
-    /// See [`Group::serves_alone`].
+    /// The group may serve with fewer in-sync members than `minInSyncReplicas` at first: [`Group::serves_alone`].
     pub serves_alone: bool,
-    /// When the folder was recovered. The group's master takes its bucket over as of then. A restore has done that itself.
+    /// When the folder was recovered. The group's master takes over the bucket as of this time. A restore from the
+    /// bucket does its own take-over.
     #[serde(skip_serializing_if = "is_default")]
     pub time: Option<Millis>,
 }

@@ -95,7 +95,8 @@ pub(crate) fn ignores_setting(remark: &str, key: &str) -> bool {
 
 // The variants of `client::Error`, which can get no further field.
 
-/// The remark for `Error::Refused`. If its words do not give the reason that the server sent, the reason's name goes before them.
+/// The remark for `Error::Refused`. If the server's `reason` cannot be derived from the remark's text, the remark is
+/// prefixed with the reason's name.
 pub(crate) fn client_remark(code: i32, reason: Option<Reason>, remark: String) -> String {
     match reason {
         Some(reason) if reason_of_remark(code, &remark) != Some(reason) => format!("{}: {remark}", reason.name()),

@@ -6,14 +6,15 @@ use std::fmt;
 use super::body::TopicConfig;
 use super::key_queues::{self, KeyQueues};
 
-/// The attribute. Its value is such as `from a:2 to a:3;b:3 queues 2/2 perm 6/6`. RocketMQ's brokers refuse it.
+/// The topic attribute that records a pause, with a value such as `from a:2 to a:3;b:3 queues 2/2 perm 6/6`. RocketMQ's
+/// brokers refuse it.
 pub(crate) const ATTRIBUTE: &str = "key.pause";
 
 /// The record of a pause. `from` and `to` are the same at all brokers of the topic. The other fields are about one
 /// broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pause {
-    /// Empty if the topic was closed already, and had no list.
+    /// The key queues before the pause. Empty if the topic was closed already, and had no key queues.
     pub from: KeyQueues,
     pub to: KeyQueues,
     pub read_queues_before: i32,
@@ -35,7 +36,7 @@ impl Pause {
         }
     }
 
-    /// The record that a topic carries.
+    /// The pause that is recorded in the topic's attributes, if any.
     pub(crate) fn of(topic: &TopicConfig) -> Option<Pause> {
         Pause::parse(topic.attributes.get(ATTRIBUTE)?)
     }

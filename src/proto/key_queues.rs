@@ -7,7 +7,8 @@ use super::body::topic::ATTRIBUTE_MESSAGE_TYPE;
 use super::body::{permission, TopicConfig, TopicRouteData};
 use crate::maps::CollectMap;
 
-/// The attribute. Its value is such as `broker-a:8;broker-b:8`. RocketMQ's brokers refuse it.
+/// The topic attribute that lists the key queues, with a value such as `broker-a:8;broker-b:8`. RocketMQ's brokers
+/// refuse it.
 pub(crate) const ATTRIBUTE: &str = "key.queues";
 
 const TEXT_BYTES_MAX: usize = 8 << 10;
@@ -35,7 +36,7 @@ pub(crate) fn is_valid(text: &str) -> bool {
     text.len() <= TEXT_BYTES_MAX && text.split(';').all(fits)
 }
 
-/// The list that a topic carries.
+/// The key queues in the topic's attributes, if any.
 pub(crate) fn of(topic: &TopicConfig) -> Option<KeyQueues> {
     topic.attributes.get(ATTRIBUTE).map(|text| parse(text))
 }
@@ -46,7 +47,7 @@ pub(crate) fn has_ordered_type(topic: &TopicConfig) -> bool {
     kind.is_some_and(|kind| kind.eq_ignore_ascii_case("FIFO") || kind == "LITE")
 }
 
-/// The list of a route, or else its writable queues.
+/// The key queues in a route's `orderTopicConf`, or else the route's writable queues.
 pub(crate) fn in_route(route: &TopicRouteData) -> KeyQueues {
     if let Some(list) = route.order_topic_conf.as_deref().filter(|list| !list.is_empty()) {
         return parse(list);

@@ -13,7 +13,7 @@ pub(crate) const PENDING_CHANGES_MAX: usize = 256;
 /// rewrites the controller's whole state.
 pub(crate) const SHARED_PENDING_CHANGES_MAX: usize = 4096;
 
-/// A topic, a consumer group or a user.
+/// The row of a broker's tables that a pending change is about: a topic, a consumer group or a user.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -121,7 +121,7 @@ pub struct MissedChange {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct PendingChange {
-    /// The row.
+    /// The topic, consumer group or user that was changed.
     pub row: Row,
     /// The version of the group in which the change was recorded. A later change of the row raises it.
     pub number: u64,
@@ -152,9 +152,9 @@ impl PendingChange {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Served {
-    /// See [`PendingChange::row`].
+    /// The topic, consumer group or user that the pending change is about.
     pub row: Row,
-    /// See [`PendingChange::number`].
+    /// The pending change's [`PendingChange::number`].
     pub number: u64,
     /// The step was the deletion, not the copy.
     pub was_deletion: bool,

@@ -7,18 +7,19 @@ use super::body::{BrokerData, ClusterInfo};
 use super::controller::{Group, Overview};
 use super::marks::{PendingChange, Row};
 
-/// The namespace that maps each broker name without failover to its cluster.
+/// The KV config namespace that maps the broker name of each replica group without failover to its cluster.
 pub(crate) const KNOWN_NAMES: &str = "METAQ_BROKER_NAMES";
-/// The namespace that maps each retired broker name to its cluster. These names cannot register.
+/// The KV config namespace that maps each retired broker name to its cluster. These names cannot register.
 pub(crate) const RETIRED_NAMES: &str = "METAQ_RETIRED_BROKER_NAMES";
 
-/// One replica group.
+/// What the controllers and a NameServer know about one replica group.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Listed {
     pub cluster: String,
-    /// `None` if none of its members is registered.
+    /// The group's addresses in the routes. `None` if none of its members is registered.
     pub routed: Option<BrokerData>,
-    /// `None` without failover.
+    /// The group's state at the controllers, with its master and in-sync set. `None` if the group has no automatic
+    /// failover.
     pub managed: Option<Group>,
 }
 
@@ -41,7 +42,8 @@ impl Listed {
 /// The replica groups by broker name.
 pub(crate) type Roster = BTreeMap<String, Listed>;
 
-/// Joins the registered brokers, the pairs of [`KNOWN_NAMES`], and what a controller knows.
+/// Builds the roster from the registered brokers (`routes`), the entries of [`KNOWN_NAMES`] (`saved`), and a
+/// controller's `overview`.
 pub(crate) fn of(routes: ClusterInfo, saved: BTreeMap<String, String>, overview: Option<&Overview>) -> Roster {
     let none = BTreeSet::new();
     let retired = overview.map_or(&none, |overview| &overview.retired);

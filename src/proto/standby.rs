@@ -56,7 +56,8 @@ pub(crate) struct CopyReport {
     pub weaker_settings: Vec<String>,
 }
 
-/// The moments, by the master's clock, up to which a copy lacks nothing. `None` before there is one.
+/// The times, by the master's clock, up to which a standby's copy lacks nothing. Each is `None` until the copy has
+/// caught up once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Completeness {

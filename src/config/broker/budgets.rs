@@ -2,7 +2,8 @@
 
 use super::BrokerSettings;
 
-/// A server with this much memory gets the full default budgets. A broker's add up to about a third of it.
+/// A server with this much memory gets the full default budgets. A broker's budgets add up to about a third of this
+/// memory.
 const FULL_MEMORY_MIB: u64 = 4 << 10;
 /// The smallest default budget. It holds two messages of the default `maxMessageSize`. A request that is larger than
 /// its budget is admitted alone.

@@ -1,4 +1,5 @@
-//! What a broker saves of its consumer groups' positions besides the offsets: see [`StoredAccounts`].
+//! The state that a broker saves for each consumer group and topic besides the committed offsets, such as the ranges of
+//! missed messages. That state is the group's *account*: see [`StoredAccounts`].
 
 use std::collections::BTreeMap;
 

@@ -32,7 +32,8 @@ pub(crate) struct GroupStart {
     /// The end of the confirmed log when this replica group learnt of the beginning. The group must receive all later
     /// messages, regardless of their store times.
     pub log_end: u64,
-    /// The group must also receive all of each queue that was young at `log_end`.
+    /// The group must also receive all messages of each queue that was young at `log_end`. A queue is young while its
+    /// first message is still stored and recent.
     pub with_young: bool,
     pub readers: Readers,
     /// The start waits for its topic to be created.
@@ -49,7 +50,7 @@ pub(crate) struct GroupStart {
     pub ignores_store_times: bool,
 }
 
-/// The present value of one start, for the journal and for slaves.
+/// The current [`GroupStart`] of one group in one topic, as it is written to the journal and sent to slaves.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct StartChange {

@@ -28,7 +28,7 @@ pub(crate) struct PeerReport {
     pub refusals: Vec<PeerRefusal>,
     /// The addresses that this member cannot use.
     pub unreachable: Vec<String>,
-    /// Those of `unreachable` that take a connection, and do not respond to a request of [`TEST_BYTES`].
+    /// The addresses in `unreachable` that accept a connection, but do not respond to a request of [`TEST_BYTES`].
     pub stalled: Vec<String>,
     /// The master to which this member can relay.
     pub relays_to: Option<String>,

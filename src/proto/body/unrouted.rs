@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 
 /// An optional field of GET_UNROUTED_BROKERS: the topic that [`WITHOUT_TOPIC`] refers to.
 pub(crate) const ASKED_TOPIC: &str = "topic";
-/// A field of its response, as a JSON array: the broker names that lacked that topic when they left the routes.
+/// A field of the response to GET_UNROUTED_BROKERS, as a JSON array: the broker names that lacked the topic in
+/// [`ASKED_TOPIC`] when they left the routes.
 pub(crate) const WITHOUT_TOPIC: &str = "withoutTopic";
 
 /// A broker process that is in no route.

@@ -67,7 +67,7 @@ impl Frames {
         Frames { buffer: BytesMut::new(), len_max, is_gzip: false }
     }
 
-    /// With `is_gzip` it unpacks compressed messages, within the same limit.
+    /// With `is_gzip`, compressed messages are accepted and decompressed, to at most `len_max` bytes.
     pub(crate) fn with_gzip(self, is_gzip: bool) -> Frames {
         Frames { is_gzip, ..self }
     }

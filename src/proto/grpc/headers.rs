@@ -115,7 +115,7 @@ pub(crate) struct Signed<'a> {
 }
 
 impl<'a> Signed<'a> {
-    /// `None` for an anonymous call. Python signs with an empty name then.
+    /// Parses the `authorization` header. `None` for an anonymous call, which Python's SDK signs with an empty name.
     pub(crate) fn of(authorization: &'a str, date_time: &'a str) -> Option<Signed<'a>> {
         let (_algorithm, fields) = authorization.split_once(' ')?;
         let field = |name: &str| fields.split(',').find_map(|field| field.trim().strip_prefix(name));

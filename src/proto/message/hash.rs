@@ -1,4 +1,4 @@
-//! Java's string hash, on which tags, index keys and queue choice rest.
+//! Java's string hash, which is used for tag codes, index keys and the choice of a queue.
 
 /// `String.hashCode` of Java: `h = 31 * h + unit` over UTF-16 units, wrapping at 32 bits.
 pub fn java_hash(text: &str) -> i32 {

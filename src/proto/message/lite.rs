@@ -16,7 +16,8 @@ pub(crate) const NAME_RULE: &str = "the name of a lite topic has 1 to 64 letters
 pub(crate) const INCARNATION: &str = "LITE_LIFE";
 /// The properties that only the broker sets.
 pub(crate) const OWN_PROPERTIES: [&str; 3] = [INNER_MULTI_DISPATCH, INNER_MULTI_QUEUE_OFFSET, INCARNATION];
-/// How the properties of a lite record end before the writer has filled them. A record that ends incarnations has only this.
+/// The last property of a lite record, before the log writer fills in the incarnation. A record that ends incarnations
+/// has only this property.
 pub(crate) const MARK: &str = "LITE_LIFE\u{1}0000000000000000000\u{2}";
 const ZEROS: &str = "0000000000000000000";
 const DIGITS: usize = ZEROS.len();

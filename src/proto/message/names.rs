@@ -123,7 +123,7 @@ pub(crate) fn marks_topic(group: &str) -> String {
     [MARKS_PREFIX, group].concat()
 }
 
-/// The group whose marks this topic has.
+/// For a `%DLM%` topic, the group whose redriven or discarded dead letters it records.
 pub(crate) fn group_of_marks_topic(topic: &str) -> Option<&str> {
     topic.strip_prefix(MARKS_PREFIX)
 }

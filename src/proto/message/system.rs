@@ -101,7 +101,7 @@ pub fn is_system_topic(topic: &str) -> bool {
     SYSTEM_TOPICS.contains(&topic) || topic.starts_with(SYSTEM_TOPIC_PREFIX)
 }
 
-/// Topics that a client may not send to; the others of the system are open.
+/// Whether clients may not send to this topic. They may send to the other system topics.
 pub fn is_forbidden_to_send(topic: &str) -> bool {
     let forbidden = [
         SCHEDULE_TOPIC,

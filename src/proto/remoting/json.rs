@@ -58,7 +58,7 @@ enum Member {
     Other,
 }
 
-/// The names that clients send.
+/// The top-level member names that clients send in a JSON header.
 const MEMBERS: [(&str, Member); 8] = [
     ("code", Member::Code),
     ("extFields", Member::ExtFields),
@@ -84,7 +84,7 @@ fn ext_fields<'a>(scanner: &mut Scanner<'a>, fields: &mut ExtFields<'a>) -> Resu
     Ok(())
 }
 
-/// `None` if it is no 32-bit integer; a null is 0.
+/// Parses a member's value as a 32-bit integer; `None` if it is not one. A null is 0.
 #[inline(always)]
 fn number(value: Option<Text<'_>>) -> Option<i32> {
     value.map_or(Some(0), Text::integer)

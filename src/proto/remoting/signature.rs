@@ -12,9 +12,9 @@ use crate::env::{Credentials, Secret};
 
 pub(crate) const ACCESS_KEY: &str = "AccessKey";
 pub(crate) const SIGNATURE: &str = "Signature";
-/// The Go client sends it without signing it.
+/// An ext field that the Go client sends without signing it.
 const SECURITY_TOKEN: &str = "SecurityToken";
-/// Java clients up to 4.9.3 send it without signing it.
+/// An ext field that Java clients up to 4.9.3 send without signing it.
 const UNIQUE_KEY_QUERY: &str = "_UNIQUE_KEY_QUERY";
 const SIGNATURE_LEN: usize = 20;
 
@@ -32,7 +32,8 @@ pub(crate) struct Signed<'a> {
 }
 
 impl<'a> Signed<'a> {
-    /// `None` for an anonymous request. The C++ client sends an empty name then.
+    /// Reads the user's name from `AccessKey`. `None` for an anonymous request, in which the C++ client sends an empty
+    /// name.
     pub(crate) fn of(ext: &'a ExtFields<'a>, body: &'a [u8], version: i32) -> Option<Signed<'a>> {
         let user = ext.str(ACCESS_KEY).filter(|user| !user.is_empty())?;
         Some(Signed { user, ext, body, version })

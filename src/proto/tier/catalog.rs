@@ -18,7 +18,7 @@ pub(crate) type QueueName = (Arc<str>, u32);
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Catalog {
     pub id: u64,
-    /// Where the next range begins.
+    /// The log position at which the next [`LogRange`] begins.
     pub to: u64,
     /// When the last range was cut.
     pub cut_at: Millis,
@@ -45,7 +45,8 @@ pub(crate) struct Catalog {
     pub paused_until: Millis,
 }
 
-/// A stretch of the log within one segment, as one index and its packs.
+/// A part of the commit log within one segment. The bucket stores it as one index object and several *packs*, which are
+/// objects with its records sorted by queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LogRange {
     pub from: u64,
@@ -223,14 +224,15 @@ impl Catalog {
         times
     }
 
-    /// [`LogRange::newest`] of the next range, whose last record says that it was `stored` then. Once a clock has run
-    /// ahead, store times stay ahead, but no record is younger than its range.
+    /// Computes [`LogRange::newest`] for the next range, whose last record has the store time `stored`. Once a clock
+    /// has run ahead, store times stay ahead. Such a time is replaced by `now`, because no record is younger than its
+    /// range.
     pub(crate) fn next_time(&self, stored: Millis, now: Millis) -> Millis {
         let before = self.ranges.iter().rev().map(|range| range.newest).find(|time| !is_of_future(*time, now));
         before.unwrap_or_default().max(if is_of_future(stored, now) { now } else { stored })
     }
 
-    /// Up to where ranges and tails hold the log.
+    /// The position up to which the bucket holds the log, in ranges and tails.
     pub(crate) fn uploaded_to(&self) -> u64 {
         self.tails.last().map_or(self.to, |tail| tail.name.tail().end)
     }

@@ -14,7 +14,7 @@ pub(crate) struct TierRetentionPolicy {
     /// [`Catalog::paused_until`](super::Catalog::paused_until) of the store that may write. Each take-over raises it.
     pub owner: Millis,
     pub default: Retention,
-    /// The topics that have a retention of their own, or are on their way to the default.
+    /// The topics that have a retention of their own, or whose change to the default retention is still pending.
     pub topics: BTreeMap<Arc<str>, Retention>,
 }
 

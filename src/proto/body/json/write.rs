@@ -181,7 +181,7 @@ impl ser::SerializeTuple for Elements<'_> {
     }
 }
 
-/// Methods for kinds of values that no body has.
+/// Defines serializer methods that fail, for kinds of values that no body has.
 macro_rules! refuse {
     ($($method:ident($($argument:ty),*) -> $ok:ty;)*) => {
         $(fn $method(self, $(_: $argument),*) -> Result<$ok, JsonError> {
