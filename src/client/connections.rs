@@ -166,7 +166,10 @@ impl Connections {
 
     /// Closes all connections. Pending requests fail.
     pub fn close(&self) {
-        std::mem::take(&mut *self.links.lock().expect("no holder panics")).values().for_each(|link| link.close());
+        let mut links = self.links.lock().expect("no holder panics");
+        for link in std::mem::take(&mut *links).values() {
+            link.close();
+        }
     }
 
     fn link(&self, address: &str) -> Result<Arc<Link>, Error> {

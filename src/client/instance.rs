@@ -253,7 +253,9 @@ impl Shared {
             Ok(route) => {
                 if self.routes().put(topic, route, now) {
                     tracing::debug!(topic, "the route changed");
-                    self.members().consumers.iter().for_each(|(_, consumer)| consumer.members_changed());
+                    for (_, consumer) in self.members().consumers.iter() {
+                        consumer.members_changed();
+                    }
                 }
                 Ok(())
             }

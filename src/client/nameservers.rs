@@ -102,12 +102,14 @@ impl Shared {
                 None | Some(None) => break,
             }
         }
-        stale.filter(|_| lacking <= addresses.len() / 2).ok_or(refused).map_err(|refused| {
-            refused.unwrap_or_else(|| {
+        match (stale, refused) {
+            (Some(stale), _) if lacking <= addresses.len() / 2 => Ok(stale),
+            (_, Some(refused)) => Err(refused),
+            (_, None) => {
                 let reason = failed.map_or_else(String::new, |error: Error| error.to_string());
-                Error::NoNameServer { reason }
-            })
-        })
+                Err(Error::NoNameServer { reason })
+            }
+        }
     }
 
     /// Fetches a topic's route, bypassing the cache. It asks for the members' own addresses instead of a service
@@ -117,9 +119,10 @@ impl Shared {
         let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
         let command =
             Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with(MEMBER_ADDRESSES, "true");
-        let answer = match self.topic_has_failover(topic) {
-            true => self.ask_for_newest(command).await,
-            false => self.ask_nameservers(command).await,
+        let answer = if self.topic_has_failover(topic) {
+            self.ask_for_newest(command).await
+        } else {
+            self.ask_nameservers(command).await
         };
         let answer = answer.map_err(|error| match error.code() {
             Some(response::TOPIC_NOT_EXIST) => Error::NoRoute { topic: topic.to_owned() },

@@ -71,7 +71,9 @@ impl Allowance {
 /// Decompresses the results of a query. Bodies that exceed the query's budget stay compressed.
 pub(super) fn unpack_list(messages: &mut [Received]) {
     let mut allowance = Allowance::of_list(usize::MAX);
-    messages.iter_mut().for_each(|message| allowance.apply(message));
+    for message in messages {
+        allowance.apply(message);
+    }
 }
 
 /// Decompresses messages in place, and truncates `batch` at the first one that exceeds `BATCH_BYTES_MAX` in total. The

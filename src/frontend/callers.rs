@@ -55,18 +55,21 @@ impl Callers {
     pub(super) fn enter(&mut self, node: &Node, caller: &Caller, is_server: bool) -> Result<Arc<Meter>, BrokerError> {
         let source = caller.source();
         // A claimed address is used only for statistics, and only without access control.
-        let address = source.claimed.filter(|_| !node.access.is_on()).unwrap_or(source.peer).ip().to_canonical();
+        let address = if node.access.is_on() { source.peer } else { source.claimed.unwrap_or(source.peer) };
+        let address = address.ip().to_canonical();
         let party = caller.name().map_or(Party::Address(address), |name| Party::User(name.into()));
-        let limit = caller.limits().connections.filter(|_| !node.env.canary(Canary::LimitsIgnored));
+        let limit = if node.env.canary(Canary::LimitsIgnored) { None } else { caller.limits().connections };
         let presence =
             node.access.usage.enter(&party, self.connection, limit).ok_or_else(|| BrokerError::ConnectionLimit {
                 user: caller.name().unwrap_or_default().to_owned(),
                 limit: limit.unwrap_or(0),
             })?;
-        let (holder, has_priority) = match is_server {
-            _ if node.env.canary(Canary::NoReserve) => (Party::Address(address), false),
-            true => (Party::Cluster, true),
-            false => (party.clone(), caller.name().is_some() && caller.is_super()),
+        let (holder, has_priority) = if node.env.canary(Canary::NoReserve) {
+            (Party::Address(address), false)
+        } else if is_server {
+            (Party::Cluster, true)
+        } else {
+            (party.clone(), caller.name().is_some() && caller.is_super())
         };
         if self.slot.as_ref().is_some_and(|slot| !slot.claim(holder, has_priority)) {
             presence.meter.refusals.fetch_add(1, Relaxed);
@@ -89,11 +92,11 @@ pub(super) fn pace(
     patience: Duration,
 ) -> Result<Duration, BrokerError> {
     let limited = caller.and_then(Caller::ordinary_user).and_then(|user| Some((user, user.limits.send_rate?)));
-    let wait = match limited.filter(|_| !node.env.canary(Canary::LimitsIgnored)) {
-        None => Duration::ZERO,
-        Some((user, rate)) => meter
+    let wait = match limited {
+        Some((user, rate)) if !node.env.canary(Canary::LimitsIgnored) => meter
             .take_turn(bytes, rate, patience, node.env.clock.monotonic())
             .ok_or_else(|| BrokerError::SendRate { user: user.name.clone(), rate })?,
+        _ => Duration::ZERO,
     };
     meter.count_send(bytes);
     Ok(wait)

@@ -43,7 +43,9 @@ pub(crate) async fn forwarding(
         return Err(io::Error::new(io::ErrorKind::QuotaExceeded, why));
     };
     let counts = [Arc::clone(descriptors.sockets(SocketUse::Client)), Arc::clone(&descriptors.forwarding)];
-    counts.iter().for_each(|count| _ = count.fetch_add(1, Ordering::Relaxed));
+    for count in &counts {
+        count.fetch_add(1, Ordering::Relaxed);
+    }
     let place = Place { counts, slot: Some(slot) };
     Ok(Box::new(Counted { stream: connect.await?, place }))
 }
@@ -143,9 +145,10 @@ impl Counted {
         if poll.is_pending() {
             slot.watch(cx.waker());
         }
-        match slot.is_evicted() {
-            true => Poll::Ready(Err(io::Error::other("it was evicted to free a connection slot"))),
-            false => poll,
+        if slot.is_evicted() {
+            Poll::Ready(Err(io::Error::other("it was evicted to free a connection slot")))
+        } else {
+            poll
         }
     }
 }
@@ -188,7 +191,9 @@ impl Stream for Counted {
 
 impl Drop for Place {
     fn drop(&mut self) {
-        self.slot.iter().for_each(ConnectionSlot::leave);
+        if let Some(slot) = &self.slot {
+            slot.leave();
+        }
         for count in &self.counts {
             count.fetch_sub(1, Ordering::Relaxed);
         }

@@ -194,15 +194,16 @@ impl SessionBudget {
         let is_short = self.is_short_of_output();
         if capacity > 0 && is_short {
             crate::sometimes!("unwritten responses were above half of their budget");
-            self.server.log_reached(match self.is_full() {
-                true => "unwritten responses have used up their budget; pulls and queries wait",
-                false => "unwritten responses use over half of their budget; each connection gets one at a time",
+            self.server.log_reached(if self.is_full() {
+                "unwritten responses have used up their budget; pulls and queries wait"
+            } else {
+                "unwritten responses use over half of their budget; each connection gets one at a time"
             });
         }
-        match self.writing.poll_stalled(&self.server, unwritten, is_short, cx) {
-            true => Err(Stalled { reason: "the peer does not read its responses", held_bytes: capacity }),
-            false => Ok(()),
+        if self.writing.poll_stalled(&self.server, unwritten, is_short, cx) {
+            return Err(Stalled { reason: "the peer does not read its responses", held_bytes: capacity });
         }
+        Ok(())
     }
 
     /// Charges the incomplete frame `partial`, at the end of a poll. Fails if the peer is stalled. `is_delayed` means
@@ -216,10 +217,10 @@ impl SessionBudget {
         }
         let is_watched = (is_short || partial.len() > WATCHED_FRAME_BYTES) && !is_delayed && !self.room.is_waiting();
         let due = if is_watched { frame::announced_len(partial).ok().flatten().unwrap_or(partial.len()) } else { 0 };
-        match self.reading.poll_stalled(&self.server, due, is_short, cx) {
-            true => Err(Stalled { reason: "the peer does not complete its frame", held_bytes: partial.len() }),
-            false => Ok(()),
+        if self.reading.poll_stalled(&self.server, due, is_short, cx) {
+            return Err(Stalled { reason: "the peer does not complete its frame", held_bytes: partial.len() });
         }
+        Ok(())
     }
 }
 
@@ -244,7 +245,8 @@ impl Progress {
 
     /// Whether a period has ended with too little moved while the budget `is_short`. With nothing `due` no timer runs.
     fn poll_stalled(&mut self, server: &Budget, due: usize, is_short: bool, cx: &mut Context<'_>) -> bool {
-        let Some(period) = server.stall_period.filter(|_| due > 0) else {
+        let period = if due > 0 { server.stall_period } else { None };
+        let Some(period) = period else {
             self.period = None;
             return false;
         };

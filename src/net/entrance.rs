@@ -103,9 +103,10 @@ impl Entrance {
 
     async fn admit_at(self: &Arc<Self>, stream: Box<dyn Stream>, port: Port) -> Result<Box<dyn Stream>, EntranceError> {
         let peer = stream.peer_addr()?;
-        let stream: Box<dyn Stream> = match self.proxies.contains(peer.ip()) {
-            true => Box::new(self.behind_proxy(stream).await.inspect_err(|error| self.log(peer, error))?),
-            false => stream,
+        let stream: Box<dyn Stream> = if self.proxies.contains(peer.ip()) {
+            Box::new(self.behind_proxy(stream).await.inspect_err(|error| self.log(peer, error))?)
+        } else {
+            stream
         };
         if self.mode == TlsMode::Disabled {
             return Ok(stream);
@@ -135,9 +136,10 @@ impl Entrance {
 
     /// Waits for the first byte behind a load balancer's header.
     async fn with_first_byte(&self, stream: Box<dyn Stream>) -> Result<Prefixed, EntranceError> {
-        let mut stream = match self.proxies.contains(stream.peer_addr()?.ip()) {
-            true => self.behind_proxy(stream).await?,
-            false => Prefixed::new(stream, Vec::new()),
+        let mut stream = if self.proxies.contains(stream.peer_addr()?.ip()) {
+            self.behind_proxy(stream).await?
+        } else {
+            Prefixed::new(stream, Vec::new())
         };
         if stream.ahead.is_empty() {
             stream.look_ahead().await?;
@@ -207,10 +209,12 @@ impl Entrance {
 fn failed_handshake(error: io::Error) -> EntranceError {
     let illegal_name =
         "the TLS server name is not a host name; give a gRPC client one address or a DNS name, not a list";
-    match is_about_server_name(&error) {
-        true => EntranceError::Refused(illegal_name),
-        false if is_about_certificate_version(&error) => EntranceError::Refused(CLIENT_OF_VERSION_1),
-        false => EntranceError::Handshake(error),
+    if is_about_server_name(&error) {
+        EntranceError::Refused(illegal_name)
+    } else if is_about_certificate_version(&error) {
+        EntranceError::Refused(CLIENT_OF_VERSION_1)
+    } else {
+        EntranceError::Handshake(error)
     }
 }
 

@@ -55,7 +55,9 @@ impl Gauge {
         let before = self.used.fetch_sub(bytes, Ordering::Relaxed);
         if before > self.max && before - bytes <= self.max {
             let wakers = std::mem::take(&mut self.waiting().wakers);
-            wakers.into_values().for_each(Waker::wake);
+            for waker in wakers.into_values() {
+                waker.wake();
+            }
         }
     }
 

@@ -262,8 +262,10 @@ impl<S: Service> State<S> {
         let threads = self.service.threads().filter(|threads| !threads.is_empty());
         let moves = threads.is_some();
         let serve = async move {
-            if let Some(Err(error)) = moves.then(|| session.stream.adopt()) {
-                tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
+            if moves {
+                if let Err(error) = session.stream.adopt() {
+                    tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
+                }
             }
             let end = enter(session, peer).await;
             tracing::debug!(%peer, %end, "connection ended");

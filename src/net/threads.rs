@@ -16,8 +16,11 @@ pub struct SessionThreads {
 impl SessionThreads {
     /// Starts `count` threads, or none for 1: a message to the log writer is cheapest on its own thread.
     pub(crate) fn start(net: &dyn Net, count: usize) -> io::Result<SessionThreads> {
+        if count <= 1 {
+            return Ok(SessionThreads::default());
+        }
         let mut threads = Vec::new();
-        for number in (0..count).filter(|_| count > 1) {
+        for number in 0..count {
             threads.extend(net.start_thread(format!("session-{number}"))?.map(|thread| (thread, Arc::new(()))));
         }
         Ok(SessionThreads { threads })

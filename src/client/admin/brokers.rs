@@ -90,7 +90,8 @@ impl Admin {
     /// The members in the order in which a read tries them: by id. One that has timed out before comes last unless it
     /// is the live master, so that a command waits for it only once.
     async fn reading_order<'a>(&self, broker: &'a BrokerData) -> Vec<(&'a i64, &'a String)> {
-        let (mut first, mut last) = (Vec::new(), Vec::new());
+        let mut first = Vec::new();
+        let mut last = Vec::new();
         for (id, address) in &broker.broker_addrs {
             let was_silent = self.missed_masters().silent.contains(address);
             if was_silent && self.is_no_living_master(&broker.broker_name, address).await {

@@ -96,10 +96,11 @@ impl Admin {
                     // Follow only a leader that a configured NameServer names, so that the number of requests is
                     // bounded.
                     let is_followed = self.nameservers().contains(&answer.asked) && !answer.is_outside;
-                    let leader = answer.overview.leader.clone().filter(|_| is_followed);
-                    answers.extend(
-                        leader.filter(|leader| !answer.overview.leads && asked.insert(leader.clone())).map(ask),
-                    );
+                    if let Some(leader) = &answer.overview.leader {
+                        if is_followed && !answer.overview.leads && asked.insert(leader.clone()) {
+                            answers.push(ask(leader.clone()));
+                        }
+                    }
                     best = best.into_iter().chain([answer]).max_by_key(Controllers::rank);
                 }
             }

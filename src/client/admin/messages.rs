@@ -177,7 +177,11 @@ impl Admin {
                 answer => Received::all_in(&broker.broker_name, &answer?.body)?,
             };
             found.sort_by_key(Received::order);
-            found.into_iter().filter(|message| search.fits(message)).try_for_each(&mut take)?;
+            for message in found {
+                if search.fits(&message) {
+                    take(message)?;
+                }
+            }
         }
         Ok(reach)
     }

@@ -21,7 +21,9 @@ impl Admin {
         let mut key_queues = self.unscoped_key_queues(topic).await?;
         if !self.client.scope.is_all() {
             let ours = self.clusters().await?.broker_addr_table;
-            key_queues.iter_mut().for_each(|key_queues| key_queues.retain(|broker, _| ours.contains_key(broker)));
+            if let Some(key_queues) = &mut key_queues {
+                key_queues.retain(|broker, _| ours.contains_key(broker));
+            }
             key_queues = key_queues.filter(|key_queues| !key_queues.is_empty());
         }
         Ok(key_queues)

@@ -158,7 +158,9 @@ impl Admin {
             let Some(answer) = unless_refused(self.read(broker, &command).await)? else { continue };
             for span in read_body::<QueryConsumeTimeSpanBody>(&answer)?.consume_time_span_set {
                 let queue = topic.queues.iter_mut().find(|it| it.queue == span.message_queue.queue_id && it.lag() > 0);
-                queue.into_iter().for_each(|queue| queue.oldest_ms = Some(span.delay_time));
+                if let Some(queue) = queue {
+                    queue.oldest_ms = Some(span.delay_time);
+                }
             }
         }
         Ok(report)
@@ -175,7 +177,9 @@ impl Admin {
             for owned in info.mq_table.keys().filter(|queue| queue.broker_name == broker.broker_name) {
                 let queues =
                     report.topics.iter_mut().filter(|it| it.topic == owned.topic).flat_map(|it| &mut it.queues);
-                queues.filter(|it| it.queue == owned.queue_id).for_each(|queue| queue.owner = Some(id.clone()));
+                for queue in queues.filter(|it| it.queue == owned.queue_id) {
+                    queue.owner = Some(id.clone());
+                }
             }
             let own = info.subscription_set.iter().filter(|it| !is_retry_topic(&it.topic));
             let own: BTreeSet<_> = own.map(|it| format!("{} {}", it.topic, it.sub_string)).collect();
@@ -264,9 +268,10 @@ impl Admin {
         }
         let configs = self.topics_on(broker).await?.into_values();
         let report = async |config: crate::proto::body::TopicConfig| {
-            let figures = match wanted.figures.is_some_and(|wants| wants(&config.topic_name)) {
-                true => unless_refused(self.figures_on(broker, &config.topic_name).await)?,
-                false => None,
+            let figures = if wanted.figures.is_some_and(|wants| wants(&config.topic_name)) {
+                unless_refused(self.figures_on(broker, &config.topic_name).await)?
+            } else {
+                None
             };
             Ok(TopicReport { config, figures, waiting: None })
         };

@@ -92,9 +92,10 @@ impl Admin {
         let mut told = Vec::new();
         let mut last_error = None;
         loop {
-            let next = match told.is_empty() {
-                true => asked.next().await,
-                false => within(&*self.client.env.clock, OTHERS_LIMIT, asked.next()).await.flatten(),
+            let next = if told.is_empty() {
+                asked.next().await
+            } else {
+                within(&*self.client.env.clock, OTHERS_LIMIT, asked.next()).await.flatten()
             };
             match (next, last_error.take()) {
                 (Some(Ok(one)), _) => told.push(one),
@@ -107,7 +108,9 @@ impl Admin {
         }
         if !asked.is_empty() {
             // Some NameServer has not responded. Probe them all to find out which.
-            awaited.iter().for_each(|address| self.client.watch(address));
+            for address in &awaited {
+                self.client.watch(address);
+            }
         }
         Ok(told)
     }

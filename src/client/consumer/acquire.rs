@@ -184,7 +184,7 @@ impl Core {
 
     async fn commit_on_release(&self, leaving: &Leaving) {
         if self.may_act(&leaving.owned) && self.commits() && !self.client.env.canary(Canary::ClientPartsWithoutCommit) {
-            let to = leaving.offset.filter(|_| !self.client.env.canary(Canary::ClientSeeksAlone));
+            let to = if self.client.env.canary(Canary::ClientSeeksAlone) { None } else { leaving.offset };
             if let Err(error) = self.commit_last(&leaving.owned, to).await {
                 tracing::debug!(queue = ?leaving.owned.queue, %error, "the final offset was not committed");
             }

@@ -166,7 +166,9 @@ async fn try_again(core: &Arc<Core>, owned: &Arc<OwnedQueue>, mut failed: Vec<Ar
         return;
     }
     core.sleep(TRY_AGAIN_AFTER).await;
-    failed.iter_mut().for_each(|message| Arc::make_mut(message).reconsume_times += 1);
+    for message in &mut failed {
+        Arc::make_mut(message).reconsume_times += 1;
+    }
     let batch = Batch { owned: Arc::clone(owned), messages: failed };
     change(core, |row| row.waiting.push_back(batch));
 }

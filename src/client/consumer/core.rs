@@ -183,7 +183,11 @@ impl Core {
     /// The recorder for `metaq audit`, if the client has one and the brokers keep this consumer's offsets. What a
     /// broadcasting or groupless consumer receives says nothing about a group's progress.
     pub fn recorder(&self) -> Option<&Recorder> {
-        self.client.recorder.get().filter(|_| matches!(self.offsets, Offsets::Brokers))
+        if matches!(self.offsets, Offsets::Brokers) {
+            self.client.recorder.get()
+        } else {
+            None
+        }
     }
 
     /// Records the consumer's configuration for the audit. `moved` means that a seek or a reset has changed its

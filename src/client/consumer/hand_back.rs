@@ -70,8 +70,7 @@ pub(super) async fn send_to_retry(
     let address = core.client.master(&broker)?;
 
     let times = message.reconsume_times.saturating_add(1);
-    let most = core.max_reconsume_times();
-    let (times, most) = if is_exhausted { (times, times - 1) } else { (times, most) };
+    let most = if is_exhausted { times - 1 } else { core.max_reconsume_times() };
     let level = level.unwrap_or(FIRST_LEVEL.saturating_add(message.reconsume_times)).to_string();
     let origin = message.offset_message_id();
     let times_text = times.to_string();
@@ -96,7 +95,7 @@ pub(super) async fn send_to_retry(
     // Keep the original compression type, which the group's consumers can read.
     let kind = CompressionType::of(message.sys_flag);
     let packs = came_packed == 0 && message.body.len() >= COMPRESS_ABOVE;
-    let packed = packs.then(|| pack(kind, &message.body)).flatten();
+    let packed = if packs { pack(kind, &message.body) } else { None };
     let (body, flags) = packed.unwrap_or_else(|| (message.body.clone(), came_packed));
     let header = SendHeader {
         producer_group: INNER_PRODUCER.into(),

@@ -108,7 +108,9 @@ impl OwnedQueue {
     /// Marks the messages at `offsets` as consumed, and wakes the pull loop.
     pub fn done(&self, offsets: impl IntoIterator<Item = i64>) {
         let mut process = self.process();
-        offsets.into_iter().for_each(|offset| process.done(offset));
+        for offset in offsets {
+            process.done(offset);
+        }
         drop(process);
         self.room.notify_one();
     }

@@ -327,12 +327,16 @@ impl PullConsumer {
     }
 
     fn taken_done(&self) {
-        self.owned().iter().for_each(|owned| owned.taken_done());
+        for owned in &self.owned() {
+            owned.taken_done();
+        }
     }
 
     fn set_paused(&self, queues: &[MessageQueue], paused: bool) {
         let owned = self.core.owned();
-        queues.iter().filter_map(|queue| owned.get(queue)).for_each(|owned| owned.set_paused(paused));
+        for queue in queues.iter().filter_map(|queue| owned.get(queue)) {
+            queue.set_paused(paused);
+        }
     }
 
     /// Takes a batch from the next queue, round-robin, that has messages and is not paused.
@@ -370,7 +374,8 @@ struct Batch {
 
 impl Drop for Batch {
     fn drop(&mut self) {
-        if let Some(owned) = self.owned.as_ref().filter(|_| !self.messages.is_empty()) {
+        let Some(owned) = &self.owned else { return };
+        if !self.messages.is_empty() {
             owned.process().untake(self.messages.len());
         }
     }

@@ -304,7 +304,9 @@ impl PushConsumer {
     /// Resumes pulling after [`PushConsumer::pause`].
     pub fn resume(&self) {
         self.core.paused.store(false, Ordering::Release);
-        self.core.owned().values().for_each(|owned| owned.room.notify_one());
+        for owned in self.core.owned().values() {
+            owned.room.notify_one();
+        }
         self.core.rebalance();
     }
 

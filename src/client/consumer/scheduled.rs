@@ -184,9 +184,11 @@ async fn turn(core: &Core, owned: &OwnedQueue) -> Option<Duration> {
     let next = core.listener_calls.unless_ended(task(owned.queue.clone(), messages.clone())).await?;
     match next {
         NextPull::After(pause) => {
-            if let Some(recorder) = core.recorder().filter(|_| !messages.is_empty()) {
-                // Record the messages before their offsets can be committed.
-                recorder.consumed(&core.group, &messages);
+            if let Some(recorder) = core.recorder() {
+                if !messages.is_empty() {
+                    // Record the messages before their offsets can be committed.
+                    recorder.consumed(&core.group, &messages);
+                }
             }
             owned.taken_done();
             Some(pause)

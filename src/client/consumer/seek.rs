@@ -65,7 +65,11 @@ impl Core {
         let (done, sought) = oneshot::channel();
         self.tell(RebalanceMessage::Seek { queue: queue.clone(), offset, done });
         let here = sought.await.map_err(|_| Error::Closed)?;
-        here.then_some(()).ok_or_else(|| not_assigned(queue))
+        if here {
+            Ok(())
+        } else {
+            Err(not_assigned(queue))
+        }
     }
 
     /// Whether this consumer owns the queue, or is still releasing it.

@@ -176,7 +176,9 @@ impl Core {
             let _ = self.client.fresh_route(topic).await;
         }
         if member {
-            self.client.heartbeat_all().await.map_or(Ok(()), Err)?;
+            if let Some(denial) = self.client.heartbeat_all().await {
+                return Err(denial);
+            }
         }
         let (done, taken) = oneshot::channel();
         self.tell(RebalanceMessage::Assign { done });
@@ -204,7 +206,9 @@ impl Core {
         }
         self.record_setup(true, false);
         self.client.heartbeat_all().await;
-        self.owned().values().filter(|owned| owned.queue.topic == topic).for_each(|owned| owned.room.notify_one());
+        for owned in self.owned().values().filter(|owned| owned.queue.topic == topic) {
+            owned.room.notify_one();
+        }
         self.rebalance();
         Ok(())
     }

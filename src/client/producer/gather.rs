@@ -65,8 +65,16 @@ impl Inner {
         };
         // A caller may have been cancelled meanwhile, so a closed channel is ignored.
         match sent {
-            Ok(sent) => replies.into_iter().zip(sent).for_each(|(reply, sent)| drop(reply.send(Ok(sent)))),
-            Err(error) => replies.into_iter().for_each(|reply| drop(reply.send(Err(error.clone())))),
+            Ok(sent) => {
+                for (reply, sent) in replies.into_iter().zip(sent) {
+                    let _ = reply.send(Ok(sent));
+                }
+            }
+            Err(error) => {
+                for reply in replies {
+                    let _ = reply.send(Err(error.clone()));
+                }
+            }
         }
     }
 }

@@ -127,7 +127,9 @@ impl RouteTable {
         } else {
             if self.topics.len() >= TOPICS_MAX {
                 let oldest = self.topics.iter().min_by_key(|(_, entry)| entry.used_at).map(|(topic, _)| topic.clone());
-                oldest.map(|topic| self.topics.remove(&topic));
+                if let Some(oldest) = oldest {
+                    self.topics.remove(&oldest);
+                }
             }
             let entry = Entry { route: Arc::new(route), fetched_at: now, used_at: now };
             self.topics.insert(topic.to_owned(), entry);

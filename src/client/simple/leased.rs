@@ -136,9 +136,10 @@ impl Core {
         let mut by_broker = BTreeMap::<&str, Vec<&Leased>>::new();
         let mut alone = Vec::new();
         for message in messages {
-            match message.fits_a_batch() {
-                true => by_broker.entry(&message.receipt.broker_name).or_default().push(message),
-                false => alone.push(self.ack(message)),
+            if message.fits_a_batch() {
+                by_broker.entry(&message.receipt.broker_name).or_default().push(message);
+            } else {
+                alone.push(self.ack(message));
             }
         }
         let mut batches = Vec::new();

@@ -47,7 +47,8 @@ impl Core {
             let left = deadline.left(clock);
             let (next, count) = self.next_source();
             // Even after the deadline, each source gets one POP request.
-            let Some(source) = next.filter(|_| late_asks < count) else {
+            let next = if late_asks < count { next } else { None };
+            let Some(source) = next else {
                 if refused.is_some() || left.is_zero() {
                     return refused.or_else(|| self.sources().failure()).map_or(Ok(Vec::new()), Err);
                 }
@@ -74,11 +75,15 @@ impl Core {
             let readable = queues.filter(|queues| permission::is_readable(queues.perm) && queues.read_queue_nums > 0);
             let before = current.len();
             current.extend(readable.map(|queues| Source { topic: topic.clone(), broker: queues.broker_name.clone() }));
-            missing.extend((current.len() == before).then_some(topic));
+            if current.len() == before {
+                missing.push(topic);
+            }
         }
         let mut sources = self.sources();
         if !missing.is_empty() && sources.may_look_up(self.client.env.clock.monotonic()) {
-            missing.into_iter().for_each(|topic| self.client.refresh_soon(topic));
+            for topic in missing {
+                self.client.refresh_soon(topic);
+            }
         }
         sources.set(current);
         (sources.next(), sources.len())
@@ -190,7 +195,9 @@ impl Core {
                 Ok(has_messages) => break has_messages,
                 Err(error) => {
                     let mut sources = self.sources();
-                    sources.state(&source).into_iter().for_each(|state| state.failure = Some(error.clone()));
+                    if let Some(state) = sources.state(&source) {
+                        state.failure = Some(error.clone());
+                    }
                     pause = self.pause_after(&source, &error);
                 }
             }

@@ -124,10 +124,13 @@ fn connections(report: &mut Report, backend: &Backend) {
     let mut producers = BTreeMap::<_, u32>::new();
     let mut consumers = BTreeMap::<_, u32>::new();
     let remoting: BTreeSet<_> = backend.connections().keys().copied().collect();
-    let kind = |connection: Connection| match remoting.contains(&connection.id) {
-        true => (connection.language.name(), version::name(connection.version), "remoting"),
-        // An SDK's version is not one of RocketMQ's version numbers.
-        false => (connection.language.name(), "unknown".to_owned(), "grpc"),
+    let kind = |connection: Connection| {
+        if remoting.contains(&connection.id) {
+            (connection.language.name(), version::name(connection.version), "remoting")
+        } else {
+            // An SDK's version is not one of RocketMQ's version numbers.
+            (connection.language.name(), "unknown".to_owned(), "grpc")
+        }
     };
     let clients = backend.tables.clients();
     for producer in clients.producers.iter().flat_map(|(_, members)| members) {

@@ -93,7 +93,9 @@ impl Report {
 
     pub(crate) fn into_text(mut self) -> String {
         self.gauge(DROPPED, &[], self.dropped as f64);
-        self.families.values_mut().for_each(Family::encode_batch);
+        for family in self.families.values_mut() {
+            family.encode_batch();
+        }
         let texts = Vec::from_iter(self.families.into_values().flat_map(|family| family.texts).map(|(_, text)| text));
         let mut all = String::with_capacity(texts.iter().map(String::len).sum());
         // Each part is freed as soon as it is copied.

@@ -27,7 +27,9 @@ pub(super) fn add(report: &mut Report, backend: &Backend) {
         let limits =
             [("send_rate", it.limits.send_rate), ("connections", it.limits.connections), ("topics", it.limits.topics)];
         for (name, limit) in limits {
-            limit.inspect(|limit| report.gauge(LIMIT, &[user, ("limit", name)], *limit as f64));
+            if let Some(limit) = limit {
+                report.gauge(LIMIT, &[user, ("limit", name)], limit as f64);
+            }
         }
     }
 }

@@ -40,7 +40,9 @@ pub(crate) async fn settle_users(parts: &Parts) -> Result<()> {
             }
         }
     }
-    awaited.map_or(Ok(()), Err)?;
+    if let Some(error) = awaited {
+        return Err(error);
+    }
     keep_own(node).await?;
     registrar.register();
     Ok(())

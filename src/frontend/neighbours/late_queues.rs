@@ -104,21 +104,25 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
     let Parts { node, log, tables, .. } = parts;
     let master = master_of(neighbour)?;
     // Without their recorded starts, groups get offsets only in new or young queues.
-    let histories = match rules.is_first_pass() && !node.env.canary(Canary::StartNotAgreed) {
-        true => table_at::<StoredGroups>(node, master, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?.history_table,
-        false => Default::default(),
+    let histories = if rules.is_first_pass() && !node.env.canary(Canary::StartNotAgreed) {
+        table_at::<StoredGroups>(node, master, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?.history_table
+    } else {
+        Default::default()
     };
     let theirs: StoredOffsets = table_at(node, master, request::GET_ALL_CONSUMER_OFFSET).await?;
-    let shift_ms = match histories.values().any(|history| !history.starts.is_empty()) {
-        true => clock_shift_of(node, master).await.with_context(|| format!("{master} does not tell its time"))?,
-        false => 0,
+    let shift_ms = if histories.values().any(|history| !history.starts.is_empty()) {
+        clock_shift_of(node, master).await.with_context(|| format!("{master} does not tell its time"))?
+    } else {
+        0
     };
     let starts = starts(parts);
     let lane = log.cold_reads.lane(None);
     let mut effects = Vec::new();
     let mut has_seeded = false;
     // A group of an earlier topic of the same name needs its mark of reused offsets before a position.
-    rules.topics().iter().for_each(|topic| tables.begin_awaited(topic, &mut effects));
+    for topic in rules.topics() {
+        tables.begin_awaited(topic, &mut effects);
+    }
     for (topic, group) in consumers(neighbour, &theirs.offsets) {
         let Some(queues) = rules.queues_to_seed(&topic) else { continue };
         let Some(view) = tables.topic_directory.get(&topic) else { continue };
@@ -148,12 +152,12 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
                     starts.was_young(&lane, log.queue(&topic, queue.queue_id), log_end).await.then_some(zero)
                 }
             };
-            if let Some((start, First { offset: 1.., .. })) =
-                start.zip(first).filter(|_| tables.group_directory.get(&group).is_none())
-            {
-                // Record the start too: without it, this offset could stand for a start at any earlier time.
-                starts.ensure_group(&group);
-                starts.adopt(&lane, (&group, &topic), start, start.log_end).await?;
+            if let Some((start, First { offset: 1.., .. })) = start.zip(first) {
+                if tables.group_directory.get(&group).is_none() {
+                    // Record the start too: without it, this offset could stand for a start at any earlier time.
+                    starts.ensure_group(&group);
+                    starts.adopt(&lane, (&group, &topic), start, start.log_end).await?;
+                }
             }
             if let Some(first) = first {
                 crate::sometimes!("a group got the first offset of a queue that came later");
@@ -162,6 +166,8 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
             }
         }
     }
-    effects.extend(has_seeded.then_some(Effect::PersistOffsets));
+    if has_seeded {
+        effects.push(Effect::PersistOffsets);
+    }
     Ok(tables.apply(effects).await?)
 }

@@ -33,9 +33,10 @@ impl Admitted<'_> {
     /// Requires a super user, even if authorization is off: a server reports its client's address, and addresses can
     /// carry rights.
     pub(super) fn require_super(self, access: &AccessControl) -> Result<(), Response> {
-        match self.caller.is_super() {
-            true => Ok(()),
-            false => Err(refuse(access, &self.ticket(), &Denied::NeedsSuper("act as a server of the cluster"))),
+        if self.caller.is_super() {
+            Ok(())
+        } else {
+            Err(refuse(access, &self.ticket(), &Denied::NeedsSuper("act as a server of the cluster")))
         }
     }
 
@@ -132,10 +133,10 @@ pub(super) fn check<'a>(
     let note_consumer = |denied: &Denied| {
         let is_consumers =
             matches!(code, request::HEART_BEAT | request::GET_CONSUMER_LIST_BY_GROUP | request::QUERY_ASSIGNMENT);
-        if let Some(Ok(needs)) =
-            (is_consumers && body.len() <= UNSIGNED_BODY_BYTES).then(|| needs(code, &head.ext, body))
-        {
-            access.audit.refused_consumer(peer, &needs, denied);
+        if is_consumers && body.len() <= UNSIGNED_BODY_BYTES {
+            if let Ok(needs) = needs(code, &head.ext, body) {
+                access.audit.refused_consumer(peer, &needs, denied);
+            }
         }
     };
     let caller = rules.authenticate(source, code, name, is_by).inspect_err(note_consumer).map_err(refused)?;

@@ -75,7 +75,9 @@ impl RunEnd {
     }
 
     pub(super) fn reach(&self) {
-        self.0.iter().for_each(|ended| ended.add());
+        if let Some(ended) = &self.0 {
+            ended.add();
+        }
     }
 
     pub(super) fn is_reached(&self) -> bool {

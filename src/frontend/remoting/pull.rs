@@ -155,7 +155,8 @@ async fn finish(
     }
     let pulled = {
         let finished = pin!(pull.finish(attempt, backend.reader(), &lane, &mut records));
-        match ticket.filter(|_| !backend.node.env.canary(Canary::WaitingPullKeepsRight)) {
+        let ticket = if backend.node.env.canary(Canary::WaitingPullKeepsRight) { None } else { ticket };
+        match ticket {
             None => finished.await,
             Some(mut ticket) => {
                 let ended = match select(Box::pin(ticket.revoked(access)), finished).await {

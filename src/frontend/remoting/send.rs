@@ -74,7 +74,9 @@ pub(super) fn take(
                         finished.respond(&node, |reply, settings, sent| write(out, ids, &node, settings, reply, sent));
                     }) as Answer),
                     Err(error) => {
-                        one_way.iter().for_each(|group| note_refused_one_way(&node, group, &error));
+                        if let Some(group) = &one_way {
+                            note_refused_one_way(&node, group, &error);
+                        }
                         reply.answer(send_refusal(&node.settings().send, &error))
                     }
                 }

@@ -116,7 +116,9 @@ fn is_retry(head: &Head<'_>) -> bool {
 impl BrokerConnection {
     /// Removes and returns the first send that waits for its user's rate limit.
     pub(super) fn pop_waiting(&mut self, output: &mut Output) -> Option<Vec<u8>> {
-        self.paced.pop().inspect(|_| output.outstanding -= 1)
+        let frame = self.paced.pop()?;
+        output.outstanding -= 1;
+        Some(frame)
     }
 
     /// Charges the lookup caches to `all`, or empties them if that is full. An empty cache costs only lookups.
@@ -338,9 +340,10 @@ impl BrokerService {
         let served = match admitted.transpose() {
             Ok(admitted) => {
                 let caller = admitted.as_ref().map(|admitted| &admitted.caller);
-                match !is_new || self.meter(connection, head, frame, caller, output) {
-                    true => self.serve(connection, head, frame, admitted, output),
-                    false => Ok(()),
+                if !is_new || self.meter(connection, head, frame, caller, output) {
+                    self.serve(connection, head, frame, admitted, output)
+                } else {
+                    Ok(())
                 }
             }
             Err(refusal) => {
@@ -348,8 +351,10 @@ impl BrokerService {
                 Ok(())
             }
         };
-        if let Some(gate) = gate.as_mut().filter(|_| head.code == request::HEART_BEAT) {
-            gate.watch_heartbeats(&self.backend, &connection.handle, &self.end, output);
+        if head.code == request::HEART_BEAT {
+            if let Some(gate) = &mut gate {
+                gate.watch_heartbeats(&self.backend, &connection.handle, &self.end, output);
+            }
         }
         connection.gate = gate;
         served
@@ -397,10 +402,10 @@ impl BrokerService {
                 let permit = match connection.other_flow.acquire(frame.len + REQUEST_BYTES) {
                     Ok(permit) => permit,
                     Err(error) => {
-                        let drops =
-                            head.code == request::CONSUMER_SEND_MSG_BACK && Keeps::of(head.language) == Keeps::Never;
-                        if let Some(group) = head.ext.str("group").filter(|_| drops) {
-                            self.backend.tables.offsets().expect_drops(&group);
+                        if head.code == request::CONSUMER_SEND_MSG_BACK && Keeps::of(head.language) == Keeps::Never {
+                            if let Some(group) = head.ext.str("group") {
+                                self.backend.tables.offsets().expect_drops(&group);
+                            }
                         }
                         reply.write(&mut output.bytes, &refusal(&error));
                         return Ok(());
@@ -421,7 +426,9 @@ impl BrokerService {
                 let owed = Some(Owed::of(head, frame));
                 let stopwatch = Stopwatch::start(&self.backend.node, Protocol::Remoting, head.code);
                 let finish = move || {
-                    stopwatch.iter().for_each(Stopwatch::stop);
+                    if let Some(stopwatch) = &stopwatch {
+                        stopwatch.stop();
+                    }
                     drop(permit);
                 };
                 if matches!(head.code, request::POP_MESSAGE | request::POP_LITE_MESSAGE) {

@@ -52,8 +52,11 @@ struct Link {
 impl Endpoint {
     pub(super) fn open(env: &Env, is_tls: bool, authority: String, way: Way) -> Result<Endpoint, String> {
         let trust = ClientOptions { trusted: way.trusted, ..ClientOptions::default() };
-        let tls = is_tls.then(|| Connector::follow(env, trust)).transpose();
-        let tls = tls.map_err(|why| format!("tieredStoreTrustCertPath: {why}"))?;
+        let tls = if is_tls {
+            Some(Connector::follow(env, trust).map_err(|why| format!("tieredStoreTrustCertPath: {why}"))?)
+        } else {
+            None
+        };
         if tls.as_ref().is_some_and(|tls| tls.get().trusts_nobody()) {
             tracing::error!("{NO_CA}");
         }
@@ -132,9 +135,10 @@ impl Endpoint {
                 let (head, body) = sender.send_request(request).await.map_err(lost)?.into_parts();
                 let len_max = if head.status.is_success() { len_max } else { XML_BYTES_MAX };
                 let body = Limited::new(body, len_max).collect().await.map_err(|error| {
-                    match error.is::<LengthLimitError>() {
-                        true => BucketError::Refused("the response is longer than what was asked for".to_owned()),
-                        false => lost(error),
+                    if error.is::<LengthLimitError>() {
+                        BucketError::Refused("the response is longer than what was asked for".to_owned())
+                    } else {
+                        lost(error)
                     }
                 })?;
                 Ok(Response::from_parts(head, body.to_bytes()))

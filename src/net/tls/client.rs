@@ -62,7 +62,9 @@ impl Connector {
         let clock = Arc::clone(&env.clock);
         let load = move |files: &mut Files<'_>| {
             let connector = Connector::load(files, &options, &clock)?;
-            options.identity.iter().try_for_each(|own| expiry.adopt("client", files, &own.certificate))?;
+            if let Some(own) = &options.identity {
+                expiry.adopt("client", files, &own.certificate)?;
+            }
             Ok(connector)
         };
         follow_files(env, "the certificates for connections to servers", Arc::default(), load)
@@ -191,9 +193,10 @@ impl ServerCertVerifier for Verifier {
         own: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        match self.insecure {
-            true => Ok(HandshakeSignatureValid::assertion()),
-            false => verify_tls12_signature(message, own, signature, &self.algorithms),
+        if self.insecure {
+            Ok(HandshakeSignatureValid::assertion())
+        } else {
+            verify_tls12_signature(message, own, signature, &self.algorithms)
         }
     }
 
@@ -203,9 +206,10 @@ impl ServerCertVerifier for Verifier {
         own: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        match self.insecure {
-            true => Ok(HandshakeSignatureValid::assertion()),
-            false => verify_tls13_signature(message, own, signature, &self.algorithms),
+        if self.insecure {
+            Ok(HandshakeSignatureValid::assertion())
+        } else {
+            verify_tls13_signature(message, own, signature, &self.algorithms)
         }
     }
 

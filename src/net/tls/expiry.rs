@@ -55,8 +55,10 @@ impl Expiry {
             return Ok(());
         };
         let has_valid = self.in_use().get(side).is_some_and(|old| old.own.fault(now).is_none());
-        if let Some(fault) = own.fault(now).filter(|_| has_valid) {
-            return Err(format!("{}: the certificate {fault}", path.display()));
+        if has_valid {
+            if let Some(fault) = own.fault(now) {
+                return Err(format!("{}: the certificate {fault}", path.display()));
+            }
         }
         let both = |a: Validity, b: Validity| Validity { from: a.from.max(b.from), until: a.until.min(b.until) };
         let certificate = chain[0].clone();
@@ -128,7 +130,9 @@ impl Validity {
             reader.read_sequence(|fields| {
                 fields.read_optional(|version| version.read_tagged(Tag::context(0), |it| it.read_der()))?;
                 // Skip the serial number, the algorithm and the issuer.
-                (0..3).try_for_each(|_| fields.next().read_der().map(drop))?;
+                for _ in 0..3 {
+                    fields.next().read_der()?;
+                }
                 let validity = fields
                     .next()
                     .read_sequence(|it| Ok(Validity { from: date(it.next())?, until: date(it.next())? }))?;
@@ -148,9 +152,10 @@ impl Validity {
 }
 
 fn date(reader: BERReader<'_, '_>) -> ASN1Result<OffsetDateTime> {
-    match reader.lookahead_tag()? == yasna::tags::TAG_UTCTIME {
-        true => reader.read_utctime().map(|time| *time.datetime()),
-        false => reader.read_generalized_time().map(|time| *time.datetime()),
+    if reader.lookahead_tag()? == yasna::tags::TAG_UTCTIME {
+        reader.read_utctime().map(|time| *time.datetime())
+    } else {
+        reader.read_generalized_time().map(|time| *time.datetime())
     }
 }
 

@@ -251,7 +251,9 @@ fn check_min_in_sync(changes: &str, group: &Group) -> Result<(), String> {
 /// 329). As in RocketMQ, the response does not wait for it.
 pub fn clean(call: &Call, delete: bool) -> Result<Response, Refused> {
     if delete {
-        call.backend.node.env.checked_clock.iter().for_each(|clock| clock.confirm());
+        if let Some(clock) = &call.backend.node.env.checked_clock {
+            clock.confirm();
+        }
     }
     call.backend.maintenance.clean(delete);
     Ok(Response::success())

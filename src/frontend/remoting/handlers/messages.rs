@@ -31,9 +31,10 @@ pub fn query(call: &Call) -> Result<Response, Refused> {
         end: Millis(header.end_timestamp),
     };
     let mut records = Vec::new();
-    let found = match header.unique_key_query {
-        true => messages::by_unique_key(&call.backend.log, &query, &mut records),
-        false => messages::by_key(&call.backend.log, &query, &mut records),
+    let found = if header.unique_key_query {
+        messages::by_unique_key(&call.backend.log, &query, &mut records)
+    } else {
+        messages::by_key(&call.backend.log, &query, &mut records)
     };
     let index = |index_last_update_timestamp, index_last_update_phyoffset| QueryMessageResponse {
         index_last_update_timestamp,
@@ -47,11 +48,9 @@ pub fn query(call: &Call) -> Result<Response, Refused> {
         // Clients read both fields from this response too.
         Err(error @ BrokerError::NoMessageByKey) => {
             let mut refused = refusal(&error).with_ext(&index(0, 0));
-            refused
-                .remark
-                .iter_mut()
-                .zip(messages::reach_of_keys(&call.backend.log))
-                .for_each(|(remark, reach)| *remark += &reach);
+            if let (Some(remark), Some(reach)) = (&mut refused.remark, messages::reach_of_keys(&call.backend.log)) {
+                *remark += &reach;
+            }
             Err(Refused(refused))
         }
         Err(error) => Err(error.into()),

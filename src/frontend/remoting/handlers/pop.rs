@@ -44,7 +44,9 @@ pub(crate) async fn receive(call: Call, reply: ReplyTo) -> Option<Answer> {
                 ResponseFrame::begin(out, reply.serialization, reply.opaque, response::SUCCESS, Some("FOUND"), |ext| {
                     fields(&delivery).encode(ext)
                 });
-            delivery.batches.iter().for_each(|batch| out.extend_from_slice(&batch.records));
+            for batch in &delivery.batches {
+                out.extend_from_slice(&batch.records);
+            }
             frame.finish(out);
             delivery.sent();
         })),
@@ -265,9 +267,10 @@ fn unleased<'a>(header: &'a PopQueue<'a>) -> ReceiveRequest<'a> {
 pub(super) async fn peek(call: &Call) -> Result<Response, Refused> {
     let header = PopQueue::decode(&call.ext()?)?;
     let (records, rest) = pop::peek(call.backend.pop_context(), &call.lane, &unleased(&header)).await?;
-    let response = match records.is_empty() {
-        true => Response::error(response::PULL_NOT_FOUND, "no new message"),
-        false => Response::success().with_body(records),
+    let response = if records.is_empty() {
+        Response::error(response::PULL_NOT_FOUND, "no new message")
+    } else {
+        Response::success().with_body(records)
     };
     let fields = PopResponse { rest_num: rest as i64, ..fields(&Delivery::default()) };
     Ok(response.with_ext(&fields))
@@ -279,10 +282,12 @@ pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
     let wanted = ReceiveRequest { from_first: call.command.ext(INIT_MODE) != Some("1"), ..unleased(&header) };
     let poll = async {
         let pop_context = call.backend.pop_context();
-        let result = match call.command.ext(LITE_CLIENT).filter(|_| call.command.ext(IS_LITE_CONSUMER) == Some("true"))
-        {
-            Some(client_id) => pop::lite::has_ready_names(pop_context, &wanted, holder(call, client_id)).await,
-            None => pop::has_messages(pop_context, &call.lane, &wanted).await,
+        let is_lite_consumer = call.command.ext(IS_LITE_CONSUMER) == Some("true");
+        let result = match call.command.ext(LITE_CLIENT) {
+            Some(client_id) if is_lite_consumer => {
+                pop::lite::has_ready_names(pop_context, &wanted, holder(call, client_id)).await
+            }
+            _ => pop::has_messages(pop_context, &call.lane, &wanted).await,
         };
         match result {
             Err(BrokerError::PollingFull { .. }) => Ok((false, true)),

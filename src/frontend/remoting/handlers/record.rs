@@ -50,9 +50,11 @@ pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Respo
         recording.targets =
             Some([(changes::SKIPPED.to_owned(), format!("offset {offset} of {topic}, queue {queue}"))].into());
     }
-    match recording.finish(error.as_deref()).await || error.is_some() {
-        true => response,
-        false => response.with(UNRECORDED, "true"),
+    let is_recorded = recording.finish(error.as_deref()).await;
+    if is_recorded || error.is_some() {
+        response
+    } else {
+        response.with(UNRECORDED, "true")
     }
 }
 
@@ -122,12 +124,20 @@ fn subjects(call: &Call) -> Result<Vec<Subject>, Refused> {
             let EndMisses { group, queues } = from_slice(body)?;
             // A request without ranges only tests the caller's rights.
             let topics = BTreeSet::from_iter(queues.into_iter().filter(|it| !it.misses.is_empty()).map(|it| it.topic));
-            Vec::from_iter((!topics.is_empty()).then_some(Subject::Misses { group, topics }))
+            if topics.is_empty() {
+                Vec::new()
+            } else {
+                vec![Subject::Misses { group, topics }]
+            }
         }
         own_request::SKIP_MESSAGE => vec![Subject::Group(header::SkipMessage::decode(ext)?.group.into())],
         UPDATE_AND_GET_GROUP_FORBIDDEN => {
             let header = header::UpdateAndGetGroupForbidden::decode(ext)?;
-            header.readable.map(|_| Subject::Group(header.group.into())).into_iter().collect()
+            if header.readable.is_some() {
+                vec![Subject::Group(header.group.into())]
+            } else {
+                Vec::new()
+            }
         }
         SET_MESSAGE_REQUEST_MODE => {
             let SetMessageRequestModeRequestBody { consumer_group: group, topic, .. } = from_slice(body)?;

@@ -83,7 +83,7 @@ pub fn group_report(call: &Call) -> Result<Response, Refused> {
         Some(true) => reporter.settings(&header.group, header.topic.as_deref()),
         _ => reporter.report(&header.group, header.topic.as_deref())?,
     };
-    if let Some(topic) = header.topic.as_deref().filter(|_| header.settings_only == Some(true)) {
+    if let (Some(topic), Some(true)) = (header.topic.as_deref(), header.settings_only) {
         report.start = call.backend.starts().known(&header.group, topic);
         report.clock_ms = Some(call.backend.node.wall().0);
     }
@@ -128,10 +128,13 @@ fn topic_rows(call: &Call, deletions: Option<&Deletions>) -> Result<Response, Re
     rows(call, &names, |name| {
         let has_figures = call.may(&Need::topic(name, uses));
         let is_listed = has_figures || lists_all || call.may(&Need::topic(name, Actions::CREATE | Actions::UPDATE));
-        let Some(topic) = backend.tables.topic_directory.get(name).filter(|_| is_listed) else { return Ok(None) };
+        if !is_listed {
+            return Ok(None);
+        }
+        let Some(topic) = backend.tables.topic_directory.get(name) else { return Ok(None) };
         let figures = (has_figures && with_figures == Some(true))
             .then(|| topic_figures((&backend.node, &backend.log, &backend.tables), &topic, only.is_some()));
-        let waiting = waiting.as_ref().filter(|_| has_figures).map(|all| all.of(name));
+        let waiting = if has_figures { waiting.as_ref().map(|all| all.of(name)) } else { None };
         Ok(Some(TopicReport { config: topic.config().clone(), figures: figures.transpose()?, waiting }))
     })
 }

@@ -93,7 +93,8 @@ pub async fn skip(call: &Call) -> Result<Response, Refused> {
 async fn tell_unless_it_pulls(backend: &Backend, Skip { group, queue, .. }: &Skip, owner: &str) {
     backend.node.env.clock.sleep(NEXT_PULL_LIMIT).await;
     let target = backend.tables.offsets().untold_reset(group, (&queue.topic, queue.queue_id));
-    if let Some(target) = target.filter(|_| backend.tables.is_master()) {
+    let Some(target) = target else { return };
+    if backend.tables.is_master() {
         let body = body(&backend.node, &queue.topic, &[(queue.queue_id, target)].into());
         send_reset(members(backend, group, Some(owner)), (group, &queue.topic), backend.node.wall().0, &body);
     }

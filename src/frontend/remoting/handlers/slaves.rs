@@ -145,10 +145,11 @@ pub fn standing(call: &Call) -> Response {
         is_master: backend.node.role.takes_writes(),
         is_changing: backend.node.role.is_changing(),
         end: backend.log.store.end().0 as i64,
-        state_version: match backend.node.role.takes_writes() {
-            true => backend.tables.topics().version().state_version,
+        state_version: if backend.node.role.takes_writes() {
+            backend.tables.topics().version().state_version
+        } else {
             // Not the version of the slave's tables, which an abandoned promotion also raises.
-            false => backend.replication.group.get().state_version,
+            backend.replication.group.get().state_version
         },
     })
 }

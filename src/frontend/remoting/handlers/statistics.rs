@@ -25,9 +25,10 @@ pub fn config(call: &Call) -> Result<Response, Refused> {
     // A slave may have adopted its master's segment size since it started.
     settings.config.mapped_file_size_commit_log = call.backend.log.store.segment_size();
     let mut response = settings_response(&settings, &version);
-    let group = call.backend.node.member().and_then(|member| member.group());
-    if let Some(group) = group.filter(|_| !settings.extra.service_address.is_empty()) {
-        response = response.with(REPLICA_GROUP_ID, group.id.to_string());
+    if let Some(group) = call.backend.node.member().and_then(|member| member.group()) {
+        if !settings.extra.service_address.is_empty() {
+            response = response.with(REPLICA_GROUP_ID, group.id.to_string());
+        }
     }
     Ok(match call.backend.node.pending_settings().in_effect() {
         Some(values) => response.with(SETTINGS_IN_EFFECT, values),

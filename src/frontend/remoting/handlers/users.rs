@@ -54,9 +54,10 @@ pub async fn change(call: &Call) -> Result<Response, Refused> {
     let _turn = if is_repeated { Some(node.access.repeating.lock().await) } else { None };
     let lacking = change_users(node, replication, change).await?;
     let ids = lacking.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
-    let remark = match is_repeated {
-        true => users_repeat::at_slaves(node, replication, &call.command).await,
-        false => (!lacking.is_empty()).then(|| format!("saved at the master, but not yet at the slaves with id {ids}")),
+    let remark = if is_repeated {
+        users_repeat::at_slaves(node, replication, &call.command).await
+    } else {
+        (!lacking.is_empty()).then(|| format!("saved at the master, but not yet at the slaves with id {ids}"))
     };
     Ok(Response { remark, ..Response::success() })
 }
