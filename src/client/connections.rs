@@ -40,16 +40,16 @@ struct Link {
     connecting: tokio::sync::Mutex<Backoff>,
     in_flight: AtomicUsize,
     /// When the last response arrived, in monotonic ms.
-    heard_at: AtomicU64,
-    /// The value of `heard_at` at the last call of [`Connections::take_news`].
-    heard_at_before: AtomicU64,
+    last_response_at: AtomicU64,
+    /// The value of `last_response_at` at the last call of [`Connections::take_activity`].
+    reported_response_at: AtomicU64,
     has_failed: AtomicBool,
     abandoned: Changes,
 }
 
-/// The activity of a server's connection since the last call of `Connections::take_news`.
+/// The activity of a server's connection since the last call of `Connections::take_activity`.
 #[derive(Default)]
-pub(super) struct News {
+pub(super) struct Activity {
     /// A request waits for a response or a connection now.
     pub is_waiting: bool,
     pub has_answered: bool,
@@ -102,7 +102,7 @@ impl Connections {
         let _in_flight = InFlight::enter(link)?;
         match handle.call_until(request, deadline.at()).await {
             Ok(answer) => {
-                link.heard_at.fetch_max(self.now_ms(), Ordering::Relaxed);
+                link.last_response_at.fetch_max(self.now_ms(), Ordering::Relaxed);
                 Ok(answer)
             }
             Err(CallError::Closed) => Err(Error::Disconnected { address: link.address.clone() }),
@@ -110,7 +110,7 @@ impl Connections {
             Err(CallError::TimedOut) => {
                 // No response of any kind has arrived since this request was sent. Drop the connection: the peer or the
                 // network path is gone, and TCP may notice only much later.
-                if link.heard_at.load(Ordering::Relaxed) < asked_at.as_millis() as u64 {
+                if link.last_response_at.load(Ordering::Relaxed) < asked_at.as_millis() as u64 {
                     link.forget(&handle);
                 }
                 Err(Error::TimedOut { address: link.address.clone(), limit_ms: limit.as_millis() as u64 })
@@ -128,13 +128,13 @@ impl Connections {
         })
     }
 
-    pub fn take_news(&self, address: &str) -> News {
-        let Some(link) = self.known(address) else { return News::default() };
-        let heard_at = link.heard_at.load(Ordering::Relaxed);
+    pub fn take_activity(&self, address: &str) -> Activity {
+        let Some(link) = self.known(address) else { return Activity::default() };
+        let last_response_at = link.last_response_at.load(Ordering::Relaxed);
         let is_connecting = link.connecting.try_lock().is_err();
-        News {
+        Activity {
             is_waiting: is_connecting || link.in_flight.load(Ordering::Relaxed) > 0,
-            has_answered: link.heard_at_before.swap(heard_at, Ordering::Relaxed) != heard_at,
+            has_answered: link.reported_response_at.swap(last_response_at, Ordering::Relaxed) != last_response_at,
             has_failed: link.has_failed.swap(false, Ordering::Relaxed),
         }
     }
@@ -153,10 +153,10 @@ impl Connections {
         self.links.lock().expect("no holder panics").get(address).cloned()
     }
 
-    /// Closes the connections to servers that are not in `wanted`, unless they have pending requests.
-    pub fn keep_only(&self, wanted: &BTreeSet<String>) {
+    /// Closes the connections to servers that are not in `needed`, unless they have pending requests.
+    pub fn keep_only(&self, needed: &BTreeSet<String>) {
         self.links.lock().expect("no holder panics").retain(|address, link| {
-            let keep = wanted.contains(address) || link.in_flight.load(Ordering::Relaxed) > 0;
+            let keep = needed.contains(address) || link.in_flight.load(Ordering::Relaxed) > 0;
             if !keep {
                 link.close();
             }
@@ -185,8 +185,8 @@ impl Connections {
             handle: Mutex::default(),
             connecting: tokio::sync::Mutex::default(),
             in_flight: AtomicUsize::new(0),
-            heard_at: AtomicU64::new(0),
-            heard_at_before: AtomicU64::new(0),
+            last_response_at: AtomicU64::new(0),
+            reported_response_at: AtomicU64::new(0),
             has_failed: AtomicBool::new(false),
             abandoned: Changes::default(),
         });
@@ -310,8 +310,8 @@ mod tests {
             handle: Mutex::default(),
             connecting: tokio::sync::Mutex::default(),
             in_flight: AtomicUsize::new(0),
-            heard_at: AtomicU64::new(0),
-            heard_at_before: AtomicU64::new(0),
+            last_response_at: AtomicU64::new(0),
+            reported_response_at: AtomicU64::new(0),
             has_failed: AtomicBool::new(false),
             abandoned: Changes::default(),
         };

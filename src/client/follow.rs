@@ -70,24 +70,24 @@ impl Shared {
     /// Runs one tick: refreshes the routes of replica groups with a silent or failing member, and abandons silent
     /// brokers that the routes no longer list. `silent` maps each member's address to its number of silent ticks in a
     /// row.
-    async fn look_after_groups(&self, silent: &mut BTreeMap<String, u32>) {
+    async fn check_groups(&self, silent: &mut BTreeMap<String, u32>) {
         let members = self.members_of_groups();
         let mut doubted = BTreeSet::new();
         for address in members.keys() {
             silent.entry(address.clone()).or_default();
         }
         silent.retain(|address, ticks| {
-            let news = self.connections.take_news(address);
-            *ticks = if news.is_waiting && !news.has_answered { ticks.saturating_add(1) } else { 0 };
+            let activity = self.connections.take_activity(address);
+            *ticks = if activity.is_waiting && !activity.has_answered { ticks.saturating_add(1) } else { 0 };
             // One silent tick proves nothing: the request may have been sent just before it.
             let is_silent = *ticks >= 2;
             match members.get(address) {
-                Some(group) if news.has_failed || is_silent && (*ticks <= EAGER_TICKS || *ticks % 2 == 0) => {
+                Some(group) if activity.has_failed || is_silent && (*ticks <= EAGER_TICKS || *ticks % 2 == 0) => {
                     doubted.insert(group.as_str());
                 }
                 _ => {}
             }
-            members.contains_key(address) || news.is_waiting
+            members.contains_key(address) || activity.is_waiting
         });
         let topics = self.topics_to_fetch(doubted);
         join_all(topics.iter().map(|topic| self.refresh_old(topic))).await;
@@ -133,6 +133,6 @@ async fn watch(client: Weak<Shared>, env: Env) {
     loop {
         env.clock.sleep(TICK).await;
         let Some(client) = client.upgrade().filter(|client| !client.is_closed()) else { return };
-        client.look_after_groups(&mut silent).await;
+        client.check_groups(&mut silent).await;
     }
 }

@@ -292,11 +292,11 @@ impl Shared {
 
     /// The servers whose connections are kept open: the NameServers, the brokers in the routes, and the masters that
     /// may send back-checks.
-    fn wanted_addresses(&self) -> BTreeSet<String> {
-        let askers = self.members().askers.clone();
+    fn needed_addresses(&self) -> BTreeSet<String> {
+        let back_check_masters = self.members().back_check_masters.clone();
         let routes = self.routes();
         let brokers = routes.brokers().values().flat_map(|addresses| addresses.values().cloned());
-        brokers.chain(askers).chain(self.all_nameservers()).collect()
+        brokers.chain(back_check_masters).chain(self.all_nameservers()).collect()
     }
 }
 
@@ -322,8 +322,8 @@ async fn upkeep(client: Weak<Shared>, env: Env) {
                 }
             }
         }
-        client.find_askers().await;
+        client.find_back_check_masters().await;
         client.heartbeat_all().await;
-        client.connections.keep_only(&client.wanted_addresses());
+        client.connections.keep_only(&client.needed_addresses());
     }
 }

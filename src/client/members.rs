@@ -23,7 +23,7 @@ pub(super) struct Members {
     pub producers: Memberships<Option<Checker>>,
     pub consumers: Memberships<Arc<dyn GroupMember>>,
     /// The addresses of all masters, since any of them may send a back-check. Empty without a transactional producer.
-    pub askers: BTreeSet<String>,
+    pub back_check_masters: BTreeSet<String>,
     /// Whether the last heartbeats were denied. The warning is logged only when this becomes true.
     is_denied: bool,
 }
@@ -89,14 +89,14 @@ impl Shared {
     /// Leaves a producer group, and unregisters from the brokers.
     pub async fn leave_producers(&self, group: &str, membership: Membership) {
         if self.members().producers.free(group, membership) {
-            self.say_goodbye(Some(group), None).await;
+            self.unregister(Some(group), None).await;
         }
     }
 
     /// Leaves a consumer group, and unregisters from the brokers.
     pub async fn leave_consumers(&self, group: &str, membership: Membership) {
         if self.members().consumers.vacate(group, membership) {
-            self.say_goodbye(None, Some(group)).await;
+            self.unregister(None, Some(group)).await;
         }
         self.forget_consumer(group, membership);
     }
@@ -115,23 +115,23 @@ impl Shared {
         };
         self.consumer_left.notify_waiters();
         for (group, _) in producers.iter() {
-            self.say_goodbye(Some(group), None).await;
+            self.unregister(Some(group), None).await;
         }
         for (group, _) in consumers.iter() {
-            self.say_goodbye(None, Some(group)).await;
+            self.unregister(None, Some(group)).await;
         }
     }
 
-    /// Updates `Members::askers`. A back-check can come from any master, even one that this client has never sent to.
-    pub async fn find_askers(&self) {
+    /// Updates `Members::back_check_masters`. A back-check can come from any master, even one that this client has never sent to.
+    pub async fn find_back_check_masters(&self) {
         if self.members().producers.iter().all(|(_, checker)| checker.is_none()) {
-            return self.members().askers.clear();
+            return self.members().back_check_masters.clear();
         }
         match self.cluster_info().await {
             Ok(cluster) => {
                 let masters =
                     cluster.broker_addr_table.into_values().filter_map(|mut data| data.broker_addrs.remove(&0));
-                self.members().askers = masters.collect();
+                self.members().back_check_masters = masters.collect();
             }
             Err(error) => tracing::debug!(%error, "the brokers could not be looked up"),
         }
@@ -163,13 +163,13 @@ impl Shared {
         });
     }
 
-    /// Sends one heartbeat, and returns the error if it is denied. With `again`, retries once if the connection breaks.
-    async fn heartbeat_to(&self, address: String, body: Vec<u8>, again: bool) -> Option<Error> {
+    /// Sends one heartbeat, and returns the error if it is denied. With `retries_once`, retries once if the connection breaks.
+    async fn heartbeat_to(&self, address: String, body: Vec<u8>, retries_once: bool) -> Option<Error> {
         let command = Command::request(request::HEART_BEAT).with_body(body);
         let answer = match self.ask(&address, command.clone(), ANSWER_LIMIT).await {
             // An idle connection reveals a broker's restart only when it is used. That broker must learn of this client
             // again.
-            Err(Error::Disconnected { .. }) if again => self.ask(&address, command, ANSWER_LIMIT).await,
+            Err(Error::Disconnected { .. }) if retries_once => self.ask(&address, command, ANSWER_LIMIT).await,
             answer => answer,
         };
         let error = answer.err()?;
@@ -195,13 +195,17 @@ impl Shared {
     /// The brokers that get heartbeats: all known masters, and also their slaves if this client has a consumer.
     fn member_brokers(&self) -> BTreeSet<String> {
         let consumes = self.members().consumers.iter().next().is_some();
-        let askers = self.members().askers.clone();
+        let back_check_masters = self.members().back_check_masters.clone();
         let routes = self.routes();
         let addresses = routes.brokers().values().flat_map(|addresses| addresses.iter());
-        addresses.filter(|(id, _)| **id == 0 || consumes).map(|(_, address)| address.clone()).chain(askers).collect()
+        addresses
+            .filter(|(id, _)| **id == 0 || consumes)
+            .map(|(_, address)| address.clone())
+            .chain(back_check_masters)
+            .collect()
     }
 
-    async fn say_goodbye(&self, producer: Option<&str>, consumer: Option<&str>) {
+    async fn unregister(&self, producer: Option<&str>, consumer: Option<&str>) {
         let header = UnregisterClient {
             client_id: self.id.as_str().into(),
             producer_group: producer.map(Into::into),
@@ -209,8 +213,8 @@ impl Shared {
         };
         let command = Command::request(request::UNREGISTER_CLIENT).with_ext(&header);
         let brokers = self.member_brokers();
-        let goodbyes = brokers.iter().map(|address| self.ask(address, command.clone(), ANSWER_LIMIT));
-        for error in join_all(goodbyes).await.into_iter().filter_map(Result::err) {
+        let requests = brokers.iter().map(|address| self.ask(address, command.clone(), ANSWER_LIMIT));
+        for error in join_all(requests).await.into_iter().filter_map(Result::err) {
             tracing::debug!(%error, "cannot unregister from a broker");
         }
     }

@@ -22,9 +22,9 @@ use crate::proto::remoting::{request, response, Command};
 const NEXT_AFTER: Duration = Duration::from_millis(300);
 /// After one NameServer has refused, how long to wait for a success from the others. A send to a new topic must fetch
 /// two routes within 3 s.
-const REFUSAL_STANDS_AFTER: Duration = Duration::from_secs(1);
+const WAIT_AFTER_REFUSAL: Duration = Duration::from_secs(1);
 /// After the first route has arrived, how long to wait for another NameServer that knows a newer master.
-const NEWER_WITHIN: Duration = Duration::from_millis(100);
+const WAIT_FOR_NEWER: Duration = Duration::from_millis(100);
 
 /// The NameServer addresses of a cluster, and the index of the one to try first: the last that gave a usable response.
 pub(super) struct NameServers {
@@ -71,7 +71,7 @@ impl Shared {
         let current = &self.nameservers.current;
         let first = current.load(Ordering::Relaxed);
         let in_turn = (0..addresses.len()).map(|step| (first + step) % addresses.len());
-        let in_turn: Vec<usize> = in_turn.filter(|index| !self.is_passed_over(&addresses[*index])).collect();
+        let in_turn: Vec<usize> = in_turn.filter(|index| !self.is_skipped(&addresses[*index])).collect();
         let ask = |index: usize| {
             self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))
         };
@@ -85,8 +85,8 @@ impl Shared {
                 asked.push(ask(in_turn[step]));
             }
             let is_last = step + 1 >= in_turn.len();
-            let patience = if is_last && stale.is_none() { REFUSAL_STANDS_AFTER } else { NEXT_AFTER };
-            match within(&*self.env.clock, patience, asked.next()).await {
+            let timeout = if is_last && stale.is_none() { WAIT_AFTER_REFUSAL } else { NEXT_AFTER };
+            match within(&*self.env.clock, timeout, asked.next()).await {
                 Some(Some((_, Ok(answer)))) if answer.ext(MAY_BE_STALE).is_some() => stale = stale.or(Some(answer)),
                 Some(Some((index, Ok(answer)))) => {
                     current.store(index, Ordering::Relaxed);
@@ -146,26 +146,26 @@ impl Shared {
             self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))
         };
         let mut asked: FuturesUnordered<_> =
-            (0..addresses.len()).filter(|index| !self.is_passed_over(&addresses[*index])).map(ask).collect();
+            (0..addresses.len()).filter(|index| !self.is_skipped(&addresses[*index])).map(ask).collect();
         let mut best = None;
         let mut lacking = 0;
         let mut until = Deadline::after(clock, ANSWER_LIMIT);
         let mut failure = Error::NoNameServer { reason: format!("no response within {} ms", ANSWER_LIMIT.as_millis()) };
         while let Some(Some((index, answer))) = within(clock, until.left(clock), asked.next()).await {
-            let patience = match answer {
+            let timeout = match answer {
                 Ok(answer) => {
                     let rank = rank_of(&answer);
                     if best.as_ref().is_none_or(|(best, _)| rank > *best) {
                         current.store(index, Ordering::Relaxed);
                         best = Some((rank, answer));
                     }
-                    NEWER_WITHIN
+                    WAIT_FOR_NEWER
                 }
                 Err(Error::Closed) => return Err(Error::Closed),
                 Err(error @ Error::Refused { .. }) => {
                     lacking += usize::from(error.code() == Some(response::TOPIC_NOT_EXIST));
                     failure = error;
-                    REFUSAL_STANDS_AFTER
+                    WAIT_AFTER_REFUSAL
                 }
                 Err(error) if failure.code().is_none() => {
                     failure = Error::NoNameServer { reason: error.to_string() };
@@ -173,7 +173,7 @@ impl Shared {
                 }
                 Err(_) => continue,
             };
-            until = Deadline::after(clock, until.left(clock).min(patience));
+            until = Deadline::after(clock, until.left(clock).min(timeout));
         }
         let counts = |answer: &Command| answer.ext(MAY_BE_STALE).is_none() || lacking <= addresses.len() / 2;
         best.map(|(_, answer)| answer).filter(counts).ok_or(failure)

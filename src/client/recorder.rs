@@ -104,7 +104,7 @@ impl Recorder {
         output.write(&first).map_err(|error| Error::File(format!("history {}: {error}", path.display())))?;
         let inner =
             Arc::new(Inner { env: env.clone(), id, name, path, gathered: Mutex::default(), file: Mutex::new(output) });
-        spawn(write_now_and_then(Arc::downgrade(&inner), env.clone()));
+        spawn(flush_periodically(Arc::downgrade(&inner), env.clone()));
         Ok(Recorder { inner })
     }
 
@@ -146,7 +146,7 @@ impl Recorder {
         self.inner.flush()
     }
 
-    pub(super) fn tell(&self, entry: Entry) {
+    pub(super) fn add_entry(&self, entry: Entry) {
         self.gather(|_| [entry]);
     }
 
@@ -184,15 +184,15 @@ impl Recorder {
             gathered.messages = first.wrapping_add(messages.len() as u32);
             first
         };
-        let mut under_way = Vec::with_capacity(messages.len());
+        let mut in_flight = Vec::with_capacity(messages.len());
         for (message, count) in messages.iter_mut().zip(0..) {
             let number = number(self.inner.id, first.wrapping_add(count));
             let fingerprint = Fingerprint::new(number, &message.body).encode();
             message.properties.insert(PROPERTY.to_owned(), fingerprint);
-            under_way.push((number, Promise::of(message)));
+            in_flight.push((number, Promise::of(message)));
         }
-        self.add_all(under_way.iter().map(|(number, _)| Event::Sending(*number)));
-        Sending { recorder: self.clone(), messages: under_way }
+        self.add_all(in_flight.iter().map(|(number, _)| Event::Sending(*number)));
+        Sending { recorder: self.clone(), messages: in_flight }
     }
 
     /// Records that a listener of `group` has consumed these messages, or that a poll has returned them.
@@ -213,9 +213,9 @@ impl Recorder {
         self.add(Event::HandingBack(group.into(), number_of(message)));
     }
 
-    /// Records a successful send-back. With `hopeless`, the message is dead-lettered instead of redelivered.
-    pub(super) fn handed_back(&self, group: &str, message: &Received, hopeless: bool) {
-        let event = if hopeless { Event::GivenUp } else { Event::HandedBack };
+    /// Records a successful send-back. With `is_dead_lettered`, the message is dead-lettered instead of redelivered.
+    pub(super) fn handed_back(&self, group: &str, message: &Received, is_dead_lettered: bool) {
+        let event = if is_dead_lettered { Event::GivenUp } else { Event::HandedBack };
         self.add(event(group.into(), number_of(message)));
     }
 
@@ -224,7 +224,7 @@ impl Recorder {
     }
 
     /// Records the committed offset that a broker reported for a group in a queue.
-    pub(super) fn told_offset(&self, group: &str, queue: &MessageQueue, offset: Option<i64>) {
+    pub(super) fn fetched_offset(&self, group: &str, queue: &MessageQueue, offset: Option<i64>) {
         let offset = offset.and_then(|offset| u64::try_from(offset).ok());
         self.add(Event::Offset(group.into(), queue_of(queue), offset));
     }
@@ -241,7 +241,7 @@ impl Recorder {
     }
 
     pub(super) fn consumer(&self, consumer: Consumer) {
-        self.tell(Entry::Consumer(consumer));
+        self.add_entry(Entry::Consumer(consumer));
     }
 }
 
@@ -282,7 +282,7 @@ impl Output {
     }
 }
 
-async fn write_now_and_then(inner: Weak<Inner>, env: Env) {
+async fn flush_periodically(inner: Weak<Inner>, env: Env) {
     loop {
         env.clock.sleep(PERIOD).await;
         let Some(inner) = inner.upgrade() else { return };
@@ -345,7 +345,7 @@ impl Sending {
     pub fn ended(mut self, result: &Result<Vec<Sent>, SendError>) {
         let messages = std::mem::take(&mut self.messages);
         let events: Vec<Event> = match result {
-            Ok(sent) => messages.into_iter().zip(sent).map(|(message, sent)| told(message, sent)).collect(),
+            Ok(sent) => messages.into_iter().zip(sent).map(|(message, sent)| success_event(message, sent)).collect(),
             Err(error) if error.may_be_stored() => unknown(messages).collect(),
             Err(_) => messages.into_iter().map(|(number, _)| Event::Refused(number)).collect(),
         };
@@ -366,7 +366,7 @@ fn unknown(messages: Vec<(u64, Promise)>) -> impl Iterator<Item = Event> {
     messages.into_iter().map(|(number, _)| Event::Unknown(number))
 }
 
-fn told((number, promise): (u64, Promise), sent: &Sent) -> Event {
+fn success_event((number, promise): (u64, Promise), sent: &Sent) -> Event {
     match promise {
         // The fsync or replication did not complete, so the message may still be lost.
         _ if sent.durability != Durability::AsAsked => Event::Unknown(number),

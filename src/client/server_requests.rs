@@ -9,7 +9,7 @@ use tokio::sync::Semaphore;
 use super::instance::Shared;
 use super::members::GroupMember;
 use super::message::Received;
-use super::producer::Named;
+use super::producer::HalfMessageId;
 use crate::env::{spawn, Canary};
 use crate::net::{Answer, ConnectionHandle, Output, Service};
 use crate::proto::body::{from_slice, to_vec, GetConsumerStatusBody, MessageQueue, ResetOffsetBody};
@@ -150,8 +150,8 @@ impl ServerRequests {
         let client = self.client.upgrade().ok_or("the client is closed")?;
         let checker = client.checker(&group);
         let checker = checker.ok_or_else(|| format!("this client has no transactional producer of group `{group}`"))?;
-        let turn = Arc::clone(&self.checks).try_acquire_owned();
-        let turn = turn.map_err(|_| format!("{CHECKS_MAX} back-checks are already pending"))?;
+        let permit = Arc::clone(&self.checks).try_acquire_owned();
+        let permit = permit.map_err(|_| format!("{CHECKS_MAX} back-checks are already pending"))?;
         let offset = header.tran_state_table_offset;
         let position = header.commit_log_offset;
         let connection = connection.clone();
@@ -159,10 +159,10 @@ impl ServerRequests {
             let topic = message.topic.clone();
             let id = message.message_id();
             let decision = checker(message).await;
-            let named = Named { topic: Some(&topic), group: &group, id: &id, offset, position };
+            let half_id = HalfMessageId { topic: Some(&topic), group: &group, id: &id, offset, position };
             // If this request is lost, the broker repeats the back-check.
-            let _ = connection.send_one_way(named.end(decision, true).oneway());
-            drop(turn);
+            let _ = connection.send_one_way(half_id.end(decision, true).oneway());
+            drop(permit);
         });
         Ok(())
     }

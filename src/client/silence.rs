@@ -40,7 +40,7 @@ impl Silence {
 
 impl Shared {
     /// Whether requests skip this NameServer. If all are silent, none is skipped.
-    pub fn is_passed_over(&self, nameserver: &str) -> bool {
+    pub fn is_skipped(&self, nameserver: &str) -> bool {
         let state = self.silence.state();
         let is_silent =
             |address: &str| state.silent_until.get(address).is_some_and(|until| self.env.clock.monotonic() < *until);
@@ -74,7 +74,7 @@ impl Shared {
 
 async fn probe_while_silent(client: Weak<Shared>, silence: Arc<Silence>, nameserver: String, mut retry: Retry) {
     while let Some(client) = client.upgrade().filter(|client| !client.is_closed()) {
-        if client.probe(&nameserver).await.is_ok() || !client.is_passed_over(&nameserver) {
+        if client.probe(&nameserver).await.is_ok() || !client.is_skipped(&nameserver) {
             break;
         }
         drop(client);

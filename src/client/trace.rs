@@ -170,8 +170,8 @@ impl Shared {
     pub fn trace_consuming(&self, group: &str, batch: &[Arc<Received>]) -> Option<Consuming> {
         let tracer = self.tracer_for(&batch.first()?.topic)?;
         let request_id = self.keys.next(self.env.clock.now());
-        let wanted = |message: &&Arc<Received>| message.property(properties::TRACE_ON) != Some("false");
-        let messages: Vec<Arc<Received>> = batch.iter().filter(wanted).cloned().collect();
+        let is_traced = |message: &&Arc<Received>| message.property(properties::TRACE_ON) != Some("false");
+        let messages: Vec<Arc<Received>> = batch.iter().filter(is_traced).cloned().collect();
         for message in &messages {
             tracer.note(Trace {
                 at: self.env.clock.now().0,
@@ -288,7 +288,7 @@ impl Batch {
             return;
         }
         let message = self.keys.into_iter().fold(Message::new(topic, self.body), |message, key| message.key(key));
-        let sent = client.producer(GROUP).send_unnoticed(message).await;
+        let sent = client.producer(GROUP).send_internal(message).await;
         if let Err(error) = sent {
             tracing::debug!(topic, %error, "cannot send message traces");
         }

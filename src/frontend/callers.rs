@@ -17,7 +17,7 @@ pub(super) const SEND_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// How long a one-way send may wait for its user's rate limit. Its sender never learns of a refusal, so it may wait
 /// longer, within an approximate limit on the waiting bytes.
-pub(super) fn one_way_patience(caller: Option<&Caller>) -> Duration {
+pub(super) fn one_way_wait_max(caller: Option<&Caller>) -> Duration {
     const WAITING_BYTES_MAX: i64 = 64 << 20;
     let rate = caller.and_then(|caller| caller.limits().send_rate).unwrap_or(1);
     Duration::from_secs((WAITING_BYTES_MAX / rate).clamp(2, 60) as u64)
@@ -43,11 +43,11 @@ impl Callers {
     /// The meter of the caller with this name, if the connection is already counted for it.
     #[inline]
     pub(super) fn meter(&self, name: Option<&str>) -> Option<&Arc<Meter>> {
-        let is_it = |party: &Party| match party {
+        let is_caller = |party: &Party| match party {
             Party::User(user) => Some(&**user) == name,
             _ => name.is_none(),
         };
-        self.present.iter().find(|(party, _)| is_it(party)).map(|(_, presence)| &presence.meter)
+        self.present.iter().find(|(party, _)| is_caller(party)).map(|(_, presence)| &presence.meter)
     }
 
     /// Counts the connection for a caller. After an error, close the connection if it [has no
@@ -89,12 +89,12 @@ pub(super) fn pace(
     meter: &Meter,
     caller: Option<&Caller>,
     bytes: usize,
-    patience: Duration,
+    wait_max: Duration,
 ) -> Result<Duration, BrokerError> {
     let limited = caller.and_then(Caller::ordinary_user).and_then(|user| Some((user, user.limits.send_rate?)));
     let wait = match limited {
         Some((user, rate)) if !node.env.canary(Canary::LimitsIgnored) => meter
-            .take_turn(bytes, rate, patience, node.env.clock.monotonic())
+            .take_turn(bytes, rate, wait_max, node.env.clock.monotonic())
             .ok_or_else(|| BrokerError::SendRate { user: user.name.clone(), rate })?,
         _ => Duration::ZERO,
     };

@@ -46,8 +46,8 @@ pub(crate) async fn forwarding(
     for count in &counts {
         count.fetch_add(1, Ordering::Relaxed);
     }
-    let place = Place { counts, slot: Some(slot) };
-    Ok(Box::new(Counted { stream: connect.await?, place }))
+    let registration = Registration { counts, slot: Some(slot) };
+    Ok(Box::new(Counted { stream: connect.await?, registration }))
 }
 
 struct Admission {
@@ -83,7 +83,7 @@ impl Admission {
         let descriptors = self.env.descriptors();
         let counts = [Arc::clone(descriptors.sockets(self.usage)), Arc::clone(&self.own)];
         let [connections, own] = counts.each_ref().map(|count| count.fetch_add(1, Ordering::Relaxed));
-        let counted = Counted { stream, place: Place { counts, slot: None } };
+        let counted = Counted { stream, registration: Registration { counts, slot: None } };
         if own < GUARANTEED || connections < descriptors.sockets_max(self.usage) {
             return Some(counted);
         }
@@ -115,7 +115,7 @@ impl Listener for Admission {
                 let (stream, peer) = self.listener.accept().await?;
                 let Some(mut counted) = self.admit(stream, peer) else { continue };
                 let (slot, is_provisional) = self.server.map(|server| self.slot(server, peer)).unzip();
-                counted.place.slot = slot;
+                counted.registration.slot = slot;
                 if is_provisional == Some(true) {
                     // Yield, so that the evicted provisional connection can close.
                     self.env.clock.yield_now().await;
@@ -129,10 +129,10 @@ impl Listener for Admission {
 /// A connection that is counted until it is closed.
 struct Counted {
     stream: Box<dyn Stream>,
-    place: Place,
+    registration: Registration,
 }
 
-struct Place {
+struct Registration {
     counts: [Arc<AtomicUsize>; 2],
     slot: Option<ConnectionSlot>,
 }
@@ -141,7 +141,7 @@ impl Counted {
     /// Fails a read or a write once the connection has been evicted from its slot.
     #[inline]
     fn unless_evicted(&self, cx: &Context<'_>, poll: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
-        let Some(slot) = &self.place.slot else { return poll };
+        let Some(slot) = &self.registration.slot else { return poll };
         if poll.is_pending() {
             slot.watch(cx.waker());
         }
@@ -163,7 +163,7 @@ impl Stream for Counted {
     }
 
     fn seat(&self) -> Option<ConnectionSlot> {
-        self.place.slot.clone()
+        self.registration.slot.clone()
     }
 
     fn adopt(&mut self) -> io::Result<()> {
@@ -189,7 +189,7 @@ impl Stream for Counted {
     }
 }
 
-impl Drop for Place {
+impl Drop for Registration {
     fn drop(&mut self) {
         if let Some(slot) = &self.slot {
             slot.leave();

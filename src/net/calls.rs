@@ -43,7 +43,7 @@ impl Calls {
             self.waiting.retain(|_, call| !call.reply.is_closed());
             self.swept_at = (self.waiting.len() * 2).max(SWEPT_MIN);
         }
-        self.look_at(call.until, clock);
+        self.set_timer(call.until, clock);
         self.waiting.insert(number, call);
     }
 
@@ -53,7 +53,7 @@ impl Calls {
     }
 
     /// Fails the requests whose deadline has passed, and has the task woken at the next deadline.
-    pub fn poll_late(&mut self, clock: &dyn Clock, cx: &mut Context<'_>) {
+    pub fn poll_timeouts(&mut self, clock: &dyn Clock, cx: &mut Context<'_>) {
         while let Some((_, timer)) = &mut self.timer {
             if timer.as_mut().poll(cx).is_pending() {
                 return;
@@ -67,13 +67,13 @@ impl Calls {
                 }
             }
             if let Some(next) = self.waiting.values().map(|call| call.until).min() {
-                self.look_at(next, clock);
+                self.set_timer(next, clock);
             }
         }
     }
 
     /// Sets the timer to `time`, unless it fires earlier.
-    fn look_at(&mut self, time: Duration, clock: &dyn Clock) {
+    fn set_timer(&mut self, time: Duration, clock: &dyn Clock) {
         if self.timer.as_ref().is_none_or(|(at, _)| time < *at) {
             self.timer = Some((time, clock.sleep(time.saturating_sub(clock.monotonic()))));
         }

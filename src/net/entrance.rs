@@ -104,7 +104,7 @@ impl Entrance {
     async fn admit_at(self: &Arc<Self>, stream: Box<dyn Stream>, port: Port) -> Result<Box<dyn Stream>, EntranceError> {
         let peer = stream.peer_addr()?;
         let stream: Box<dyn Stream> = if self.proxies.contains(peer.ip()) {
-            Box::new(self.behind_proxy(stream).await.inspect_err(|error| self.log(peer, error))?)
+            Box::new(self.read_proxy_header(stream).await.inspect_err(|error| self.log(peer, error))?)
         } else {
             stream
         };
@@ -112,7 +112,7 @@ impl Entrance {
             return Ok(stream);
         }
         let addresses = (stream.peer_addr()?, stream.local_addr()?);
-        Ok(Box::new(Undecided { addresses, port, state: State::Unread(stream, Arc::clone(self)) }))
+        Ok(Box::new(MaybeTls { addresses, port, state: State::Unread(stream, Arc::clone(self)) }))
     }
 
     /// Admits a connection at the replication port. Also returns whether its address is `listed` or it has a member's
@@ -137,7 +137,7 @@ impl Entrance {
     /// Waits for the first byte behind a load balancer's header.
     async fn with_first_byte(&self, stream: Box<dyn Stream>) -> Result<Prefixed, EntranceError> {
         let mut stream = if self.proxies.contains(stream.peer_addr()?.ip()) {
-            self.behind_proxy(stream).await?
+            self.read_proxy_header(stream).await?
         } else {
             Prefixed::new(stream, Vec::new())
         };
@@ -148,7 +148,7 @@ impl Entrance {
     }
 
     /// Takes the PROXY header off, if there is one.
-    async fn behind_proxy(&self, stream: Box<dyn Stream>) -> Result<Prefixed, EntranceError> {
+    async fn read_proxy_header(&self, stream: Box<dyn Stream>) -> Result<Prefixed, EntranceError> {
         let mut stream = Prefixed::new(stream, Vec::new());
         let read = async {
             loop {
@@ -176,15 +176,15 @@ impl Entrance {
         self.in_time(Box::pin(accept), "the TLS handshake timed out").await
     }
 
-    /// Runs a step that an unauthenticated peer could prolong, and fails with `late` after the handshake timeout.
+    /// Runs a step that an unauthenticated peer could prolong, and fails with `timeout_reason` after the handshake timeout.
     pub(crate) async fn in_time<T>(
         &self,
         step: BoxFuture<'_, Result<T, EntranceError>>,
-        late: &'static str,
+        timeout_reason: &'static str,
     ) -> Result<T, EntranceError> {
         match select(step, self.env.clock.sleep(HANDSHAKE_LIMIT)).await {
             Either::Left((outcome, _)) => outcome,
-            Either::Right(_) => Err(EntranceError::Refused(late)),
+            Either::Right(_) => Err(EntranceError::Refused(timeout_reason)),
         }
     }
 
@@ -224,7 +224,7 @@ fn not_tls(beginning: &[u8]) -> EntranceError {
 }
 
 /// A connection whose first byte decides between TLS and plain text. Plain text is read straight into the caller's buffer.
-struct Undecided {
+struct MaybeTls {
     /// The peer's address and the local one.
     addresses: (SocketAddr, SocketAddr),
     port: Port,
@@ -238,7 +238,7 @@ enum State {
     Refused,
 }
 
-impl Undecided {
+impl MaybeTls {
     #[cold]
     fn poll_first_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         match &mut self.state {
@@ -277,7 +277,7 @@ impl Undecided {
     }
 }
 
-impl Stream for Undecided {
+impl Stream for MaybeTls {
     fn peer_addr(&self) -> io::Result<SocketAddr> {
         Ok(self.addresses.0)
     }

@@ -19,7 +19,7 @@ const SWEEP_EVERY: Duration = Duration::from_secs(10);
 /// The pause after a failed accept. Most likely too many files are open, and an immediate retry would only burn CPU.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 /// How often the same warning about connections is logged, since any peer can open any number of them.
-const SAY_EVERY: Duration = Duration::from_secs(10);
+const LOG_EVERY: Duration = Duration::from_secs(10);
 
 /// Numbers connections over all listeners of the process.
 static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(1);
@@ -158,7 +158,7 @@ pub struct State<S> {
     accepting: Option<JoinHandle<()>>,
     sessions: BTreeMap<ConnectionId, Watched>,
     draining: Vec<RpcReplyPort<()>>,
-    said: LogLimit<&'static str>,
+    log_limit: LogLimit<&'static str>,
     budget: Arc<Budget>,
 }
 
@@ -187,7 +187,7 @@ impl<S: Service> Actor for ListenerActor<S> {
             accepting: Some(accepting),
             sessions: BTreeMap::new(),
             draining: Vec::new(),
-            said: LogLimit::new(SAY_EVERY),
+            log_limit: LogLimit::new(LOG_EVERY),
             budget,
         })
     }
@@ -204,7 +204,7 @@ impl<S: Service> Actor for ListenerActor<S> {
                 state.sessions.remove(&id);
                 if let Some(Malformed { kind, what }) = malformed {
                     crate::sometimes!("a peer sent what is no frame");
-                    if let Some(Pass { held_back }) = state.said.pass(kind, now(&state.env)) {
+                    if let Some(Pass { held_back }) = state.log_limit.pass(kind, now(&state.env)) {
                         tracing::warn!(%peer, what, held_back, "closed a connection: malformed input");
                     }
                 }
@@ -212,8 +212,8 @@ impl<S: Service> Actor for ListenerActor<S> {
             }
             ListenerMessage::Sweep => {
                 state.sweep();
-                let over = state.said.on_tick(now(&state.env));
-                say_held_back(over);
+                let over = state.log_limit.on_tick(now(&state.env));
+                log_held_back(over);
             }
             ListenerMessage::Drain { reply } => {
                 state.stop_accepting();
@@ -232,7 +232,7 @@ impl<S: Service> Actor for ListenerActor<S> {
         for session in state.sessions.values() {
             session.handle.close();
         }
-        say_held_back(state.said.finish());
+        log_held_back(state.log_limit.finish());
         Ok(())
     }
 }
@@ -260,9 +260,9 @@ impl<S: Service> State<S> {
         let myself = myself.clone();
         let budget = Arc::clone(&self.budget);
         let threads = self.service.threads().filter(|threads| !threads.is_empty());
-        let moves = threads.is_some();
+        let changes_thread = threads.is_some();
         let serve = async move {
-            if moves {
+            if changes_thread {
                 if let Err(error) = session.stream.adopt() {
                     tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
                 }
@@ -333,7 +333,7 @@ async fn enter<S: Service>(mut session: Session<S>, peer: SocketAddr) -> End {
 
 /// Accepts until the actor is gone.
 async fn accept(env: Env, mut listener: Box<dyn Listener>, to: ActorRef<ListenerMessage>) {
-    let mut said = LogLimit::new(SAY_EVERY);
+    let mut log_limit = LogLimit::new(LOG_EVERY);
     loop {
         match listener.accept().await {
             Ok((stream, peer)) => {
@@ -343,7 +343,7 @@ async fn accept(env: Env, mut listener: Box<dyn Listener>, to: ActorRef<Listener
             }
             Err(error) => {
                 crate::sometimes!("a connection was not accepted");
-                if let Some(Pass { held_back }) = said.pass(error.kind(), now(&env)) {
+                if let Some(Pass { held_back }) = log_limit.pass(error.kind(), now(&env)) {
                     tracing::warn!(%error, held_back, "a connection was not accepted");
                 }
                 env.clock.sleep(ACCEPT_RETRY).await;
@@ -356,7 +356,7 @@ fn now(env: &Env) -> Millis {
     env.clock.monotonic_ms()
 }
 
-fn say_held_back(counts: Vec<(&'static str, u64)>) {
+fn log_held_back(counts: Vec<(&'static str, u64)>) {
     for (kind, connections) in counts {
         tracing::warn!(connections, kind, "more connections were closed for the same reason");
     }

@@ -161,7 +161,7 @@ impl<S: Service> Running<S> {
         }
         let end = self.rounds(cx);
         if end.is_pending() {
-            self.calls.poll_late(&*self.session.clock, cx);
+            self.calls.poll_timeouts(&*self.session.clock, cx);
         }
         if std::mem::take(&mut self.active) {
             self.session.last_active.store(self.session.clock.monotonic().as_millis() as u64, Ordering::Relaxed);
@@ -215,7 +215,7 @@ impl<S: Service> Running<S> {
                     return Poll::Ready(End::Requested);
                 }
             } else if self.takes_requests(cx) {
-                let read = if self.backlog { self.read_on() } else { self.read(cx) };
+                let read = if self.backlog { self.dispatch_backlog() } else { self.read(cx) };
                 match read {
                     Ok(read) => progress |= read,
                     Err(end) => return Poll::Ready(end),
@@ -255,7 +255,7 @@ impl<S: Service> Running<S> {
     }
 
     /// Whether to refuse a request to the peer, because it or other peers have too many unread bytes.
-    fn is_too_much(&self, request: &Request) -> bool {
+    fn is_backed_up(&self, request: &Request) -> bool {
         let budget = &self.session.budget;
         let unread_max = if budget.is_short_of_output() { budget.unwritten_max() } else { S::UNREAD_BYTES_MAX };
         self.unwritten() > unread_max || budget.is_full() && request.body().len() > SHORT_BODY_BYTES
@@ -280,7 +280,7 @@ impl<S: Service> Running<S> {
                     continue;
                 }
             };
-            if self.is_too_much(&request) {
+            if self.is_backed_up(&request) {
                 if let Some(call) = call {
                     let _ = call.reply.send(Err(CallError::Busy));
                 }
@@ -352,8 +352,9 @@ impl<S: Service> Running<S> {
     fn read(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         let Some(allowed) = self.session.budget.room.allowance(&self.partial, cx) else { return Ok(false) };
         READ_BUFFER.with_borrow_mut(|buffer| {
-            let wanted = if self.large || self.partial.len() > LARGE_FRAME { READ_BYTES_OF_LARGE } else { READ_BYTES };
-            let read = match self.session.stream.poll_read(cx, &mut buffer[..wanted.min(allowed)]) {
+            let read_size =
+                if self.large || self.partial.len() > LARGE_FRAME { READ_BYTES_OF_LARGE } else { READ_BYTES };
+            let read = match self.session.stream.poll_read(cx, &mut buffer[..read_size.min(allowed)]) {
                 Poll::Ready(Ok(0)) => return Err(End::Closed),
                 Poll::Ready(Ok(read)) => read,
                 Poll::Ready(Err(error)) => return Err(End::Broken(error)),
@@ -377,7 +378,7 @@ impl<S: Service> Running<S> {
         const LENGTH_LEN: usize = 4;
         let mut used = 0;
         while !self.partial.is_empty() && used < bytes.len() {
-            let announced = frame::announced_len(&self.partial).map_err(|error| self.no_frame(error))?;
+            let announced = frame::announced_len(&self.partial).map_err(|error| self.frame_error(error))?;
             let lacks = announced.unwrap_or(LENGTH_LEN).saturating_sub(self.partial.len());
             let taken = lacks.min(bytes.len() - used);
             self.partial.extend_from_slice(&bytes[used..used + taken]);
@@ -395,7 +396,7 @@ impl<S: Service> Running<S> {
     }
 
     /// Resumes dispatching the buffered requests, once earlier responses have been written.
-    fn read_on(&mut self) -> Result<bool, End> {
+    fn dispatch_backlog(&mut self) -> Result<bool, End> {
         let mut partial = std::mem::take(&mut self.partial);
         let used = self.requests(&partial)?;
         if used > 0 {
@@ -428,13 +429,13 @@ impl<S: Service> Running<S> {
                     used += frame.len;
                 }
                 Ok(None) => return Ok(used),
-                Err(error) => return Err(self.no_frame(error)),
+                Err(error) => return Err(self.frame_error(error)),
             }
         }
     }
 
     /// Names the peer's protocol if its first bytes are those of a well-known one.
-    fn no_frame(&self, error: FrameError) -> End {
+    fn frame_error(&self, error: FrameError) -> End {
         let protocol = match error {
             FrameError::TooLong(beginning) if !self.has_framed => foreign::refusal(&beginning.to_be_bytes()),
             _ => None,
@@ -448,7 +449,7 @@ impl<S: Service> Running<S> {
     /// Dispatches one frame, or sets `delayed` and leaves it for later.
     fn frame<'a>(&mut self, head: &mut Head<'a>, frame: &RawFrame<'a>) -> Result<(), End> {
         match head.read(frame.serialization, frame.header) {
-            Ok(()) => self.hand_over(head, frame),
+            Ok(()) => self.dispatch(head, frame),
             Err(HeadError::NotUtf8) if frame.serialization == Serialization::RocketMq => self.lossy_frame(frame),
             Err(error) => Err(unreadable(error)),
         }
@@ -462,11 +463,11 @@ impl<S: Service> Running<S> {
         let header = with_lossy_values(frame.header).filter(|it| other_bytes + it.len() <= frame::MAX_FRAME_LEN);
         let header = header.ok_or_else(|| unreadable(HeadError::NotUtf8))?;
         let head = Head::parse(frame.serialization, &header).map_err(unreadable)?;
-        self.hand_over(&head, &RawFrame { header: &header, len: other_bytes + header.len(), ..*frame })
+        self.dispatch(&head, &RawFrame { header: &header, len: other_bytes + header.len(), ..*frame })
     }
 
     #[inline]
-    fn hand_over(&mut self, head: &Head<'_>, frame: &RawFrame<'_>) -> Result<(), End> {
+    fn dispatch(&mut self, head: &Head<'_>, frame: &RawFrame<'_>) -> Result<(), End> {
         self.serialization = frame.serialization;
         self.large = frame.len > LARGE_FRAME;
         self.has_framed = true;

@@ -133,7 +133,7 @@ impl Admin {
 
     /// Requests that the controllers' leader add or remove a controller.
     pub(crate) async fn change_controllers(&self, leader: &str, change: &ControllerChange) -> Result<(), Error> {
-        self.tell(leader, request(own_request::CHANGE_CONTROLLERS, change)).await
+        self.send_change(leader, request(own_request::CHANGE_CONTROLLERS, change)).await
     }
 }
 

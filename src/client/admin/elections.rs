@@ -80,11 +80,11 @@ impl Admin {
             self.without_failover().insert(broker.to_owned());
             return false;
         };
-        let is_heard = group.master.is_some_and(|id| report.living.contains_key(&id));
+        let is_alive = group.master.is_some_and(|id| report.living.contains_key(&id));
         // Routes at an outside port have different addresses from those that the controllers know, so do not compare
         // them.
         let is_master = all.is_outside || group.master_member().is_some_and(|master| master.address == address);
-        !(is_heard && is_master)
+        !(is_alive && is_master)
     }
 
     fn without_failover(&self) -> MutexGuard<'_, BTreeSet<String>> {

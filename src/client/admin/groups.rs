@@ -41,7 +41,7 @@ impl Admin {
     /// # Errors
     /// [`Error::Refused`] for an illegal name.
     pub async fn put_group(&self, group: &SubscriptionGroupConfig) -> Result<(), Error> {
-        self.tell_all(put_group_command(group)).await
+        self.change_masters(put_group_command(group)).await
     }
 
     /// Creates or updates a consumer group on the broker at `address`.
@@ -49,7 +49,7 @@ impl Admin {
     /// # Errors
     /// As [`Admin::put_group`].
     pub async fn put_group_on(&self, address: &str, group: &SubscriptionGroupConfig) -> Result<(), Error> {
-        self.tell(address, put_group_command(group)).await
+        self.send_change(address, put_group_command(group)).await
     }
 
     /// A group's settings, by broker name. Brokers that do not know the group are omitted.
@@ -101,7 +101,7 @@ impl Admin {
 
     pub(crate) async fn delete_group_on(&self, master: &str, group: &str, with_offsets: bool) -> Result<(), Error> {
         let header = DeleteSubscriptionGroup { group_name: group.into(), clean_offset: with_offsets };
-        self.tell(master, self.offsets_request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header)).await
+        self.send_change(master, self.offsets_request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header)).await
     }
 
     /// The connected members of a group and their subscriptions; `None` if no member is connected.

@@ -93,7 +93,7 @@ impl Admin {
                     cluster_name: broker.cluster.as_str().into(),
                     broker_id: broker.broker_id,
                 };
-                self.tell(nameserver, Command::request(request::UNREGISTER_BROKER).with_ext(&header)).await?;
+                self.send_change(nameserver, Command::request(request::UNREGISTER_BROKER).with_ext(&header)).await?;
                 forgot += 1;
             }
         }

@@ -58,10 +58,10 @@ impl Admin {
         };
         let brokers = self.brokers().await?;
         let owner = brokers.iter().find(|broker| broker.broker_addrs.values().any(|at| *at == address));
-        let mut gone = Error::NoBroker { broker: address.clone() };
+        let mut failure = Error::NoBroker { broker: address.clone() };
         if let Some(owner) = owner {
             match self.ask(&address, command.clone()).await {
-                Err(error @ (Error::Unreachable { .. } | Error::Disconnected { .. })) => gone = error,
+                Err(error @ (Error::Unreachable { .. } | Error::Disconnected { .. })) => failure = error,
                 answer => return first(&owner.broker_name, answer?),
             }
         }
@@ -71,11 +71,11 @@ impl Admin {
             let found = self.read(broker, &command).await.and_then(|answer| first(&broker.broker_name, answer));
             match found {
                 Ok(message) if message.store_host == host => return Ok(message),
-                Err(error) if error.code() == Some(response::NO_PERMISSION) => gone = error,
+                Err(error) if error.code() == Some(response::NO_PERMISSION) => failure = error,
                 _ => {}
             }
         }
-        Err(gone)
+        Err(failure)
     }
 
     /// The address in an offset message id if it is registered, else that of the master that has the message.

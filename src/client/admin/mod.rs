@@ -151,14 +151,14 @@ impl Admin {
     }
 
     /// Sends a change, and discards the response if it is a success.
-    async fn tell(&self, address: &str, command: Command) -> Result<(), Error> {
+    async fn send_change(&self, address: &str, command: Command) -> Result<(), Error> {
         self.change(address, command).await.map(drop)
     }
 
     /// Sends the same change to each master in turn, and stops at the first error.
-    async fn tell_all(&self, command: Command) -> Result<(), Error> {
+    async fn change_masters(&self, command: Command) -> Result<(), Error> {
         for address in self.masters().await? {
-            self.tell(&address, command.clone()).await?;
+            self.send_change(&address, command.clone()).await?;
         }
         Ok(())
     }

@@ -28,7 +28,7 @@ impl Admin {
         master: &str,
         mode: &SetMessageRequestModeRequestBody,
     ) -> Result<(), Error> {
-        self.tell(master, Command::request(request::SET_MESSAGE_REQUEST_MODE).with_body(to_vec(mode))).await
+        self.send_change(master, Command::request(request::SET_MESSAGE_REQUEST_MODE).with_body(to_vec(mode))).await
     }
 
     /// The modes of all groups at one broker.

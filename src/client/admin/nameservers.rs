@@ -24,7 +24,7 @@ impl Admin {
 
     /// The NameServers that are not known to be unresponsive; at least one.
     pub(crate) fn awaited_nameservers(&self) -> Vec<String> {
-        self.nameservers().into_iter().filter(|address| !self.client.is_passed_over(address)).collect()
+        self.nameservers().into_iter().filter(|address| !self.client.is_skipped(address)).collect()
     }
 
     /// The NameServers that respond; at least one. Those that report stale routes are omitted, unless all do. A single
@@ -54,16 +54,16 @@ impl Admin {
     ///
     /// # Errors
     /// If a NameServer refuses the change, or none applies it.
-    pub(super) async fn tell_nameservers(&self, command: Command) -> Result<Vec<String>, Error> {
-        let lacking = self.tell_working_nameservers(command).await?;
+    pub(super) async fn change_nameservers(&self, command: Command) -> Result<Vec<String>, Error> {
+        let lacking = self.change_working_nameservers(command).await?;
         self.missed_masters().nameservers.extend(lacking.iter().cloned());
         Ok(lacking)
     }
 
-    /// [`Admin::tell_nameservers`] without the command's warning about those that lack the change.
-    pub(super) async fn tell_working_nameservers(&self, command: Command) -> Result<Vec<String>, Error> {
+    /// [`Admin::change_nameservers`] without the command's warning about those that lack the change.
+    pub(super) async fn change_working_nameservers(&self, command: Command) -> Result<Vec<String>, Error> {
         let working = self.working_nameservers().await?;
-        let outcomes = join_all(working.iter().map(|address| self.tell(address, command.clone()))).await;
+        let outcomes = join_all(working.iter().map(|address| self.send_change(address, command.clone()))).await;
         let is_made = outcomes.iter().any(Result::is_ok);
         let mut lacking = self.nameservers();
         for (address, outcome) in working.iter().zip(outcomes) {

@@ -148,7 +148,7 @@ impl Admin {
     ) -> Result<(), Error> {
         let header =
             ResetOffset { queue_id: queue.queue_id, offset: Some(offset), ..reset_header(group, &queue.topic, 0) };
-        self.tell(master, self.offsets_request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)).await
+        self.send_change(master, self.offsets_request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)).await
     }
 
     /// Sends SKIP_MESSAGE, which moves a group past one message. Returns `false` if the group was already past it.
@@ -187,7 +187,7 @@ impl Admin {
             topic: topic.map(Into::into),
             offline: false,
         };
-        self.tell(master, self.offsets_request(request::CLONE_GROUP_OFFSET).with_ext(&header)).await
+        self.send_change(master, self.offsets_request(request::CLONE_GROUP_OFFSET).with_ext(&header)).await
     }
 
     /// Returns a copy of this handle whose offset changes are recorded under `name`, which identifies a command line.

@@ -57,7 +57,7 @@ impl Admin {
     /// # Errors
     /// [`Error::NoNameServer`] or [`Error::Unreachable`]; some servers may already have the change.
     pub async fn fix_queues(&self, topic: &str, queues: &BTreeMap<String, i32>) -> Result<(), Error> {
-        let lacking = self.tell_nameservers(self.put_request(topic, queues).await?).await?;
+        let lacking = self.change_nameservers(self.put_request(topic, queues).await?).await?;
         self.replace_own_list(topic, queues).await?;
         fail_if_any(lacking)
     }
@@ -67,19 +67,19 @@ impl Admin {
     /// # Errors
     /// As [`Admin::fix_queues`].
     pub async fn unfix_queues(&self, topic: &str) -> Result<(), Error> {
-        let lacking = self.tell_nameservers(self.delete_request(topic).await?).await?;
+        let lacking = self.change_nameservers(self.delete_request(topic).await?).await?;
         self.replace_own_list(topic, &KeyQueues::new()).await?;
         fail_if_any(lacking)
     }
 
     /// Sets a topic's key queues at the working NameServers only. The list in the topic's attributes is not changed.
     pub(crate) async fn put_order_entry(&self, topic: &str, queues: &KeyQueues) -> Result<(), Error> {
-        self.tell_nameservers(self.put_request(topic, queues).await?).await.map(drop)
+        self.change_nameservers(self.put_request(topic, queues).await?).await.map(drop)
     }
 
     /// Deletes a topic's key queues at the working NameServers only. The list in the topic's attributes is not changed.
     pub(crate) async fn delete_order_entry(&self, topic: &str) -> Result<(), Error> {
-        self.tell_nameservers(self.delete_request(topic).await?).await.map(drop)
+        self.change_nameservers(self.delete_request(topic).await?).await.map(drop)
     }
 
     /// Replaces the key queues in the topic's attributes, which override the NameServers' entry. An empty `queues`

@@ -37,7 +37,7 @@ pub(crate) struct Wanted<'a> {
     pub waiting: bool,
 }
 
-fn is_unknown<T>(answer: &Result<T, Error>) -> bool {
+fn is_unsupported<T>(answer: &Result<T, Error>) -> bool {
     answer.as_ref().is_err_and(|error| error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED))
 }
 
@@ -62,7 +62,7 @@ impl Admin {
     ) -> Result<Rows<GroupSummary>, Error> {
         let request = Command::request(own_request::GET_GROUP_SUMMARIES).with_ext(names);
         let own = self.read_with(broker, |address| self.pages_of(address, &request)).await;
-        if !is_unknown(&own) {
+        if !is_unsupported(&own) {
             return own;
         }
         let summary = async |group: String| {
@@ -102,7 +102,7 @@ impl Admin {
         let page = TablePage { page_bytes: Some(1), after: None };
         let request = Command::request(own_request::GET_GROUP_SUMMARIES).with_ext(&header).with_ext(&page);
         let own = self.read(broker, &request).await;
-        if is_unknown(&own) {
+        if is_unsupported(&own) {
             return Ok(Vec::new());
         }
         let found = read_body::<MinuteSamples>(&own?)?;
@@ -113,7 +113,7 @@ impl Admin {
     pub(crate) async fn group_settings(&self, broker: &BrokerData, group: &str) -> Result<GroupReport, Error> {
         let header = GetGroupReport { group: group.into(), topic: None, settings_only: Some(true) };
         let own = self.read(broker, &Command::request(own_request::GET_GROUP_REPORT).with_ext(&header)).await;
-        if !is_unknown(&own) {
+        if !is_unsupported(&own) {
             return read_body(&own?);
         }
         // Fetch all groups, because RocketMQ's request for one group's settings would create that group.
@@ -131,7 +131,7 @@ impl Admin {
     ) -> Result<Option<GroupStart>, Error> {
         let header = GetGroupReport { group: group.into(), topic: Some(topic.into()), settings_only: Some(true) };
         let own = self.read(broker, &Command::request(own_request::GET_GROUP_REPORT).with_ext(&header)).await;
-        if is_unknown(&own) {
+        if is_unsupported(&own) {
             return Ok(None);
         }
         Ok(read_body::<GroupReport>(&own?)?.start)
@@ -145,7 +145,7 @@ impl Admin {
     ) -> Result<GroupReport, Error> {
         let header = GetGroupReport { group: group.into(), topic: topic.map(Into::into), settings_only: None };
         let own = self.read(broker, &Command::request(own_request::GET_GROUP_REPORT).with_ext(&header)).await;
-        if !is_unknown(&own) {
+        if !is_unsupported(&own) {
             return read_body(&own?);
         }
         let members = self.members_on(broker, group).await?;
@@ -263,7 +263,7 @@ impl Admin {
         };
         let request = Command::request(own_request::GET_TOPIC_REPORTS).with_ext(&header);
         let own = self.read_with(broker, |address| self.pages_of(address, &request)).await;
-        if !is_unknown(&own) {
+        if !is_unsupported(&own) {
             return own;
         }
         let configs = self.topics_on(broker).await?.into_values();

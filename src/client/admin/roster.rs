@@ -37,10 +37,10 @@ impl KnownGroups {
 }
 
 /// After this long without a response, the client checks whether the NameServer runs RocketMQ 4.
-const SILENCE: Duration = Duration::from_millis(300);
+const VERSION_CHECK_AFTER: Duration = Duration::from_millis(300);
 
 /// One NameServer's lists of known and retired replica groups, and its controller's report.
-struct Told {
+struct NameServerReport {
     known: BTreeMap<String, String>,
     retired: BTreeMap<String, String>,
     controllers: Option<Controllers>,
@@ -51,15 +51,15 @@ impl Admin {
     /// [`Error::Invalid`] if the NameServers belong to different clusters.
     pub(crate) async fn known_groups(&self) -> Result<KnownGroups, Error> {
         let routes = self.all_clusters().await?;
-        let told = self.ask_for_groups().await?;
-        refuse_two_clusters(&told)?;
+        let reports = self.ask_for_groups().await?;
+        refuse_two_clusters(&reports)?;
         let mut saved = BTreeMap::new();
         let mut retired = BTreeSet::new();
         let mut controllers = None::<Controllers>;
-        for one in told {
-            saved.extend(one.known);
-            retired.extend(one.retired.into_keys());
-            controllers = controllers.into_iter().chain(one.controllers).max_by_key(Controllers::rank);
+        for report in reports {
+            saved.extend(report.known);
+            retired.extend(report.retired.into_keys());
+            controllers = controllers.into_iter().chain(report.controllers).max_by_key(Controllers::rank);
         }
         if controllers.as_ref().is_some_and(|best| !best.have_majority() && best.overview.leader.is_some()) {
             // The leader is slow, or not among the client's NameServers.
@@ -80,27 +80,27 @@ impl Admin {
 
     /// The best informed controller among the client's NameServers. It waits for no leader that is silent.
     pub(super) async fn nearest_controllers(&self) -> Option<Controllers> {
-        let told = Box::pin(self.ask_for_groups()).await.ok()?;
-        told.into_iter().filter_map(|one| one.controllers).max_by_key(Controllers::rank)
+        let reports = Box::pin(self.ask_for_groups()).await.ok()?;
+        reports.into_iter().filter_map(|report| report.controllers).max_by_key(Controllers::rank)
     }
 
     /// Fetches the replica groups from all NameServers. One is not enough: if it has lost its files, it lacks the
     /// groups that are down.
-    async fn ask_for_groups(&self) -> Result<Vec<Told>, Error> {
+    async fn ask_for_groups(&self) -> Result<Vec<NameServerReport>, Error> {
         let awaited = self.awaited_nameservers();
-        let mut asked: FuturesUnordered<_> = awaited.iter().map(|address| self.told_by(address)).collect();
-        let mut told = Vec::new();
+        let mut asked: FuturesUnordered<_> = awaited.iter().map(|address| self.report_of(address)).collect();
+        let mut reports = Vec::new();
         let mut last_error = None;
         loop {
-            let next = if told.is_empty() {
+            let next = if reports.is_empty() {
                 asked.next().await
             } else {
                 within(&*self.client.env.clock, OTHERS_LIMIT, asked.next()).await.flatten()
             };
             match (next, last_error.take()) {
-                (Some(Ok(one)), _) => told.push(one),
+                (Some(Ok(report)), _) => reports.push(report),
                 (Some(Err(error)), _) => last_error = Some(error),
-                (None, Some(error)) if told.is_empty() => {
+                (None, Some(error)) if reports.is_empty() => {
                     return Err(Error::NoNameServer { reason: error.to_string() })
                 }
                 (None, _) => break,
@@ -112,10 +112,10 @@ impl Admin {
                 self.client.watch(address);
             }
         }
-        Ok(told)
+        Ok(reports)
     }
 
-    async fn told_by(&self, address: &str) -> Result<Told, Error> {
+    async fn report_of(&self, address: &str) -> Result<NameServerReport, Error> {
         let controllers = async {
             match self.ask(address, Command::request(own_request::GET_CONTROLLERS)).await {
                 Err(error) if error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED) => Ok(None),
@@ -123,7 +123,7 @@ impl Admin {
             }
         };
         let controllers = async {
-            match select(pin!(controllers), pin!(self.turns_out_to_be_of_4x(address))).await {
+            match select(pin!(controllers), pin!(self.detect_rocketmq_4(address))).await {
                 Either::Left((controllers, _)) => controllers,
                 Either::Right(_) => Ok(None),
             }
@@ -134,12 +134,12 @@ impl Admin {
             controllers,
         )
         .await?;
-        Ok(Told { known, retired, controllers })
+        Ok(NameServerReport { known, retired, controllers })
     }
 
     /// Completes only if the NameServer runs RocketMQ 4, which never responds to an unknown request.
-    async fn turns_out_to_be_of_4x(&self, address: &str) {
-        self.client.env.clock.sleep(SILENCE).await;
+    async fn detect_rocketmq_4(&self, address: &str) {
+        self.client.env.clock.sleep(VERSION_CHECK_AFTER).await;
         let answer = self.ask(address, Command::request(code::GET_BROKER_CLUSTER_INFO)).await;
         if !answer.is_ok_and(|answer| answer.version < version::V5_0_0) {
             std::future::pending().await
@@ -148,18 +148,19 @@ impl Admin {
 
     /// Records a pending change at the controllers' leader, for the replica groups that have missed it.
     pub(crate) async fn defer_change(&self, leader: &str, change: &MissedChange) -> Result<(), Error> {
-        self.tell(leader, request(own_request::MARK_CHANGE, change)).await
+        self.send_change(leader, request(own_request::MARK_CHANGE, change)).await
     }
 }
 
 /// Fails if two controllers each have a leader and share no peer, which means that they belong to different clusters.
-fn refuse_two_clusters(told: &[Told]) -> Result<(), Error> {
-    let led = told.iter().filter_map(|one| one.controllers.as_ref()).filter(|all| all.overview.leader.is_some());
-    let led: Vec<&Controllers> = led.collect();
+fn refuse_two_clusters(reports: &[NameServerReport]) -> Result<(), Error> {
+    let with_leader =
+        reports.iter().filter_map(|report| report.controllers.as_ref()).filter(|all| all.overview.leader.is_some());
+    let with_leader: Vec<&Controllers> = with_leader.collect();
     let ids = |all: &Controllers| all.overview.controllers.iter().map(|it| it.id).collect::<BTreeSet<u64>>();
-    match led.iter().find(|other| ids(other).is_disjoint(&ids(led[0]))) {
+    match with_leader.iter().find(|other| ids(other).is_disjoint(&ids(with_leader[0]))) {
         Some(other) => {
-            let mut both = [&led[0].asked, &other.asked];
+            let mut both = [&with_leader[0].asked, &other.asked];
             both.sort();
             Err(Error::Invalid(format!(
                 "the NameServers {} and {} belong to different clusters; list those of one",

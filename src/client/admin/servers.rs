@@ -98,7 +98,7 @@ impl Admin {
         } else {
             Command::request(request::WIPE_WRITE_PERM_OF_BROKER).with_ext(&WipeWritePermOfBroker { broker_name })
         };
-        self.tell_nameservers(command).await.map(drop)
+        self.change_nameservers(command).await.map(drop)
     }
 
     /// The pairs of one namespace of the NameServers' KV config.
@@ -133,12 +133,12 @@ impl Admin {
 
     pub(crate) async fn put_kv(&self, namespace: &str, key: &str, value: &str) -> Result<(), Error> {
         let header = PutKvConfig { namespace: Some(namespace.into()), key: Some(key.into()), value: value.into() };
-        self.tell_nameservers(Command::request(request::PUT_KV_CONFIG).with_ext(&header)).await.map(drop)
+        self.change_nameservers(Command::request(request::PUT_KV_CONFIG).with_ext(&header)).await.map(drop)
     }
 
     pub(crate) async fn delete_kv(&self, namespace: &str, key: &str) -> Result<(), Error> {
         let header = DeleteKvConfig { namespace: namespace.into(), key: key.into() };
-        self.tell_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await.map(drop)
+        self.change_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await.map(drop)
     }
 
     /// The offsets of all groups at one broker.

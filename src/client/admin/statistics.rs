@@ -84,9 +84,9 @@ impl Admin {
         let mut traffic =
             TopicTraffic { in_per_second: stored.stats_minute.tps, in_day: stored.stats_day.sum, ..Default::default() };
         for group in groups {
-            let given = self.counted(broker, "GROUP_GET_NUMS", &format!("{topic}@{group}")).await?;
-            traffic.out_per_second += given.stats_minute.tps;
-            traffic.out_day += given.stats_day.sum;
+            let delivered = self.counted(broker, "GROUP_GET_NUMS", &format!("{topic}@{group}")).await?;
+            traffic.out_per_second += delivered.stats_minute.tps;
+            traffic.out_day += delivered.stats_day.sum;
         }
         Ok(traffic)
     }

@@ -96,7 +96,7 @@ impl Admin {
         readable: bool,
     ) -> Result<(), Error> {
         let header = UpdateAndGetGroupForbidden { group: group.into(), topic: topic.into(), readable: Some(readable) };
-        self.tell(address, Command::request(request::UPDATE_AND_GET_GROUP_FORBIDDEN).with_ext(&header)).await
+        self.send_change(address, Command::request(request::UPDATE_AND_GET_GROUP_FORBIDDEN).with_ext(&header)).await
     }
 
     pub(crate) async fn commit_on(
@@ -108,7 +108,8 @@ impl Admin {
     ) -> Result<(), Error> {
         let command =
             Command::request(request::UPDATE_CONSUMER_OFFSET).with("consumerGroup", group).with("topic", topic);
-        self.tell(address, command.with("queueId", &queue.to_string()).with("commitOffset", &offset.to_string())).await
+        self.send_change(address, command.with("queueId", &queue.to_string()).with("commitOffset", &offset.to_string()))
+            .await
     }
 
     /// Fetches a topic's route from one NameServer, as clients get it. `None` if that NameServer does not know the

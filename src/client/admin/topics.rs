@@ -47,7 +47,7 @@ impl Admin {
     /// # Errors
     /// [`Error::Refused`] for an illegal name or a system topic; [`Error::NoBroker`] if the cluster has no broker.
     pub async fn put_topic(&self, topic: &TopicConfig) -> Result<(), Error> {
-        self.tell_all(put_topic_command(topic)).await
+        self.change_masters(put_topic_command(topic)).await
     }
 
     /// Creates or updates a topic on the broker at `address`.
@@ -55,7 +55,7 @@ impl Admin {
     /// # Errors
     /// As [`Admin::put_topic`].
     pub async fn put_topic_on(&self, address: &str, topic: &TopicConfig) -> Result<(), Error> {
-        self.tell(address, put_topic_command(topic)).await
+        self.send_change(address, put_topic_command(topic)).await
     }
 
     /// A topic's settings by broker name.
@@ -151,7 +151,7 @@ impl Admin {
 
     pub(crate) async fn delete_topic_on(&self, master: &str, topic: &str) -> Result<(), Error> {
         let header = DeleteTopicInBroker { topic: topic.into() };
-        self.tell(master, Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&header)).await
+        self.send_change(master, Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&header)).await
     }
 
     pub(crate) async fn delete_routes(&self, topic: &str) -> Result<(), Error> {
@@ -160,7 +160,7 @@ impl Admin {
             DeleteTopicInNamesrv { topic: topic.into(), cluster_name: scope.cluster.as_deref().map(Into::into) };
         let command = Command::request(request::DELETE_TOPIC_IN_NAMESRV).with_ext(&header);
         // A NameServer that is down has no routes, and gets them from the brokers at its start.
-        self.tell_nameservers(command).await.map(drop)
+        self.change_nameservers(command).await.map(drop)
     }
 
     /// The first and next offset of each queue, and the store time of its newest message.

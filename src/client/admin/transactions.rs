@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::client::producer::Named;
+use crate::client::producer::HalfMessageId;
 use crate::client::{LocalTransaction, MessageQueue, Received};
 use crate::proto::message::{ids, properties};
 use crate::proto::remoting::requests::ResumeCheckHalfMessage;
@@ -22,8 +22,9 @@ impl Admin {
         let group = half.property(properties::PRODUCER_GROUP);
         let group = group.ok_or_else(|| Error::Invalid("the message has no producer group".into()))?;
         let id = half.message_id();
-        let named = Named { topic: None, group, id: &id, offset: half.offset, position: half.physical_offset };
-        self.client.ask_master(&half.queue, named.end(state.code(), true)).await.map(drop)
+        let half_id =
+            HalfMessageId { topic: None, group, id: &id, offset: half.offset, position: half.physical_offset };
+        self.client.ask_master(&half.queue, half_id.end(state.code(), true)).await.map(drop)
     }
 
     /// The physical offsets of the resumed messages in a queue of `TRANS_CHECK_MAX_TIME_TOPIC`. An Apache broker

@@ -50,7 +50,7 @@ impl Admin {
                 Command::request(request::DELETE_KV_CONFIG).with_ext(&header)
             }
         };
-        match self.tell_working_nameservers(command).await {
+        match self.change_working_nameservers(command).await {
             Err(Error::Refused { code, .. }) => Ok(code != response::NO_PERMISSION),
             outcome => outcome.map(|_| true),
         }

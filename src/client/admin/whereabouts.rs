@@ -46,6 +46,6 @@ impl Admin {
     }
 
     pub(crate) async fn end_misses_on(&self, master: &str, ended: &EndMisses) -> Result<(), Error> {
-        self.tell(master, self.offsets_request(own_request::END_MISSES).with_body(to_vec(ended))).await
+        self.send_change(master, self.offsets_request(own_request::END_MISSES).with_body(to_vec(ended))).await
     }
 }

@@ -33,25 +33,25 @@ impl State {
     /// Returns false if a queue could not be acquired. A start offset is never guessed, since a wrong one would skip or
     /// repeat messages.
     pub async fn acquire(&mut self, queues: Vec<MessageQueue>) -> bool {
-        let wanted = queues.len();
+        let assigned = queues.len();
         let locked = if self.core.needs_locks() { self.locked(&queues).await } else { unlocked(queues) };
         let starts = locked.into_iter().map(|(queue, until)| {
             let core = Arc::clone(&self.core);
             let seek = self.seeks.get(&queue).copied();
             async move {
                 let found = match seek {
-                    Some(sought) => Ok((sought.offset, None)),
+                    Some(target) => Ok((target.offset, None)),
                     None => find_start(&core, &queue).await,
                 };
                 (queue, until, found)
             }
         });
-        let mut taken = 0;
+        let mut acquired = 0;
         for (queue, until, found) in join_all(starts.collect::<Vec<_>>()).await {
             match found {
                 Ok((offset, committed)) => {
-                    taken += 1;
-                    let paused = self.seeks.remove(&queue).is_some_and(|sought| sought.paused);
+                    acquired += 1;
+                    let paused = self.seeks.remove(&queue).is_some_and(|target| target.paused);
                     tracing::debug!(?queue, offset, "acquired a queue");
                     if let Some(recorder) = self.core.recorder() {
                         recorder.began(&self.core.group, &queue, offset);
@@ -63,7 +63,7 @@ impl State {
                 Err(error) => tracing::debug!(?queue, %error, "the start offset of a queue is not known yet"),
             }
         }
-        taken == wanted
+        acquired == assigned
     }
 
     async fn locked(&self, queues: &[MessageQueue]) -> Vec<(MessageQueue, Option<Duration>)> {
@@ -112,19 +112,19 @@ impl State {
                 leaving.push(Leaving { owned, offset });
             }
         }
-        self.part(leaving, LISTENER_LIMIT).await;
+        self.finish_release(leaving, LISTENER_LIMIT).await;
     }
 
     /// Completes the releases that waited for a listener call. Returns false if some calls still run.
     pub async fn finish_leaving(&mut self) -> bool {
         let leaving = std::mem::take(&mut *self.core.leaving()).into_values().collect();
-        self.part(leaving, Duration::ZERO).await;
+        self.finish_release(leaving, Duration::ZERO).await;
         self.core.leaving().is_empty()
     }
 
-    async fn part(&mut self, leaving: Vec<Leaving>, limit: Duration) {
+    async fn finish_release(&mut self, leaving: Vec<Leaving>, limit: Duration) {
         let core = &self.core;
-        let parted = leaving.into_iter().map(|leaving| async move {
+        let released = leaving.into_iter().map(|leaving| async move {
             let idle = match limit {
                 Duration::ZERO => leaving.owned.busy.try_lock().is_ok(),
                 limit => within(&*core.client.env.clock, limit, leaving.owned.busy.lock()).await.is_some(),
@@ -134,9 +134,9 @@ impl State {
             }
             (leaving, idle)
         });
-        let parted = join_all(parted.collect::<Vec<_>>()).await;
+        let released = join_all(released.collect::<Vec<_>>()).await;
         let mut unlocked = Vec::new();
-        for (leaving, idle) in parted {
+        for (leaving, idle) in released {
             if !idle {
                 self.core.leaving().insert(leaving.owned.queue.clone(), leaving);
             } else if self.core.may_act(&leaving.owned) && self.core.needs_locks() {
@@ -164,7 +164,7 @@ impl State {
         let owned: Vec<_> = core.owned().values().cloned().collect();
         self.release(owned.into_iter().map(|owned| (owned, None)).collect()).await;
         let leaving = std::mem::take(&mut *self.core.leaving()).into_values().collect();
-        self.part(leaving, LISTENER_LIMIT).await;
+        self.finish_release(leaving, LISTENER_LIMIT).await;
         core.listener_calls.end_calls();
         if let Err(error) = core.offsets.save().await {
             tracing::error!(%error, "cannot save offsets");
@@ -183,7 +183,10 @@ impl Core {
     }
 
     async fn commit_on_release(&self, leaving: &Leaving) {
-        if self.may_act(&leaving.owned) && self.commits() && !self.client.env.canary(Canary::ClientPartsWithoutCommit) {
+        if self.may_act(&leaving.owned)
+            && self.auto_commits()
+            && !self.client.env.canary(Canary::ClientPartsWithoutCommit)
+        {
             let to = if self.client.env.canary(Canary::ClientSeeksAlone) { None } else { leaving.offset };
             if let Err(error) = self.commit_last(&leaving.owned, to).await {
                 tracing::debug!(queue = ?leaving.owned.queue, %error, "the final offset was not committed");
@@ -193,7 +196,7 @@ impl Core {
 
     /// Commits the consumed offsets of all owned queues, if auto-commit is on.
     pub async fn commit_owned(&self) {
-        if !self.commits() {
+        if !self.auto_commits() {
             return;
         }
         let owned: Vec<_> = self.owned().values().cloned().collect();
@@ -219,14 +222,14 @@ fn unlocked(queues: Vec<MessageQueue>) -> Vec<(MessageQueue, Option<Duration>)> 
 async fn find_start(core: &Core, queue: &MessageQueue) -> Result<(i64, Option<i64>), Error> {
     let committed = core.offsets.read(&core.client, &core.group, queue, core.settings.consume_from).await?;
     if let Some(recorder) = core.recorder() {
-        recorder.told_offset(&core.group, queue, committed);
+        recorder.fetched_offset(&core.group, queue, committed);
     }
     let offset = match start(core.settings.consume_from, committed, is_retry_topic(&queue.topic)) {
         Start::At(offset) => return Ok((offset, committed)),
         Start::End => core.client.max_offset(queue).await?,
         Start::Search(time) => core.client.search_offset(queue, time).await?,
     };
-    if core.commits() {
+    if core.auto_commits() {
         core.write_offset(queue, offset).await?;
         return Ok((offset, Some(offset)));
     }

@@ -30,7 +30,7 @@ const LONG_CALL: Duration = Duration::from_millis(1);
 
 /// The pending queue of batches for a concurrent listener, and the count of its workers.
 #[derive(Default)]
-pub(super) struct Row(Mutex<State>);
+pub(super) struct PendingBatches(Mutex<State>);
 
 #[derive(Default)]
 struct State {
@@ -38,7 +38,7 @@ struct State {
     /// The number of workers that take batches or call the listener.
     workers: usize,
     /// Whether a worker was spawned and has not run yet.
-    begins: bool,
+    is_worker_starting: bool,
 }
 
 /// The messages of one listener call, and their queue.
@@ -51,18 +51,19 @@ struct Batch {
 pub(super) fn dispatch(core: &Arc<Core>, owned: &Arc<OwnedQueue>, messages: Vec<Arc<Received>>) {
     let batches = messages.chunks(core.settings.consume_batch.max(1));
     let batches = batches.map(|messages| Batch { owned: Arc::clone(owned), messages: messages.to_vec() });
-    change(core, |row| row.waiting.extend(batches));
+    change(core, |pending| pending.waiting.extend(batches));
 }
 
 /// Applies `change` to the pending queue, then spawns a worker if batches wait and the concurrency allows it.
 fn change<T>(core: &Arc<Core>, change: impl FnOnce(&mut State) -> T) -> T {
-    let mut row = core.row.0.lock().expect("no holder panics");
-    let changed = change(&mut row);
-    let most = if core.client.env.canary(Canary::ClientCallsOneByOne) { 1 } else { core.settings.concurrency.max(1) };
-    if !row.begins && !row.waiting.is_empty() && row.workers < most {
-        row.begins = true;
-        row.workers += 1;
-        drop(row);
+    let mut pending = core.pending_batches.0.lock().expect("no holder panics");
+    let changed = change(&mut pending);
+    let workers_max =
+        if core.client.env.canary(Canary::ClientCallsOneByOne) { 1 } else { core.settings.concurrency.max(1) };
+    if !pending.is_worker_starting && !pending.waiting.is_empty() && pending.workers < workers_max {
+        pending.is_worker_starting = true;
+        pending.workers += 1;
+        drop(pending);
         spawn(work(Arc::clone(core)));
     }
     changed
@@ -70,7 +71,7 @@ fn change<T>(core: &Arc<Core>, change: impl FnOnce(&mut State) -> T) -> T {
 
 /// A worker: consumes batches until none is pending or one fails.
 async fn work(core: Arc<Core>) {
-    change(&core, |row| row.begins = false);
+    change(&core, |pending| pending.is_worker_starting = false);
     let mut calls = 0;
     while let Some(Batch { owned, mut messages }) = next(&core) {
         if owned.is_dropped() || core.is_stopping() {
@@ -81,12 +82,12 @@ async fn work(core: Arc<Core>) {
         let room = core.listener_calls.unpacked.unpack(&mut messages).await;
         if messages.len() < packed.len() {
             let rest = Batch { owned: Arc::clone(&owned), messages: packed.split_off(messages.len()) };
-            change(&core, |row| row.waiting.push_front(rest));
+            change(&core, |pending| pending.waiting.push_front(rest));
         }
         let Some(Called { verdict, took, running }) = call(&core, &owned, &messages).await else { continue };
         if verdict != Verdict::Done {
             // A send-back can take long, so let another worker replace this one.
-            change(&core, |row| row.workers -= 1);
+            change(&core, |pending| pending.workers -= 1);
             // Messages stay compressed while they wait for a local retry.
             let mut again = if packed.is_empty() { messages.clone() } else { packed };
             let failed = settle(&core, &owned, messages, verdict).await;
@@ -109,9 +110,9 @@ async fn work(core: Arc<Core>) {
 
 /// Takes the next batch. If there is none, the calling worker is no longer counted, and must end.
 fn next(core: &Arc<Core>) -> Option<Batch> {
-    change(core, |row| {
-        let batch = row.waiting.pop_front();
-        row.workers -= usize::from(batch.is_none());
+    change(core, |pending| {
+        let batch = pending.waiting.pop_front();
+        pending.workers -= usize::from(batch.is_none());
         batch
     })
 }
@@ -170,7 +171,7 @@ async fn try_again(core: &Arc<Core>, owned: &Arc<OwnedQueue>, mut failed: Vec<Ar
         Arc::make_mut(message).reconsume_times += 1;
     }
     let batch = Batch { owned: Arc::clone(owned), messages: failed };
-    change(core, |row| row.waiting.push_back(batch));
+    change(core, |pending| pending.waiting.push_back(batch));
 }
 
 /// Sends a failed batch back to the broker, for a retry or as dead letters; a broadcasting consumer drops it. Returns

@@ -9,7 +9,7 @@ use ractor::ActorRef;
 use tokio::sync::Notify;
 
 use super::acquire::Leaving;
-use super::concurrent::Row;
+use super::concurrent::PendingBatches;
 use super::info::Counters;
 use super::listener::Listener;
 use super::listener_calls::ListenerCalls;
@@ -105,7 +105,7 @@ pub(super) enum Handler {
 
 impl Handler {
     /// Whether this is a pull consumer (`CONSUME_ACTIVELY`), as opposed to a push consumer.
-    pub fn asks(&self) -> bool {
+    pub fn is_pull_consumer(&self) -> bool {
         matches!(self, Handler::Poll(_) | Handler::Scheduled(_))
     }
 }
@@ -127,7 +127,7 @@ pub(super) struct Core {
     pub leaving: Mutex<BTreeMap<MessageQueue, Leaving>>,
     pub listener_calls: ListenerCalls,
     /// The batches that wait for a concurrent listener.
-    pub row: Row,
+    pub pending_batches: PendingBatches,
     pub actor: OnceLock<ActorRef<RebalanceMessage>>,
     /// The consumer's membership of its group. Unset if it has no group, or its queues are assigned manually.
     pub membership: OnceLock<Membership>,

@@ -25,15 +25,15 @@ const COMPRESS_ABOVE: usize = 4096;
 /// Asks the message's broker to retry its stored copy (CONSUMER_SEND_MSG_BACK). If that fails, sends a copy to the
 /// retry topic. Only after `Ok` may the offset pass the message.
 pub(super) async fn hand_back(core: &Core, message: &Received, level: i32) -> Result<(), Error> {
-    let Some(recorder) = core.recorder() else { return give_back(core, message, level).await };
+    let Some(recorder) = core.recorder() else { return send_back(core, message, level).await };
     recorder.handing_back(&core.group, message);
-    give_back(core, message, level).await?;
+    send_back(core, message, level).await?;
     let is_exhausted = level < 0 || message.reconsume_times >= core.max_reconsume_times();
     recorder.handed_back(&core.group, message, is_exhausted);
     Ok(())
 }
 
-async fn give_back(core: &Core, message: &Received, level: i32) -> Result<(), Error> {
+async fn send_back(core: &Core, message: &Received, level: i32) -> Result<(), Error> {
     let header = ConsumerSendMsgBack {
         offset: message.physical_offset,
         group: core.group.as_str().into(),
@@ -87,16 +87,16 @@ pub(super) async fn send_to_retry(
         ],
     );
     // A body that could not be decompressed is sent unchanged, with its compression flags.
-    let came_packed = if message.body_error.is_some() {
+    let kept_compression = if message.body_error.is_some() {
         message.sys_flag & (sys_flag::COMPRESSED | sys_flag::COMPRESSION_MASK)
     } else {
         0
     };
     // Keep the original compression type, which the group's consumers can read.
     let kind = CompressionType::of(message.sys_flag);
-    let packs = came_packed == 0 && message.body.len() >= COMPRESS_ABOVE;
+    let packs = kept_compression == 0 && message.body.len() >= COMPRESS_ABOVE;
     let packed = if packs { pack(kind, &message.body) } else { None };
-    let (body, flags) = packed.unwrap_or_else(|| (message.body.clone(), came_packed));
+    let (body, flags) = packed.unwrap_or_else(|| (message.body.clone(), kept_compression));
     let header = SendHeader {
         producer_group: INNER_PRODUCER.into(),
         topic: topic.as_str().into(),

@@ -164,7 +164,7 @@ impl Core {
     fn heartbeat(&self) -> ConsumerData {
         ConsumerData {
             consume_from_where: self.settings.consume_from.in_heartbeat(),
-            consume_type: if self.handler.asks() {
+            consume_type: if self.handler.is_pull_consumer() {
                 ConsumeType::ConsumeActively
             } else {
                 ConsumeType::ConsumePassively
@@ -213,7 +213,7 @@ impl Core {
             (topic, info)
         };
         let orderly = matches!(self.handler, Handler::Orderly(_));
-        let kind = if self.handler.asks() { "CONSUME_ACTIVELY" } else { "CONSUME_PASSIVELY" };
+        let kind = if self.handler.is_pull_consumer() { "CONSUME_ACTIVELY" } else { "CONSUME_PASSIVELY" };
         RunningInfo {
             mq_table: self.owned().values().map(queue).collect_map(),
             properties: BTreeMap::from([

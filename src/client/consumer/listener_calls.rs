@@ -38,7 +38,7 @@ impl ListenerCalls {
     }
 
     /// Waits for a concurrency permit. Returns `None` once the consumer is stopping.
-    pub async fn turn(&self) -> Option<SemaphorePermit<'_>> {
+    pub async fn acquire_permit(&self) -> Option<SemaphorePermit<'_>> {
         self.permits.acquire().await.ok()
     }
 
@@ -86,8 +86,8 @@ impl ListenerCalls {
             if self.has_ended() {
                 return Poll::Ready(None);
             }
-            if let Poll::Ready(given) = call.as_mut().poll(cx) {
-                return Poll::Ready(Some(given));
+            if let Poll::Ready(output) = call.as_mut().poll(cx) {
+                return Poll::Ready(Some(output));
             }
             end.as_mut().poll(cx).map(|()| None)
         })

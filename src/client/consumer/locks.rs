@@ -65,12 +65,12 @@ impl Core {
         for queue in queues {
             by_broker.entry(&queue.broker_name).or_default().insert(queue.clone());
         }
-        let told = by_broker.into_iter().map(|(broker, queues)| async move {
+        let unlocks = by_broker.into_iter().map(|(broker, queues)| async move {
             let address = self.client.master(broker)?;
             let command = Command::request(request::UNLOCK_BATCH_MQ).with_body(self.lock_body(queues));
             self.client.ask(&address, command, ANSWER_LIMIT).await
         });
-        for error in join_all(told).await.into_iter().filter_map(Result::err) {
+        for error in join_all(unlocks).await.into_iter().filter_map(Result::err) {
             tracing::debug!(%error, "queue locks were not released; they will expire");
         }
     }

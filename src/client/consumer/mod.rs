@@ -36,7 +36,7 @@ mod stop;
 pub use super::rules::start::ConsumeFrom;
 pub use listener::{Action, OrderlyAction};
 pub use poll::{PullConsumer, PullConsumerBuilder};
-pub(super) use pull::wants;
+pub(super) use pull::matches_tags;
 pub use push::{PushConsumer, PushConsumerBuilder};
 #[cfg(feature = "operations")]
 pub(crate) use scanner::Scanner;

@@ -26,7 +26,7 @@ pub(super) const SUSPEND_MIN: Duration = Duration::from_millis(10);
 pub(super) const SUSPEND_MAX: Duration = Duration::from_secs(30);
 
 /// What the worker does after a batch.
-enum Turn {
+enum NextStep {
     /// Continue with the next batch.
     Next,
     /// Suspend the queue for this long, then retry the batch.
@@ -43,13 +43,13 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
         while !owned.is_dropped() && !owned.process().has_more() {
             owned.arrived.notified().await;
         }
-        match turn(&core, &owned).await {
-            Turn::Next => {}
-            Turn::Pause(pause) => {
+        match consume_next_batch(&core, &owned).await {
+            NextStep::Next => {}
+            NextStep::Pause(pause) => {
                 within(&*core.client.env.clock, pause, revoked(&owned)).await;
             }
-            Turn::Lost => return core.tell(RebalanceMessage::LockLost { owned }),
-            Turn::End => return,
+            NextStep::Lost => return core.tell(RebalanceMessage::LockLost { owned }),
+            NextStep::End => return,
         }
     }
 }
@@ -61,27 +61,27 @@ async fn revoked(owned: &OwnedQueue) {
 }
 
 /// Consumes the next batch.
-async fn turn(core: &Core, owned: &OwnedQueue) -> Turn {
-    let Handler::Orderly(listener) = &core.handler else { return Turn::End };
-    let Some(_permit) = core.listener_calls.turn().await else { return Turn::End };
+async fn consume_next_batch(core: &Core, owned: &OwnedQueue) -> NextStep {
+    let Handler::Orderly(listener) = &core.handler else { return NextStep::End };
+    let Some(_permit) = core.listener_calls.acquire_permit().await else { return NextStep::End };
     let taken = owned.take_unpacked(core.settings.consume_batch.max(1), &core.listener_calls.unpacked);
-    let Some((batch, _room)) = core.listener_calls.unless_ended(taken).await else { return Turn::End };
+    let Some((batch, _room)) = core.listener_calls.unless_ended(taken).await else { return NextStep::End };
     // A release of the queue waits for this mutex before it commits the final offset.
     let _busy = owned.busy.lock().await;
     let _running = core.listener_calls.begin();
     if owned.is_dropped() || core.is_stopping() {
-        return Turn::End;
+        return NextStep::End;
     }
     let began = core.now();
     if core.needs_locks() && !owned.is_locked(began) {
-        return Turn::Lost;
+        return NextStep::Lost;
     }
-    let Some(first) = batch.first() else { return Turn::Next };
+    let Some(first) = batch.first() else { return NextStep::Next };
     let traced = core.client.trace_consuming(&core.group, &batch);
     let verdict = match while_locked(core, owned, core.listener_calls.unless_ended(listener(batch.clone()))).await {
         Some(Some(verdict)) => verdict,
-        Some(None) => return Turn::End,
-        None => return Turn::Lost,
+        Some(None) => return NextStep::End,
+        None => return NextStep::Lost,
     };
     let now = core.now();
     let took = now.saturating_sub(began);
@@ -90,7 +90,7 @@ async fn turn(core: &Core, owned: &OwnedQueue) -> Turn {
     }
     core.counters.consumed(&first.topic, verdict == Verdict::Done, batch.len(), took);
     if core.needs_locks() && !owned.is_locked(now) {
-        return Turn::Lost;
+        return NextStep::Lost;
     }
     settle(core, owned, &batch, verdict).await
 }
@@ -107,7 +107,7 @@ async fn while_locked<T>(core: &Core, owned: &OwnedQueue, call: impl Future<Outp
             return Poll::Ready(None);
         }
         match call.as_mut().poll(cx) {
-            Poll::Ready(given) => Poll::Ready(Some(given)),
+            Poll::Ready(output) => Poll::Ready(Some(output)),
             Poll::Pending if needs_lock => expiry.as_mut().poll(cx).map(|()| None),
             Poll::Pending => Poll::Pending,
         }
@@ -122,7 +122,7 @@ async fn lock_expiry(core: &Core, owned: &OwnedQueue) {
     }
 }
 
-async fn settle(core: &Core, owned: &OwnedQueue, batch: &[Arc<Received>], verdict: Verdict) -> Turn {
+async fn settle(core: &Core, owned: &OwnedQueue, batch: &[Arc<Received>], verdict: Verdict) -> NextStep {
     let failed_too_often = |message: &Arc<Received>| message.reconsume_times >= core.max_reconsume_times();
     let pause = match verdict {
         Verdict::Done => {
@@ -131,7 +131,7 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: &[Arc<Received>], verdic
                 recorder.consumed(&core.group, batch);
             }
             owned.taken_done();
-            return Turn::Next;
+            return NextStep::Next;
         }
         Verdict::Suspend(pause) => pause.unwrap_or(core.settings.suspend),
         Verdict::Retry(_) | Verdict::DeadLetter => core.settings.suspend,
@@ -142,19 +142,19 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: &[Arc<Received>], verdic
             "skipping messages that the listener failed on; broadcasting groups have no dead-letter queue"
         );
         owned.taken_done();
-        return Turn::Next;
+        return NextStep::Next;
     }
     if verdict == Verdict::DeadLetter || batch.iter().any(failed_too_often) {
         match to_dead_letters(core, batch).await {
             Ok(()) => {
                 owned.taken_done();
-                return Turn::Next;
+                return NextStep::Next;
             }
             Err(error) => tracing::warn!(queue = ?owned.queue, %error, "cannot send to the dead-letter queue"),
         }
     }
     owned.process().put_back();
-    Turn::Pause(pause.clamp(SUSPEND_MIN, SUSPEND_MAX))
+    NextStep::Pause(pause.clamp(SUSPEND_MIN, SUSPEND_MAX))
 }
 
 async fn to_dead_letters(core: &Core, batch: &[Arc<Received>]) -> Result<(), crate::client::Error> {

@@ -13,7 +13,7 @@ use super::owned::OwnedQueue;
 use super::rebalance::RebalanceMessage;
 use super::seek::Position;
 use super::setup::Setup;
-use super::stop::Held;
+use super::stop::StopOnDrop;
 use super::ConsumeFrom;
 use crate::client::error::Error;
 use crate::client::message::Received;
@@ -56,7 +56,7 @@ const STREAM_POLL: Duration = Duration::from_secs(30);
 /// # }
 /// ```
 pub struct PullConsumer {
-    core: Held,
+    core: StopOnDrop,
     poll_max: usize,
     /// The queue of the last batch. Polls take the queues round-robin.
     last: Option<MessageQueue>,

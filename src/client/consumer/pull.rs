@@ -28,7 +28,7 @@ const AFTER_ERROR: Duration = Duration::from_secs(1);
 /// The pause after a FLOW_CONTROL response.
 const AFTER_FLOW_CONTROL: Duration = Duration::from_millis(20);
 /// The response codes that persist until an operator fixes their cause.
-const LASTING: [i32; 3] =
+const PERMANENT_REFUSALS: [i32; 3] =
     [response::NO_PERMISSION, response::SUBSCRIPTION_GROUP_NOT_EXIST, response::SUBSCRIPTION_PARSE_FAILED];
 /// Bits of a pull's `sysFlag`: the broker may suspend the pull, and the pull carries its subscription.
 const MAY_BE_HELD: i32 = 2;
@@ -71,14 +71,14 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
             Ok(Pulled::Moved { next }) => return core.tell(RebalanceMessage::Moved { owned, next }),
             Err(Error::Closed) => return,
             Err(error) => {
-                let lasting = error.code().filter(|code| LASTING.contains(code));
-                if std::mem::replace(&mut refused, lasting) != lasting && lasting.is_some() {
+                let permanent = error.code().filter(|code| PERMANENT_REFUSALS.contains(code));
+                if std::mem::replace(&mut refused, permanent) != permanent && permanent.is_some() {
                     let group = &core.group;
                     let queue = &owned.queue;
                     tracing::error!(group, queue.topic, queue.queue_id, "pulls are refused, retrying: {error}");
                 }
                 let pause = after_error(&core, &owned, &error);
-                if lasting.is_some() {
+                if permanent.is_some() {
                     *core.refusal.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = Some(error);
                 }
                 pause
@@ -166,7 +166,7 @@ pub(super) fn read_answer(
         response::SUCCESS => {
             let delta = fields.offset_delta.unwrap_or(0);
             let mut messages = Received::all_in(&queue.broker_name, &answer.body)?;
-            messages.retain(|message| wants(subscription, message));
+            messages.retain(|message| matches_tags(subscription, message));
             let place = |mut message: Received| {
                 message.offset += delta;
                 Arc::new(message)
@@ -179,7 +179,7 @@ pub(super) fn read_answer(
 }
 
 /// Whether a message has a subscribed tag. Brokers compare only tag hashes, which can collide.
-pub(in crate::client) fn wants(subscription: &SubscriptionData, message: &Received) -> bool {
+pub(in crate::client) fn matches_tags(subscription: &SubscriptionData, message: &Received) -> bool {
     subscription.expression_type != ExpressionType::Tag
         || subscription.tags_set.is_empty()
         || message.tag().is_some_and(|tag| subscription.tags_set.contains(tag))
@@ -188,7 +188,7 @@ pub(in crate::client) fn wants(subscription: &SubscriptionData, message: &Receiv
 fn pull_command(core: &Core, owned: &OwnedQueue, subscription: &SubscriptionData) -> Command {
     // A push consumer sends its subscriptions in heartbeats. A pull consumer may have no group, so each pull carries
     // one.
-    let tells = core.handler.asks();
+    let sends_subscription = core.handler.is_pull_consumer();
     let waits = !matches!(core.handler, Handler::Scheduled(_));
     let header = PullHeader {
         consumer_group: core.group.as_str().into(),
@@ -196,10 +196,10 @@ fn pull_command(core: &Core, owned: &OwnedQueue, subscription: &SubscriptionData
         queue_id: owned.queue.queue_id,
         queue_offset: owned.process().pulled_to(),
         max_msg_nums: core.settings.pull_batch,
-        sys_flag: if waits { MAY_BE_HELD } else { 0 } | if tells { HAS_SUBSCRIPTION } else { 0 },
+        sys_flag: if waits { MAY_BE_HELD } else { 0 } | if sends_subscription { HAS_SUBSCRIPTION } else { 0 },
         commit_offset: 0,
         suspend_timeout_millis: core.settings.hold.as_millis() as i64,
-        subscription: tells.then(|| subscription.sub_string.as_str().into()),
+        subscription: sends_subscription.then(|| subscription.sub_string.as_str().into()),
         sub_version: subscription.sub_version,
         expression_type: Some(subscription.expression_type.name().into()),
         max_msg_bytes: Some(core.settings.pull_bytes),

@@ -10,7 +10,7 @@ use super::core::Handler;
 use super::listener::{of_batches, of_messages, Action, OrderlyAction};
 use super::seek::Position;
 use super::setup::Setup;
-use super::stop::Held;
+use super::stop::StopOnDrop;
 use super::ConsumeFrom;
 use crate::client::error::Error;
 use crate::client::message::Received;
@@ -93,7 +93,7 @@ use crate::proto::filter::ExpressionType;
 /// # }
 /// ```
 pub struct PushConsumer {
-    core: Held,
+    core: StopOnDrop,
 }
 
 /// Configures a [`PushConsumer`]. [`concurrently`](Self::concurrently) or [`orderly`](Self::orderly) starts it.

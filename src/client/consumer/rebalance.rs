@@ -103,7 +103,7 @@ impl Actor for RebalanceActor {
                 tracing::info!(queue = ?owned.queue, next, "the broker moved the consumer offset");
                 // With auto-commit, the release commits `next` and the queue restarts there. Without it, remember
                 // `next`.
-                if !state.core.commits() && !owned.is_dropped() {
+                if !state.core.auto_commits() && !owned.is_dropped() {
                     state.seeks.insert(owned.queue.clone(), SeekTarget { offset: next, paused: owned.is_paused() });
                 }
                 state.release(vec![(owned, Some(next))]).await;
@@ -117,8 +117,8 @@ impl Actor for RebalanceActor {
                 state.core.rebalance_after(AGAIN_AFTER);
             }
             RebalanceMessage::Seek { queue, offset, done } => {
-                let here = state.resume_at([(queue, offset)].into()).await;
-                let _ = done.send(here);
+                let is_owned = state.resume_at([(queue, offset)].into()).await;
+                let _ = done.send(is_owned);
             }
             RebalanceMessage::Assign { done } => {
                 state.rebalance().await;
@@ -159,7 +159,7 @@ impl State {
                 Ok(share) => complete &= self.apply(&topic, share).await,
                 // A missing topic waits for the periodic rebalance. Only a new consumer's retry topic is expected
                 // sooner.
-                Err(Error::NoRoute { .. }) if topic != self.core.retry_topic() || self.is_old() => {}
+                Err(Error::NoRoute { .. }) if topic != self.core.retry_topic() || self.is_retry_topic_overdue() => {}
                 Err(error) => {
                     tracing::debug!(topic, %error, "cannot compute the queue assignment of a topic");
                     complete = false;
@@ -174,7 +174,7 @@ impl State {
 
     /// Whether the broker has had enough time to create the group's retry topic. A group can be configured to have
     /// none.
-    fn is_old(&self) -> bool {
+    fn is_retry_topic_overdue(&self) -> bool {
         self.core.now().saturating_sub(self.began) > PERIOD
     }
 

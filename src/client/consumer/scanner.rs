@@ -66,7 +66,7 @@ impl Scanner {
                     return Ok(Some((messages, next)));
                 }
                 Ok(Pulled::Moved { next }) if next > offsets.start => return Ok(Some((Vec::new(), next))),
-                Err(error) if !self.may_pass(queue, &error) => return Err(error),
+                Err(error) if !self.is_transient(queue, &error) => return Err(error),
                 outcome if retry.is_over() => return outcome.map(|_| None),
                 _ => self.client.refresh_soon(&queue.topic),
             }
@@ -74,7 +74,7 @@ impl Scanner {
         }
     }
 
-    fn may_pass(&self, queue: &MessageQueue, error: &Error) -> bool {
+    fn is_transient(&self, queue: &MessageQueue, error: &Error) -> bool {
         match error.code() {
             Some(response::FLOW_CONTROL) => true,
             Some(response::NO_PERMISSION | response::TOPIC_NOT_EXIST) => false,

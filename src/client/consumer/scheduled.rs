@@ -11,7 +11,7 @@ use super::poll::PullConsumerBuilder;
 use super::pull::{after_error, pull, revoked, Pulled};
 use super::rebalance::RebalanceMessage;
 use super::seek::Position;
-use super::stop::Held;
+use super::stop::StopOnDrop;
 use crate::client::error::Error;
 use crate::client::message::Received;
 use crate::client::timing::within;
@@ -67,7 +67,7 @@ pub(super) type Task = Arc<dyn Fn(MessageQueue, Vec<Arc<Received>>) -> BoxFuture
 /// # }
 /// ```
 pub struct ScheduledConsumer {
-    core: Held,
+    core: StopOnDrop,
 }
 
 impl PullConsumerBuilder {
@@ -129,7 +129,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
     let mut broker_id = 0;
     loop {
         let pause = match fetch(&core, &owned, &mut broker_id).await {
-            Ok(()) => match turn(&core, &owned).await {
+            Ok(()) => match call_task(&core, &owned).await {
                 Some(pause) => pause,
                 None => return,
             },
@@ -170,9 +170,9 @@ async fn fetch(core: &Arc<Core>, owned: &OwnedQueue, broker_id: &mut i64) -> Res
 
 /// Calls the application with the buffered messages, and returns the pause until the next pull. Returns `None` if the
 /// queue was revoked or the consumer is stopping.
-async fn turn(core: &Core, owned: &OwnedQueue) -> Option<Duration> {
+async fn call_task(core: &Core, owned: &OwnedQueue) -> Option<Duration> {
     let Handler::Scheduled(task) = &core.handler else { return None };
-    let _permit = core.listener_calls.turn().await?;
+    let _permit = core.listener_calls.acquire_permit().await?;
     let taken = owned.take_unpacked(core.settings.pull_batch as usize, &core.listener_calls.unpacked);
     let (messages, _room) = core.listener_calls.unless_ended(taken).await?;
     // A release of the queue waits for this mutex before it commits the final offset.

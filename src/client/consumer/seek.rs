@@ -62,10 +62,10 @@ impl Core {
             return Err(not_assigned(queue));
         }
         let offset = self.find(queue, to).await?;
-        let (done, sought) = oneshot::channel();
+        let (done, result) = oneshot::channel();
         self.tell(RebalanceMessage::Seek { queue: queue.clone(), offset, done });
-        let here = sought.await.map_err(|_| Error::Closed)?;
-        if here {
+        let is_owned = result.await.map_err(|_| Error::Closed)?;
+        if is_owned {
             Ok(())
         } else {
             Err(not_assigned(queue))

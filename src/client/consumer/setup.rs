@@ -8,14 +8,14 @@ use std::sync::{Arc, Mutex, OnceLock};
 use ractor::Actor;
 use tokio::sync::oneshot;
 
-use super::concurrent::Row;
+use super::concurrent::PendingBatches;
 use super::core::{Core, Handler, Settings};
 use super::info::{Counters, Member};
 use super::listener_calls::ListenerCalls;
 use super::locks;
 use super::offsets::{LocalOffsets, Offsets};
 use super::rebalance::{RebalanceActor, RebalanceMessage};
-use super::stop::Held;
+use super::stop::StopOnDrop;
 use crate::client::error::Error;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::{Client, MessageQueue};
@@ -57,7 +57,7 @@ impl Setup {
     }
 
     /// Starts the consumer. Returns after its first rebalance and, for a group member, its first heartbeat.
-    pub async fn start(self, handler: Handler) -> Result<Held, Error> {
+    pub async fn start(self, handler: Handler) -> Result<StopOnDrop, Error> {
         let group = self.group.clone().unwrap_or_else(|| NO_GROUP.to_owned());
         validate_group(&group).map_err(|error| Error::Invalid(error.to_string()))?;
         self.settings.check()?;
@@ -67,7 +67,7 @@ impl Setup {
             self.check_expression(&group, subscription).await?;
         }
         let member = self.group.is_some() && self.assigned.is_none();
-        let retries = member && !self.broadcasting && !handler.asks();
+        let retries = member && !self.broadcasting && !handler.is_pull_consumer();
         if retries {
             let topic = retry_topic(&group);
             let subscription = self.subscription(&topic, ExpressionType::Tag, "*")?;
@@ -95,7 +95,7 @@ impl Setup {
             owned: Mutex::default(),
             leaving: Mutex::default(),
             listener_calls: ListenerCalls::new(settings.concurrency),
-            row: Row::default(),
+            pending_batches: PendingBatches::default(),
             actor: OnceLock::new(),
             membership: OnceLock::new(),
             paused: AtomicBool::new(false),
@@ -106,14 +106,15 @@ impl Setup {
             settings,
         });
         core.record_setup(filtered, false);
-        // From here on, a failed or cancelled start drops `held`, which stops the consumer.
-        let held = Held(core);
+        // From here on, a failed or cancelled start drops `consumer`, which stops the consumer.
+        let consumer = StopOnDrop(core);
         if member {
-            let membership = shared.join_consumers(&held.group, Arc::new(Member(Arc::downgrade(&held.0)))).await?;
-            let _ = held.membership.set(membership);
+            let membership =
+                shared.join_consumers(&consumer.group, Arc::new(Member(Arc::downgrade(&consumer.0)))).await?;
+            let _ = consumer.membership.set(membership);
         }
-        held.begin(topics, member).await?;
-        Ok(held)
+        consumer.begin(topics, member).await?;
+        Ok(consumer)
     }
 
     fn compiled(&self) -> Result<BTreeMap<String, SubscriptionData>, Error> {
@@ -228,7 +229,7 @@ impl Core {
     }
 
     /// Whether auto-commit is on.
-    pub fn commits(&self) -> bool {
+    pub fn auto_commits(&self) -> bool {
         self.settings.auto_commit
     }
 }

@@ -10,9 +10,9 @@ use super::core::Core;
 use super::rebalance::RebalanceMessage;
 
 /// The application's handle to a consumer. Dropping it stops the consumer without waiting for running listener calls.
-pub(super) struct Held(pub Arc<Core>);
+pub(super) struct StopOnDrop(pub Arc<Core>);
 
-impl Deref for Held {
+impl Deref for StopOnDrop {
     type Target = Arc<Core>;
 
     fn deref(&self) -> &Arc<Core> {
@@ -20,7 +20,7 @@ impl Deref for Held {
     }
 }
 
-impl Drop for Held {
+impl Drop for StopOnDrop {
     fn drop(&mut self) {
         if !self.is_stopping() {
             self.abandon();

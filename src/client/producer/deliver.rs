@@ -27,11 +27,11 @@ const DEFAULT_REGION: &str = "DefaultRegion";
 /// The pause between fetches of a route that has disappeared or lacks a master.
 const ROUTE_PAUSE: Duration = Duration::from_millis(100);
 /// The most topics for which a producer keeps a round-robin counter.
-const ROBINS_MAX: usize = 10_000;
+const ROUND_ROBINS_MAX: usize = 10_000;
 
 /// Where the broker has stored a packet, from the response to a successful attempt.
 #[derive(Clone)]
-struct Placed {
+struct Stored {
     offset_ids: String,
     queue_id: i32,
     offset: i64,
@@ -53,22 +53,22 @@ impl Inner {
         if let Some(route) = self.client.known_route(topic).filter(|route| !route.lacks_master()) {
             return Ok(route);
         }
-        let mut was_there = self.choices().robins.contains_key(topic);
+        let mut had_route = self.choices().round_robins.contains_key(topic);
         let mut route = within(clock, deadline.left(clock), self.route(topic)).await;
         // The last pause has to end before the deadline.
         let mut retry =
             Retry::every(&self.client.env.clock, ROUTE_PAUSE).within(deadline.left(clock).saturating_sub(ROUTE_PAUSE));
         loop {
-            let comes_back = match &route {
+            let is_temporary = match &route {
                 Some(Ok(route)) => route.lacks_master() && !self.client.env.canary(Canary::StaleRouteKept),
-                Some(Err(Error::NoRoute { .. } | Error::NoNameServer { .. })) => was_there,
+                Some(Err(Error::NoRoute { .. } | Error::NoNameServer { .. })) => had_route,
                 Some(Err(_)) | None => false,
             };
-            if !comes_back || retry.is_over() {
-                return route.unwrap_or_else(|| Err(self.late_route()));
+            if !is_temporary || retry.is_over() {
+                return route.unwrap_or_else(|| Err(self.route_timeout()));
             }
             retry.pause().await;
-            was_there = true;
+            had_route = true;
             route = match route {
                 Some(Ok(_)) => within(clock, deadline.left(clock), self.client.fresh_route(topic)).await,
                 _ => within(clock, deadline.left(clock), self.route(topic)).await,
@@ -95,14 +95,14 @@ impl Inner {
             };
             let others = route.writable.iter().any(|other| other.broker_name != queue.broker_name);
             let Some(limit) = attempts.begin(began, others) else {
-                let error = failed.last().map_or_else(|| self.late_route(), |attempt| attempt.error.clone());
+                let error = failed.last().map_or_else(|| self.route_timeout(), |attempt| attempt.error.clone());
                 return Err(SendError { error, attempts: failed });
             };
             let error = match self.attempt(&packet, queue, limit).await {
-                Ok(placed) => {
+                Ok(stored) => {
                     let now = clock.monotonic();
                     self.choices().latency.on_answer(&queue.broker_name, now.saturating_sub(began), now);
-                    return Ok(results(packet, queue, placed, failed));
+                    return Ok(results(packet, queue, stored, failed));
                 }
                 Err(error) => error,
             };
@@ -115,7 +115,7 @@ impl Inner {
             // With no other broker to try, the send waits for the election, as it does for a missing route.
             let has_failed_before = failed.iter().any(|attempt| attempt.broker == queue.broker_name);
             let awaits_master = is_elected && (!others || has_failed_before || matches!(target, Target::Queue(_)));
-            if is_elected && met_no_master(&error) {
+            if is_elected && reached_no_master(&error) {
                 attempts.refund();
             }
             if awaits_master {
@@ -135,7 +135,7 @@ impl Inner {
     }
 
     /// Sends a packet one-way: a single attempt, without a response.
-    pub async fn throw(&self, packet: &Packet) -> Result<(), SendError> {
+    pub async fn deliver_oneway(&self, packet: &Packet) -> Result<(), SendError> {
         let deadline = self.deadline();
         let route = self.route_in_time(&packet.topic, deadline).await?;
         let queue = self.choose(&route, &Target::Any, &packet.topic, None, self.client.env.clock.monotonic());
@@ -160,20 +160,20 @@ impl Inner {
             }
         }
         let mut choices = self.choices();
-        let Choices { latency, robins } = &mut *choices;
-        if let Some(robin) = robins.get_mut(topic) {
-            return robin.pick(&route.writable, failed, latency, now);
+        let Choices { latency, round_robins } = &mut *choices;
+        if let Some(round_robin) = round_robins.get_mut(topic) {
+            return round_robin.pick(&route.writable, failed, latency, now);
         }
-        if robins.len() >= ROBINS_MAX {
-            robins.clear();
+        if round_robins.len() >= ROUND_ROBINS_MAX {
+            round_robins.clear();
         }
-        let mut robin = RoundRobin::starting_at(self.client.env.rng.next_u64() as u32);
-        let picked = robin.pick(&route.writable, failed, latency, now);
-        robins.insert(topic.to_owned(), robin);
+        let mut round_robin = RoundRobin::starting_at(self.client.env.rng.next_u64() as u32);
+        let picked = round_robin.pick(&route.writable, failed, latency, now);
+        round_robins.insert(topic.to_owned(), round_robin);
         picked
     }
 
-    async fn attempt(&self, packet: &Packet, queue: &MessageQueue, limit: Duration) -> Result<Placed, Error> {
+    async fn attempt(&self, packet: &Packet, queue: &MessageQueue, limit: Duration) -> Result<Stored, Error> {
         let address = self.client.master(&queue.broker_name)?;
         let command = self.command(packet, queue);
         let body = Arc::clone(&packet.body);
@@ -182,7 +182,7 @@ impl Inner {
         let malformed = |what: String| Error::Malformed { address: address.clone(), what };
         let fields = answer.ext_fields().map_err(|error| malformed(error.to_string()))?;
         let fields = SendResponse::decode(&fields).map_err(|error| malformed(error.to_string()))?;
-        Ok(Placed {
+        Ok(Stored {
             offset_ids: fields.msg_id.into_owned(),
             queue_id: fields.queue_id,
             offset: fields.queue_offset,
@@ -273,7 +273,7 @@ impl Inner {
         }
     }
 
-    fn late_route(&self) -> Error {
+    fn route_timeout(&self) -> Error {
         Error::NoNameServer { reason: format!("no route within {} ms", self.settings.timeout.as_millis()) }
     }
 
@@ -283,7 +283,7 @@ impl Inner {
 }
 
 /// Whether an attempt failed before any master accepted the request.
-fn met_no_master(error: &Error) -> bool {
+fn reached_no_master(error: &Error) -> bool {
     matches!(error, Error::Unreachable { .. } | Error::NoBroker { .. } | Error::Refused { code: response::GO_AWAY, .. })
 }
 
@@ -296,24 +296,24 @@ fn failure_of(error: &Error) -> Failure {
     }
 }
 
-fn results(packet: Packet, queue: &MessageQueue, mut placed: Placed, failed: Vec<Attempt>) -> Vec<Sent> {
+fn results(packet: Packet, queue: &MessageQueue, mut stored: Stored, failed: Vec<Attempt>) -> Vec<Sent> {
     let broker_name = queue.broker_name.clone();
-    let queue = MessageQueue { topic: packet.topic, broker_name, queue_id: placed.queue_id };
+    let queue = MessageQueue { topic: packet.topic, broker_name, queue_id: stored.queue_id };
     match packet.ids.into_inner() {
-        Ok([id]) => vec![placed.sent(id, queue, failed)],
+        Ok([id]) => vec![stored.sent(id, queue, failed)],
         Err(ids) => {
-            let offset_ids = std::mem::take(&mut placed.offset_ids);
+            let offset_ids = std::mem::take(&mut stored.offset_ids);
             let mut offset_ids = offset_ids.split(',');
-            let sent = ids.into_iter().zip(placed.offset..).map(|(id, offset)| {
+            let sent = ids.into_iter().zip(stored.offset..).map(|(id, offset)| {
                 let offset_ids = offset_ids.next().unwrap_or_default().to_owned();
-                Placed { offset_ids, offset, ..placed.clone() }.sent(id, queue.clone(), failed.clone())
+                Stored { offset_ids, offset, ..stored.clone() }.sent(id, queue.clone(), failed.clone())
             });
             sent.collect()
         }
     }
 }
 
-impl Placed {
+impl Stored {
     /// Builds the send result of one message.
     fn sent(self, message_id: String, queue: MessageQueue, failed_attempts: Vec<Attempt>) -> Sent {
         Sent {

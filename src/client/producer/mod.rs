@@ -29,7 +29,7 @@ use super::{Message, MessageQueue};
 pub use options::{AutoBatch, ProducerBuilder};
 pub use request::RequestError;
 pub use result::{Attempt, Durability, SendError, Sent};
-pub(super) use transaction::Named;
+pub(super) use transaction::HalfMessageId;
 pub use transaction::{LocalTransaction, Transacted, TransactionProducer};
 
 /// Sends messages as a member of a producer group. Cheap to clone; created by
@@ -82,7 +82,7 @@ struct Inner {
 #[derive(Default)]
 struct Choices {
     latency: LatencyTable,
-    robins: BTreeMap<String, RoundRobin>,
+    round_robins: BTreeMap<String, RoundRobin>,
 }
 
 /// Where a message is to go.
@@ -176,7 +176,7 @@ impl Producer {
         // A one-way send has no result, so its outcome is recorded as unknown.
         drop(self.inner.recorded(from_mut(&mut message)));
         let packet = Packet::of_message(message, &self.inner.client, &self.inner.settings);
-        self.inner.throw(&packet).await
+        self.inner.deliver_oneway(&packet).await
     }
 
     /// Recalls a message of `topic` that was sent with [`Message::delay`] or [`Message::deliver_at`], and returns its
@@ -225,7 +225,7 @@ impl Inner {
     }
 
     /// Sends a message without recording it for the audit or tracing it.
-    async fn send_unnoticed(&self, message: Message, target: Target) -> Result<Sent, SendError> {
+    async fn send_internal(&self, message: Message, target: Target) -> Result<Sent, SendError> {
         message.check(self.settings.body_max)?;
         let mut sent =
             self.deliver(Packet::of_message(message, &self.client, &self.settings), target, self.deadline()).await?;

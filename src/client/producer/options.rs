@@ -185,15 +185,15 @@ impl ProducerBuilder {
         let membership = client.join_producers(&self.group, checker)?;
         if let Some(recorder) = client.recorder.get() {
             let timeout_us = self.settings.timeout.as_micros() as u64;
-            recorder.tell(Entry::Producer(audit::file::Producer { retries: self.settings.retries, timeout_us }));
+            recorder.add_entry(Entry::Producer(audit::file::Producer { retries: self.settings.retries, timeout_us }));
         }
         Ok(self.build(Some(membership)))
     }
 
     /// Sends one of the library's internal messages, without joining the group, recording or tracing.
-    pub(in crate::client) async fn send_unnoticed(self, message: Message) -> Result<(), SendError> {
+    pub(in crate::client) async fn send_internal(self, message: Message) -> Result<(), SendError> {
         let producer = self.build(None);
-        producer.inner.send_unnoticed(message, Target::Any).await.map(drop)
+        producer.inner.send_internal(message, Target::Any).await.map(drop)
     }
 
     fn build(self, membership: Option<Membership>) -> Producer {

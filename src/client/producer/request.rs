@@ -122,7 +122,7 @@ impl Producer {
         if let Some(ttl) = request.property(properties::TTL) {
             reply = reply.property(properties::TTL, ttl);
         }
-        self.inner.send_unnoticed(reply, Target::Queue(queue)).await
+        self.inner.send_internal(reply, Target::Queue(queue)).await
     }
 
     /// Sends a heartbeat before the first request to a topic, so that its brokers can push replies to this client.

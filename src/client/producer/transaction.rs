@@ -106,7 +106,7 @@ impl ProducerBuilder {
         let client = Arc::clone(&producer.inner.client);
         // Register with all masters now: an earlier process may have left transactions that wait for a back-check.
         spawn(async move {
-            client.find_askers().await;
+            client.find_back_check_masters().await;
             client.heartbeat_all().await;
         });
         Ok(TransactionProducer { producer })
@@ -177,19 +177,19 @@ impl Inner {
         let malformed = |what: String| Error::Malformed { address: address.clone(), what };
         let (_, position) =
             ids::parse_offset_message_id(&half.offset_message_id).map_err(|error| malformed(error.to_string()))?;
-        let named = Named {
+        let half_id = HalfMessageId {
             topic: Some(half.queue.topic.as_str()),
             group: &self.group,
             id: &half.message_id,
             offset: half.offset,
             position: position.0 as i64,
         };
-        self.client.ask(&address, named.end(state.code(), false), END_LIMIT).await.map(drop)
+        self.client.ask(&address, half_id.end(state.code(), false), END_LIMIT).await.map(drop)
     }
 }
 
 /// The fields by which END_TRANSACTION identifies a half message.
-pub(in crate::client) struct Named<'a> {
+pub(in crate::client) struct HalfMessageId<'a> {
     pub topic: Option<&'a str>,
     pub group: &'a str,
     /// The transaction's id: the message's unique key.
@@ -200,16 +200,16 @@ pub(in crate::client) struct Named<'a> {
     pub position: i64,
 }
 
-impl Named<'_> {
-    /// Builds the END_TRANSACTION request for `decision`. `asked` marks it as the response to a back-check.
-    pub fn end(&self, decision: i32, asked: bool) -> Command {
+impl HalfMessageId<'_> {
+    /// Builds the END_TRANSACTION request for `decision`. `from_check` marks it as the response to a back-check.
+    pub fn end(&self, decision: i32, from_check: bool) -> Command {
         let header = EndTransaction {
             topic: self.topic.map(Into::into),
             producer_group: self.group.into(),
             tran_state_table_offset: self.offset,
             commit_log_offset: self.position,
             commit_or_rollback: decision,
-            from_transaction_check: asked,
+            from_transaction_check: from_check,
             msg_id: Some(self.id.into()),
             transaction_id: Some(self.id.into()),
         };

@@ -29,12 +29,12 @@ impl RoundRobin {
     ) -> Option<&'q MessageQueue> {
         let start = self.next as usize;
         self.next = self.next.wrapping_add(1);
-        let turned = || (0..queues.len()).map(|further| &queues[start.wrapping_add(further) % queues.len()]);
+        let rotated = || (0..queues.len()).map(|further| &queues[start.wrapping_add(further) % queues.len()]);
         let other = |queue: &&MessageQueue| failed != Some(queue.broker_name.as_str());
-        turned()
+        rotated()
             .find(|queue| other(queue) && latency.is_available(&queue.broker_name, now))
-            .or_else(|| turned().find(other))
-            .or_else(|| turned().next())
+            .or_else(|| rotated().find(other))
+            .or_else(|| rotated().next())
     }
 }
 

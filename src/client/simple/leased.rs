@@ -129,7 +129,7 @@ fn batch_of(group: &str, messages: &[&Leased]) -> Vec<BatchAck> {
 
 impl Core {
     pub(super) async fn ack(&self, message: &Leased) -> Result<(), Error> {
-        self.ask_about(message, self.naming(request::ACK_MESSAGE, message, None)).await.map(drop)
+        self.ask_about(message, self.ack_request(request::ACK_MESSAGE, message, None)).await.map(drop)
     }
 
     pub(super) async fn ack_all(&self, messages: &[Leased]) -> Result<(), Error> {
@@ -154,7 +154,7 @@ impl Core {
     }
 
     pub(super) async fn change_invisible(&self, message: &mut Leased, time: Duration) -> Result<(), Error> {
-        let command = self.naming(request::CHANGE_MESSAGE_INVISIBLETIME, message, Some(time.as_millis() as i64));
+        let command = self.ack_request(request::CHANGE_MESSAGE_INVISIBLETIME, message, Some(time.as_millis() as i64));
         let answer = self.ask_about(message, command).await?;
         let receipt = &mut message.receipt;
         let ext = answer.ext_fields().map_err(|error| malformed(&receipt.broker_name, error))?;
@@ -166,7 +166,7 @@ impl Core {
         Ok(())
     }
 
-    fn naming(&self, code: i32, Leased { topic, receipt, .. }: &Leased, invisible_time: Option<i64>) -> Command {
+    fn ack_request(&self, code: i32, Leased { topic, receipt, .. }: &Leased, invisible_time: Option<i64>) -> Command {
         Command::request(code).with_ext(&AckMessage {
             consumer_group: self.group.as_str().into(),
             topic: receipt.origin.topic(&self.group, topic),

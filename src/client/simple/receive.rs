@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 use super::sources::{Source, LOOKUP_INTERVAL};
 use super::{Core, Leased, STORE_LIMIT};
-use crate::client::consumer::wants;
+use crate::client::consumer::matches_tags;
 use crate::client::instance::refusal;
 use crate::client::timing::{within, Deadline};
 use crate::client::{ConsumeFrom, Error};
@@ -25,7 +25,7 @@ const AFTER_ERROR: Duration = Duration::from_secs(1);
 /// The pause after a notification that led to no message: another member was faster, or a filter skipped the message.
 const AFTER_FALSE_ALARM: Duration = Duration::from_millis(20);
 /// The response codes that persist until an operator fixes their cause.
-const LASTING: [i32; 5] = [
+const PERMANENT_REFUSALS: [i32; 5] = [
     response::NO_PERMISSION,
     response::SUBSCRIPTION_GROUP_NOT_EXIST,
     response::SUBSCRIPTION_PARSE_FAILED,
@@ -38,7 +38,7 @@ impl Core {
         let clock = &*self.client.env.clock;
         let deadline = Deadline::after(clock, timeout);
         let mut refused = None;
-        let mut late_asks = 0;
+        let mut late_requests = 0;
         loop {
             if self.has_ended() {
                 return Err(Error::Closed);
@@ -47,7 +47,7 @@ impl Core {
             let left = deadline.left(clock);
             let (next, count) = self.next_source();
             // Even after the deadline, each source gets one POP request.
-            let next = if late_asks < count { next } else { None };
+            let next = if late_requests < count { next } else { None };
             let Some(source) = next else {
                 if refused.is_some() || left.is_zero() {
                     return refused.or_else(|| self.sources().failure()).map_or(Ok(Vec::new()), Err);
@@ -58,10 +58,12 @@ impl Core {
             let hold = (count == 1).then(|| left.min(HOLD));
             match self.pop_in_task(source, hold).await {
                 Ok(messages) if !messages.is_empty() => return Ok(messages),
-                Err(error) if error.code().is_some_and(|code| LASTING.contains(&code)) => refused = Some(error),
+                Err(error) if error.code().is_some_and(|code| PERMANENT_REFUSALS.contains(&code)) => {
+                    refused = Some(error)
+                }
                 Ok(_) | Err(_) => {}
             }
-            late_asks += usize::from(deadline.left(clock).is_zero());
+            late_requests += usize::from(deadline.left(clock).is_zero());
         }
     }
 
@@ -169,11 +171,11 @@ impl Core {
             response::POLLING_TIMEOUT | response::PULL_NOT_FOUND => return Ok(Vec::new()),
             _ => return Err(refusal(&address, answer)),
         };
-        let (wanted, passed_over): (Vec<_>, Vec<_>) =
-            messages.into_iter().partition(|message| wants(subscription, message));
+        let (matching, filtered_out): (Vec<_>, Vec<_>) =
+            messages.into_iter().partition(|message| matches_tags(subscription, message));
         // Acknowledge the messages that the tag filter rejects. If this fails, they are redelivered and skipped again.
-        let _ = self.ack_all(&passed_over).await;
-        Ok(wanted)
+        let _ = self.ack_all(&filtered_out).await;
+        Ok(matching)
     }
 
     /// Waits for an empty or failing source in the background, then makes it available to receives again. A broker that
@@ -212,7 +214,8 @@ impl Core {
     /// Long-polls with NOTIFICATION for up to [`HOLD`]. Returns whether the source has a message for the group.
     async fn notification(&self, source: &Source) -> Result<bool, Error> {
         let address = self.client.master(&source.broker)?;
-        let answer = self.client.ask(&address, self.about(request::NOTIFICATION, source), HOLD + STORE_LIMIT).await?;
+        let answer =
+            self.client.ask(&address, self.queue_request(request::NOTIFICATION, source), HOLD + STORE_LIMIT).await?;
         match answer.ext("pollingFull") {
             Some("true") => Err(Error::Busy { address }),
             _ => Ok(answer.ext("hasMsg") == Some("true")),
@@ -225,12 +228,12 @@ impl Core {
         let address = self.client.master(&source.broker)?;
         self.client
             .connections
-            .call(&address, self.about(request::POLLING_INFO, source), STORE_LIMIT)
+            .call(&address, self.queue_request(request::POLLING_INFO, source), STORE_LIMIT)
             .await
             .map(|_| false)
     }
 
-    fn about(&self, code: i32, source: &Source) -> Command {
+    fn queue_request(&self, code: i32, source: &Source) -> Command {
         let header = PopQueue {
             consumer_group: self.group.as_str().into(),
             topic: source.topic.as_str().into(),

@@ -56,13 +56,13 @@ pub(super) async fn round(rules: &mut CatchUp, parts: &Parts) -> Result<()> {
     outcome
 }
 
-/// Tries one holder after the other, until all rows in `open` are copied.
-async fn copy_all(rules: &mut CatchUp, parts: &Parts, mut open: Vec<PendingChange>) -> Result<()> {
+/// Tries one holder after the other, until all rows in `remaining` are copied.
+async fn copy_all(rules: &mut CatchUp, parts: &Parts, mut remaining: Vec<PendingChange>) -> Result<()> {
     let mut last_error = None;
     let mut awaiting_topics = BTreeSet::new();
     for (name, listed) in &survey::others(parts).await? {
         let mut source = Source { name, ..Source::default() };
-        let mut queue = VecDeque::from_iter(open.iter().filter(|pending| can_copy_from(pending, name, listed)));
+        let mut queue = VecDeque::from_iter(remaining.iter().filter(|pending| can_copy_from(pending, name, listed)));
         while let Some(pending) = queue.pop_front() {
             let copied = async { source.copy(rules, parts, master_of(listed)?, pending).await }.await;
             if matches!(copied, Ok(Progress::AwaitsTopic)) && awaiting_topics.insert(pending.row.clone()) {
@@ -75,11 +75,11 @@ async fn copy_all(rules: &mut CatchUp, parts: &Parts, mut open: Vec<PendingChang
                 }
             }
         }
-        open.retain(|pending| !rules.is_done(pending));
+        remaining.retain(|pending| !rules.is_done(pending));
     }
-    let without_holder = open.iter().find(|pending| !awaiting_topics.contains(&pending.row));
+    let without_holder = remaining.iter().find(|pending| !awaiting_topics.contains(&pending.row));
     match (last_error, without_holder) {
-        (Some(error), _) if !open.is_empty() => Err(error),
+        (Some(error), _) if !remaining.is_empty() => Err(error),
         (_, Some(pending)) => Err(anyhow!("no replica group that runs has {}", pending.row)),
         _ => Ok(()),
     }

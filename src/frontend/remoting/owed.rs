@@ -57,7 +57,7 @@ impl Owed {
                 .with("nextBeginOffset", offset.to_string())
                 .with("minOffset", "0")
                 .with("maxOffset", offset.to_string()),
-            Some(LongPoll::Pop) => pop::nothing(Response::error(response::POLLING_TIMEOUT, remark)),
+            Some(LongPoll::Pop) => pop::with_empty_result(Response::error(response::POLLING_TIMEOUT, remark)),
             Some(LongPoll::Notification) => Response::success().with("hasMsg", "false").with("pollingFull", "false"),
         }
     }

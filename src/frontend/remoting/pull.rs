@@ -42,7 +42,7 @@ pub(super) fn take(
         Ok(header) => header,
         Err(error) => return reply.write(&mut output.bytes, &Response::from(error)),
     };
-    let wanted = PullParameters {
+    let parameters = PullParameters {
         request: PullRequest {
             lite: head.code == request::LITE_PULL_MESSAGE,
             group: &header.consumer_group,
@@ -63,9 +63,9 @@ pub(super) fn take(
         compares_tags: head.language == Language::Java,
         keeps: Keeps::of(head.language),
     };
-    let host = Host::for_pull(backend, connection, head.language, &wanted.request);
+    let host = Host::for_pull(backend, connection, head.language, &parameters.request);
     let BrokerConnection { topics, groups, consumed, expressions, .. } = connection;
-    match Pull::begin(backend.reader(), Lookups { topics, groups, consumed, expressions }, &wanted) {
+    match Pull::begin(backend.reader(), Lookups { topics, groups, consumed, expressions }, &parameters) {
         Ok(pull) => serve(backend, connection, (pull, host), header.queue_offset, reply, admitted, output),
         Err(error) => reply.write(&mut output.bytes, &pull_refusal(&error)),
     }

@@ -26,7 +26,7 @@ use crate::broker::pull::Expressions;
 use crate::broker::send_back::Keeps;
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
-use crate::frontend::callers::{one_way_patience, pace, Callers, SEND_WAIT_MAX};
+use crate::frontend::callers::{one_way_wait_max, pace, Callers, SEND_WAIT_MAX};
 use crate::frontend::metrics::Stopwatch;
 use crate::frontend::Backend;
 use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
@@ -276,19 +276,19 @@ impl BrokerService {
             meter.count_send(frame.len);
             return true;
         }
-        let patience = if head.is_oneway() { one_way_patience(caller) } else { SEND_WAIT_MAX };
-        match pace(&self.backend.node, meter, caller, frame.len, patience) {
+        let wait_max = if head.is_oneway() { one_way_wait_max(caller) } else { SEND_WAIT_MAX };
+        match pace(&self.backend.node, meter, caller, frame.len, wait_max) {
             Ok(Duration::ZERO) if !connection.paced.has_sends_of(meter) => true,
             wait => {
                 let turn = wait.map(|wait| (Arc::clone(meter), wait));
-                self.put_off(connection, head, frame, turn, output);
+                self.delay_send(connection, head, frame, turn, output);
                 false
             }
         }
     }
 
     #[cold]
-    fn put_off(
+    fn delay_send(
         &self,
         connection: &mut BrokerConnection,
         head: &Head<'_>,
@@ -365,8 +365,9 @@ impl BrokerService {
     #[cold]
     fn deny(&self, peer: SocketAddr, head: &Head<'_>, frame: &RawFrame<'_>, refusal: &Response, output: &mut Output) {
         let node = &self.backend.node;
-        let is_stranger = || Gate::new(&node.access).and_then(|gate| gate.identify(peer, head, frame.body)).is_none();
-        if send::is_one_way_send(head) && is_stranger() {
+        let is_unauthenticated =
+            || Gate::new(&node.access).and_then(|gate| gate.identify(peer, head, frame.body)).is_none();
+        if send::is_one_way_send(head) && is_unauthenticated() {
             note_refused_one_way(node, "", &send::reason_of(refusal));
         } else {
             send::refuse(node, head, frame, refusal, output);

@@ -50,8 +50,8 @@ struct Link {
 }
 
 impl Endpoint {
-    pub(super) fn open(env: &Env, is_tls: bool, authority: String, way: Way) -> Result<Endpoint, String> {
-        let trust = ClientOptions { trusted: way.trusted, ..ClientOptions::default() };
+    pub(super) fn open(env: &Env, is_tls: bool, authority: String, transport: Way) -> Result<Endpoint, String> {
+        let trust = ClientOptions { trusted: transport.trusted, ..ClientOptions::default() };
         let tls = if is_tls {
             Some(Connector::follow(env, trust).map_err(|why| format!("tieredStoreTrustCertPath: {why}"))?)
         } else {
@@ -60,7 +60,7 @@ impl Endpoint {
         if tls.as_ref().is_some_and(|tls| tls.get().trusts_nobody()) {
             tracing::error!("{NO_CA}");
         }
-        Ok(Endpoint { env: env.clone(), authority, tls, proxy: way.proxy, idle: Mutex::default() })
+        Ok(Endpoint { env: env.clone(), authority, tls, proxy: transport.proxy, idle: Mutex::default() })
     }
 
     pub(super) fn request(
@@ -118,7 +118,8 @@ impl Endpoint {
         if let Some(tls) = &self.tls {
             stream = tls.get().connect(stream, &address).await.map_err(failed)?;
         }
-        let (sender, connection) = handshake(TokioIo::new(Http2Io::of_client(stream))).await.map_err(lost)?;
+        let (sender, connection) =
+            handshake(TokioIo::new(Http2Io::of_client(stream))).await.map_err(connection_failed)?;
         Ok(Link { sender, connection: connection.fuse() })
     }
 
@@ -131,14 +132,14 @@ impl Endpoint {
         let Link { sender, connection } = &mut link;
         let response = {
             let response = pin!(async {
-                sender.ready().await.map_err(lost)?;
-                let (head, body) = sender.send_request(request).await.map_err(lost)?.into_parts();
+                sender.ready().await.map_err(connection_failed)?;
+                let (head, body) = sender.send_request(request).await.map_err(connection_failed)?.into_parts();
                 let len_max = if head.status.is_success() { len_max } else { XML_BYTES_MAX };
                 let body = Limited::new(body, len_max).collect().await.map_err(|error| {
                     if error.is::<LengthLimitError>() {
                         BucketError::Refused("the response is longer than what was asked for".to_owned())
                     } else {
-                        lost(error)
+                        connection_failed(error)
                     }
                 })?;
                 Ok(Response::from_parts(head, body.to_bytes()))
@@ -188,6 +189,6 @@ fn proxy_failed(proxy: &str, error: io::Error) -> BucketError {
     BucketError::Unavailable(format!("cannot use the proxy {proxy}: {error}"))
 }
 
-fn lost(error: impl std::fmt::Display) -> BucketError {
+fn connection_failed(error: impl std::fmt::Display) -> BucketError {
     BucketError::Unavailable(format!("the connection failed: {error}"))
 }

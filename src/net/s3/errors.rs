@@ -16,17 +16,19 @@ pub(crate) fn judge(response: Response<Bytes>) -> Result<Bytes, BucketError> {
     let header = response.headers().get("x-amz-bucket-region").and_then(|value| value.to_str().ok());
     let region = word_of(response.body(), "Region").or(header.filter(is_word).map(str::to_owned));
     let code = word_of(response.body(), "Code").unwrap_or_default();
-    let said = format!("the server responded with {} {code}", status.as_u16()).trim_end().to_owned();
+    let message = format!("the server responded with {} {code}", status.as_u16()).trim_end().to_owned();
     match &*code {
         "NoSuchKey" => Err(BucketError::Missing),
         _ if status == StatusCode::RANGE_NOT_SATISFIABLE => Ok(Bytes::new()),
         "RequestTimeout" | "BadDigest" | "IncompleteBody" | "KMS.ThrottlingException" => {
-            Err(BucketError::Unavailable(said))
+            Err(BucketError::Unavailable(message))
         }
-        _ => Err(match cure(status, &code, region) {
-            Some(cure) => BucketError::Refused(format!("{said}: {cure}")),
-            None if status.is_server_error() || [408, 429].contains(&status.as_u16()) => BucketError::Unavailable(said),
-            None => BucketError::Refused(said),
+        _ => Err(match remedy(status, &code, region) {
+            Some(remedy) => BucketError::Refused(format!("{message}: {remedy}")),
+            None if status.is_server_error() || [408, 429].contains(&status.as_u16()) => {
+                BucketError::Unavailable(message)
+            }
+            None => BucketError::Refused(message),
         }),
     }
 }
@@ -49,7 +51,7 @@ pub(super) fn key_refusal(response: &Response<Bytes>) -> Option<String> {
 }
 
 /// Checks the body of an upload's response: a server or a proxy can report a failure after it has sent the status 200.
-pub(super) fn judge_written(body: &[u8]) -> Result<(), BucketError> {
+pub(super) fn check_upload(body: &[u8]) -> Result<(), BucketError> {
     match word_of(body, "Code") {
         Some(code) => Err(BucketError::Unavailable(format!("the server responded with 200 and the error {code}"))),
         None => Ok(()),
@@ -57,9 +59,9 @@ pub(super) fn judge_written(body: &[u8]) -> Result<(), BucketError> {
 }
 
 /// The remedy for an error, if one is known.
-fn cure(status: StatusCode, code: &str, region: Option<String>) -> Option<String> {
+fn remedy(status: StatusCode, code: &str, region: Option<String>) -> Option<String> {
     const KEY: &str = "check tieredStoreCredentialsFile, or the role, and the key's rights";
-    let cure = match (code, region) {
+    let remedy = match (code, region) {
         ("NoSuchBucket", _) => "create the bucket, or correct tieredStoreUrl",
         ("RequestTimeTooSkewed", _) => "this machine's clock differs from the server's",
         ("SecondLevelDomainForbidden" | "PathStyleDomainForbidden", _) => {
@@ -82,7 +84,7 @@ fn cure(status: StatusCode, code: &str, region: Option<String>) -> Option<String
         ("", _) => "check tieredStoreUrl and tieredStorePathStyle",
         _ => return None,
     };
-    Some(cure.to_owned())
+    Some(remedy.to_owned())
 }
 
 fn is_word(text: &&str) -> bool {
@@ -114,15 +116,15 @@ mod tests {
         ] {
             let response =
                 Response::builder().status(status).body(format!("<Error><Code>{code}</Code></Error>").into());
-            let Err(BucketError::Refused(said)) = judge(response.unwrap()) else { panic!("{code}") };
-            assert!(said.contains(code) && said.ends_with(ends), "{said}");
+            let Err(BucketError::Refused(message)) = judge(response.unwrap()) else { panic!("{code}") };
+            assert!(message.contains(code) && message.ends_with(ends), "{message}");
         }
     }
 
     #[test]
     fn an_error_behind_the_status_200_is_a_failure() {
-        assert!(judge_written(b"<Error><Code>InternalError</Code></Error>").is_err());
-        assert_eq!(judge_written(b""), Ok(()));
+        assert!(check_upload(b"<Error><Code>InternalError</Code></Error>").is_err());
+        assert_eq!(check_upload(b""), Ok(()));
     }
 
     #[test]
@@ -132,8 +134,8 @@ mod tests {
             judge(Response::builder().status(400).body(body).unwrap())
         };
         for code in ["KMS.NotFoundException", "KMS.DisabledException"] {
-            let Err(BucketError::Refused(said)) = judged(code) else { panic!("{code}") };
-            assert!(said.contains(code) && said.contains("tieredStoreKmsKeyId"), "{said}");
+            let Err(BucketError::Refused(message)) = judged(code) else { panic!("{code}") };
+            assert!(message.contains(code) && message.contains("tieredStoreKmsKeyId"), "{message}");
         }
         assert!(matches!(judged("KMS.ThrottlingException"), Err(BucketError::Unavailable(_))));
     }

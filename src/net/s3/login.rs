@@ -96,7 +96,7 @@ struct Key {
 
 impl Login {
     /// Sets up the source of credentials, without any request. The error names the setting that is wrong.
-    pub(super) fn open(env: &Env, source: Source, way: &Way) -> Result<Login, String> {
+    pub(super) fn open(env: &Env, source: Source, transport: &Way) -> Result<Login, String> {
         let issuer = match source {
             Source::None => return Ok(Login::None),
             Source::File(path) => {
@@ -105,11 +105,12 @@ impl Login {
                 return followed.map(Login::File).map_err(|why| format!("tieredStoreCredentialsFile: {why}"));
             }
             Source::WebIdentity { url, role, token_file } => {
-                Issuer::WebIdentity { server: Server::open(env, &url, way.clone())?, role, token_file }
+                Issuer::WebIdentity { server: Server::open(env, &url, transport.clone())?, role, token_file }
             }
-            Source::Container { url, token_file } => {
-                Issuer::Container { server: Server::open(env, &url, Way { proxy: None, ..way.clone() })?, token_file }
-            }
+            Source::Container { url, token_file } => Issuer::Container {
+                server: Server::open(env, &url, Way { proxy: None, ..transport.clone() })?,
+                token_file,
+            },
             Source::Process(command) => Issuer::Process(command),
         };
         Ok(Login::Temporary(Box::new(Temporary { issuer, turn: Default::default(), issued: Mutex::default() })))
@@ -244,7 +245,7 @@ impl Issuer {
 }
 
 impl Server {
-    fn open(env: &Env, url: &str, way: Way) -> Result<Server, String> {
+    fn open(env: &Env, url: &str, transport: Way) -> Result<Server, String> {
         let is_http = |uri: &Uri| matches!(uri.scheme_str(), Some("http" | "https")) && !url.contains('@');
         let uri = url
             .parse()
@@ -252,7 +253,7 @@ impl Server {
             .filter(is_http)
             .ok_or("tieredStoreCredentialsUrl: https://HOST/PATH or http://… is expected")?;
         let authority = uri.authority().map(ToString::to_string).unwrap_or_default();
-        let endpoint = Endpoint::open(env, uri.scheme_str() == Some("https"), authority, way)?;
+        let endpoint = Endpoint::open(env, uri.scheme_str() == Some("https"), authority, transport)?;
         Ok(Server { endpoint, path: uri.path_and_query().map_or("/", |path| path.as_str()).to_owned() })
     }
 

@@ -58,9 +58,9 @@ pub(crate) struct S3 {
 
 impl S3 {
     /// Reads the files, and again when they change. The error names the setting that is wrong.
-    pub(crate) fn open(env: &Env, options: S3Options, way: Way, source: Source) -> Result<S3, String> {
-        let login = Login::open(env, source, &way)?;
-        let endpoint = Endpoint::open(env, options.is_tls, options.authority.clone(), way)?;
+    pub(crate) fn open(env: &Env, options: S3Options, transport: Way, source: Source) -> Result<S3, String> {
+        let login = Login::open(env, source, &transport)?;
+        let endpoint = Endpoint::open(env, options.is_tls, options.authority.clone(), transport)?;
         Ok(S3 { env: env.clone(), options, endpoint, login, has_warned: AtomicBool::new(false) })
     }
 
@@ -129,7 +129,7 @@ impl Bucket for S3 {
             for (name, value) in &self.options.encryption {
                 request = request.header(*name, value);
             }
-            errors::judge_written(&self.call(request, bytes, XML_BYTES_MAX).await?)
+            errors::check_upload(&self.call(request, bytes, XML_BYTES_MAX).await?)
         })
     }
 

@@ -105,7 +105,7 @@ impl Connector {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
         let connection =
             ClientConnection::new(Arc::clone(&self.config), server_name(host)?).map_err(io::Error::other)?;
-        Ok(Box::new(TlsStream::handshake(stream, connection.into()).await.map_err(with_cure)?))
+        Ok(Box::new(TlsStream::handshake(stream, connection.into()).await.map_err(with_remedy)?))
     }
 }
 
@@ -131,16 +131,16 @@ fn is_about_name(error: &rustls::Error) -> bool {
     matches!(error, rustls::Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. }))
 }
 
-fn with_cure(error: io::Error) -> io::Error {
+fn with_remedy(error: io::Error) -> io::Error {
     if is_about_certificate_version(&error) {
         return io::Error::new(error.kind(), CertificateRefused(SERVER_OF_VERSION_1.to_owned()));
     }
     if !error.get_ref().and_then(|cause| cause.downcast_ref()).is_some_and(is_about_name) {
         return error;
     }
-    let cure =
+    let remedy =
         "use a name that the certificate has, or issue one for this name; a broker advertises the name in brokerIP1";
-    io::Error::new(error.kind(), CertificateRefused(format!("{error}; {cure}")))
+    io::Error::new(error.kind(), CertificateRefused(format!("{error}; {remedy}")))
 }
 
 /// Accepts a certificate that a trusted CA issued for the server's name, or one that is itself trusted, whatever its names.

@@ -87,8 +87,8 @@ impl TlsStream {
     fn poll_receive(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<Option<usize>>> {
         let decrypted = if self.unread.is_empty() {
             ready!(INCOMING.with_borrow_mut(|buffer| {
-                let wanted = into.len().clamp(READ_BYTES_MIN, CHUNK_BYTES);
-                self.stream.poll_read(cx, &mut buffer[..wanted]).map(|read| match read? {
+                let read_size = into.len().clamp(READ_BYTES_MIN, CHUNK_BYTES);
+                self.stream.poll_read(cx, &mut buffer[..read_size]).map(|read| match read? {
                     0 => Ok(None),
                     read => self.decrypt(&buffer[..read], into).map(Some),
                 })

@@ -69,7 +69,7 @@ pub async fn update_static_topic(call: &Call) -> Result<Response, Refused> {
 
 /// Forwards UPDATE_AND_CREATE_TOPIC from a slave to its master, because some tools create a topic at every broker of a
 /// cluster. `None` if the request is to be handled here.
-pub(super) fn pass_on_topic(call: &Call) -> Option<impl Future<Output = Response> + '_> {
+pub(super) fn forward_topic_update(call: &Call) -> Option<impl Future<Output = Response> + '_> {
     let Backend { node, routes, .. } = &*call.backend;
     // Forward only once, so that stale routes cannot cause a loop.
     let is_direct = || call.command.ext(PASSED_ON).is_none();
@@ -236,14 +236,14 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
 /// Refuses to raise `minInSyncReplicas` above the members that are in sync, because all sends would fail.
 fn check_min_in_sync(changes: &str, group: &Group) -> Result<(), String> {
     let values = properties::parse(changes).into_iter().filter(|(key, _)| key == "minInSyncReplicas");
-    let wanted = values.filter_map(|(_, value)| value.trim().parse::<usize>().ok()).max().unwrap_or(0);
+    let requested = values.filter_map(|(_, value)| value.trim().parse::<usize>().ok()).max().unwrap_or(0);
     let in_sync = group.set.len();
-    if wanted <= in_sync.max(group.min_in_sync) {
+    if requested <= in_sync.max(group.min_in_sync) {
         return Ok(());
     }
     let members = group.members.values().filter(|member| !member.learner).count();
     Err(format!(
-        "minInSyncReplicas={wanted} would stop all sends: {in_sync} of the replica group's {members} members are in sync"
+        "minInSyncReplicas={requested} would stop all sends: {in_sync} of the replica group's {members} members are in sync"
     ))
 }
 

@@ -30,7 +30,7 @@ pub fn topics(call: &Call) -> Result<Response, Refused> {
 pub fn consumer_offsets(call: &Call) -> Result<Response, Refused> {
     let mut offsets = call.backend.tables.offsets();
     let wall = call.backend.node.wall();
-    match asked(call)? {
+    match requested_page(call)? {
         None => Ok(body(&offsets.snapshot(wall))),
         Some((after, bytes)) => {
             let with_accounts = call.command.ext(WITH_ACCOUNTS).is_some();
@@ -71,7 +71,7 @@ fn table<T: Serialize>(
     whole: impl FnOnce() -> T,
     part: impl FnOnce(Option<&str>, usize) -> (T, Option<String>),
 ) -> Result<Response, Refused> {
-    Ok(match asked(call)? {
+    Ok(match requested_page(call)? {
         None => body(&whole()),
         Some((after, bytes)) => page(part(after.as_deref(), bytes)),
     })
@@ -79,7 +79,7 @@ fn table<T: Serialize>(
 
 /// Reduces `rows` to the requested page. Returns the page's last key, or `None` if it is the last page.
 pub fn keep_page<V: Clone + Serialize>(call: &Call, rows: &mut BTreeMap<String, V>) -> Result<Option<String>, Refused> {
-    let Some((after, bytes)) = asked(call)? else { return Ok(None) };
+    let Some((after, bytes)) = requested_page(call)? else { return Ok(None) };
     let (page, next) = page_of(&*rows, (after.as_deref(), bytes), json_len);
     let kept = page.into_iter().map(|(key, row)| (key.clone(), row.clone())).collect_map();
     *rows = kept;
@@ -87,7 +87,7 @@ pub fn keep_page<V: Clone + Serialize>(call: &Call, rows: &mut BTreeMap<String, 
 }
 
 /// The requested page: the key after which it starts, and its size in bytes. `None` if the whole table is requested.
-pub fn asked(call: &Call) -> Result<Option<(Option<String>, usize)>, Refused> {
+pub fn requested_page(call: &Call) -> Result<Option<(Option<String>, usize)>, Refused> {
     let ext = call.ext()?;
     let TablePage { page_bytes, after } = TablePage::decode(&ext)?;
     let bytes_max = call.backend.node.env.threshold(Threshold::PageBytes, PAGE_BYTES);

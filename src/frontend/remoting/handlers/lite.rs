@@ -44,17 +44,17 @@ pub(super) async fn subscribe(call: &Call) -> Result<Response, Refused> {
 pub(super) async fn report(call: &Call) -> Result<Response, Refused> {
     let GetLiteTopics { topic, lite_topic, group } = GetLiteTopics::decode(&call.ext()?)?;
     let [name, group] = [lite_topic, group].map(|text| text.map(Cow::into_owned));
-    let question = LiteQuery { parent: topic.into_owned(), name, group };
+    let query = LiteQuery { parent: topic.into_owned(), name, group };
     let backend = Arc::clone(&call.backend);
     let may_see = may_see_group(call);
-    let report = call.lane.run(move || lite_report(&backend.tables, &backend.log.store, &question, may_see)).await?;
+    let report = call.lane.run(move || lite_report(&backend.tables, &backend.log.store, &query, may_see)).await?;
     Ok(json(&report))
 }
 
 /// POP_LITE_MESSAGE (200070): leases messages of the lite topics to which the client subscribes.
 pub(super) async fn delivery(call: &Call) -> Result<Delivery, Refused> {
     let header = PopLiteMessage::decode(&call.ext()?)?;
-    let wanted = ReceiveRequest {
+    let request = ReceiveRequest {
         group: &header.consumer_group,
         topic: &header.topic,
         queue_id: None,
@@ -68,7 +68,7 @@ pub(super) async fn delivery(call: &Call) -> Result<Delivery, Refused> {
         client_limit: None,
     };
     let client = holder(call, &header.client_id);
-    while_permitted(call, lite::receive(call.backend.pop_context(), &call.lane, &wanted, client)).await
+    while_permitted(call, lite::receive(call.backend.pop_context(), &call.lane, &request, client)).await
 }
 
 /// PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361) with the field `liteTopic`: pulls from one lite topic.

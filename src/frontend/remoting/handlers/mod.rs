@@ -156,8 +156,8 @@ pub(crate) async fn handle(call: Call) -> Response {
             Err(Invalid::Message(error)) => return refusal(&error),
         }
     }
-    if let Some(passed_on) = admin::pass_on_topic(&call) {
-        return Box::pin(passed_on).await;
+    if let Some(forwarded) = admin::forward_topic_update(&call) {
+        return Box::pin(forwarded).await;
     }
     if is_recorded(call.command.code) {
         return Box::pin(record::around(&call, change(&call))).await;

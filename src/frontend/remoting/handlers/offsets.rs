@@ -61,7 +61,7 @@ pub fn max(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetMaxOffset::decode(&ext)?;
     let max = offsets::max(&call.backend.log, &header.topic, header.queue_id);
-    Ok(tell(call, (&header.topic, header.queue_id), max))
+    Ok(remember_and_respond(call, (&header.topic, header.queue_id), max))
 }
 
 /// GET_MIN_OFFSET (31): returns the oldest offset of a queue.
@@ -87,7 +87,7 @@ pub async fn search(call: &Call) -> Result<Response, Refused> {
     let log = &call.backend.log;
     let time = Millis(header.timestamp);
     let found = offsets::at_time(log, &call.lane, &header.topic, header.queue_id, time, boundary).await?;
-    Ok(tell(call, (&header.topic, header.queue_id), found))
+    Ok(remember_and_respond(call, (&header.topic, header.queue_id), found))
 }
 
 /// GET_EARLIEST_MSG_STORETIME (32): returns the store time of a queue's oldest message, or -1.
@@ -99,9 +99,9 @@ pub async fn earliest_store_time(call: &Call) -> Result<Response, Refused> {
 }
 
 /// Responds with an offset, and records that this connection may pull from it even if the queue's offsets were reused.
-fn tell(call: &Call, queue: (&str, i32), told: QueueOffset) -> Response {
-    call.backend.tables.offsets().on_told(call.connection.id(), queue, told.0 as i64);
-    offset(told)
+fn remember_and_respond(call: &Call, queue: (&str, i32), found: QueueOffset) -> Response {
+    call.backend.tables.offsets().on_told(call.connection.id(), queue, found.0 as i64);
+    offset(found)
 }
 
 fn offset(offset: QueueOffset) -> Response {

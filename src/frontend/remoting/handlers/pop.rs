@@ -31,13 +31,15 @@ const ACKS_MAX: usize = 65_536;
 /// POP_MESSAGE (200050) and POP_LITE_MESSAGE (200070): leases messages to a consumer. They stay leased only if the
 /// response is written.
 pub(crate) async fn receive(call: Call, reply: ReplyTo) -> Option<Answer> {
-    let nothing = |response: Response| reply.answer(nothing(response));
+    let answer_empty = |response: Response| reply.answer(with_empty_result(response));
     let delivery = match call.command.code {
         request::POP_LITE_MESSAGE => Box::pin(lite::delivery(&call)).await,
         _ => delivery(&call).await,
     };
     match delivery {
-        Ok(delivery) if delivery.is_empty() => nothing(Response::error(response::POLLING_TIMEOUT, "no new message")),
+        Ok(delivery) if delivery.is_empty() => {
+            answer_empty(Response::error(response::POLLING_TIMEOUT, "no new message"))
+        }
         Ok(_) if reply.oneway => None,
         Ok(delivery) => Some(Box::new(move |out: &mut Vec<u8>| {
             let frame =
@@ -50,18 +52,18 @@ pub(crate) async fn receive(call: Call, reply: ReplyTo) -> Option<Answer> {
             frame.finish(out);
             delivery.sent();
         })),
-        Err(Refused(response)) => nothing(response),
+        Err(Refused(response)) => answer_empty(response),
     }
 }
 
 /// Adds the fields of an empty POP result to a response. Java's client reads them whatever the response code.
-pub(crate) fn nothing(response: Response) -> Response {
+pub(crate) fn with_empty_result(response: Response) -> Response {
     response.with_ext(&fields(&Delivery::default()))
 }
 
 async fn delivery(call: &Call) -> Result<Delivery, Refused> {
     let header = PopMessage::decode(&call.ext()?)?;
-    let wanted = ReceiveRequest {
+    let request = ReceiveRequest {
         group: &header.consumer_group,
         topic: &header.topic,
         queue_id: Some(header.queue_id).filter(|queue_id| *queue_id >= 0),
@@ -75,8 +77,8 @@ async fn delivery(call: &Call) -> Result<Delivery, Refused> {
         client_limit: retry_limit::of_receiver(call, &header).await,
     };
     let now = call.backend.node.now();
-    call.backend.tables.clients().consumers.note_receive(wanted.group, call.connection.id(), wanted.topic, now);
-    while_permitted(call, pop::receive(call.backend.pop_context(), &call.lane, &wanted)).await
+    call.backend.tables.clients().consumers.note_receive(request.group, call.connection.id(), request.topic, now);
+    while_permitted(call, pop::receive(call.backend.pop_context(), &call.lane, &request)).await
 }
 
 /// The lease holder for this client id and the caller's user.
@@ -279,15 +281,15 @@ pub(super) async fn peek(call: &Call) -> Result<Response, Refused> {
 /// NOTIFICATION (200054): a long poll that reports whether messages are available, without leasing them.
 pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
     let header = PopQueue::decode(&call.ext()?)?;
-    let wanted = ReceiveRequest { from_first: call.command.ext(INIT_MODE) != Some("1"), ..unleased(&header) };
+    let request = ReceiveRequest { from_first: call.command.ext(INIT_MODE) != Some("1"), ..unleased(&header) };
     let poll = async {
         let pop_context = call.backend.pop_context();
         let is_lite_consumer = call.command.ext(IS_LITE_CONSUMER) == Some("true");
         let result = match call.command.ext(LITE_CLIENT) {
             Some(client_id) if is_lite_consumer => {
-                pop::lite::has_ready_names(pop_context, &wanted, holder(call, client_id)).await
+                pop::lite::has_ready_names(pop_context, &request, holder(call, client_id)).await
             }
-            _ => pop::has_messages(pop_context, &call.lane, &wanted).await,
+            _ => pop::has_messages(pop_context, &call.lane, &request).await,
         };
         match result {
             Err(BrokerError::PollingFull { .. }) => Ok((false, true)),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::exports::{asked, page};
+use super::exports::{page, requested_page};
 use super::{json, Call, Refused};
 use crate::access::{Actions, Kind, Need};
 use crate::ops::admin::topics::topic_figures;
@@ -24,7 +24,7 @@ fn rows<T: serde::Serialize>(
     names: &[Arc<str>],
     mut row: impl FnMut(&str) -> Result<Option<T>, Refused>,
 ) -> Result<Response, Refused> {
-    let (after, bytes) = asked(call)?.unwrap_or((None, usize::MAX));
+    let (after, bytes) = requested_page(call)?.unwrap_or((None, usize::MAX));
     let rest = &names[names.partition_point(|name| Some(&**name) <= after.as_deref())..];
     let mut rows = Vec::new();
     let mut is_partial = false;
@@ -61,12 +61,12 @@ pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
 
 /// The last hour's samples that the caller may see. `Get` on the cluster shows the broker's rates, and so the traffic
 /// of all topics.
-fn visible_samples(call: &Call, wanted: &GetGroupSummaries<'_>) -> Vec<MinuteSample> {
+fn visible_samples(call: &Call, header: &GetGroupSummaries<'_>) -> Vec<MinuteSample> {
     let backend = &call.backend;
     let sees_all_traffic = call.may(&Need::cluster(Actions::GET));
     let sees_group = |group: &str| call.may(&Need::group(group, Actions::WATCH));
     let sees_topic = |topic: &str| sees_all_traffic || call.may(&Need::topic(topic, Actions::WATCH | Actions::PUB));
-    match (wanted.group.as_deref(), wanted.topic.as_deref()) {
+    match (header.group.as_deref(), header.topic.as_deref()) {
         (None, None) => last_hour::of_all(&backend.node, &backend.tables, sees_group, sees_topic),
         (Some(group), None) if sees_group(group) => last_hour::of_group(&backend.node, &backend.tables, group),
         (None, Some(topic)) if sees_topic(topic) => last_hour::of_topic(&backend.node, &backend.tables, topic),

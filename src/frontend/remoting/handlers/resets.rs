@@ -51,7 +51,7 @@ pub async fn reset(call: &Call) -> Result<Response, Refused> {
     }
     let targets = resets::member_targets(node, log, tables, &call.lane, &request, header.is_force).await?;
     let body = body(node, request.topic, &targets);
-    tell_members(&call.backend, &header, &body)?;
+    notify_members(&call.backend, &header, &body)?;
     Ok(json(&body))
 }
 
@@ -79,7 +79,7 @@ pub async fn skip(call: &Call) -> Result<Response, Refused> {
         let skipped = request.run(backend.pop_context(), &lane).await;
         let _ = done.send(skipped.as_ref().map(|it| !matches!(it, Skipped::AlreadyPast)).map_err(Clone::clone));
         if let Ok(Skipped::ByReset { owner: Some(owner) }) = skipped {
-            tell_unless_it_pulls(&backend, &request, &owner).await;
+            notify_unless_it_pulls(&backend, &request, &owner).await;
         }
     });
     let is_skipped = outcome.await.map_err(|_| Stopping)??;
@@ -90,7 +90,7 @@ pub async fn skip(call: &Call) -> Result<Response, Refused> {
 ///
 /// A push consumer learns of a reset from its next pull, but stops pulling a queue once its cache is full behind a
 /// stuck message. The reset is not sent at once, because Java's client then suspends all of its queues for 10 s.
-async fn tell_unless_it_pulls(backend: &Backend, Skip { group, queue, .. }: &Skip, owner: &str) {
+async fn notify_unless_it_pulls(backend: &Backend, Skip { group, queue, .. }: &Skip, owner: &str) {
     backend.node.env.clock.sleep(NEXT_PULL_LIMIT).await;
     let target = backend.tables.offsets().untold_reset(group, (&queue.topic, queue.queue_id));
     let Some(target) = target else { return };
@@ -101,7 +101,7 @@ async fn tell_unless_it_pulls(backend: &Backend, Skip { group, queue, .. }: &Ski
 }
 
 /// Sends the new offsets to the group's members, as brokers before 5.2 do.
-fn tell_members(backend: &Backend, header: &ResetOffset<'_>, body: &ResetOffsetBody) -> Result<(), BrokerError> {
+fn notify_members(backend: &Backend, header: &ResetOffset<'_>, body: &ResetOffsetBody) -> Result<(), BrokerError> {
     let group = &*header.group;
     let name = &*header.topic;
     let members = members(backend, group, None);
@@ -156,8 +156,8 @@ fn members(backend: &Backend, group: &str, client: Option<&str>) -> Vec<Member> 
     let clients = backend.tables.clients();
     let Some(info) = clients.consumers.info(group) else { return Vec::new() };
     let connections = backend.connections();
-    let wanted = info.members.iter().filter(|member| client.is_none_or(|client| *member.client == *client));
-    wanted
+    let selected = info.members.iter().filter(|member| client.is_none_or(|client| *member.client == *client));
+    selected
         .filter_map(|member| {
             let handle = connections.get(&member.connection.id)?.clone();
             Some(Member { client: Arc::clone(&member.client), language: member.connection.language, handle })
@@ -183,7 +183,9 @@ pub async fn consumer_status(call: &Call) -> Result<Response, Refused> {
     for (member, answer) in members.iter().zip(join_all(asked).await) {
         match answer {
             Ok(answer) if answer.code == response::SUCCESS => match from_slice::<GetConsumerStatusBody>(&answer.body) {
-                Ok(told) => drop(status.consumer_table.insert(member.client.to_string(), told.message_queue_table)),
+                Ok(reported) => {
+                    drop(status.consumer_table.insert(member.client.to_string(), reported.message_queue_table))
+                }
                 Err(error) => tracing::warn!(client = &*member.client, %error, "cannot parse a consumer's offsets"),
             },
             Ok(answer) => {

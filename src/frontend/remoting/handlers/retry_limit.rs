@@ -27,8 +27,8 @@ pub(super) async fn of_receiver(call: &Call, header: &PopMessage<'_>) -> Option<
     if let Some(limit) = tables.clients().consumers.retry_limits.fresh(connection, group, node.now()) {
         return Some(limit);
     }
-    let told = Box::pin(ask(call, group)).await;
-    Some(tables.clients().consumers.retry_limits.note(connection, group, told, node.now()))
+    let reported = Box::pin(ask(call, group)).await;
+    Some(tables.clients().consumers.retry_limits.note(connection, group, reported, node.now()))
 }
 
 /// Whether a receive comes from Java's push consumer. After a reconnection it can precede the heartbeat; then only its

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::select;
 use futures::pin_mut;
 
-use super::exports::{asked, keep_page, page};
+use super::exports::{keep_page, page, requested_page};
 use super::{Call, Refused};
 use crate::actors::broker::role::promotion::KNOWN_STATE_VERSION;
 use crate::actors::broker::slave_sync::{header, marks};
@@ -31,12 +31,12 @@ use crate::store::parked;
 /// WAIT_METADATA_CHANGE (70001): a slave's long poll, which returns when the master's tables or replica group have
 /// changed.
 pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
-    let question = MetadataMarks::decode(&call.ext()?)?;
-    let seen = marks(&question);
+    let slave_marks = MetadataMarks::decode(&call.ext()?)?;
+    let seen = marks(&slave_marks);
     let seen_group = from_slice::<ReplicaGroup>(&call.command.body).ok();
     let backend = &call.backend;
     if backend.node.role.takes_writes() {
-        remember_slave(backend, question.broker_id.max(0) as u64).await;
+        remember_slave(backend, slave_marks.broker_id.max(0) as u64).await;
     }
     let asked = backend.node.now();
     loop {
@@ -84,12 +84,12 @@ async fn remember_slave(backend: &Backend, id: u64) {
 /// down, and how far its log is confirmed.
 pub fn kept_offsets(call: &Call) -> Result<Response, Refused> {
     let backend = &call.backend;
-    let (after, bytes) = asked(call)?.unwrap_or((None, usize::MAX));
+    let (after, bytes) = requested_page(call)?.unwrap_or((None, usize::MAX));
     let kept = backend.tables.offsets().kept(after.as_deref(), bytes, backend.node.now());
     // Records that the master has confirmed may still await an fsync here.
-    let told = backend.replication.ha.status().master_confirmed.min(backend.log.store.end().0);
+    let master_confirmed = backend.replication.ha.status().master_confirmed.min(backend.log.store.end().0);
     let answer = KeptOffsetsResponse {
-        confirmed: backend.log.store.confirmed().0.max(told) as i64,
+        confirmed: backend.log.store.confirmed().0.max(master_confirmed) as i64,
         epoch: backend.replication.ha.epochs().last().map_or(0, |epoch| epoch.number),
         end: backend.log.store.end().0 as i64,
     };

@@ -1,6 +1,6 @@
 //! Handlers by which a slave copies its master's tables and queue locks under automatic failover.
 
-use super::exports::{asked, page};
+use super::exports::{page, requested_page};
 use super::{json, Call, Refused};
 use crate::actors::broker::slave_sync::stamps;
 use crate::broker::table_copy::TableChangeRequest;
@@ -12,13 +12,13 @@ use crate::proto::remoting::Response;
 /// WAIT_TABLE_CHANGE (70030): a slave's long poll for changes of the master's tables.
 pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
     let Backend { node, log, tables, replication, .. } = &*call.backend;
-    let question: TableChangeRequest = from_slice(&call.command.body)?;
-    Ok(json(&stamps::news((node, log, tables, replication), &question, || call.connection.is_closed()).await?))
+    let request: TableChangeRequest = from_slice(&call.command.body)?;
+    Ok(json(&stamps::news((node, log, tables, replication), &request, || call.connection.is_closed()).await?))
 }
 
 /// GET_QUEUE_LOCKS (70031): returns a page of the queue locks.
 pub fn locks(call: &Call) -> Result<Response, Refused> {
-    let (after, bytes) = asked(call)?.unwrap_or((None, PAGE_BYTES));
+    let (after, bytes) = requested_page(call)?.unwrap_or((None, PAGE_BYTES));
     let locks = call.backend.tables.locks().page(after.as_deref(), bytes, call.backend.node.now());
     Ok(page(locks))
 }

@@ -73,8 +73,8 @@ pub async fn copy(call: &Call) -> Result<Response, Refused> {
         return Err(ChangeError::NeedsSuper.into());
     }
     let mut theirs = users_of_broker(node, routes, &from).await?;
-    let wanted: std::collections::BTreeSet<_> = users.iter().collect();
-    theirs.users.retain(|name, _| wanted.contains(name));
+    let names: std::collections::BTreeSet<_> = users.iter().collect();
+    theirs.users.retain(|name, _| names.contains(name));
     change_users(node, replication, move |table| table.import(&theirs)).await?;
     Ok(Response::success())
 }

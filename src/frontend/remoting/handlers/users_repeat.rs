@@ -21,7 +21,7 @@ const SAVE_LIMIT: Duration = Duration::from_secs(2);
 /// Repeats `change`, which this master has made, at all slaves. Returns a remark if one of them lacks it.
 pub(super) async fn at_slaves(node: &Node, replication: &Replication, change: &Command) -> Option<String> {
     let (mut lacking, mut addresses) = slaves(node, replication).await;
-    if !may_leave_the_master(&node.settings().stored) {
+    if !may_repeat_at_slaves(&node.settings().stored) {
         addresses.clear();
     }
     let repeat = async |(address, id): (String, u64)| {
@@ -55,7 +55,7 @@ async fn slaves(node: &Node, replication: &Replication) -> (BTreeSet<u64>, BTree
 
 /// Whether a change may be replayed at slaves: not with access control, and not in plain text if the request may have
 /// arrived over TLS.
-fn may_leave_the_master(BrokerSettings { security, access, .. }: &BrokerSettings) -> bool {
+fn may_repeat_at_slaves(BrokerSettings { security, access, .. }: &BrokerSettings) -> bool {
     let serves_tls = security.mode() == "enforcing" || !security.server_cert_path.is_empty();
     !access.is_on() && (security.client_tls || !serves_tls)
 }
@@ -75,7 +75,7 @@ mod tests {
         ] {
             let mut settings = BrokerSettings::default();
             settings.apply(text).unwrap();
-            assert_eq!(may_leave_the_master(&settings), may, "{text}");
+            assert_eq!(may_repeat_at_slaves(&settings), may, "{text}");
         }
     }
 }
