@@ -56,8 +56,8 @@ impl Shared {
         }
     }
 
-    /// Records whether a broker name has failover, as a NameServer reports it. The first that does starts the watch
-    /// task.
+    /// Records whether a broker name has failover, as a NameServer reports it. The first broker name with failover
+    /// starts the `watch` task.
     pub fn note_failover(&self, broker: &str, has_failover: bool) {
         let mut followed = self.followed();
         if !has_failover {

@@ -122,7 +122,8 @@ impl Shared {
         }
     }
 
-    /// Updates `Members::back_check_masters`. A back-check can come from any master, even one that this client has never sent to.
+    /// Updates `Members::back_check_masters`. A back-check can come from any master, even one that this client has
+    /// never sent to.
     pub async fn find_back_check_masters(&self) {
         if self.members().producers.iter().all(|(_, checker)| checker.is_none()) {
             return self.members().back_check_masters.clear();
@@ -163,7 +164,7 @@ impl Shared {
         });
     }
 
-    /// Sends one heartbeat, and returns the error if it is denied. With `retries_once`, retries once if the connection breaks.
+    /// Sends one heartbeat, and returns the error if it is denied. `retries_once` repeats it after a broken connection.
     async fn heartbeat_to(&self, address: String, body: Vec<u8>, retries_once: bool) -> Option<Error> {
         let command = Command::request(request::HEART_BEAT).with_body(body);
         let answer = match self.ask(&address, command.clone(), ANSWER_LIMIT).await {

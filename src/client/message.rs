@@ -100,7 +100,8 @@ impl Message {
         self
     }
 
-    /// Gives a copy for a retry topic the id of its original. Another topic could drop the copy as a duplicate.
+    /// Gives a copy of a message the id of its original. Use it only for a retry topic: any other topic could drop the
+    /// copy as a duplicate.
     #[cfg(feature = "operations")]
     pub(crate) fn keep_id(self, id: String) -> Message {
         debug_assert!(crate::proto::message::names::is_retry_topic(&self.topic));

@@ -213,7 +213,7 @@ impl Recorder {
         self.add(Event::HandingBack(group.into(), number_of(message)));
     }
 
-    /// Records a successful send-back. With `is_dead_lettered`, the message is dead-lettered instead of redelivered.
+    /// Records a successful send-back. With `is_dead_lettered`, the message will not be redelivered.
     pub(super) fn handed_back(&self, group: &str, message: &Received, is_dead_lettered: bool) {
         let event = if is_dead_lettered { Event::GivenUp } else { Event::HandedBack };
         self.add(event(group.into(), number_of(message)));

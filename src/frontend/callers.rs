@@ -25,7 +25,7 @@ pub(super) fn one_way_wait_max(caller: Option<&Caller>) -> Duration {
 
 pub(super) struct Callers {
     connection: ConnectionId,
-    /// The connection's slot, until its first caller claims it.
+    /// The connection's slot in the server's connection limit, until its first caller claims it.
     slot: Option<ConnectionSlot>,
     /// The callers counted on this connection. A proxy can have several users on one.
     present: SmallVec<[(Party, Presence); 1]>,
@@ -54,7 +54,7 @@ impl Callers {
     /// caller](Callers::is_empty).
     pub(super) fn enter(&mut self, node: &Node, caller: &Caller, is_server: bool) -> Result<Arc<Meter>, BrokerError> {
         let source = caller.source();
-        // A claimed address is used only for statistics, and only without access control.
+        // The client address that a request claims is used only for statistics, and only without access control.
         let address = if node.access.is_on() { source.peer } else { source.claimed.unwrap_or(source.peer) };
         let address = address.ip().to_canonical();
         let party = caller.name().map_or(Party::Address(address), |name| Party::User(name.into()));

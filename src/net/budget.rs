@@ -19,10 +19,10 @@ use crate::proto::remoting::frame;
 
 /// Unwritten bytes above which a session takes no more requests: the peer does not read its responses.
 pub(super) const UNWRITTEN_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The same limit while over half of the server's budget is used.
+/// Replaces `UNWRITTEN_BYTES_MAX` while over half of the server's budget is used.
 const UNWRITTEN_BYTES_MAX_WHEN_SHORT: usize = 4 * 1024;
-/// A smaller incomplete frame gets no stall timer until memory is short, since nearly every read leaves a partial
-/// frame.
+/// An incomplete frame of up to this size gets no stall timer until memory is short, since nearly every read leaves a
+/// partial frame.
 const WATCHED_FRAME_BYTES: usize = 64 * 1024;
 /// A connection is stalled if it transfers less than 1/`STALL_PARTS` of its frame or its responses in a period.
 const STALL_PARTS: usize = 10;

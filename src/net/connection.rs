@@ -150,12 +150,12 @@ impl ConnectionHandle {
     /// Ends the connection after what is queued has been written, or five seconds later if the peer does not take it.
     pub fn close(&self) {
         self.ending.is_requested.store(true, Ordering::Release);
-        // A full queue means that the peer does not read: the session then notices `closed` when it next wakes.
+        // A full queue means that the peer does not read: the session then sees the flag when it next wakes.
         let _ = self.outbound.try_send(Outbound::Close);
     }
 
     /// Ends the connection at once, and discards the requests that have not reached the peer. After [`Self::close`], a
-    /// request that was given up could still arrive once a cut link is repaired, long after its repeat.
+    /// request that has timed out could still arrive when a network partition heals, long after its retry.
     pub(crate) fn reset(&self) {
         self.ending.is_reset.store(true, Ordering::Release);
         self.close();

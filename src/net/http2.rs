@@ -35,7 +35,7 @@ impl Http2Io {
         Http2Io { stream, filter: None, arrived: Vec::new(), taken: 0, read_in_turn: 0 }
     }
 
-    /// Waits for the client's first bytes: `h2` begins with a write, and an entrance needs a read to decide about TLS.
+    /// Waits for the client's first bytes: `h2` begins with a write, but only a read shows whether the client uses TLS.
     pub(crate) async fn of_server(stream: Box<dyn Stream>) -> io::Result<Http2Io> {
         let mut io = Http2Io { filter: Some(AuthorityFilter::default()), ..Http2Io::of_client(stream) };
         match std::future::poll_fn(|cx| io.poll_arrive(cx)).await? {

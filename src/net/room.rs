@@ -14,7 +14,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::gauge::{Charge, Gauge};
 use crate::proto::remoting::frame;
 
-/// What a frame may always grow by without a reservation. Heartbeats, pulls and small sends are shorter.
+/// The bytes by which a frame may always grow without a reservation. Heartbeats, pulls and small sends are shorter.
 const SMALL_BYTES: usize = 2 * 1024;
 /// The unit of reservations.
 const UNIT_BYTES: usize = 1024;
@@ -31,7 +31,7 @@ pub(super) struct Room {
 pub(super) struct FrameRoom {
     room: Room,
     arrived: Charge,
-    /// How much of the current frame was there when room became short.
+    /// The bytes of the current frame that had arrived when the first half of the bound was used up.
     short_since: Option<usize>,
     claim: Claim,
 }
@@ -52,7 +52,7 @@ impl Room {
         Room { arrived: Gauge::new(bytes / 2), reservable: Arc::new(Semaphore::new(units as usize)), units }
     }
 
-    /// Bytes that count in the first half.
+    /// The bytes of incomplete frames that count against the first half of the bound.
     pub fn arrived(&self) -> usize {
         self.arrived.used()
     }

@@ -11,7 +11,7 @@ use crate::client::rules::route::MASTER_ID;
 use crate::proto::body::BrokerData;
 use crate::proto::remoting::Command;
 
-/// The servers that an `Admin` has had to do without so far.
+/// The masters and NameServers that an `Admin` has failed to reach so far.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MissedMasters {
     /// The broker names for which a slave served a read in place of the master.

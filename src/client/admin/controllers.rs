@@ -24,7 +24,7 @@ pub(super) const OTHERS_LIMIT: Duration = Duration::from_millis(300);
 pub(crate) struct Controllers {
     /// The address of the controller that responded.
     pub asked: String,
-    /// Whether `asked` is a NameServer's outside port.
+    /// Whether `asked` is a NameServer's port for clients outside the cluster's network.
     pub is_outside: bool,
     /// The controllers and the replica groups. `Admin::controllers` limits the groups to the client's scope.
     pub overview: Overview,
@@ -40,8 +40,8 @@ impl Controllers {
         self.overview.leads && self.overview.leader.as_ref() == Some(&controller.address)
     }
 
-    /// Whether the leader reaches `controller`, and that one stores new entries. `None` if the report is not the
-    /// leader's.
+    /// Whether the leader reaches `controller`, and `controller` can store new log entries. `None` if the report is not
+    /// the leader's.
     pub fn reaches(&self, controller: &ControllerReport) -> Option<bool> {
         let responds = self.is_leader(controller) || controller.reached == Some(true);
         self.overview.leads.then(|| responds && controller.defect.is_none())
@@ -126,7 +126,7 @@ impl Admin {
         None
     }
 
-    /// Sends an order for a replica group to the controllers' leader, and returns the group's new state.
+    /// Sends an operator's order for a replica group to the controllers' leader, and returns the group's new state.
     pub(crate) async fn order(&self, leader: &str, order: &Order) -> Result<Group, Error> {
         read(leader, &self.change(leader, request(own_request::ORDER_GROUP, order)).await?)
     }

@@ -14,7 +14,7 @@ use crate::proto::remoting::response;
 const PAUSE: Duration = Duration::from_millis(200);
 /// How long to wait for the controllers to elect their leader.
 const LEADER_LIMIT: Duration = Duration::from_secs(5);
-/// How long to wait in total, until that leader has also elected a master.
+/// How long to wait in total, until the controllers' leader has also elected a master.
 const MASTER_LIMIT: Duration = Duration::from_secs(10);
 
 /// The pauses between the attempts of one read at one replica group.

@@ -54,16 +54,16 @@ pub use statistics::TopicTraffic;
 #[cfg(feature = "operations")]
 pub(crate) use unfinished::{REPLACEMENTS, UNFINISHED_COMMANDS};
 
-/// The timeout of a change. An Apache broker applies changes one at a time, and for each writes a file and notifies all
-/// NameServers before it responds: 3 s were too short for many at once. A request that a broker forwards to a consumer
-/// may take 10 s.
+/// The timeout of an admin request that changes something, or that a broker forwards to a consumer. The usual 3 s are
+/// too short for many concurrent changes: an Apache broker applies them one at a time, and for each writes a file and
+/// notifies all NameServers before it responds. A forwarded request may take 10 s.
 const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 
 /// The admin API: what `mqadmin` and the `metaq` commands do. Cheap to clone; created by [`Client::admin`].
 ///
-/// A change goes to each master of the cluster in turn. The first error ends it, and masters already changed stay
-/// changed. All changes are safe to repeat. Reads go to a slave while its master is down. With automatic failover, a
-/// read of one queue waits up to 10 s for an election.
+/// A change is sent to each master of the cluster in turn. It stops at the first error, and is not rolled back at the
+/// masters that have applied it. All changes are safe to repeat. Reads go to a slave while its master is down. With
+/// automatic failover, a read of one queue waits up to 10 s for an election.
 ///
 /// ```
 /// # #[tokio::main(flavor = "current_thread")]
@@ -87,10 +87,12 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 pub struct Admin {
     client: Arc<Shared>,
     missed: Arc<Mutex<MissedMasters>>,
-    /// The broker names that are known to have no automatic failover. This is cached because Apache's brokers refuse
-    /// many reads, and each refusal would otherwise cost requests to the NameServers.
+    /// The broker names that are known to have no automatic failover. After a refused read, the client asks the
+    /// NameServers whether the master has changed. Apache's brokers refuse many reads, so this set saves those
+    /// requests.
     without_failover: Arc<Mutex<BTreeSet<String>>>,
-    /// Identifies the command line in the brokers' records of offset changes. See `Admin::for_line`.
+    /// A label for the running `metaq` command, set by `Admin::for_line`. It is sent with each request that changes
+    /// offsets, so that the brokers record which command made the change.
     line: Option<String>,
 }
 

@@ -60,7 +60,8 @@ impl Admin {
         Ok(lacking)
     }
 
-    /// [`Admin::change_nameservers`] without the command's warning about those that lack the change.
+    /// Like [`Admin::change_nameservers`], but does not record the NameServers that lack the change, so the command
+    /// prints no warning about them.
     pub(super) async fn change_working_nameservers(&self, command: Command) -> Result<Vec<String>, Error> {
         let working = self.working_nameservers().await?;
         let outcomes = join_all(working.iter().map(|address| self.send_change(address, command.clone()))).await;

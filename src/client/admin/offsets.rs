@@ -82,8 +82,8 @@ impl Admin {
     /// The offset from which a group's lag in a queue counts, also if the group has never committed there.
     #[cfg(feature = "operations")]
     pub(crate) async fn position(&self, group: &str, queue: &MessageQueue) -> Result<Option<i64>, Error> {
-        // Two queries are needed: only this one returns a provisional position, and only the second the start of a
-        // young queue.
+        // Two queries are needed. Only the first returns a provisional position. Only the second returns offset 0 for a
+        // young queue, whose first message is still recent.
         match self.read_queue(queue, || self.client.committed(group, queue, false)).await? {
             Some(position) => Ok(Some(position)),
             None => self.committed(group, queue).await,

@@ -1,4 +1,5 @@
-//! Topics with key queues: RocketMQ's order configuration, kept by the NameServers.
+//! Admin requests for a topic's *key queues*: the fixed list of queues to which ordered sends hash their keys. The
+//! NameServers keep it as RocketMQ's order configuration.
 
 use std::collections::BTreeMap;
 
@@ -51,8 +52,9 @@ impl Admin {
         }
     }
 
-    /// Sets a topic's key queues on all NameServers, and in the topic if it has a list of its own. With that list or
-    /// `orderMessageEnable`, routes then list exactly these queues, even while one of their brokers is down.
+    /// Sets a topic's key queues on all NameServers, and in the topic's attributes if those list key queues. With that
+    /// attribute or `orderMessageEnable`, routes then list exactly these queues, even while one of their brokers is
+    /// down.
     ///
     /// # Errors
     /// [`Error::NoNameServer`] or [`Error::Unreachable`]; some servers may already have the change.

@@ -78,7 +78,8 @@ impl Admin {
         Ok(KnownGroups { roster, retired, controllers })
     }
 
-    /// The best informed controller among the client's NameServers. It waits for no leader that is silent.
+    /// The report of the best-informed controller among the client's NameServers. Unlike `Admin::controllers`, this
+    /// does not wait for a leader that does not respond.
     pub(super) async fn nearest_controllers(&self) -> Option<Controllers> {
         let reports = Box::pin(self.ask_for_groups()).await.ok()?;
         reports.into_iter().filter_map(|report| report.controllers).max_by_key(Controllers::rank)

@@ -29,12 +29,13 @@ pub(crate) struct QueueEntry {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct QueueEntries {
-    /// Why the group's filter was not evaluated.
+    /// The broker's note on the queried consumer group's subscription. metaq sets it only if the group has no online
+    /// subscription to the topic, and so no filter to test the entries against.
     pub filter_data: Option<String>,
     pub queue_data: Vec<QueueEntry>,
 }
 
-/// The id and the warning that a NameServer returns with its settings.
+/// A NameServer's id and its warning, if it has one, from the response to GET_NAMESRV_CONFIG.
 #[derive(Default)]
 pub(crate) struct NameServerStatus {
     /// Identifies the NameServer at any of its addresses. Apache's NameServers and those before 0.5.0 have no id.
@@ -79,7 +80,7 @@ impl Admin {
         Ok(NameServerStatus { id, warning: answer.remark.filter(|remark| !remark.is_empty()) })
     }
 
-    /// Sends a change of this `code` with a body. Returns the server's remark, which may be empty.
+    /// Sends an admin request with this request `code` and body. Returns the server's remark, which may be empty.
     pub(crate) async fn change_with(&self, address: &str, code: i32, body: Vec<u8>) -> Result<String, Error> {
         Ok(self.change(address, Command::request(code).with_body(body)).await?.remark.unwrap_or_default())
     }

@@ -169,7 +169,8 @@ impl Admin {
         fields.into_iter().fold(command, |command, (name, value)| command.with(name, value))
     }
 
-    /// Stores a message in the first queue of `topic` at the broker of `beside`. That topic needs no route, and is created if it is missing.
+    /// Stores a message in the first queue of `topic` at the broker of the queue `beside`. `topic` needs no route, and
+    /// is created if it is missing.
     pub(crate) async fn append_beside(&self, beside: &MessageQueue, topic: &str, body: Vec<u8>) -> Result<(), Error> {
         let command = self.send_request(topic, AUTO_CREATE_TOPIC, body);
         let mut retry = Retry::every(&self.client.env.clock, Duration::from_millis(500)).at_most(APPEND_ATTEMPTS - 1);

@@ -56,7 +56,8 @@ impl Admin {
         }
     }
 
-    /// The notes that more than half of the responding NameServers have. One that was down may have missed a note, or its removal.
+    /// The notes that more than half of the responding NameServers have. A NameServer that was down may have missed a
+    /// note, or its removal.
     async fn unfinished(&self, namespace: &str, nameservers: &[&str]) -> BTreeMap<String, String> {
         let header = GetKvListByNamespace { namespace: namespace.into() };
         let command = Command::request(request::GET_KVLIST_BY_NAMESPACE).with_ext(&header);

@@ -180,8 +180,8 @@ impl Core {
         self.settings.max_reconsume_times.unwrap_or(default)
     }
 
-    /// The recorder for `metaq audit`, if the client has one and the brokers keep this consumer's offsets. What a
-    /// broadcasting or groupless consumer receives says nothing about a group's progress.
+    /// The recorder for `metaq audit`, if the client has one and the brokers keep this consumer's offsets. A
+    /// broadcasting or groupless consumer is not recorded, because its messages say nothing about a group's progress.
     pub fn recorder(&self) -> Option<&Recorder> {
         if matches!(self.offsets, Offsets::Brokers) {
             self.client.recorder.get()

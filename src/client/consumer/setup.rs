@@ -106,7 +106,7 @@ impl Setup {
             settings,
         });
         core.record_setup(filtered, false);
-        // From here on, a failed or cancelled start drops `consumer`, which stops the consumer.
+        // From here on, a failed or cancelled start drops `consumer`, and that stops it.
         let consumer = StopOnDrop(core);
         if member {
             let membership =

@@ -197,7 +197,7 @@ impl Producer {
         Ok(self.inner.route(topic).await?.writable.clone())
     }
 
-    /// The group.
+    /// The name of the producer group.
     pub fn group(&self) -> &str {
         &self.inner.group
     }

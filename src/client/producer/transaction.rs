@@ -142,7 +142,7 @@ impl TransactionProducer {
         Ok(Transacted { half, state, told })
     }
 
-    /// The group.
+    /// The name of the producer group.
     pub fn group(&self) -> &str {
         self.producer.group()
     }

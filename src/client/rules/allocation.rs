@@ -11,7 +11,7 @@ use super::md5::md5;
 use crate::proto::allocation::Strategy;
 use crate::proto::body::MessageQueue;
 
-/// Points that each member has on the ring of consistent hashing.
+/// The number of points that each member has on the consistent-hash ring.
 const VIRTUAL_NODES: usize = 10;
 
 /// How the members of a group share a topic's queues. All members have to use the same one.

@@ -6,7 +6,8 @@ use crate::proto::remoting::response;
 
 /// The pause before a retry at the same broker. The n-th retry waits n times as long.
 const PAUSE: Duration = Duration::from_millis(100);
-/// A failed send is not retried with less time left. Otherwise refunded attempts would halve the rest forever.
+/// The least remaining time with which a failed send is retried. Without it, attempts that do not count (see
+/// `Attempts::refund`) would halve the remaining time forever.
 const TIME_MIN: Duration = Duration::from_millis(1);
 
 /// What a failed attempt says about its message.

@@ -135,7 +135,7 @@ fn replication(report: &mut Report, backend: &Backend) {
     }
 }
 
-/// Adds the POP metrics. Only a master has current ledgers.
+/// Adds the POP metrics. Only a master has the current POP state.
 fn pop(report: &mut Report, Backend { node, tables, .. }: &Backend) {
     if tables.is_master() {
         report.gauge(POP_OPEN, &[], tables.ledgers.read(|book| book.open()).unwrap_or(0) as f64);

@@ -22,12 +22,12 @@ use crate::proto::body::{SubscriptionGroupWrapper, TopicConfig, TopicConfigSeria
 use crate::proto::marks::{Edit, PendingChange, Row, PENDING_CHANGES_MAX};
 use crate::proto::remoting::request;
 
-/// What a step has done.
+/// The result of one step of a pending change: its deletion, or its copy.
 enum Progress<'a> {
     Deleted,
     /// Copied from the replica group of this name.
     Copied(&'a str),
-    /// The missed change does not concern this replica group, or the holder no longer has the row.
+    /// The missed change does not concern this replica group, or the source no longer has the topic or consumer group.
     NothingToDo,
     /// A consumer group is copied, except for its mode for a topic that is not here yet.
     AwaitsTopic,
@@ -56,7 +56,8 @@ pub(super) async fn round(rules: &mut CatchUp, parts: &Parts) -> Result<()> {
     outcome
 }
 
-/// Tries one holder after the other, until all rows in `remaining` are copied.
+/// Copies the topics, consumer groups and users in `remaining`. Tries their holders, the replica groups that have the
+/// change, one after the other until all are copied.
 async fn copy_all(rules: &mut CatchUp, parts: &Parts, mut remaining: Vec<PendingChange>) -> Result<()> {
     let mut last_error = None;
     let mut awaiting_topics = BTreeSet::new();
@@ -119,14 +120,14 @@ async fn delete(Parts { node, tables, .. }: &Parts, pending: &PendingChange) -> 
     Ok(Progress::Deleted)
 }
 
-/// The tables of one holder, each read when it is first needed.
+/// The tables of one replica group that changes are copied from. Each is read when it is first needed.
 #[derive(Default)]
 struct Source<'a> {
     name: &'a str,
     topics: Option<TopicConfigSerializeWrapper>,
     groups: Option<(SubscriptionGroupWrapper, RequestModes)>,
     users: Option<Table>,
-    /// A table could not be read, so this holder gets no further request in this round.
+    /// A table could not be read, so this replica group gets no further request in this round.
     has_failed: bool,
 }
 

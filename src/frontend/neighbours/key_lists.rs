@@ -14,7 +14,8 @@ use crate::proto::message::system::ORDER_TOPIC_CONFIG;
 use crate::proto::remoting::request;
 use crate::proto::roster::Roster;
 
-/// Lists the topics that are only here and due, and runs a scan of the others if one is due.
+/// Stores the key queues of the due topics that exist only in this replica group. If a scan is due, also checks the
+/// routes of the other ordered topics, and stores those that a second scan has confirmed.
 pub(super) async fn round(rules: &mut KeyLists, parts: &Parts) -> Result<()> {
     let Parts { node, tables, .. } = parts;
     let scans = rules.on_round(&tables.topics(), node.now());

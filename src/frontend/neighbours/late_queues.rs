@@ -21,7 +21,8 @@ use crate::proto::message::system::UNSEEDED_GROUP;
 use crate::proto::remoting::request;
 use crate::proto::roster::Listed;
 
-/// Seeds the topics that are due. It returns no error, since a replica group that is down is no fault of this broker.
+/// Seeds the topics that are due: gives the groups that consume them elsewhere their first offsets here. Returns no
+/// error, since a replica group that is down is no fault of this broker.
 pub(super) async fn round(rules: &mut LateQueues, parts: &Parts) {
     let Parts { node, tables, log, replication, .. } = parts;
     // Sends may have come before the first round.
@@ -70,7 +71,8 @@ fn starts(Parts { node, log, tables, .. }: &Parts) -> Starts<'_> {
     Starts { node, log, tables }
 }
 
-/// Saves the unseeded topics as offsets of a system group, which slaves copy. So the next master finds them.
+/// Saves the names of the topics that still need seeding as offsets of a system group. Slaves copy offsets, so the next
+/// master finds these topics.
 fn save_unseeded(rules: &LateQueues, tables: &Tables) {
     let mut effects = Vec::new();
     for topic in rules.topics().iter().filter(|topic| tables.topic_directory.get(topic).is_some()) {
@@ -119,7 +121,7 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
     let lane = log.cold_reads.lane(None);
     let mut effects = Vec::new();
     let mut has_seeded = false;
-    // A group of an earlier topic of the same name needs its mark of reused offsets before a position.
+    // If a group consumed an earlier topic of the same name, mark the offsets as reused before giving it a position.
     for topic in rules.topics() {
         tables.begin_awaited(topic, &mut effects);
     }

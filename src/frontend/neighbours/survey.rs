@@ -25,8 +25,8 @@ pub(super) async fn others(Parts { node, tables, .. }: &Parts) -> Result<Roster>
     Ok(roster)
 }
 
-/// The keys of a KV namespace that the first majority of responding NameServers have in common, or all that respond if
-/// those are fewer. A NameServer that was down may still have a deleted key.
+/// The keys of a KV namespace that all responding NameServers have. Stops waiting once a majority has responded. One
+/// response is not enough, because a NameServer that was down may still have a deleted key.
 pub(super) async fn agreed_keys(node: &Node, namespace: &str) -> Result<BTreeSet<String>> {
     let remotes = node.nameservers.all(&node.settings().config);
     let mut asked: FuturesUnordered<_> = remotes.iter().map(|remote| pairs_at(remote, namespace)).collect();

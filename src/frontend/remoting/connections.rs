@@ -12,7 +12,7 @@ use crate::proto::message::{ids, system};
 use crate::proto::remoting::requests::{CheckTransactionState, NotifyConsumerIdsChanged, NotifyUnsubscribeLite};
 use crate::proto::remoting::{request, Command};
 
-/// The open remoting connections. Its locks are taken after those of the tables, and never together.
+/// The open remoting connections. Take these two locks after those of the broker's tables, and never both at once.
 #[derive(Default)]
 pub(crate) struct Connections {
     open: Mutex<BTreeMap<ConnectionId, ConnectionHandle>>,

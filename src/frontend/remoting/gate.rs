@@ -21,7 +21,7 @@ pub(super) struct Gate {
     is_watched: bool,
 }
 
-/// An authorized request. Needs that name a stored message are still unchecked: see [`Ticket::check_messages`].
+/// An authorized request. Rights that depend on a stored message are still unchecked: see [`Ticket::check_messages`].
 pub(super) struct Admitted<'a> {
     pub caller: Caller,
     code: i32,
@@ -113,7 +113,8 @@ impl Gate {
 /// The largest heartbeat without a valid login that is read for the names of its groups.
 const UNSIGNED_BODY_BYTES: usize = 16 << 10;
 
-/// Authenticates a request and checks its needs. Refusals and permitted administrative changes go to the audit log.
+/// Authenticates a request, and checks the rights that it needs. Refusals and permitted administrative changes go to
+/// the audit log.
 pub(super) fn check<'a>(
     access: &AccessControl,
     rules: &Rules,

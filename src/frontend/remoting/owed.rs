@@ -63,7 +63,8 @@ impl Owed {
     }
 }
 
-/// Signals the end of a run whose connections outlive it. The default value never fires, and costs nothing.
+/// Signals the end of a *run*, the time from opening the store to closing it, to connections that stay open afterwards.
+/// The default value never fires, and costs nothing.
 #[derive(Clone, Default)]
 pub(super) struct RunEnd(Option<Arc<Changes>>);
 

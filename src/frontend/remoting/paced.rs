@@ -29,7 +29,7 @@ pub(super) struct Paced {
 struct Waiting {
     /// When the send may proceed, by the monotonic clock.
     due: Duration,
-    /// Whether the send waits longer than one that expects a response may.
+    /// Whether the send waits longer than `SEND_WAIT_MAX`, which only a one-way send may.
     is_late: bool,
     sender: Arc<Meter>,
     frame: Vec<u8>,

@@ -147,7 +147,7 @@ pub(super) fn message<'a>(
 
 /// Writes the responses of the batches that the log writer has completed. Returns `false` if there is none.
 pub(super) fn respond(node: &Node, sends: &mut Sends<ReplyTo>, cx: &mut Context<'_>, output: &mut Output) -> bool {
-    // A session polls again after each submit, so an idle one needs no waker in the inbox.
+    // A session polls again after each submit, so it need not register a waker while no send is in flight.
     if sends.is_idle() {
         return false;
     }

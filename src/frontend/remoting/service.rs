@@ -86,7 +86,7 @@ pub struct BrokerConnection {
     has_sent_back: bool,
     /// The address at which the client reaches this broker.
     pub(super) store_host: Arc<StoreHost>,
-    /// The meters of the users for which this link is probed.
+    /// The meters of the users for which this connection gets liveness probes. See `link_probes`.
     probed_for: Vec<Arc<Meter>>,
 }
 
@@ -147,7 +147,7 @@ impl BrokerService {
         BrokerService::within(backend, budget, RunEnd::default())
     }
 
-    /// Creates the service for one run of a broker whose connections outlive that run.
+    /// Creates the service for one run (from opening the store to closing it) of a broker whose connections outlive it.
     pub(super) fn of_run(backend: Arc<Backend>, budget: Arc<Budget>) -> Self {
         BrokerService::within(backend, budget, RunEnd::new())
     }
@@ -197,7 +197,8 @@ impl BrokerService {
         Arc::clone(&self.budget)
     }
 
-    /// Accounts a connection whose requests go to the master to its caller, once a request identifies that.
+    /// Counts a connection that is relayed to the master against its caller's limits, once a request identifies the
+    /// caller.
     pub(super) fn identify(
         &self,
         callers: &mut Callers,
@@ -374,7 +375,7 @@ impl BrokerService {
         }
     }
 
-    /// Serves a request that has passed the gate, if there is one.
+    /// Serves a request that access control has admitted. `admitted` is `None` if access control is off.
     #[inline(always)]
     fn serve(
         &self,
@@ -482,8 +483,8 @@ pub(super) fn has_short_response(code: i32) -> bool {
 impl Service for BrokerService {
     type Connection = BrokerConnection;
 
-    /// A limit is needed because other clients decide what is pushed to this one. It exceeds what its own responses can
-    /// take.
+    /// Bounds the requests that are pushed to a client, since other clients cause them. The limit exceeds what the
+    /// responses to the client's own requests can take.
     const UNREAD_BYTES_MAX: usize = 32 << 20;
 
     fn has_short_response(&self, code: i32) -> bool {

@@ -22,7 +22,8 @@ use crate::proto::message::encode::set_store_hosts;
 use crate::proto::message::names::{is_retry_topic, retry_topic};
 use crate::proto::remoting::Language;
 
-/// How long a guess is used before the next lookup. A NameServer that has just started sees each client within 30 s.
+/// How long a guessed store host is used before the next lookup. A NameServer that has just started learns within 30 s
+/// whether a client is inside or outside the cluster's network.
 const GUESS_MS: u64 = 10_000;
 const RESOLVE_LIMIT: Duration = Duration::from_secs(1);
 

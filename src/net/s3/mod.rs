@@ -57,7 +57,7 @@ pub(crate) struct S3 {
 }
 
 impl S3 {
-    /// Reads the files, and again when they change. The error names the setting that is wrong.
+    /// Reads the credentials and CA files, and again when they change. The error names the setting that is wrong.
     pub(crate) fn open(env: &Env, options: S3Options, transport: Way, source: Source) -> Result<S3, String> {
         let login = Login::open(env, source, &transport)?;
         let endpoint = Endpoint::open(env, options.is_tls, options.authority.clone(), transport)?;

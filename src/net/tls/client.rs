@@ -33,7 +33,7 @@ const NO_CA: &str =
 pub(crate) struct ClientOptions {
     /// Accept any certificate.
     pub insecure: bool,
-    /// The CAs, or the servers' own certificates. Without it, the system's CAs.
+    /// The file of the trusted CAs, or of the servers' own certificates. With `None`, the system's CAs are trusted.
     pub trusted: Option<PathBuf>,
     /// A server's own certificate, which other servers of its cluster may share.
     pub own: Option<PathBuf>,
@@ -48,7 +48,7 @@ pub(crate) struct Connector {
 }
 
 impl Connector {
-    /// Loads the files, and again when they change. The error says which one is wrong.
+    /// Loads the certificate and key files, and again when they change. The error says which file is wrong.
     pub(crate) fn follow(env: &Env, options: ClientOptions) -> Result<Published<Arc<Connector>>, String> {
         Connector::follow_with(env, options, Expiry::new(&env.clock))
     }

@@ -1,4 +1,4 @@
-//! TLS by rustls, as a [`Stream`](crate::env::Stream) around another one. So it runs over TCP and in the simulator.
+//! TLS by rustls, as a [`Stream`](crate::env::Stream) around another one. It runs over TCP and in the simulator.
 //!
 //! Handshakes draw their random bytes from the operating system, not from `Env`. With an Ed25519 certificate all their
 //! lengths are fixed, so a simulation still repeats.

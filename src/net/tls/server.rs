@@ -158,7 +158,7 @@ fn verifier(trusted: &Certificates, is_required: bool) -> Result<Option<Arc<dyn 
     builder.build().map(Some).map_err(|error| format!("the CAs of client certificates cannot be used: {error}"))
 }
 
-/// Those of `all` that the setting `key` lists. An empty list keeps all.
+/// The items of `all` whose names are in `list`, the value of the setting `key`. An empty list keeps all.
 fn narrowed<T>(all: Vec<T>, key: &str, list: &str, name: impl Fn(&T) -> String) -> Result<Vec<T>, String> {
     let known: Vec<String> = all.iter().map(&name).collect();
     let is_listed = |item: &T| list.trim().is_empty() || list.split(',').any(|listed| listed.trim() == name(item));

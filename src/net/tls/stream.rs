@@ -29,7 +29,7 @@ pub(super) struct TlsStream {
     tls: Connection,
     /// Received bytes that rustls has not taken yet.
     unread: Vec<u8>,
-    /// Records, and how much of them the socket has taken.
+    /// Encrypted TLS records to send. The socket has taken their first `written` bytes.
     unwritten: Vec<u8>,
     written: usize,
     /// The number of plaintext bytes that `unwritten` carries.
@@ -83,7 +83,8 @@ impl TlsStream {
         Poll::Ready(Ok(()))
     }
 
-    /// Decrypts what was left over, or else what one read brings. Returns the bytes put `into`; `None` at the stream's end.
+    /// Decrypts the bytes in `unread` or, if there are none, those of one socket read. Returns the number of bytes
+    /// written to `into`; `None` at the stream's end.
     fn poll_receive(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<Option<usize>>> {
         let decrypted = if self.unread.is_empty() {
             ready!(INCOMING.with_borrow_mut(|buffer| {

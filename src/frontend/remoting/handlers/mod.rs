@@ -141,7 +141,7 @@ impl From<String> for Refused {
     }
 }
 
-/// Runs a handler that may block on the disk, in the connection's lane.
+/// Runs a handler that may block on the disk, in the connection's queue for such reads (`Call::lane`).
 async fn blocking(call: Call, handler: fn(&Call) -> Result<Response, Refused>) -> Result<Response, Refused> {
     let lane = call.lane.clone();
     lane.run_for_response(move || handler(&call), |answer| answer.as_ref().map_or(0, |answer| answer.body.len())).await

@@ -26,7 +26,8 @@ pub async fn query(call: &Call) -> Result<Response, Refused> {
     if let Some(time) = ext.str(SUBSCRIBED_AT) {
         let time: i64 =
             time.parse().map_err(|_| format!("the field {SUBSCRIBED_AT} must be a time in milliseconds"))?;
-        // The time is too late if the sender's clock is ahead, and the age too small if the request was held up.
+        // Take the earlier of two estimates of when the client subscribed. `time` is too late if the sender's clock is
+        // ahead, and `age_ms` is too small if the request was held up.
         let age_ms: u32 = ext.str(SUBSCRIBED_MS_AGO).and_then(|age| age.parse().ok()).unwrap_or(0);
         let version = time.min(call.backend.node.wall().plus(-i64::from(age_ms)).0);
         Box::pin(starts.begin(&call.lane, group, &header.topic, RequestedStart::new(Wish::Last, version))).await?;

@@ -1,4 +1,4 @@
-//! Reports on groups and topics for tools. A list holds what the caller has a right to, so a team sees its own.
+//! Reports on groups and topics for tools. A list holds only the rows that the caller has a right to see.
 
 use std::sync::Arc;
 
@@ -94,7 +94,7 @@ pub fn group_report(call: &Call) -> Result<Response, Refused> {
     for topic in report.topics.iter_mut().filter(|it| !call.may(&Need::topic(&*it.topic, Actions::WATCH))) {
         topic.unmatched = None;
     }
-    // The right on a group shows only the topics that it has read.
+    // A right on the group reveals only the topics that the group has read. Other topics need their own right.
     let read = &report.known_topics;
     let all = report.topics.len();
     report.topics.retain(|it| read.contains(&it.topic) || call.may(&Need::topic(&*it.topic, Actions::WATCH)));

@@ -13,7 +13,7 @@ use crate::store::tier::Origin;
 /// GET_TIER_STATUS (70037): returns the status of object storage and of its jobs.
 pub fn status(call: &Call) -> Response {
     let mut status = call.backend.log.tier.get().map(|tier| tier.status()).unwrap_or_default();
-    // The report is as old as the last round, and a request may have changed the setting since.
+    // The status dates from the last round of object storage work, and the setting may have changed since.
     if let Some(hours) = &mut status.default_hours {
         *hours = call.backend.node.settings().extra.tiered_store_file_reserved_time.into();
     }

@@ -55,7 +55,7 @@ pub async fn waiting(call: &Call) -> Result<Response, Refused> {
     Ok(json(&find(call, &topic, move |finder| finder.waiting(from)).await?))
 }
 
-/// Runs `work` in the connection's lane, where it may block on the disk.
+/// Runs `work` in the connection's queue for reads that may block on the disk (`Call::lane`).
 async fn find<T: Send + 'static>(
     call: &Call,
     topic: &str,
