@@ -11,6 +11,7 @@ use std::sync::Mutex;
 use metaq::env::Canary;
 use serde::Serialize;
 
+use crate::children::{child, in_parallel, ChildRun};
 use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
 use crate::kit::promises::{RENEWED, UNTOUCHED};
 use crate::ledger::{NEEDLESS, OWED, SYNCED_IN_TIME, VOUCHED};
@@ -25,7 +26,6 @@ use crate::scenarios::topics::{made_anew, replace};
 use crate::scenarios::{accounting, commands};
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::stage::failover::checkers as failover;
-use crate::sweep::{child, in_parallel, ChildRun};
 use crate::workload::flow::book::{self as flow, STORED};
 use crate::workload::generated as model;
 use crate::workload::pop::checkers as pop;

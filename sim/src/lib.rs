@@ -6,19 +6,20 @@
 //! - [`stage`] executes a plan: a [`cluster`] and a [`workload`] in a simulated [`world`], which consists of [`agenda`]
 //!   (timers), [`net`], [`disk`] and [`clock`]. [`faults`] strike at fixed times or on [`triggers`].
 //! - [`history`] records what clients did and saw, and [`checkers`] verify it. [`inspect`] examines the machines.
-//! - [`runner`] runs one plan. A [`campaign`] runs many, each in a child process ([`sweep`]). [`audit`] runs each
+//! - [`runner`] runs one plan. A [`campaign`] runs many, each in a child process ([`children`]). [`determinism`] runs each
 //!   twice, to check determinism.
 //! - [`shrink`], [`why`] and [`show`] help to explain a failure.
 //! - [`selection`] picks the runs that the tests execute.
 
 pub mod agenda;
-pub mod audit;
 mod bucket;
 pub mod campaign;
 pub mod canaries;
+pub mod children;
 pub mod client;
 pub mod clock;
 pub mod cluster;
+pub mod determinism;
 pub mod disk;
 pub mod draft;
 mod exemptions;
@@ -53,7 +54,6 @@ mod small_store;
 pub mod stage;
 mod standby;
 pub mod store_process;
-pub mod sweep;
 #[cfg(test)]
 mod contract;
 #[cfg(test)]
@@ -73,3 +73,7 @@ pub mod workload;
 pub mod world;
 
 pub use metaq::audit::{checkers, model};
+
+// Released names of two modules.
+#[doc(hidden)]
+pub use crate::{children as sweep, determinism as audit};

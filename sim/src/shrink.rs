@@ -9,10 +9,10 @@ use std::sync::Mutex;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::nameserver::NameServerSettings;
 
+use crate::children::{child_of_plan, in_parallel, ChildRun};
 use crate::draft::is_drawn;
 use crate::plan::{Client, Plan, Quality};
 use crate::security::Security;
-use crate::sweep::{child_of_plan, in_parallel, ChildRun};
 
 /// The result of shrinking a plan.
 pub struct Shrunk {

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use crate::children::{child_of_plan, in_parallel};
 use crate::faults::Fault;
 use crate::plan::Plan;
 use crate::runner::Outcome;
-use crate::sweep::{child_of_plan, in_parallel};
 use crate::trace::transcript::{strikes, Line, Strike};
 use crate::trace::Noted;
 use crate::triggers::{self, Trigger};

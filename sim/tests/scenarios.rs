@@ -20,11 +20,11 @@ use std::sync::Mutex;
 use anyhow::{ensure, Context};
 use libtest_mimic::{Arguments, Failed, Trial};
 use metaq::env::Canary;
+use sim::children::{child, child_of_plan, ChildRun};
 use sim::files;
 use sim::report::failure;
 use sim::scenarios::{self, Scenario, SUBJECTS};
 use sim::selection::{List, Reach, Tier, SEEDS_FOR_A_MARK};
-use sim::sweep::{child, child_of_plan, ChildRun};
 
 /// While fewer than half of a scenario's runs have reached its mark, it gets more seeds, up to this many.
 const SEEDS_FOR_THE_MARK: usize = 40;

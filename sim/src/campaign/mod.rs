@@ -15,10 +15,10 @@ use metaq::env::Canary;
 
 use self::shares::Shares;
 pub use self::summary::{Effect, Failure, Part, Summary};
+use crate::children::{child, in_parallel, ChildRun};
 use crate::files::Stopwatch;
 use crate::report::commit;
 use crate::scenarios::SUBJECTS;
-use crate::sweep::{child, in_parallel, ChildRun};
 use crate::trace::Fnv;
 
 /// One run in this many is repeated and compared, to check determinism. The number is prime because the scenarios run

@@ -5,12 +5,12 @@ use std::fmt::Write as _;
 
 use serde::Serialize;
 
+use crate::children::ChildRun;
 use crate::faults;
 use crate::marks;
 use crate::pairs::{Pairs, ANYTHING};
 use crate::scenarios;
 use crate::settings::Varied;
-use crate::sweep::ChildRun;
 
 /// The totals of one scenario in a sweep.
 #[derive(Clone, Debug, Default, Serialize)]

@@ -4,8 +4,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use sim::audit;
-use sim::scenarios;
+use sim::{determinism, scenarios};
 
 use crate::{find, seeds};
 
@@ -37,7 +36,7 @@ impl Audit {
         };
         let binary = std::env::current_exe()?;
         let other = self.against.unwrap_or_else(|| binary.clone());
-        let audit = audit::Audit { binary, other, scenarios, runs: self.runs, jobs: self.jobs };
+        let audit = determinism::Audit { binary, other, scenarios, runs: self.runs, jobs: self.jobs };
         let summary = audit.run(&|summary| {
             if summary.compared % PROGRESS_EVERY == 0 {
                 eprintln!("{}", summary.text());

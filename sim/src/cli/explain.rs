@@ -5,11 +5,11 @@ use std::process::{Command, ExitCode};
 use std::sync::Mutex;
 
 use anyhow::{bail, Context};
+use sim::children::child_of_plan;
 use sim::files;
 use sim::plan::Plan;
 use sim::report::failure;
 use sim::show::{beside, run_as_page};
-use sim::sweep::child_of_plan;
 use sim::trace::transcript::{replay, Filter, HEADER};
 use sim::{shrink as shrinking, why as reasons};
 

@@ -11,10 +11,10 @@ use std::time::Duration;
 use anyhow::ensure;
 use metaq::env::Canary;
 use sim::campaign::{seed_of, Campaign, Extent, Summary};
+use sim::children::{ChildRun, INTERRUPTS};
 use sim::files;
 use sim::report::{commit, failure, flags, program};
 use sim::scenarios::{self, SUBJECTS};
-use sim::sweep::{ChildRun, INTERRUPTS};
 
 use crate::{canary, find, seeds};
 

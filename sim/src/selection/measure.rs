@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::select::seeds_min;
 use super::{Kills, Reach, Run, Tier, SEEDS_FOR_A_MARK};
 use crate::canaries::Hunt;
+use crate::children::{child, child_of_plan, in_parallel, ChildRun};
 use crate::files;
 use crate::scenarios::{self, Scenario, SUBJECTS};
-use crate::sweep::{child, child_of_plan, in_parallel, ChildRun};
 
 /// Each scenario is measured with at least 1/`LISTED_SHARE` of the number of seeds that [`SUBJECTS`] gives it.
 const LISTED_SHARE: u64 = 16;

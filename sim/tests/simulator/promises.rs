@@ -7,11 +7,11 @@ use std::sync::Mutex;
 
 use metaq::env::Canary;
 use sim::canaries;
+use sim::children::{child, child_of_plan, in_parallel, ChildRun};
 use sim::files;
 use sim::plan::Plan;
 use sim::scenarios;
 use sim::shrink::{shrink, Effort};
-use sim::sweep::{child, child_of_plan, in_parallel, ChildRun};
 use sim::workload::generated::{served, UNDRAWN};
 
 use crate::forms::short_or_long;
