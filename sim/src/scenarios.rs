@@ -141,27 +141,6 @@ pub const SUBJECTS: &[Subject] = &[
     swarm::SUBJECT,
 ];
 
-/// The coverage marks that each folder of scenarios declares.
-pub(crate) const MARKS: &[&[&str]] = &[
-    access::MARKS,
-    accounting::MARKS,
-    commands::MARKS,
-    failover::MARKS,
-    groups::MARKS,
-    library::MARKS,
-    nameserver::MARKS,
-    pop::MARKS,
-    production::MARKS,
-    promotion::MARKS,
-    replication::MARKS,
-    store::MARKS,
-    swarm::MARKS,
-    tier::MARKS,
-    timers::MARKS,
-    topics::MARKS,
-    transactions::MARKS,
-];
-
 /// All scenarios, in the order of [`SUBJECTS`].
 pub const ALL: &[Scenario] = &{
     let mut all = [SUBJECTS[0].scenarios[0].0; count()];

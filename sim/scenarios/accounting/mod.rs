@@ -26,18 +26,6 @@ pub const SUBJECT: Subject = Subject {
     scenarios: &[(SINGLE, 20), (ELECTIONS, 6), (REPLICA_GROUPS, 6), (BUCKET, 8)],
 };
 
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    REUSED,
-    "the record of misses was compared with messages that a group has missed",
-    "a consumer started before its topic",
-    "a consumer began while a replica group was down",
-    "a member dropped a failed message while its master was down",
-    "a forced election took messages that a consumer had got",
-    "a group's position was only in the bucket",
-    "the bucket's retention took messages that a group was owed",
-];
-
 const REUSED: &str = "a consumer kept an offset that its queue had lost";
 
 const SINGLE: Scenario = accounting(

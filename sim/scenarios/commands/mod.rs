@@ -47,15 +47,6 @@ pub const SUBJECT: Subject = Subject {
     scenarios: &[(INTERRUPTED, 24), (EVERY_POINT, 1), (ROLLING, 3), (ELECTION, 6)],
 };
 
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    STRUCK,
-    "all hosts were restarted in turn",
-    "commands ran during an election",
-    "health named an unfinished command",
-    "a send with an old route was acknowledged",
-];
-
 const STRUCK: &str = "a command met a mishap at one of its requests";
 
 /// Seeds take these in turn. Few cases have a stale send, so it needs no runs of its own. Nor does a lost master,

@@ -37,18 +37,3 @@ pub const SUBJECT: Subject = Subject {
         (requests::REQUESTS, 1),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "a member without heartbeats expired while the others stayed",
-    "a restart had to keep exactly the last commit",
-    "a restart came right after a tool changed offsets",
-    "a lock was refused just before its lease ended",
-    "a held pull stayed held behind a message of another tag",
-    "a message was handed back for the last time",
-    "a member with a filter came back after a kill",
-    "a lock changed hands between machines",
-    "a reset or a lock was refused because its save failed",
-    "a promoted slave granted a lock",
-    "a replier came back after a kill",
-];

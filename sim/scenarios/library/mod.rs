@@ -41,19 +41,3 @@ pub const SUBJECT: Subject = Subject {
         (client_groups::SWARM, 2),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "a member that had consumed under load left gracefully",
-    "a queue was consumed by several members in turn",
-    "the group recovered from a swarm of faults",
-    "a member went on at another offset",
-    "a promoted slave stored a message in a new queue",
-    "a message came back on schedule until it was a dead letter",
-    "a new group was killed before its first periodic commit",
-    "a send was retried at the other broker",
-    "a member consumed a message from the retry topic",
-    "a group began below the first message of its queue",
-    "a call was dropped when its lease ran out",
-    "a broker died with commits that it had not saved",
-];

@@ -26,13 +26,3 @@ pub const SUBJECT: Subject = Subject {
         (shared_name::SHARED_NAME, 1),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "NameServers disagreed about a broker",
-    "a late registration was ignored",
-    "a living broker left the route and came back",
-    "a broker and a NameServer were apart for longer than the expiry",
-    "a kv change failed or got no response",
-    "the queues or the permission of a routed topic changed",
-];

@@ -38,21 +38,3 @@ pub const SUBJECT: Subject = Subject {
         (load::SWARM, 6),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "a POP message came again",
-    "a message failed at its client's own limit",
-    "a replay was compared with open messages",
-    "an ack won against its deadline",
-    "a receive won against an ack",
-    "a receive met a read error",
-    "a renewed message came after its receive's deadline",
-    "an ack and its repetition waited for a power cut",
-    "a record of the POP journal rotted",
-    "retention deleted the first State of a ledger",
-    "two messages had handles that differ only in the epoch",
-    "a slave was promoted right after a POP group had begun anew",
-    "two masters gave out one FIFO queue in turn",
-    "an ack for the old master's lease reached the new one",
-];

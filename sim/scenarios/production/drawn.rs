@@ -2,13 +2,14 @@
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::{AFTER_LOSS, JUDGED, MODELLED};
+use super::{AFTER_LOSS, JUDGED};
 use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
 use crate::faults::{
     bucket_kinds, kinds, outage, ClockFault, DiskFate, DiskFault, End, Fault, Harm, NetFault, ProcessFault, SiteFault,
 };
+use crate::kit::presets::MODELLED;
 use crate::plan::MIN_IN_SYNC;
 use crate::random::Stream;
 use crate::scenarios::Scenario;

@@ -7,7 +7,6 @@ pub(crate) mod replica_groups;
 use super::{Scenario, Subject};
 use crate::faults::role::MASTER;
 use crate::faults::{ClockFault, Fault, SiteFault};
-use crate::kit::presets::MODELLED;
 use crate::security::Security;
 use crate::workload::{Consumes, Sends, Via, Work};
 
@@ -32,36 +31,6 @@ pub const SUBJECT: Subject = Subject {
         (FIFO_CUT_OFF, 2),
     ],
 };
-
-/// The marks that only plans with workloads reach.
-pub const MARKS: &[&str] = &[
-    JUDGED,
-    MODELLED,
-    "a new master was read back",
-    "a master was compared with its reading before a clean stop or a switch-over",
-    "an operator restarted a master under the model",
-    "an operator promoted a slave under the model",
-    "a broker was replaced under the model",
-    "a restored broker was compared with the model",
-    "the model has judged a pull of a lite topic",
-    "a message of a lite topic came again",
-    "workloads finished while a fault lasted",
-    AFTER_LOSS,
-    "a back-check came over gRPC",
-    "a push consumer worked for longer than a lease",
-    "a right was used after an election",
-    "a member lost its right after other changes",
-    "all steps of the gRPC rules were taken",
-    "segments expired under other workloads",
-    "a replica group was retired",
-    "keys were moved in a pause",
-    "a host was vacated",
-    "a standby was judged beside other workloads",
-    cuts::STOPPED,
-    cuts::REPAIRED,
-    cuts::NARROWED,
-    "several replica groups were judged as one cluster",
-];
 
 const AFTER_LOSS: &str = "workloads were judged after an allowed loss";
 const JUDGED: &str = "all workloads were judged";

@@ -38,18 +38,3 @@ pub const SUBJECT: Subject = Subject {
         (succession::DELAYED, 1),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "the old master's tables were on their way during a promotion",
-    "a promotion was refused for a slave that is away, and for one that has more",
-    "producers of the library sent across a promotion",
-    "a promoted broker started with the settings of a slave",
-    "a master came back as a slave and was promoted",
-    "a slave was promoted after the quorum had changed",
-    "a list of NameServers changed while one of them hung",
-    "a master started with an old disk",
-    "every broker was restarted under load",
-    "four masters delivered delayed messages in turn",
-    "the old master ran when its successor took messages",
-];

@@ -52,21 +52,3 @@ pub const SUBJECT: Subject = Subject {
         (data_lost::REPLICATED, 5),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "a slave has copied a log of several epochs",
-    "a slave lagged half a second behind its master",
-    "a slave went down with records that it had not synced",
-    "a slave copied the log to an empty disk",
-    "a slave lost its disk while its master waited for it",
-    "an old master came back after a promotion",
-    "a topic was made again and slaves showed the same",
-    "a slave was promoted that lacked the log of a deleted topic",
-    "sends got SEND_OK, FLUSH_SLAVE_TIMEOUT, SLAVE_NOT_AVAILABLE and a refusal",
-    "flow control held a slave back",
-    "a slave met a master of another history",
-    "an old master shared no record with its successor",
-    "a slave's pulls were checked without its master",
-    "a slave had its master's tables after a power cut, without its master",
-];

@@ -62,22 +62,3 @@ pub const SUBJECT: Subject = Subject {
         (store_damaged::DAMAGED, 16),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "a crash took records that were not synced",
-    "a process died with records that were not synced",
-    "a process inherited records that were not synced",
-    "a master deleted its oldest segment",
-    "a recovery began from the queue table",
-    "a store was opened after a clean stop",
-    "a broker found its disk above the limit for writes",
-    "a new group read while the disk stalled",
-    "a store with a whole log and other damage was opened",
-    "all sends were acknowledged between a slave's periodic syncs",
-    "a broker wrote into a segment whose name it had not made",
-    "retention kept an expired segment and deleted it later",
-    "a key was known after a restart",
-    "a page was read from the device",
-    "warm requests were served beside cold ones",
-];

@@ -17,6 +17,3 @@ pub const SUBJECT: Subject = Subject {
         (swarms::EVERYTHING, 2),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &["a ping needed a second connection"];

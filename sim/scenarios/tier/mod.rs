@@ -15,9 +15,6 @@ pub const SUBJECT: Subject = Subject {
     scenarios: &[(SINGLE, 40), (FAILOVER, 20), (UNREACHABLE, 10)],
 };
 
-/// The marks that only plans with a bucket reach.
-pub const MARKS: &[&str] = &[RESTORED, WITHOUT_BUCKET, "a reader was told to wait for the bucket"];
-
 const RESTORED: &str = "a restored broker read its backlog from the bucket";
 const WITHOUT_BUCKET: &str = "brokers served without ever reaching their bucket";
 /// A segment's deletion waits up to 10 s for the fsync of the consume queues.

@@ -25,12 +25,3 @@ pub const SUBJECT: Subject = Subject {
         (timed::QUEUES_REMOVED, 1),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "a message that waited through a restart was delivered",
-    "a crash took a delivery that was not synced",
-    "a send at a limit was accepted and one beyond it was refused",
-    "a message came after it was rolled",
-    "a delay level was split between the timer and itself",
-];

@@ -26,11 +26,3 @@ pub const SUBJECT: Subject = Subject {
         (replace::REPLACE_FAILOVER, 12),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "a broker restarted with changes in a journal",
-    replace::MOVED,
-    "a replacement was undone",
-    "a broker was killed at the first response from a new topic",
-];

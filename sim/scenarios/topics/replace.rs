@@ -30,7 +30,7 @@ pub(crate) const EMPTY: &str = "a broker that may be switched off owes nothing";
 pub(crate) const IN_ORDER: &str = "a paused topic keeps the order of each key";
 const ENDS: &str = "a replacement ends";
 
-pub const MOVED: &str = "a replacement was resumed and ended";
+const MOVED: &str = "a replacement was resumed and ended";
 const OLD: usize = 0;
 const NEW: usize = 1;
 const QUEUES: u32 = 2;

@@ -24,12 +24,3 @@ pub const SUBJECT: Subject = Subject {
         (guards::GUARDS, 5),
     ],
 };
-
-/// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "a commit followed a back-check",
-    "a power cut took an acknowledged half message",
-    "a transaction that was given up was resumed",
-    "a transaction was given up",
-    "an open transaction outlived its broker's process",
-];

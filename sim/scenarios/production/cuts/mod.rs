@@ -32,9 +32,9 @@ pub(crate) const NAMED: &str = "health names a cut link";
 const KEPT: &str = "no message is lost beside a cut link";
 const IN_ORDER: &str = "a send that was given up is not stored after the repair of its link";
 const WHOLE: &str = "a cluster without a cut is called healthy";
-pub(super) const STOPPED: &str = "a host was stopped beside a cut link";
-pub(super) const REPAIRED: &str = "a cut link was repaired while TCP still retransmitted";
-pub(super) const NARROWED: &str = "clients went on beside a link that loses large packets";
+const STOPPED: &str = "a host was stopped beside a cut link";
+const REPAIRED: &str = "a cut link was repaired while TCP still retransmitted";
+const NARROWED: &str = "clients went on beside a link that loses large packets";
 
 /// The manual's bound for health to notice a cut.
 const NAMED_WITHIN: Duration = Duration::from_secs(10);
