@@ -7,9 +7,9 @@
 
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
-use crate::cluster::GROUP;
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
+use crate::well_known::GROUP;
 
 pub const SCENARIO: Scenario = Scenario::new(
     "broker_death",

@@ -8,8 +8,8 @@
 use futures::FutureExt;
 
 use super::nameserver::{nameservers::silence, silences};
-use crate::cluster::GROUP;
 use crate::scenarios::Scenario;
+use crate::well_known::GROUP;
 
 pub const SCENARIO: Scenario = Scenario {
     name: "heartbeat_timeout",

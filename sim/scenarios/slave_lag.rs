@@ -8,11 +8,11 @@
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use crate::cluster::GROUP;
 use crate::faults::{DiskFault, Draw, Fault, NetFault, ProcessFault, WireFault};
 use crate::kit::replication::{copies, settings};
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
+use crate::well_known::GROUP;
 
 pub const SCENARIO: Scenario = Scenario {
     name: "slave_lag",

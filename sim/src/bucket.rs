@@ -10,10 +10,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::channel::oneshot;
 use metaq::env::{Bucket, BucketCall, BucketError, Listed, Millis};
+use serde::{Deserialize, Serialize};
 
 use crate::agenda::Agenda;
 use crate::disk::Drive;
-use crate::faults::BucketFault;
 use crate::marks;
 use crate::random::Stream;
 use crate::trace::{Trace, What};
@@ -49,11 +49,33 @@ pub(crate) struct SimBucket {
     state: Mutex<State>,
 }
 
+/// Faults of object storage. Each affects the requests that are sent during `for_us`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[allow(clippy::enum_variant_names, reason = "a variant's name is its kind in plans")]
+pub enum BucketFault {
+    /// Requests get no response.
+    BucketDown { for_us: u64 },
+    /// Requests are refused, as with a wrong access key.
+    BucketRefuses { for_us: u64 },
+    /// Requests take effect, but their senders get an error.
+    BucketLosesResponses { for_us: u64 },
+    /// Requests arrive `later_us` late, which may be after their timeout.
+    BucketSlow { later_us: u64, for_us: u64 },
+    /// Objects that are read come truncated, or with a flipped bit.
+    BucketCorrupts { for_us: u64 },
+    /// Every object that is read is reported as missing.
+    BucketForgets { for_us: u64 },
+}
+
+/// Returns the name of a fault's kind, for [`marks::mattered`].
+type KindOf = fn(BucketFault) -> &'static str;
+
 struct State {
     seen: Seen,
     random: Stream,
     /// The active faults, each with the time at which it ends.
-    faults: Vec<(BucketFault, Duration)>,
+    faults: Vec<((BucketFault, KindOf), Duration)>,
     is_unreachable: bool,
 }
 
@@ -75,8 +97,8 @@ impl SimBucket {
         Arc::new(BucketClient { bucket: self.clone(), node, life, drive })
     }
 
-    pub(crate) fn disturb(&self, fault: BucketFault, lasts: Duration) {
-        self.lock().faults.push((fault, self.agenda.now() + lasts));
+    pub(crate) fn disturb(&self, fault: BucketFault, kind_of: KindOf, lasts: Duration) {
+        self.lock().faults.push(((fault, kind_of), self.agenda.now() + lasts));
     }
 
     pub(crate) fn heal(&self) {
@@ -99,7 +121,7 @@ impl SimBucket {
 
 impl State {
     /// Picks one of the active faults for a request, if there is any.
-    fn fault(&mut self, now: Duration) -> Option<BucketFault> {
+    fn fault(&mut self, now: Duration) -> Option<(BucketFault, KindOf)> {
         self.faults.retain(|(_, until)| *until > now);
         (!self.faults.is_empty()).then(|| self.random.pick(&self.faults).0)
     }
@@ -173,11 +195,12 @@ impl BucketClient {
         let name = name.to_owned();
         Box::pin(async move {
             let now = bucket.agenda.now();
-            let (fault, mut delay_us, is_unreachable) = {
+            let (picked, mut delay_us, is_unreachable) = {
                 let mut state = bucket.lock();
                 (state.fault(now), state.random.between(500, 30_000), state.is_unreachable)
             };
-            fault.inspect(|fault| marks::mattered(fault.name()));
+            picked.inspect(|(fault, kind_of)| marks::mattered(kind_of(*fault)));
+            let fault = picked.map(|(fault, _)| fault);
             match fault {
                 _ if is_unreachable || !self.life.is_alive() => std::future::pending::<()>().await,
                 Some(BucketFault::BucketDown { .. }) => std::future::pending::<()>().await,
@@ -217,7 +240,7 @@ fn log_end_of(name: &str) -> Option<u64> {
 
 impl Bucket for BucketClient {
     fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BucketCall<'a, ()> {
-        if log_end_of(name).is_some_and(|end| self.drive.ledger().has_hole_before(end, &self.drive)) {
+        if log_end_of(name).is_some_and(|end| self.drive.has_hole_before(end)) {
             self.bucket.lock().seen.wrong_upload.get_or_insert(format!("{name} was sent before its log was fsynced"));
         }
         let own = name.to_owned();

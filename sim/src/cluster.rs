@@ -20,22 +20,20 @@ use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
-use crate::client::{ClientError, Consumer, Remote, Routes, Seeker};
+use crate::client::{ClientError, Consumer, Remote, Routes};
 use crate::disk::Atlas;
 use crate::history::{Event, Queue};
-use crate::inspect::Masters;
+use crate::inspect::{Masters, Seeker};
 use crate::plan::{broker_name, Plan};
 use crate::replicas::quorum::QuorumWatch;
 use crate::trace::What;
 use crate::world::{NodeId, World};
 use crate::{security, sometimes};
 
-pub const NAMESERVER_PORT: u16 = 9876;
-pub const BROKER_PORT: u16 = 10_911;
-/// The port at which masters accept replication connections from slaves.
-pub const HA_PORT: u16 = 10_912;
-/// The brokers' gRPC port. It is open only if the run's plan has workloads (simulated applications).
-pub const GRPC_PORT: u16 = 8081;
+// Released paths of items that have moved.
+#[doc(hidden)]
+pub use crate::well_known::{AUDITORS, BROKER_PORT, GROUP, GRPC_PORT, HA_PORT, NAMESERVER_PORT, QUEUES, STORE, TOPIC};
+
 /// The broker id that the first demoted master gets when it returns as a slave.
 const OLD_MASTER_ID: u64 = 9;
 /// The time within which a broker must serve requests after its start.
@@ -44,17 +42,6 @@ pub const START_LIMIT: Duration = Duration::from_secs(30);
 pub const STOP_LIMIT: Duration = Duration::from_secs(30);
 /// The delay after which a process that exited by itself is restarted, as a service manager would do.
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
-
-/// The root folder of each broker's store.
-pub const STORE: &str = "/data/store";
-/// The topic that scenarios use by default.
-pub const TOPIC: &str = "orders";
-/// The number of queues of [`TOPIC`] at each broker.
-pub const QUEUES: u32 = 4;
-/// The consumer group of most scenarios.
-pub const GROUP: &str = "billing";
-/// The consumer group under which the checkers read the queues back.
-pub const AUDITORS: &str = "auditors";
 
 /// A slave of one of the brokers.
 #[derive(Clone, Copy, Debug)]
@@ -150,7 +137,7 @@ impl Cluster {
             groups,
             named,
             has_workloads: !plan.workloads.is_empty(),
-            tiering: crate::workload::tier::settings(plan),
+            tiering: crate::settings::tier_settings(plan),
             record_hours: plan.settings.get(crate::plan::RECORD_HOURS).cloned(),
             masters,
             quorum,
@@ -191,7 +178,7 @@ impl Cluster {
             groups: plan.groups().into_iter().map(str::to_owned).collect(),
             named: plan.named,
             has_workloads: !plan.workloads.is_empty(),
-            tiering: crate::workload::tier::settings(plan),
+            tiering: crate::settings::tier_settings(plan),
             record_hours: plan.settings.get(crate::plan::RECORD_HOURS).cloned(),
             quorum: Arc::new(Mutex::new(QuorumWatch::new(Vec::new(), 1, false))),
         }

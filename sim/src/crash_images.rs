@@ -12,8 +12,8 @@ use metaq::proto::PhysicalOffset;
 use metaq::store::config_file::ConfigFile;
 use metaq::store::{open, Opened};
 
-use crate::client::properties_of;
 use crate::disk::{Choose, Odometer};
+use crate::payload::properties_of;
 use crate::scenarios::store::store_crash::{read_one, TOPIC};
 use crate::small_store::{append, by_key, maintain, options, KEY};
 use crate::testing::simulate;

@@ -9,12 +9,17 @@ use metaq::config::broker::FlushDiskType;
 
 use crate::faults::{kind, kinds, Draw, Fault, Harm, WireFault};
 use crate::interruptions::Interruptions;
-use crate::plan::{Client, Expect, Layout, Plan, Quality, Send, SendMode, Timed};
+use crate::net::Quality;
+use crate::plan::{Client, Expect, Layout, Plan, Send, SendMode, Timed};
 use crate::random::Stream;
 use crate::security::Security;
 use crate::settings::DRAWN;
 use crate::triggers::{Moment, Trigger};
 use crate::workload::generated::Choice;
+
+// Released paths of items that have moved.
+#[doc(hidden)]
+pub use crate::settings::{is_drawn, usual_settings};
 
 /// A builder for a [`Plan`]. A scenario first declares the machines, then the clients' work, then the faults.
 pub struct Draft {
@@ -37,18 +42,6 @@ const AIM_WITHIN_US: u64 = 30_000_000;
 
 /// Upper bounds for the size of a message body.
 const BYTES: [u64; 3] = [20, 200, 2_000];
-
-/// Whether every plan picks a random value for this setting. Other settings are set by the scenario on purpose.
-pub fn is_drawn(key: &str) -> bool {
-    DRAWN.iter().any(|(drawn, _)| *drawn == key)
-}
-
-/// The broker settings that apply unless a plan overrides them.
-pub fn usual_settings() -> impl Iterator<Item = (&'static str, String)> {
-    // A full disk must not make the broker delete unexpired messages.
-    let fixed = [("cleanFileForciblyEnable", "false".to_owned())];
-    fixed.into_iter().chain(DRAWN.iter().map(|(key, values)| (*key, values[0].to_owned())))
-}
 
 impl Draft {
     /// Starts a plan with one NameServer and one broker with SYNC_FLUSH and random settings, without clients or faults.

@@ -15,9 +15,8 @@ use crate::history::{Event, Message, Timed};
 use crate::inspect::{at_risk, without_lost, Records};
 use crate::plan::{Client, Expect, Plan};
 use crate::random::Stream;
-use crate::scenarios::Verdict;
 use crate::trace::What;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// The time for two fsyncs: the one in progress when a message is written, and the next. Each may cover several
 /// segments on a slow disk.

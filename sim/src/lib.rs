@@ -12,6 +12,7 @@
 //! - [`selection`] picks the runs that the tests execute.
 
 pub mod agenda;
+pub mod bounds;
 mod bucket;
 pub mod campaign;
 pub mod canaries;
@@ -19,6 +20,7 @@ pub mod children;
 pub mod client;
 pub mod clock;
 pub mod cluster;
+pub mod commit_log;
 pub mod determinism;
 pub mod disk;
 pub mod draft;
@@ -36,6 +38,7 @@ mod manual;
 pub mod marks;
 pub mod net;
 mod pairs;
+pub mod payload;
 pub mod plan;
 pub mod random;
 pub mod reach;
@@ -67,7 +70,9 @@ mod large_writes;
 mod testing;
 pub mod thresholds;
 pub mod trace;
+pub mod transcript;
 pub mod triggers;
+pub mod well_known;
 pub mod why;
 pub mod workload;
 pub mod world;

@@ -30,7 +30,7 @@ use sim::report::{failure, Report};
 use sim::runner::{self, Outcome, Watch};
 use sim::scenarios::{self, Scenario};
 use sim::shrink::Effort;
-use sim::trace::transcript::{self, Filter};
+use sim::transcript::{self, Filter};
 use sweeping::Sweep;
 
 /// Runs metaq in simulated clusters. A plan, or a scenario and a seed, always gives the same run.

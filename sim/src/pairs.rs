@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::faults::{self, Harm};
-use crate::plan::Plan;
+use crate::plan::{Plan, Work};
 use crate::scenarios;
 use crate::standby::STANDBY;
-use crate::workload::Work;
 
 /// How many plans of the scenario `production` are sampled to list all features.
 const SAMPLES: u64 = 400;

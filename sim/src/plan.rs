@@ -6,27 +6,33 @@
 //! removing one leaves the others unchanged. The choices that are made during the run (latencies, torn writes, the
 //! order of tasks) also come from one stream per purpose.
 
+mod script;
+mod work;
+
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use anyhow::Context;
 use metaq::config::broker::{BrokerConfig, FlushDiskType};
 use metaq::config::nameserver::NameServerSettings;
 use metaq::env::Canary;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::draft::usual_settings;
+pub use self::script::Script;
+pub(crate) use self::script::{Phase, Step};
+pub use self::work::{Consumes, Filter, Flow, Sends, Tiering, Via, Work};
 use crate::faults::{role, Fault, Harm, ProcessFault, Roster};
 use crate::interruptions::Interruptions;
-use crate::scenarios::{self, Scenario};
 use crate::security::Security;
+use crate::settings::usual_settings;
 use crate::thresholds::Thresholds;
 use crate::triggers::Trigger;
-use crate::workload::generated::{Script, Step};
-use crate::workload::Work;
+
+// The released path of an item that has moved.
+#[doc(hidden)]
+pub use crate::net::Quality;
 
 /// The setting for how many hours a broker keeps its record of administrative changes. It is the one key of
 /// [`Plan::settings`] that [`BrokerConfig`] lacks.
@@ -133,16 +139,6 @@ impl Layout {
     pub(crate) fn min_in_sync(&self) -> usize {
         self.members.get(MIN_IN_SYNC).and_then(|value| value.parse().ok()).unwrap_or(2)
     }
-}
-
-/// The quality of a run's network links.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Quality {
-    /// All links behave as in a good data centre.
-    Lan,
-    /// Each link gets a random quality, from good to poor.
-    Mixed,
 }
 
 /// A fault and its time, in microseconds after the start of the workload.
@@ -265,39 +261,12 @@ pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 const LINE_MAX: usize = 110;
 
 impl Plan {
-    /// Parses and validates a plan in JSON.
-    pub fn parse(text: &str) -> anyhow::Result<Plan> {
-        let plan: Plan = serde_json::from_str(text)
-            .map_err(|error| {
-                let misspelt = serde_json::from_str(text).ok().and_then(|json| crate::faults::misspelt(&json));
-                misspelt.map_or_else(|| error.into(), anyhow::Error::msg)
-            })
-            .context("this is no plan")?;
-        plan.scenario()?;
-        plan.config()?;
-        plan.nameserver_config()?;
-        anyhow::ensure!(plan.brokers > 0 && plan.nameservers > 0, "a plan needs a NameServer and a broker");
-        crate::workload::validate(&plan)?;
-        plan.faults
-            .iter()
-            .map(|timed| &timed.fault)
-            .chain(&plan.lasting)
-            .try_for_each(|fault| fault.validate(plan.brokers))?;
-        Ok(plan)
-    }
-
     /// Formats the plan as JSON, with one fault, client operation or setting per line.
     pub fn text(&self) -> String {
         let mut text = String::new();
         lay_out(&serde_json::to_value(self).expect("a plan is plain data"), 0, &mut text);
         text.push('\n');
         text
-    }
-
-    /// Looks up the scenario that executes the plan.
-    pub fn scenario(&self) -> anyhow::Result<&'static Scenario> {
-        scenarios::find(&self.scenario)
-            .with_context(|| format!("no scenario `{}`; `sim list` names them", self.scenario))
     }
 
     /// The brokers' settings.
@@ -549,6 +518,7 @@ fn spaced(value: &Value) -> String {
 mod tests {
     use super::*;
     use crate::forms::short_or_long;
+    use crate::scenarios;
 
     #[test]
     fn every_plan_survives_its_text_form() {

@@ -4,29 +4,33 @@ pub(crate) mod log_index;
 pub(crate) mod quorum;
 
 use std::future::poll_fn;
-use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use metaq::env::{Disk, OpenMode};
 use metaq::proto::body::{from_slice, HaRuntimeInfo};
 use metaq::proto::ha::switch::{self, SlaveHandshake};
-use metaq::proto::message::parse;
-use metaq::proto::message::record::{iterate, BodyCrc, Parsed};
+use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::{request, Command};
 use metaq::proto::PhysicalOffset;
 use metaq::store::parked;
 
 use crate::checkers::Violation;
-use crate::client::{message_of, Remote};
-use crate::cluster::{Cluster, Slave, BROKER_PORT, HA_PORT, STORE};
-use crate::disk::SimDisk;
+use crate::client::Remote;
+use crate::cluster::{Cluster, Slave};
+use crate::commit_log::{files_on, Segments};
 use crate::history::Message;
-use crate::inspect::{same_log, Segments};
+use crate::inspect::same_log;
+use crate::payload::message_of;
 use crate::trace::What;
-use crate::world::{Life, NodeId, World};
+use crate::well_known::{BROKER_PORT, HA_PORT, STORE};
+use crate::world::{NodeId, World};
 
-pub(crate) const LOG: &str = "/data/store/commitlog";
+// Released paths of items that have moved.
+#[doc(hidden)]
+pub use crate::commit_log::log_length;
+#[doc(hidden)]
+pub use crate::disk::disk_of;
+
 /// How often the simulated operator checks the slaves.
 const OPERATOR_ROUND: Duration = Duration::from_secs(10);
 
@@ -90,41 +94,6 @@ fn compare(cluster: &Cluster, slave: &Slave) -> Result<(), String> {
 
 pub(crate) fn files(world: &World, node: NodeId) -> Result<Segments, String> {
     files_on(&*world.env(node).disk).map_err(|error| format!("{} cannot be read: {error}", world.name(node)))
-}
-
-fn files_on(disk: &dyn Disk) -> io::Result<Segments> {
-    let mut files = Segments::new();
-    for entry in disk.read_dir(Path::new(LOG))?.into_iter().filter(|entry| !entry.is_dir) {
-        let file = disk.open(&Path::new(LOG).join(&entry.name), OpenMode::Read)?;
-        let mut bytes = vec![0; file.len()? as usize];
-        file.read_at(0, &mut bytes)?;
-        files.insert(entry.name, bytes);
-    }
-    Ok(files)
-}
-
-/// Returns a handle to a machine's disk that works whether or not its process is alive.
-pub fn disk_of(world: &World, node: NodeId) -> SimDisk {
-    SimDisk::new(world.disk(node), Life::default())
-}
-
-/// The physical offset at which the records of a machine's commit log end. The machine need not be running.
-pub fn log_length(world: &World, node: NodeId) -> u64 {
-    let Ok(files) = files_on(&disk_of(world, node)) else { return 0 };
-    let mut end = 0;
-    for (name, bytes) in files {
-        let mut at = 0;
-        while let Ok(parsed) = parse(&bytes[at..], BodyCrc::Verify) {
-            at += match parsed {
-                Parsed::Record(record) => record.bytes().len(),
-                Parsed::Blank { size } => size as usize,
-            };
-        }
-        if at > 0 {
-            end = name.parse().unwrap_or(0) + at as u64;
-        }
-    }
-    end
 }
 
 /// The messages that a machine has truncated from its log and kept in the quarantine folder `parked/`.

@@ -8,12 +8,11 @@ use metaq::env::{Disk, OpenMode};
 use metaq::proto::message::parse;
 use metaq::proto::message::record::{BodyCrc, Parsed, BODY_CRC_AT, MAGIC_AT, PHYSICAL_OFFSET_AT, TOTAL_SIZE_AT};
 
-use crate::client::message_of;
+use crate::disk::disk_of;
+use crate::payload::message_of;
 use crate::random::Stream;
-use crate::replicas::disk_of;
+use crate::well_known::LOG;
 use crate::world::{NodeId, World};
-
-const LOG: &str = "/data/store/commitlog";
 
 /// Flips one bit in each of a few records within `part` of a machine's commit log, and returns the numbers of their
 /// messages. `in_queues` says that the slaves already have these records in their consume queues, so the size field may

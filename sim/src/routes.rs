@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use crate::bounds::Bounds;
 use crate::checkers::Violation;
 use crate::client::{ClientError, Routes};
-use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT, TOPIC};
+use crate::cluster::{Cluster, START_LIMIT};
 use crate::sometimes;
-use crate::stage::Bounds;
 use crate::trace::What;
+use crate::well_known::{BROKER_PORT, TOPIC};
 use crate::world::NodeId;
 
 /// The checker that a NameServer keeps the route of a reachable broker. A TCP connection that timed out excuses a

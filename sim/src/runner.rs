@@ -20,11 +20,11 @@ use crate::files::{cpu_ms, Stopwatch};
 use crate::inspect::last_look;
 use crate::plan::Plan;
 use crate::reach::reach;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::trace::tap::{self, Observed};
-use crate::trace::transcript::{replay_watched, Filter};
 use crate::trace::{Recording, What};
-use crate::world::{current_machine, NodeId, Options, World};
+use crate::transcript::{replay_watched, Filter};
+use crate::world::{current_machine, NodeId, Options, Verdict, World};
 
 /// A run that takes longer in simulated time has failed.
 const TIME_LIMIT: Duration = Duration::from_secs(3_600);

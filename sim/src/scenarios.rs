@@ -2,13 +2,17 @@
 
 use std::sync::Arc;
 
+use anyhow::Context;
 use futures::future::{FutureExt, LocalBoxFuture};
 
-use crate::checkers::Violation;
 use crate::draft::Draft;
 use crate::plan::Plan;
 use crate::stage;
 use crate::world::World;
+
+// The released path of an item that has moved.
+#[doc(hidden)]
+pub use crate::world::Verdict;
 
 #[path = "../scenarios/broker_death.rs"]
 mod broker_death;
@@ -53,9 +57,6 @@ mod timers;
 pub(crate) mod topics;
 #[path = "../scenarios/transactions/mod.rs"]
 mod transactions;
-
-/// The result of a run or of a checker.
-pub type Verdict = Result<(), Violation>;
 
 /// A kind of simulated test. Each seed turns it into one run.
 #[derive(Clone, Copy)]
@@ -172,6 +173,34 @@ const fn count() -> usize {
 pub fn find(name: &str) -> Option<&'static Scenario> {
     let name = FORMER_NAMES.iter().find(|(former, _)| *former == name).map_or(name, |(_, present)| present);
     ALL.iter().find(|scenario| scenario.name == name)
+}
+
+impl Plan {
+    /// Parses and validates a plan in JSON.
+    pub fn parse(text: &str) -> anyhow::Result<Plan> {
+        let plan: Plan = serde_json::from_str(text)
+            .map_err(|error| {
+                let misspelt = serde_json::from_str(text).ok().and_then(|json| crate::faults::misspelt(&json));
+                misspelt.map_or_else(|| error.into(), anyhow::Error::msg)
+            })
+            .context("this is no plan")?;
+        plan.scenario()?;
+        plan.config()?;
+        plan.nameserver_config()?;
+        anyhow::ensure!(plan.brokers > 0 && plan.nameservers > 0, "a plan needs a NameServer and a broker");
+        crate::workload::validate(&plan)?;
+        plan.faults
+            .iter()
+            .map(|timed| &timed.fault)
+            .chain(&plan.lasting)
+            .try_for_each(|fault| fault.validate(plan.brokers))?;
+        Ok(plan)
+    }
+
+    /// Looks up the scenario that executes the plan.
+    pub fn scenario(&self) -> anyhow::Result<&'static Scenario> {
+        find(&self.scenario).with_context(|| format!("no scenario `{}`; `sim list` names them", self.scenario))
+    }
 }
 
 #[cfg(test)]

@@ -1,12 +1,12 @@
-//! The broker settings for which every plan picks random values, and a report of which settings a set of plans has
-//! varied.
+//! The broker settings for which plans pick random values, and a report of which settings a set of plans has varied.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use metaq::config::broker::BrokerSettings;
 use metaq::config::nameserver::NameServerSettings;
 
-use crate::plan::Plan;
+use crate::plan::{Plan, Work, BUCKET_HOURS};
+use crate::random::Stream;
 
 /// The settings that every plan picks at random, each with its possible values. A broker must work with any
 /// combination. The first value is the simulator's usual one, which applies if a plan omits the key. Files are small,
@@ -33,6 +33,35 @@ pub(crate) const DRAWN: &[(&str, &[&str])] = &[
     ("delayOffsetUpdateVersionStep", &["200", "1"]),
     ("haTransferBatchSize", &["262144", "32768", "700"]),
 ];
+
+/// Whether every plan picks a random value for this setting. Other settings are set by the scenario on purpose.
+pub fn is_drawn(key: &str) -> bool {
+    DRAWN.iter().any(|(drawn, _)| *drawn == key)
+}
+
+/// The broker settings that apply unless a plan overrides them.
+pub fn usual_settings() -> impl Iterator<Item = (&'static str, String)> {
+    // A full disk must not make the broker delete unexpired messages.
+    let fixed = [("cleanFileForciblyEnable", "false".to_owned())];
+    fixed.into_iter().chain(DRAWN.iter().map(|(key, values)| (*key, values[0].to_owned())))
+}
+
+/// The object storage settings of a plan's brokers, as lines of `broker.conf`. Empty if the plan has no bucket.
+pub(crate) fn tier_settings(plan: &Plan) -> String {
+    let retention = match plan.settings.get(BUCKET_HOURS) {
+        Some(hours) => hours,
+        None if plan.workloads.iter().any(|work| matches!(work, Work::Tier(_))) => "1",
+        None => return String::new(),
+    };
+    let mut random = Stream::new(plan.seed, "tier settings");
+    let interval = *random.pick(&[300, 1_000, 5_000]);
+    let hours = *random.pick(&[0, 3, 24]);
+    let cache = *random.pick(&[1, 1, 20_000, 64 << 20]);
+    format!(
+        "tieredStoreUrl=http://bucket/metaq\n{BUCKET_HOURS}={retention}\ntieredBackupInterval={interval}\n\
+         tieredBackupHours={hours}\ntieredStoreCacheBytes={cache}"
+    )
+}
 
 /// Settings that no plan needs to vary. Tests over TCP cover them.
 const FIXED: &[&str] = &[

@@ -10,9 +10,10 @@ use metaq::config::broker::BrokerSettings;
 use metaq::config::nameserver::NameServerSettings;
 
 use crate::children::{child_of_plan, in_parallel, ChildRun};
-use crate::draft::is_drawn;
-use crate::plan::{Client, Plan, Quality};
+use crate::net::Quality;
+use crate::plan::{Client, Plan};
 use crate::security::Security;
+use crate::settings::is_drawn;
 
 /// The result of shrinking a plan.
 pub struct Shrunk {

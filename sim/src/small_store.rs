@@ -6,7 +6,7 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::store::index::KeyQuery;
 use metaq::store::{AppendBatch, AppendResult, FlushMode, LogWriter, Progress, Store, StoreError, StoreOptions};
 
-use crate::client::body_of;
+use crate::payload::body_of;
 use crate::scenarios::store::store_crash::TOPIC;
 
 /// The properties of most test messages: the key `k`.

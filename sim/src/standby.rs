@@ -8,9 +8,9 @@ use futures::channel::oneshot;
 use metaq::config::broker::BrokerSettings;
 use metaq::{Standby, StandbySetup};
 
-use crate::cluster::NAMESERVER_PORT;
 use crate::net::LinkSettings;
 use crate::plan::Plan;
+use crate::well_known::NAMESERVER_PORT;
 use crate::world::{NodeId, World};
 
 /// The name of the standby, and of its machine.

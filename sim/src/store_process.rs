@@ -13,8 +13,8 @@ use metaq::proto::message::encode::{encode_record, NewRecord};
 use metaq::store::{open, AppendBatch, FlushMode, JobDone, LogWriter, Progress, StoreOptions, Stored, SyncDone};
 
 use crate::checkers::Violation;
-use crate::client::{body_of, properties_of};
 use crate::history::{Event, Message, Queue};
+use crate::payload::{body_of, properties_of};
 use crate::plan::Send;
 use crate::scenarios::store::store_crash::{read_one, GROUP, QUEUES, TOPIC};
 use crate::trace::What;

@@ -3,7 +3,7 @@
 //! A [`Trigger`] is plan data like the fault itself, so `shrink` can remove it and `why` can leave it out.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -139,8 +139,8 @@ struct State {
 }
 
 /// The triggers of one run.
-#[derive(Clone, Default)]
-pub(crate) struct Triggers(Arc<Mutex<State>>);
+#[derive(Default)]
+struct Triggers(Mutex<State>);
 
 impl Triggers {
     fn state(&self) -> MutexGuard<'_, State> {
@@ -181,7 +181,7 @@ pub fn arm(world: &World, trigger: Trigger, fault: Fault) {
         Some(None) => return,
         on => on.flatten(),
     };
-    let triggers = world.triggers();
+    let triggers = world.extension::<Triggers>();
     let mut state = triggers.state();
     if state.has_ended {
         return;
@@ -191,14 +191,16 @@ pub fn arm(world: &World, trigger: Trigger, fault: Fault) {
         let so_far = world.trace().collect(|event| is_new_segment(event).then(|| (event.node, event.numbers[0])));
         state.segments.extend(so_far);
         let watched = world.clone();
-        world.trace().watch(move |event| watched.triggers().see(&watched, event));
+        let triggers = triggers.clone();
+        world.trace().watch(move |event| triggers.see(&watched, event));
     }
 }
 
 /// Drops the triggers that have not fired, and waits until the faults of the others are over.
 pub async fn end(world: &World) {
     let over_at = {
-        let mut state = world.triggers().state();
+        let triggers = world.extension::<Triggers>();
+        let mut state = triggers.state();
         state.has_ended = true;
         state.armed.clear();
         state.over_at

@@ -9,8 +9,8 @@ use crate::children::{child_of_plan, in_parallel};
 use crate::faults::Fault;
 use crate::plan::Plan;
 use crate::runner::Outcome;
-use crate::trace::transcript::{strikes, Line, Strike};
 use crate::trace::Noted;
+use crate::transcript::{strikes, Line, Strike};
 use crate::triggers::{self, Trigger};
 
 /// A fault's time in the plan and in the trace differ by less than this.

@@ -7,9 +7,8 @@ use std::time::Duration;
 use metaq::proto::remoting::response;
 
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
 use crate::workload::rights::{GRANTED, RIGHTS};
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// From the acknowledgement of a change to the start of the next one. In between, either outcome is right.
 pub(super) struct Window {

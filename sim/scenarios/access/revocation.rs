@@ -13,17 +13,17 @@ use super::checker::{Journal, Window, CONFIDENTIAL};
 use super::stranger;
 use super::user::{self, Habit, NAME, SECRET};
 use crate::checkers::Violation;
-use crate::client::Remote;
-use crate::cluster::{BROKER_PORT, GROUP, TOPIC};
+use crate::client::{requests, Remote};
 use crate::faults::{Fault, NetFault, ProcessFault};
-use crate::kit::{requests, users};
+use crate::kit::users;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::security::Security;
 use crate::sometimes;
 use crate::stage::{begin_faults, Stage};
+use crate::well_known::{BROKER_PORT, GROUP, TOPIC};
 use crate::workload::rights::GRANTED;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 pub const REVOCATION: Scenario = Scenario {
     name: "revocation",

@@ -6,9 +6,9 @@ use std::time::Duration;
 use metaq::actors::broker::BrokerHandle;
 
 use crate::checkers::Violation;
-use crate::cluster::{BROKER_PORT, HA_PORT};
 use crate::security;
 use crate::stage::Stage;
+use crate::well_known::{BROKER_PORT, HA_PORT};
 use crate::workload::rights::RIGHTS;
 
 const SETTINGS: &str = r#"

@@ -8,9 +8,9 @@ use metaq::proto::message::{parse, BodyCrc, Parsed};
 use metaq::proto::remoting::{request, Command};
 
 use super::checker::{Attempt, Journal};
+use crate::client::requests::{Pull, SendMessage};
 use crate::client::Remote;
-use crate::cluster::{BROKER_PORT, GROUP, TOPIC};
-use crate::kit::requests::{Pull, SendMessage};
+use crate::well_known::{BROKER_PORT, GROUP, TOPIC};
 use crate::world::{NodeId, World};
 
 pub(super) const NAME: &str = "alice";

@@ -5,7 +5,7 @@ use std::ops::Range;
 use serde::Deserialize;
 
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The name of the checker that the offset query, the lag and the plan of a reset show one position (INV-ACC-1).
 pub(crate) const ONE_POSITION: &str = "a group has one position in each queue";

@@ -11,11 +11,11 @@ use super::account::{Miss, ONE_POSITION, RECORDED};
 use super::member::Kind;
 use super::model::{Model, QueueId, TOPIC};
 use crate::checkers::Violation;
-use crate::kit::peer::number;
-use crate::kit::requests;
+use crate::client::peer::number;
+use crate::client::requests;
 use crate::plan::broker_name;
-use crate::scenarios::Verdict;
 use crate::sometimes;
+use crate::world::Verdict;
 
 /// The time within which the broker has to notice a miss that no request shows it, such as one by retention.
 const NOTICED_WITHIN: Duration = Duration::from_secs(15);

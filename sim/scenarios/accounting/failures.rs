@@ -8,10 +8,10 @@ use metaq::proto::remoting::{request, Command};
 use super::member::{Got, Kind, SentBack};
 use super::model::{Model, QueueId};
 use crate::checkers::Violation;
+use crate::client::requests;
 use crate::faults::{Fault, PointFault};
-use crate::kit::requests;
-use crate::scenarios::Verdict;
 use crate::sometimes;
+use crate::world::Verdict;
 
 const COMES_AGAIN: &str = "a failed message comes again";
 const SECOND: Duration = Duration::from_secs(1);

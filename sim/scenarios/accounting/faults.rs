@@ -5,16 +5,15 @@ use std::time::Duration;
 use super::member::Cursor;
 use super::model::{Model, QueueId, TOPIC};
 use crate::checkers::Violation;
-use crate::client::body_of;
+use crate::client::requests::{self, SendMessage};
 use crate::cluster;
-use crate::kit::requests::{self, SendMessage};
+use crate::payload::body_of;
 use crate::plan::BUCKET_HOURS;
 use crate::replicas::log_index::{segments, LogIndex};
-use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::failover::checkers::LIVELY;
 use crate::stage::failover::WHOLE_WITHIN;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// More than a day, which is how long the broker remembers a deleted topic.

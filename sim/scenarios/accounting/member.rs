@@ -13,13 +13,12 @@ use metaq::proto::remoting::{response, Command, Language};
 
 use super::model::{QueueId, TOPIC};
 use crate::checkers::Violation;
+use crate::client::peer::{number, subscriber};
+use crate::client::requests::{self, Pop, Pull};
 use crate::client::Remote;
-use crate::kit::peer::{number, subscriber};
-use crate::kit::requests::{self, Pop, Pull};
 use crate::plan::broker_name;
-use crate::scenarios::Verdict;
 use crate::stage::Stage;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 const RESPONDS: &str = "requests are answered";
 const REACHABLE: &str = "a record's store host is the master that serves it";

@@ -13,13 +13,12 @@ use serde_json::Value;
 use super::account::{Account, Cause, NO_SKIP};
 use super::member::{offset_in, Got, Kind, Member};
 use crate::checkers::Violation;
-use crate::client::body_of;
-use crate::kit::requests::{self, SendMessage};
+use crate::client::requests::{self, SendMessage};
+use crate::payload::body_of;
 use crate::plan::broker_name;
 use crate::random::Stream;
-use crate::scenarios::Verdict;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 pub const TOPIC: &str = "accounted";
 /// The most queues that the topic has at one replica group.

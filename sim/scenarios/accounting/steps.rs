@@ -9,12 +9,11 @@ use super::audit::column;
 use super::member::Kind;
 use super::model::{Model, QueueId, QUEUES_MAX, TOPIC};
 use crate::checkers::Violation;
-use crate::kit::requests;
+use crate::client::requests;
 use crate::plan::{Plan, BUCKET_HOURS};
-use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 const GROUPS: usize = 3;
 const STEPS: usize = 24;

@@ -11,8 +11,8 @@ use super::{FOLLOWS, WORKS};
 use crate::interruptions::Step;
 use crate::kit::hosts::GROUPS;
 use crate::plan::broker_name;
-use crate::scenarios::Verdict;
 use crate::sometimes;
+use crate::world::Verdict;
 
 /// How a replica group comes to another master.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -19,14 +19,14 @@ use futures::FutureExt;
 
 use self::operator::Operator;
 use self::trial::Trials;
-use super::{Scenario, Subject, Verdict};
+use super::{Scenario, Subject};
 use crate::checkers::Violation;
 use crate::draft::Draft;
 use crate::interruptions::{Interruptions, Mishap, Points};
 use crate::kit::hosts::Hosts;
 use crate::plan::Plan;
 use crate::security::Security;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// INV-OP-1.
 pub(crate) const FINISHES: &str = "the same line finishes an interrupted command";

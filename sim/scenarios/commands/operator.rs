@@ -17,13 +17,12 @@ use super::tap::Tap;
 use super::traffic::{FIFO, PLAIN, READERS};
 use super::{table, WORKS};
 use crate::checkers::Violation;
+use crate::client::requests::{self, SendMessage};
 use crate::interruptions::Step;
 use crate::kit::hosts::{Hosts, GROUPS};
-use crate::kit::requests::{self, SendMessage};
 use crate::plan::broker_name;
-use crate::scenarios::Verdict;
 use crate::trace::What;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 use crate::{manual, security};
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);

@@ -9,11 +9,10 @@ use super::servers::master;
 use super::traffic::PLAIN;
 use super::{ONE_TIME_OUT, SAFE_TO_STOP, WORKS};
 use crate::checkers::Violation;
+use crate::client::requests::SendMessage;
 use crate::kit::hosts::GROUPS;
-use crate::kit::requests::SendMessage;
-use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 /// The manual's bound for health and lists while one host is silent.
 const SILENT_HOST_COST: Duration = Duration::from_secs(5);

@@ -9,10 +9,9 @@ use metaq::env::{Credentials, Env};
 use metaq::proto::body::{from_slice, BrokerData, ClusterInfo, TopicRouteData};
 use metaq::proto::remoting::{request, response, Command};
 
-use crate::client::Remote;
-use crate::cluster::NAMESERVER_PORT;
+use crate::client::{requests, Remote};
 use crate::kit::hosts::Hosts;
-use crate::kit::requests;
+use crate::well_known::NAMESERVER_PORT;
 use crate::world::NodeId;
 
 const CALL_LIMIT: Duration = Duration::from_secs(1);

@@ -14,10 +14,9 @@ use super::operator::{eventually, finding_of};
 use super::servers::{master_of, Servers};
 use super::{FINISHES, KEYS_STAY, NOT_STRANDED};
 use crate::checkers::Violation;
+use crate::client::requests::{self, Pull, SendMessage};
 use crate::kit::hosts::Hosts;
-use crate::kit::requests::{self, Pull, SendMessage};
-use crate::scenarios::Verdict;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 pub(super) const FIFO: &str = "Fifo";
 pub(super) const PLAIN: &str = "Plain";

@@ -17,9 +17,8 @@ use crate::checkers::Violation;
 use crate::interruptions::{Case, Mishap, Points};
 use crate::kit::hosts::GROUPS;
 use crate::random::Stream;
-use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// The operator kills a command after this time. A lost host stays down until the command has ended.
 const COMMAND_LIMIT: Duration = Duration::from_secs(15);

@@ -12,14 +12,14 @@ use metaq::proto::remoting::{request, response, Command};
 use super::caller::Caller;
 use super::drafts::{cluster, kill};
 use crate::checkers::Violation;
+use crate::client::requests;
 use crate::faults::{Fault, NetFault};
-use crate::kit::requests;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::failover::checkers::TABLES;
 use crate::stage::Stage;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const ADMINISTERED: Scenario = Scenario {
     name: "failover_drain_users",

@@ -10,10 +10,10 @@ use std::time::Duration;
 use futures::future::{select, Either};
 use metaq::env::{Env, Stream};
 
-use crate::cluster::BROKER_PORT;
 use crate::kit::pipe;
 use crate::stage::failover::LOOK_EVERY;
 use crate::stage::Stage;
+use crate::well_known::BROKER_PORT;
 use crate::world::NodeId;
 
 /// It tries the next member after this.

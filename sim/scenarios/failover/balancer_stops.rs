@@ -10,12 +10,12 @@ use super::balancer::Balancer;
 use super::drafts::{cluster, load};
 use crate::checkers::Violation;
 use crate::client::Producer;
-use crate::cluster::{BROKER_PORT, GRPC_PORT, TOPIC};
 use crate::plan::{Plan, Send};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::Stage;
+use crate::well_known::{BROKER_PORT, GRPC_PORT, TOPIC};
 use crate::workload::generated::HEALTH_IS_TRUE;
-use crate::world::World;
+use crate::world::{Verdict, World};
 use crate::{manual, security, sometimes};
 
 const SETTLES: &str = "a settled cluster is called healthy";

@@ -7,16 +7,16 @@ use metaq::proto::body::{from_slice, LockBatchResponseBody};
 use metaq::proto::remoting::{response, Command};
 
 use crate::checkers::Violation;
-use crate::client::{body_of, Remote};
-use crate::kit::peer::Retry;
-use crate::kit::requests::{self, make_group, SendMessage};
+use crate::client::peer::Retry;
+use crate::client::requests::{self, make_group, SendMessage};
+use crate::client::Remote;
 use crate::kit::transactions::sellers::PRODUCERS;
+use crate::payload::body_of;
 use crate::plan::broker_name;
-use crate::scenarios::Verdict;
 use crate::stage::failover::checkers::LIVELY;
 use crate::stage::failover::WHOLE_WITHIN;
 use crate::stage::Stage;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 pub const TOPIC: &str = "ledger";
 pub const GROUP: &str = "billing";

@@ -14,15 +14,15 @@ use metaq::proto::remoting::{Command, Language};
 use super::caller::{make_topic, send, Caller, GROUP, TOPIC};
 use super::cut_off::{a_slave, start, with_grpc};
 use super::owed::{ensure, replace};
+use crate::client::requests::{self, Pull};
 use crate::client::sdk::Sdk;
 use crate::kit::calls;
-use crate::kit::requests::{self, Pull};
 use crate::net::LinkState;
 use crate::plan::{broker_name, Plan};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::workload::generated::BEGUN;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// Only these scenarios check it.
 pub(crate) const AT_ONCE: &str = "a consumer waits for no other master, no lost lease and no heartbeat";

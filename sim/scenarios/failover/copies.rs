@@ -12,11 +12,11 @@ use crate::checkers::Violation;
 use crate::draft::Draft;
 use crate::manual::RECOVERY;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
 use crate::workload::generated::HEALTH_IS_TRUE;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 pub const RENEWED: &str = "a voter that has lost entries draws a new id";
 pub const KEPT_OUT: &str = "a twin exits, and changes nothing";

@@ -14,15 +14,16 @@ use super::caller::{make_topic, send, Caller, TOPIC};
 use super::drafts::cluster;
 use super::sticky::{Producer, Sdk, POLL_EVERY, RECEIVE_LIMIT, SEND_LIMIT};
 use crate::checkers::Violation;
-use crate::client::{body_of, Remote};
-use crate::cluster::GRPC_PORT;
+use crate::client::Remote;
 use crate::draft::Draft;
 use crate::net::LinkState;
+use crate::payload::body_of;
 use crate::plan::{Layout, Plan};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::well_known::GRPC_PORT;
+use crate::world::{NodeId, Verdict, World};
 
 /// Only `failover_cut_off` and `failover_only_controllers` check this and the next promise.
 pub(crate) const SENT_ON: &str = "a node that is cut off sends its clients on";

@@ -2,10 +2,10 @@
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::{Fault, FramesOf, NetFault, ProcessFault};
 use crate::triggers::{Moment, Trigger};
+use crate::well_known::GROUP;
 
 /// Three members, in a quarter of the plans apart from their controllers, with either flush mode. Nobody sends yet.
 pub fn cluster(draft: &mut Draft) -> &mut Draft {

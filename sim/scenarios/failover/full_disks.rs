@@ -10,18 +10,19 @@ use metaq::proto::message::properties::TIMER_DELAY_MS;
 
 use super::drafts::{cluster, load};
 use crate::checkers::Violation;
-use crate::client::body_of;
+use crate::client::requests::{self, SendMessage};
+use crate::disk::disk_of;
 use crate::draft::Draft;
 use crate::faults::{fill, role, Operator};
 use crate::history::Event;
-use crate::kit::requests::{self, SendMessage};
 use crate::manual::HAND_OVER;
+use crate::payload::body_of;
 use crate::plan::Plan;
-use crate::replicas::{disk_of, LOG};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::well_known::LOG;
+use crate::world::{NodeId, Verdict, World};
 
 /// INV-FO-11.
 pub const KEPT: &str = "nothing is deleted early while a trusted member has room";

@@ -14,13 +14,13 @@ use super::cut_off::SENT_ON_WITHIN;
 use super::drafts::{cluster, cut, kill, power_cut};
 use super::owed::ensure;
 use crate::checkers::Violation;
+use crate::client::requests;
 use crate::kit::lite::{self, Delivered, Member};
-use crate::kit::requests;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 pub(crate) const DENSE: &str = "a lite topic has dense offsets, the same on every replica";
 pub(crate) const IN_ORDER: &str = "a lite group gets each message in order, and none after its ack";

@@ -11,10 +11,10 @@ use crate::draft::Draft;
 use crate::faults::role::{LAST_SLAVE, MASTER, SLAVE};
 use crate::faults::{Fault, GroupFault, WireFault};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::Stage;
 use crate::triggers::Moment;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 const LOST: &str = "a member lost synced data";
 

@@ -10,16 +10,16 @@ use super::drafts::{after, at, cluster, cut, frames, isolate, kill, load, pause,
 use super::steps;
 use crate::checkers::Violation;
 use crate::client::Producer;
-use crate::cluster::TOPIC;
 use crate::draft::Draft;
 use crate::faults::role::{FOLLOWER, HERE, LAST_SLAVE, LEADER, MASTER, SLAVE};
 use crate::faults::{Calls, DiskFault, Fault, NetFault, WireFault};
 use crate::plan::{Plan, Send};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
 use crate::triggers::Moment;
-use crate::world::World;
+use crate::well_known::TOPIC;
+use crate::world::{Verdict, World};
 
 const ELECTED: &str = "another master was elected";
 

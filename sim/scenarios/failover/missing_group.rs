@@ -11,13 +11,12 @@ use super::caller::TOPIC;
 use super::cut_off::start;
 use super::drafts::{cluster, kill};
 use crate::checkers::Violation;
-use crate::client::Remote;
-use crate::kit::requests;
+use crate::client::{requests, Remote};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const MISSING_GROUP: Scenario = Scenario {
     name: "failover_missing_group",

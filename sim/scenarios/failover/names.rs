@@ -12,13 +12,13 @@ use metaq::proto::remoting::{own_request, request, Command};
 use super::drafts::{cluster, load};
 use crate::checkers::Violation;
 use crate::client::Remote;
-use crate::cluster::NAMESERVER_PORT;
 use crate::draft::Draft;
 use crate::plan::{broker_name, Plan};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::well_known::NAMESERVER_PORT;
+use crate::world::{NodeId, Verdict, World};
 
 /// Each controller follows a leader and hears each member, and each NameServer knows each member.
 pub const MESHED: &str = "all nodes find each other once names are right";

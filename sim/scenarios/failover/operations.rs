@@ -29,7 +29,7 @@ pub const ADOPT: Scenario =
 
 fn adopt(draft: &mut Draft) {
     let mut random =
-        cluster(draft).producers(2..=2, 60..=60, &[800]).consumer(crate::cluster::GROUP, 0).random("story");
+        cluster(draft).producers(2..=2, 60..=60, &[800]).consumer(crate::well_known::GROUP, 0).random("story");
     let layout = draft.set("inSyncReplicas", 2).failover();
     layout.apart = true;
     layout.by_hand = true;

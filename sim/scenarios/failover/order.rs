@@ -10,15 +10,15 @@ use metaq::proto::remoting::{response, Command};
 use super::caller::{commit, is_granted, lock, reset, Caller, GROUP, TOPIC};
 use super::drafts::cluster;
 use crate::checkers::Violation;
+use crate::client::requests;
 use crate::faults::{Fault, NetFault};
-use crate::kit::requests;
 use crate::net::LinkSettings;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::failover::checkers::TABLES;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 pub const ORDER: Scenario = Scenario {
     name: "failover_order",

@@ -15,15 +15,15 @@ use super::cut_off::{a_slave, start, with_grpc, within};
 use super::proxied::{ack, change, Proxied};
 use super::sticky::{Sdk, SEND_LIMIT};
 use crate::checkers::Violation;
-use crate::client::body_of;
-use crate::cluster::BROKER_PORT;
+use crate::client::requests::{self, SendMessage};
 use crate::kit::promises::RENEWED;
-use crate::kit::requests::{self, SendMessage};
 use crate::net::{Barred, LinkState};
+use crate::payload::body_of;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::well_known::BROKER_PORT;
+use crate::world::{NodeId, Verdict, World};
 
 /// Only `failover_owed` checks it.
 pub(crate) const ARRIVES: &str = "what a group is owed counts as lag, and is consumed or becomes a dead letter";

@@ -11,13 +11,13 @@ use super::balancer::Balancer;
 use super::drafts::{at, cluster, cut, isolate, load};
 use crate::checkers::Violation;
 use crate::client::{Producer, Routes};
-use crate::cluster::{BROKER_PORT, TOPIC};
 use crate::draft::Draft;
 use crate::faults::role::{LAST_SLAVE, MASTER, SLAVE};
 use crate::plan::{Plan, Send};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::well_known::{BROKER_PORT, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 const ROUTED: &str = "routes name the service address at all times";
 const GOES_ON: &str = "a client behind the service address goes on";

@@ -11,17 +11,17 @@ use metaq::proto::remoting::{request, Command};
 use super::caller::{send, Caller, TOPIC};
 use super::drafts::{cluster, kill};
 use crate::checkers::Violation;
-use crate::client::body_of;
+use crate::client::requests::{self, SendMessage};
 use crate::draft::Draft;
 use crate::faults::{Fault, GroupFault};
-use crate::kit::requests::{self, SendMessage};
+use crate::payload::body_of;
 use crate::plan::Plan;
 use crate::replicas::log_index::{segments, LogIndex};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::failover::checkers::TABLES;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 pub const SETTINGS: Scenario = Scenario {
     name: "failover_settings",

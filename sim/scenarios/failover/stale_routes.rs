@@ -15,16 +15,17 @@ use metaq::proto::remoting::{request, response, Command};
 
 use super::drafts::cluster;
 use crate::checkers::Violation;
-use crate::client::{body_of, Remote, Routes};
-use crate::cluster::TOPIC;
+use crate::client::requests::{self, Pull, SendMessage};
+use crate::client::{Remote, Routes};
 use crate::draft::Draft;
 use crate::history::{Event, Queue};
-use crate::kit::requests::{self, Pull, SendMessage};
+use crate::payload::body_of;
 use crate::plan::{broker_name, Plan};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::well_known::TOPIC;
+use crate::world::{NodeId, Verdict, World};
 
 const RELAYS: &str = "a member that is not the master relays";
 const FOLLOWS: &str = "the client library follows the master";

@@ -17,15 +17,16 @@ use super::caller::{send, Caller};
 use super::cut_off::{start, with_grpc};
 use super::owed::{ensure, replace};
 use crate::checkers::Violation;
-use crate::client::{message_of, Remote};
+use crate::client::requests::{self, Pull};
+use crate::client::Remote;
 use crate::history::Event;
-use crate::kit::requests::{self, Pull};
+use crate::payload::message_of;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::workload::generated::BEGUN;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const STARTS: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),

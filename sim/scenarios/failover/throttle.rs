@@ -13,13 +13,14 @@ use metaq::proto::remoting::{response, Command};
 
 use super::drafts::{cluster, cut, kill};
 use super::owed::ensure;
-use crate::client::{body_of, Remote};
-use crate::kit::requests::{self, Pop, Pull, SendMessage};
+use crate::client::requests::{self, Pop, Pull, SendMessage};
+use crate::client::Remote;
+use crate::payload::body_of;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 pub(crate) const AT_MOST: &str = "a group gets no more than its rate";
 const AT_LEAST: &str = "a group with a backlog gets its rate, and each of its queues a part";

@@ -5,10 +5,9 @@ use metaq::client::ClientOptions;
 use serde_json::Value;
 
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
 use crate::stage::Stage;
 use crate::workload::generated::HEALTH_IS_TRUE;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 use crate::{manual, security};
 
 /// Runs a command as the administrator. `None` if it fails.

@@ -15,19 +15,18 @@ use super::drafts::{cluster, cut, load};
 use super::tools::{await_healthy, await_warning, may_stop};
 use crate::checkers::Violation;
 use crate::client::Remote;
-use crate::cluster::NAMESERVER_PORT;
-use crate::disk::DriveSettings;
+use crate::disk::{disk_of, DriveSettings};
 use crate::draft::Draft;
 use crate::plan::{broker_name, Plan};
-use crate::replicas::disk_of;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::failover::checkers::{LIVELY, VOTERS};
 use crate::stage::failover::machines::NAMESERVER_DATA;
 use crate::stage::failover::WHOLE_WITHIN;
 use crate::stage::Stage;
+use crate::well_known::NAMESERVER_PORT;
 use crate::workload::generated::HEALTH_IS_TRUE;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// More entries than a log keeps, so that whoever joins gets a snapshot.
 const FILLERS: usize = 50;

@@ -14,15 +14,15 @@ use super::caller::{send, Caller, GROUP, TOPIC};
 use super::cut_off::start;
 use super::drafts::{at, cluster, isolate, kill, load};
 use crate::checkers::Violation;
-use crate::client::message_of;
+use crate::client::requests::Pull;
 use crate::faults::role::MASTER;
-use crate::kit::requests::Pull;
 use crate::kit::transactions::halves::{prepared, Prepared};
 use crate::kit::transactions::sellers::PRODUCERS;
+use crate::payload::message_of;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::Stage;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const WAITING: Scenario = Scenario {
     name: "failover_waiting",

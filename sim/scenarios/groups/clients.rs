@@ -8,12 +8,13 @@ use std::time::Duration;
 use futures::future::{BoxFuture, FutureExt};
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
+use crate::bounds::Bounds;
 use crate::checkers::{
     dead_letters, delivered_soon, locks_come_free, members_true, messages_intact, nothing_skipped, offsets_committed,
     one_lock_holder, ranges_grow, sends_end, stored_in_order, topics_kept, Violation,
 };
 use crate::client::{ClientError, Consumer, Member};
-use crate::cluster::{Cluster, GROUP, QUEUES};
+use crate::cluster::Cluster;
 use crate::faults::{self, Draw, Fault, NetFault, ProcessFault};
 use crate::history::{Event, Queue, Timed};
 use crate::judge::judge;
@@ -21,12 +22,13 @@ use crate::kit::draws::spread;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
+use crate::stage::begin_faults;
 use crate::triggers::{self, Moment};
+use crate::well_known::{GROUP, QUEUES};
 use crate::workload::Workload;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// Orderly consumers and their locks.
 pub const LOCKS: Scenario = Scenario {

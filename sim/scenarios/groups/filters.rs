@@ -7,20 +7,22 @@ use futures::FutureExt;
 use metaq::client::{Action, Client, ConsumeFrom, Message, PushConsumerBuilder};
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
+use crate::bounds::Bounds;
 use crate::checkers::{filtered, messages_intact, Violation, Wants};
-use crate::client::body_of;
-use crate::cluster::{Cluster, TOPIC};
+use crate::cluster::Cluster;
 use crate::faults::{self, Fault, ProcessFault};
 use crate::history::Event;
 use crate::kit::draws::spread;
 use crate::kit::library::converge::until;
 use crate::kit::library::members::{number_of, place_of, SETTLE};
+use crate::payload::body_of;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
-use crate::world::{NodeId, World};
+use crate::stage::begin_faults;
+use crate::well_known::TOPIC;
+use crate::world::{NodeId, Verdict, World};
 
 /// SQL92, tags and a module.
 pub const FILTERS: Scenario = Scenario {

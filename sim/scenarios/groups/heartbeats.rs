@@ -11,16 +11,16 @@ use metaq::proto::body::{from_slice, HeartbeatData, ProducerConnection, Producer
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
-use crate::cluster::{GROUP, TOPIC};
+use crate::client::peer::{pull_one, subscriber, Peer};
+use crate::client::requests::Pull;
 use crate::kit::exact::{choices, DISK_SLACK};
-use crate::kit::peer::{pull_one, subscriber, Peer};
-use crate::kit::requests::Pull;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::World;
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{Verdict, World};
 
 /// Membership and notifications.
 pub const HEARTBEATS: Scenario = Scenario {

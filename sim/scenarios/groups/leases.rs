@@ -7,14 +7,14 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::checkers::Violation;
+use crate::client::peer::Peer;
 use crate::kit::exact::{choices, crashes, Restart};
-use crate::kit::peer::Peer;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// Leases to the second.
 pub const LEASES: Scenario = Scenario {

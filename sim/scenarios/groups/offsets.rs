@@ -10,16 +10,16 @@ use metaq::proto::remoting::requests::CloneGroupOffset;
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
-use crate::cluster::{GROUP, TOPIC};
+use crate::client::peer::{pull_one, Peer, Pulled};
+use crate::client::requests::{self, Pull};
 use crate::kit::exact::{choices, crashes, Restart, DISK_SLACK};
-use crate::kit::peer::{pull_one, Peer, Pulled};
-use crate::kit::requests::{self, Pull};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::World;
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{Verdict, World};
 
 /// Commits and saves.
 pub const COMMITS: Scenario = Scenario {

@@ -9,7 +9,7 @@ use metaq::config::broker::FlushDiskType;
 
 use crate::checkers::{keys_in_order, offsets_committed, one_lock_holder, Violation};
 use crate::client::Member;
-use crate::cluster::{Cluster, QUEUES};
+use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::{Event, Queue};
 use crate::kit::exact::{crashes, CRASH_POINT};
@@ -20,11 +20,12 @@ use crate::kit::replication::slaves::{bring_back, promote_newest, Lost, WORKING}
 use crate::kit::script::{at_step, master_is_lost, Script, MASTER};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::begin_faults;
+use crate::well_known::QUEUES;
 use crate::workload::Workload;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// Owners that lose a queue and do not know it.
 pub const FENCED: Scenario = Scenario {

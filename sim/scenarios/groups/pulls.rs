@@ -10,16 +10,16 @@ use metaq::proto::body::{ConsumeType, ConsumerData, HeartbeatData, SubscriptionG
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
-use crate::cluster::{GROUP, TOPIC};
+use crate::client::peer::{pull_one, subscriber, Peer, Pulled};
+use crate::client::requests::{self, Pull};
 use crate::kit::exact::choices;
-use crate::kit::peer::{pull_one, subscriber, Peer, Pulled};
-use crate::kit::requests::{self, Pull};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::World;
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{Verdict, World};
 
 /// Long polling to the millisecond.
 pub const PULLS: Scenario = Scenario {

@@ -9,14 +9,15 @@ use metaq::client::{Action, Client, ConsumeFrom, Message};
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, TOPIC};
+use crate::cluster::Cluster;
 use crate::faults::{self, Fault, ProcessFault};
 use crate::kit::draws::spread;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::begin_faults;
-use crate::world::{NodeId, World};
+use crate::well_known::TOPIC;
+use crate::world::{NodeId, Verdict, World};
 
 /// Requests and replies.
 pub const REQUESTS: Scenario = Scenario {

@@ -6,18 +6,18 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::checkers::Violation;
-use crate::client::Member;
-use crate::cluster::{Cluster, QUEUES, TOPIC};
+use crate::client::{requests, Member};
+use crate::cluster::Cluster;
 use crate::history::Queue;
 use crate::kit::exact::{crashes, CRASH_POINT};
-use crate::kit::requests;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::begin_faults;
+use crate::well_known::{QUEUES, TOPIC};
 use crate::workload::Workload;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// Late commits race a reset.
 pub const LATE: Scenario = Scenario {

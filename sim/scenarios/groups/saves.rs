@@ -9,15 +9,15 @@ use metaq::proto::remoting::response;
 
 use super::offsets::reset;
 use crate::checkers::Violation;
-use crate::cluster::GROUP;
+use crate::client::peer::Peer;
 use crate::faults::{Calls, DiskFault, Fault, ProcessFault};
 use crate::kit::exact::{at_step, choices, CRASH_POINT};
-use crate::kit::peer::Peer;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::world::World;
+use crate::well_known::GROUP;
+use crate::world::{Verdict, World};
 
 /// Saves that fail.
 pub const FAILING: Scenario = Scenario {

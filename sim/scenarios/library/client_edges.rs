@@ -10,18 +10,19 @@ use metaq::client::{Client, ConsumeFrom, Message, OrderlyAction};
 use metaq::config::broker::FlushDiskType;
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, GROUP, TOPIC};
+use crate::client::peer::{Peer, Retry};
+use crate::client::requests;
+use crate::cluster::Cluster;
 use crate::draft::Draft;
 use crate::faults::{Fault, NetFault, ProcessFault};
 use crate::kit::library::converge::converge;
 use crate::kit::library::members::{Listening, Member};
 use crate::kit::library::producers::produce;
-use crate::kit::peer::{Peer, Retry};
-use crate::kit::requests;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::run_faults_and_heal;
-use crate::world::World;
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{Verdict, World};
 
 /// A lock that is lost.
 pub const LOCK_LOST: Scenario = Scenario {

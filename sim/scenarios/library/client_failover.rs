@@ -8,17 +8,19 @@ use futures::future::join;
 use futures::FutureExt;
 use metaq::client::{Client, Message, MessageQueue, Producer, Sent};
 
+use crate::bounds::Bounds;
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, QUEUES, TOPIC};
+use crate::cluster::Cluster;
 use crate::faults::{Fault, NetFault, ProcessFault};
 use crate::kit::exact::at_step;
 use crate::kit::library::converge::until;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
-use crate::world::World;
+use crate::stage::begin_faults;
+use crate::well_known::{QUEUES, TOPIC};
+use crate::world::{Verdict, World};
 
 /// Choice of queues and retries.
 pub const FAILOVER: Scenario = Scenario {

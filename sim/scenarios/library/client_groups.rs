@@ -16,12 +16,12 @@ use crate::kit::library::converge::converge;
 use crate::kit::library::members::{commits_are_consumed, long_call_of, Listening, Member, Owners, LISTENER_FAILS};
 use crate::kit::library::producers::{produce, produce_gathered};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::run_faults_and_heal;
 use crate::trace::What;
 use crate::triggers::Moment;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// Members that share a group's messages, many at a time.
 pub const STORM: Scenario = Scenario {

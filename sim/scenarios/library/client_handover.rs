@@ -11,7 +11,7 @@ use futures::FutureExt;
 use metaq::client::{Action, Allocation, Client, ConsumeFrom, Error, MessageQueue, NextPull, OrderlyAction, Received};
 
 use crate::checkers::{everything_consumed, Violation};
-use crate::cluster::{Cluster, GROUP, TOPIC};
+use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::{Event, Message};
 use crate::kit::exact::{at_step, DISK_SLACK};
@@ -19,11 +19,12 @@ use crate::kit::library::converge::{admin_at, are_committed, are_shared, queues,
 use crate::kit::library::members::{consumed, judge_group};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::begin_faults;
 use crate::trace::What;
-use crate::world::{NodeId, World};
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 /// Hand-overs to the second.
 pub const HANDOVER: Scenario = Scenario {

@@ -11,17 +11,18 @@ use metaq::client::{Action, Client, ConsumeFrom, PushConsumer, PushConsumerBuild
 use metaq::env::Millis;
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, QUEUES, TOPIC};
+use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::{Event, Message};
 use crate::kit::exact::at_step;
 use crate::kit::library::converge::admin_at;
 use crate::kit::library::members::{number_of, place_of};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::begin_faults;
-use crate::world::{NodeId, World};
+use crate::well_known::{QUEUES, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 /// Exactly which messages each consumer gets.
 pub const OPTIONS: Scenario = Scenario {

@@ -10,17 +10,18 @@ use metaq::client::{Action, Client, ConsumeFrom, Error, OrderlyAction, Received}
 use metaq::proto::body::SubscriptionGroupConfig;
 
 use crate::checkers::Violation;
+use crate::client::peer::pull_one;
+use crate::client::requests::Pull;
 use crate::client::Member;
-use crate::cluster::{Cluster, BROKER_PORT, QUEUES, TOPIC};
+use crate::cluster::Cluster;
 use crate::kit::exact::DISK_SLACK;
 use crate::kit::library::converge::admin_at;
 use crate::kit::library::members::number_of;
-use crate::kit::peer::pull_one;
-use crate::kit::requests::Pull;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::well_known::{BROKER_PORT, QUEUES, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 /// Retries to the second.
 pub const REDELIVERY: Scenario = Scenario {

@@ -7,8 +7,9 @@ use futures::FutureExt;
 use metaq::client::{Client, Message};
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
+use crate::bounds::Bounds;
 use crate::checkers::{everything_consumed, Violation};
-use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
+use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::Event;
 use crate::kit::exact::at_step;
@@ -18,10 +19,11 @@ use crate::kit::library::producers::produce;
 use crate::kit::replication::slaves::{begin_in_sync, promote_newest};
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
-use crate::world::World;
+use crate::stage::begin_faults;
+use crate::well_known::{GROUP, QUEUES, TOPIC};
+use crate::world::{Verdict, World};
 
 /// Scenario 33.
 pub const GROWS: Scenario = Scenario {

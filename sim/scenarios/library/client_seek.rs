@@ -11,15 +11,16 @@ use metaq::client::{
 use metaq::config::broker::FlushDiskType;
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, GROUP, TOPIC};
+use crate::cluster::Cluster;
 use crate::kit::library::converge::until;
 use crate::kit::library::members::SETTLE;
 use crate::kit::library::producers::produce;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 /// Members that seek.
 pub const SEEK: Scenario = Scenario {

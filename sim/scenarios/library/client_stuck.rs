@@ -7,17 +7,18 @@ use futures::FutureExt;
 use metaq::proto::remoting::{request, Command};
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, TOPIC};
+use crate::client::requests;
+use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::Event;
 use crate::kit::exact::at_step;
 use crate::kit::library::converge::{admin_at, are_committed, converge, queues, send, until};
 use crate::kit::library::members::{Listening, Member, LISTENER_FAILS};
-use crate::kit::requests;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::begin_faults;
-use crate::world::World;
+use crate::well_known::TOPIC;
+use crate::world::{Verdict, World};
 use crate::{sometimes, triggers};
 
 /// A hand-back that fails.

@@ -9,18 +9,19 @@ use metaq::client::{Client, ConsumeFrom, OrderlyAction};
 use metaq::proto::body::SubscriptionGroupConfig;
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, BROKER_PORT, GROUP, QUEUES, TOPIC};
+use crate::client::requests;
+use crate::cluster::Cluster;
 use crate::faults::{Fault, NetFault, ProcessFault};
 use crate::kit::exact::{at_step, DISK_SLACK};
 use crate::kit::library::converge::{admin_at, are_committed, are_shared, queues, send, until};
 use crate::kit::library::members::{Listening, Member};
-use crate::kit::requests;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::begin_faults;
 use crate::trace::What;
-use crate::world::{NodeId, World};
+use crate::well_known::{BROKER_PORT, GROUP, QUEUES, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 /// A lease that is renewed, and one that runs out.
 pub const LEASE: Scenario = Scenario {

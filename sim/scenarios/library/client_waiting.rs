@@ -7,14 +7,15 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::checkers::{delivered_soon, Violation};
-use crate::cluster::{Cluster, GROUP};
+use crate::cluster::Cluster;
 use crate::history::Event;
 use crate::kit::library::converge::converge;
 use crate::kit::library::members::{Listening, Member};
 use crate::kit::library::producers::produce;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
-use crate::world::{NodeId, World};
+use crate::scenarios::Scenario;
+use crate::well_known::GROUP;
+use crate::world::{NodeId, Verdict, World};
 
 /// Members that wait.
 pub const WAITING: Scenario = Scenario {

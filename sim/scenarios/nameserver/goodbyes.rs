@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use futures::FutureExt;
 
+use crate::bounds::Bounds;
 use crate::checkers::{routes_sound, routes_true, Violation};
 use crate::cluster::Cluster;
 use crate::history::Event;
 use crate::net::LinkState;
 use crate::plan::Plan;
 use crate::routes::{routes_are_true, STAYS};
-use crate::scenarios::{Scenario, Verdict};
-use crate::stage::Bounds;
-use crate::world::{NodeId, World};
+use crate::scenarios::Scenario;
+use crate::world::{NodeId, Verdict, World};
 
 /// A broker that is registered stays in the route, whatever comes late over an older connection.
 pub const GOODBYES: Scenario = Scenario {

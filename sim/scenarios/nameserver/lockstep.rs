@@ -16,14 +16,13 @@ use serde::de::DeserializeOwned;
 use super::pretender::{ha_address, register, Pretender, TOPICS, ZONES};
 use super::route_model::{Name, Registered, RouteModel};
 use crate::checkers::Violation;
-use crate::client::Remote;
+use crate::client::{requests, Remote};
 use crate::cluster::Cluster;
-use crate::kit::requests;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::trace::What;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// Every response of a NameServer is that of the model.
 pub const MODEL: Scenario = Scenario {

@@ -8,16 +8,16 @@ use futures::future::{join_all, select, FutureExt};
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::{linearizable, Violation};
-use crate::client::Remote;
-use crate::cluster::{Cluster, TOPIC};
+use crate::client::{requests, Remote};
+use crate::cluster::Cluster;
 use crate::faults::{self, Calls, DiskFault, Draw, Fault, ProcessFault};
 use crate::history::Event;
-use crate::kit::requests;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::begin_faults;
 use crate::triggers::{self, Moment};
-use crate::world::{NodeId, World};
+use crate::well_known::TOPIC;
+use crate::world::{NodeId, Verdict, World};
 
 /// Checks that a NameServer shows no KV change to a client that a power cut could still undo.
 pub const KV_CONFIG: Scenario = Scenario {

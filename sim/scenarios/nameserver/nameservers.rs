@@ -2,10 +2,10 @@
 //!
 //! That routes are true is watched in every run (`routes.rs`); here the faults last as long as NameServers' patience.
 
-use crate::cluster::GROUP;
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::plan::Expect;
 use crate::scenarios::Scenario;
+use crate::well_known::GROUP;
 
 /// Two NameServers that disagree.
 pub const DISAGREEMENT: Scenario = Scenario::new(

@@ -13,18 +13,21 @@ use metaq::proto::remoting::response::{SUCCESS, SYSTEM_BUSY, TOPIC_NOT_EXIST};
 use metaq::proto::remoting::{request, Command};
 
 use super::whole_routes::{routes_match, Told};
+use crate::bounds::TCP_TIMEOUT;
 use crate::checkers::Violation;
-use crate::client::{body_of, Remote};
-use crate::cluster::{Cluster, BROKER_PORT, QUEUES, START_LIMIT, TOPIC};
+use crate::client::requests::{self, SendMessage};
+use crate::client::Remote;
+use crate::cluster::{Cluster, START_LIMIT};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
-use crate::kit::requests::{self, SendMessage};
+use crate::payload::body_of;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
-use crate::stage::{begin_faults, TCP_TIMEOUT};
+use crate::scenarios::Scenario;
+use crate::stage::begin_faults;
 use crate::trace::What;
 use crate::triggers::{self, Moment};
-use crate::world::{NodeId, World};
+use crate::well_known::{BROKER_PORT, QUEUES, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 /// Routes follow the brokers' topic tables.
 pub const CHANGES: Scenario = Scenario {

@@ -8,11 +8,12 @@ use metaq::client::Client;
 use metaq::proto::remoting::{request, Command};
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, NAMESERVER_PORT};
+use crate::cluster::Cluster;
 use crate::plan::Plan;
 use crate::routes::STAYS;
-use crate::scenarios::{Scenario, Verdict};
-use crate::world::World;
+use crate::scenarios::Scenario;
+use crate::well_known::NAMESERVER_PORT;
+use crate::world::{Verdict, World};
 
 pub const REACHES_ALL: &str = "a shared name reaches all its NameServers";
 

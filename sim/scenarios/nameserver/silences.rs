@@ -4,18 +4,18 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::bounds::{Bounds, TCP_TIMEOUT};
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::faults::{self, Fault, NetFault};
 use crate::judge::judge;
 use crate::plan::Plan;
 use crate::routes::{watch_routes, STAYS};
-use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds, TCP_TIMEOUT};
+use crate::stage::begin_faults;
 use crate::trace::What;
 use crate::workload::{all_take_messages, Workload};
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// A NameServer keeps a silent broker for this long.
 const TIMEOUT: Duration = Duration::from_secs(120);

@@ -9,10 +9,10 @@ use metaq::proto::message::system::AUTO_CREATE_TOPIC;
 use metaq::proto::remoting::response;
 
 use crate::checkers::Violation;
-use crate::client::Remote;
-use crate::cluster::{Cluster, BROKER_PORT};
-use crate::kit::requests;
-use crate::scenarios::Verdict;
+use crate::client::{requests, Remote};
+use crate::cluster::Cluster;
+use crate::well_known::BROKER_PORT;
+use crate::world::Verdict;
 
 /// Routes get 3 s after a broker's restart. After a NameServer's restart or a cut, they get one registration period and
 /// 25 s.

@@ -10,12 +10,13 @@ use metaq::proto::remoting::{request, response, Command};
 use serde_json::json;
 
 use crate::checkers::Violation;
-use crate::client::{message_of, Remote};
-use crate::cluster::{BROKER_PORT, GROUP, TOPIC};
+use crate::client::requests::{self, Pop};
+use crate::client::Remote;
 use crate::history::{Event, Message, Queue};
-use crate::kit::requests::{self, Pop};
+use crate::payload::message_of;
 use crate::plan::broker_name;
 use crate::sometimes;
+use crate::well_known::{BROKER_PORT, GROUP, TOPIC};
 use crate::workload::pop::seen::{Call, Delivery, Seen, Use};
 use crate::world::{NodeId, World};
 

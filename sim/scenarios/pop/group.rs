@@ -14,22 +14,24 @@ use metaq::proto::remoting::Command;
 
 use super::consumer::{Ask, Consumer, Handle, Shared};
 use super::{habits, inside};
+use crate::bounds::Bounds;
 use crate::checkers::Violation;
-use crate::client::{message_of, Producer};
-use crate::cluster::{Cluster, AUDITORS, GROUP, QUEUES, TOPIC};
+use crate::client::requests::{self, Pull};
+use crate::client::Producer;
+use crate::cluster::Cluster;
 use crate::exemptions::log_harmed_until;
 use crate::history::{Event, Message, Queue};
 use crate::kit::replication::calm::all_caught_up;
 use crate::kit::replication::slaves::{in_sync, offsets, promote_newest, replication_at, started, COPIED};
-use crate::kit::requests::{self, Pull};
 use crate::kit::script::{restart, Script};
+use crate::payload::message_of;
 use crate::plan::{broker_name, Plan, Send, SendMode};
 use crate::routes::{master_is_routed, routes_are_true};
-use crate::scenarios::Verdict;
-use crate::stage::{Bounds, Stage};
+use crate::stage::Stage;
+use crate::well_known::{AUDITORS, GROUP, QUEUES, TOPIC};
 use crate::workload::pop::checkers::{self, DOCUMENTED, DRAINED};
 use crate::workload::pop::seen::{Seen, Terms};
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// The consumers' machines.
 pub(super) const CONSUMERS: [&str; 3] = ["consumer-0", "consumer-1", "consumer-2"];

@@ -7,8 +7,8 @@ use metaq::broker::PopSnapshot;
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::kit::replication::slaves::started;
-use crate::scenarios::Verdict;
 use crate::sometimes;
+use crate::world::Verdict;
 
 /// INV-POP-7. They are compared once a run, without consumers. Deadlines are exempt.
 pub(crate) const REPLAYED: &str = "a replay of the POP journal equals memory";

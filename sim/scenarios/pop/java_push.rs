@@ -13,11 +13,11 @@ use crate::faults::{Fault, ProcessFault};
 use crate::history::Message;
 use crate::kit::script::at_step;
 use crate::plan::{broker_name, Plan};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::workload::pop::checkers::OWN_LIMIT;
 use crate::workload::pop::seen::Terms;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const JAVA_PUSH: Scenario = Scenario {
     name: "pop_java_push",

@@ -17,12 +17,12 @@ use crate::kit::replication::slaves::{in_sync, started};
 use crate::kit::script::{at_step, kill, power_cut, MASTER};
 use crate::plan::{broker_name, Plan};
 use crate::replicas::log_index::segments;
-use crate::replicas::LOG;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::triggers::{self, Moment, Trigger};
+use crate::well_known::LOG;
 use crate::workload::pop::seen::Terms;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const POWER_CUT: Scenario = Scenario {
     name: "pop_power_cut",

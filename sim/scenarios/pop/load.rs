@@ -16,11 +16,11 @@ use crate::faults::{Draw, Fault, FramesOf, ProcessFault, WireFault};
 use crate::kit::replication::slaves::{started, WORKING};
 use crate::kit::script::{master_is_lost, MASTER};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::triggers::{self, Moment, Trigger};
 use crate::workload::pop::seen::Terms;
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const CALM: Scenario = Scenario {
     name: "pop_calm",

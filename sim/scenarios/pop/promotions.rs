@@ -9,19 +9,19 @@ use futures::FutureExt;
 
 use super::consumer::{Ask, Consumer};
 use super::group::{expect, gets, slaves_follow, PopGroup};
-use crate::cluster::{GROUP, TOPIC};
+use crate::bounds::Bounds;
+use crate::client::requests;
 use crate::faults::{ClockFault, Fault, NetFault};
 use crate::history::Event;
-use crate::kit::requests;
 use crate::kit::script::{at_step, crash, cut_from_master, hold_log, stop, MASTER};
 use crate::kit::tables::make_topic;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::Bounds;
+use crate::well_known::{GROUP, TOPIC};
 use crate::workload::pop::seen::Terms;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const OLD_HANDLE: Scenario = Scenario {
     name: "pop_old_handle",

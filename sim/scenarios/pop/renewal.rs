@@ -16,16 +16,17 @@ use metaq::proto::grpc::{
 use super::consumer::Ask;
 use super::group::{expect, gets, PopGroup, CONSUMERS};
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, GROUP, STORE, TOPIC};
+use crate::cluster::Cluster;
 use crate::faults::{Fault, NetFault};
 use crate::kit::promises::RENEWED;
 use crate::kit::script::at_step;
 use crate::plan::{broker_name, Plan};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
+use crate::well_known::{GROUP, STORE, TOPIC};
 use crate::workload::pop::seen::{Call, Terms};
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const RENEWAL: Scenario = Scenario {
     name: "pop_renewal",

@@ -13,10 +13,10 @@ use crate::faults::{Calls, DiskFault, Fault, FramesOf, Limit, ProcessFault, Wire
 use crate::kit::replication::calm::configure;
 use crate::kit::script::{at_step, power_cut, Script};
 use crate::plan::{broker_name, Plan};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::workload::pop::seen::Terms;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const RULES: Scenario = Scenario {
     name: "pop_rules",

@@ -3,21 +3,21 @@
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use super::{AFTER_LOSS, JUDGED};
-use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
 use crate::faults::{
     bucket_kinds, kinds, outage, ClockFault, DiskFate, DiskFault, End, Fault, Harm, NetFault, ProcessFault, SiteFault,
 };
 use crate::kit::presets::MODELLED;
-use crate::plan::MIN_IN_SYNC;
+use crate::plan::{Consumes, Sends, Tiering, Via, Work, MIN_IN_SYNC};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::Security;
 use crate::standby::{ROUND_TRIPS_MS, STANDBY};
 use crate::triggers::Moment;
+use crate::well_known::GROUP;
 use crate::workload::generated::{focus_of, Choice, Setting};
-use crate::workload::{Consumes, Sends, Tiering, Via, Work, CHANGED};
+use crate::workload::CHANGED;
 
 pub const PRODUCTION: Scenario =
     Scenario::new("production", "any layout, security, workloads and faults; some faults never heal", |d| {

@@ -7,8 +7,8 @@ pub(crate) mod replica_groups;
 use super::{Scenario, Subject};
 use crate::faults::role::MASTER;
 use crate::faults::{ClockFault, Fault, SiteFault};
+use crate::plan::{Consumes, Sends, Via, Work};
 use crate::security::Security;
-use crate::workload::{Consumes, Sends, Via, Work};
 
 pub const SUBJECT: Subject = Subject {
     name: "production",

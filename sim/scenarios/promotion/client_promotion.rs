@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
+use crate::bounds::Bounds;
 use crate::checkers::{works_again, Violation};
 use crate::cluster::Cluster;
 use crate::history::Event;
@@ -14,10 +15,9 @@ use crate::kit::replication::slaves::{promote_newest, WORKING};
 use crate::kit::script::{at_step, kill, Script, MASTER};
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::Bounds;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// After a promotion sends go on within seconds, however many routes without a master clients have seen.
 pub const CLIENTS: Scenario = Scenario {

@@ -6,16 +6,16 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::checkers::Violation;
-use crate::cluster::GROUP;
 use crate::faults::{Fault, NetFault};
 use crate::kit::replication::calm::{self, send_some};
 use crate::kit::replication::slaves::{in_sync, promote_newest, tables};
 use crate::kit::script::{at_step, stop, Script, MASTER};
 use crate::kit::tables::{commit, make_topic};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::World;
+use crate::well_known::GROUP;
+use crate::world::{Verdict, World};
 
 pub const LATE_TABLES: Scenario = Scenario {
     name: "promotion_late_tables",

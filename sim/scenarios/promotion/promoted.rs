@@ -9,25 +9,26 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 use metaq::proto::remoting::response;
 
+use crate::bounds::Bounds;
 use crate::checkers::{
     acknowledged_kept, delayed_kept, messages_intact, nothing_read_early, offsets_dense, timed_kept, timed_on_time,
     transactions_as_decided, Promises, Violation,
 };
-use crate::cluster::{Cluster, GROUP};
+use crate::client::requests;
+use crate::cluster::Cluster;
 use crate::draft::Draft;
 use crate::history::{Event, Timed};
 use crate::kit::replication::ending::slaves_are_copies;
 use crate::kit::replication::slaves::{a_while, ask, begin_in_sync, bring_back, promote_newest, Lost, COPIED, WORKING};
-use crate::kit::requests;
 use crate::kit::script::{at_step, hold_log, master_is_lost, Script, MASTER};
 use crate::kit::transactions::sellers::{find_given_up, of_transactions, Database, Habits, Seller};
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::Bounds;
+use crate::well_known::GROUP;
 use crate::workload::{all_take_messages, Workload};
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// Half messages, delayed ones, and such with a time of their own.
 pub const WAITING: Scenario = Scenario {

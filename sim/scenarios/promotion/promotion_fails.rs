@@ -9,23 +9,23 @@ use metaq::actors::settings_file::SettingsFile;
 use metaq::config::broker::FlushDiskType;
 
 use crate::checkers::Violation;
-use crate::cluster::{GROUP, STORE};
+use crate::client::requests;
+use crate::commit_log::log_length;
 use crate::faults::{Calls, DiskFault, Fault};
 use crate::kit::replication::one_master::OneMaster;
 use crate::kit::replication::settings;
 use crate::kit::replication::slaves::{
     ask, begin_in_sync, end_without_loss, in_sync, promote, promote_newest, started, WORKING,
 };
-use crate::kit::requests;
 use crate::kit::script::{at_step, kill, power_cut, restart, Script, HELD_US, MASTER};
 use crate::kit::tables::make_topic;
 use crate::plan::Plan;
-use crate::replicas::log_length;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::triggers::{Moment, Trigger};
+use crate::well_known::{GROUP, STORE};
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// What the steps before the failed one have done must hinder nobody.
 pub const PROMOTION_FAILS: Scenario = Scenario {

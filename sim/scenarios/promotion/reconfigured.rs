@@ -9,21 +9,22 @@ use metaq::env::Point;
 use metaq::proto::remoting::{response, Command};
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, Slave, GROUP, START_LIMIT};
+use crate::client::requests;
+use crate::cluster::{Cluster, Slave, START_LIMIT};
 use crate::draft::Draft;
 use crate::kit::replication::one_master::OneMaster;
 use crate::kit::replication::slaves::{
     ask, begin_in_sync, end_without_loss, in_sync, promote_newest, replication_at, send_to, WORKING,
 };
-use crate::kit::requests;
 use crate::kit::script::{at_step, crash, hang, kill, stop, Script, MASTER};
 use crate::manual::QUORUM_COPIED;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
+use crate::well_known::GROUP;
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const STALE: Scenario = Scenario {
     name: "promotion_stale_settings",

@@ -8,9 +8,10 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 use metaq::proto::remoting::response;
 
+use crate::bounds::Bounds;
 use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, Violation};
 use crate::client::{Producer, Routes};
-use crate::cluster::{Cluster, QUEUES, TOPIC};
+use crate::cluster::Cluster;
 use crate::draft::Draft;
 use crate::faults::{self, Fault, NetFault, ProcessFault};
 use crate::history::Event;
@@ -19,11 +20,11 @@ use crate::kit::script::{at_step, crash, restart, Script, MASTER};
 use crate::kit::transactions::halves::waiting;
 use crate::plan::{Plan, Send};
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::Bounds;
 use crate::triggers::{self, Moment};
-use crate::world::World;
+use crate::well_known::{QUEUES, TOPIC};
+use crate::world::{Verdict, World};
 
 /// One broker that dies between storing and answering.
 pub const RETRIED: Scenario = Scenario {

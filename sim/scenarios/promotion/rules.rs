@@ -7,21 +7,21 @@ use metaq::proto::remoting::response;
 use metaq::store::epoch::Epochs;
 
 use crate::checkers::Violation;
-use crate::client::Routes;
-use crate::cluster::{Cluster, Slave, BROKER_PORT, GROUP, TOPIC};
+use crate::client::{requests, Routes};
+use crate::cluster::{Cluster, Slave};
+use crate::commit_log::log_length;
 use crate::kit::replication::calm::{self, becomes, send_some, visible, AT_ONCE, REJOINED};
 use crate::kit::replication::ending::slaves_are_copies;
 use crate::kit::replication::one_master::send_once;
 use crate::kit::replication::slaves::{ask, offsets, promote_despite, replication_at, send_to, started, PROMOTED};
-use crate::kit::requests;
 use crate::kit::script::{at_step, crash, kill, power_cut, restart, stop, Script, HELD_US, MASTER};
 use crate::kit::tables::commit;
 use crate::plan::Plan;
 use crate::replicas::log_index::LogIndex;
-use crate::replicas::log_length;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::well_known::{BROKER_PORT, GROUP, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 pub const RULES: Scenario = Scenario {
     name: "promotion_rules",

@@ -8,7 +8,8 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::checkers::{acknowledged_kept, messages_intact, timed_kept, Violation};
-use crate::cluster::{Cluster, GROUP};
+use crate::cluster::Cluster;
+use crate::commit_log::log_length;
 use crate::draft::Draft;
 use crate::history::Event;
 use crate::kit::replication::settings;
@@ -18,11 +19,12 @@ use crate::kit::replication::slaves::{
 use crate::kit::script::{at_step, kill, power_cut, restart, stop, Script, MASTER};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::replicas::{log_length, logs_become_equal, parked_on};
-use crate::scenarios::{Scenario, Verdict};
+use crate::replicas::{logs_become_equal, parked_on};
+use crate::scenarios::Scenario;
 use crate::sometimes;
+use crate::well_known::GROUP;
 use crate::workload::{all_take_messages, Workload};
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// Scenario 8. No slave is told by its own settings what to wait for.
 pub const REPEATED: Scenario = Scenario {

@@ -8,17 +8,17 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact};
-use crate::cluster::GROUP;
 use crate::faults::{DiskFault, Fault, ProcessFault};
 use crate::history::{Event, Timed};
 use crate::kit::replication::one_master::{send_once, OneMaster};
 use crate::kit::replication::slaves::{begin_in_sync, end_well, promote_newest, started, PROMOTED, WORKING};
 use crate::kit::script::{at_step, cut_from_master, hold_log, kill, stop, Script, MASTER};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
+use crate::well_known::GROUP;
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// It is told, or asks.
 pub const SUPERSEDED: Scenario = Scenario {

@@ -7,8 +7,8 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
 use super::slave_topics::shown;
+use crate::bounds::Bounds;
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact, nothing_skipped, stored_once, Violation};
-use crate::cluster::{GROUP, QUEUES, TOPIC};
 use crate::history::Event;
 use crate::kit::replication::slaves::{begin_in_sync, end_in_sync, nothing_lost, promote_newest, started, COPIED};
 use crate::plan::Plan;
@@ -16,11 +16,11 @@ use crate::random::Stream;
 use crate::replicas::logs_become_equal;
 use crate::rot::flip;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::Bounds;
+use crate::well_known::{GROUP, QUEUES, TOPIC};
 use crate::workload::{all_take_messages, Workload};
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// A master's or a slave's, which may be restarted afterwards, or promoted.
 pub const ROT: Scenario = Scenario {
@@ -58,7 +58,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     world.sleep(Duration::from_micros(random.below(plan.workload_us().max(1)))).await;
     let members = cluster.members();
     let victim = *random.pick(&members);
-    let had = crate::replicas::log_length(&world, victim);
+    let had = crate::commit_log::log_length(&world, victim);
     // A process that goes on has what it wrote in memory, where nothing rots: consumers of a master read just that, also while
     // it stops.
     let ended = world.random("ended").between(u64::from(victim == cluster.brokers[0]), 3);
@@ -89,7 +89,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         if !lost {
             // Two copies are promised, and one is damaged: the other stays until that is made good.
             started(&cluster, victim).await;
-            while crate::replicas::log_length(&world, victim) < had {
+            while crate::commit_log::log_length(&world, victim) < had {
                 world.sleep(Duration::from_millis(50)).await;
             }
         }
@@ -112,12 +112,12 @@ async fn last(world: World, plan: Arc<Plan>) -> Verdict {
     let bounds = Bounds::of(&plan);
     let slaves: Vec<NodeId> = cluster.slaves.iter().map(|slave| slave.node).collect();
     slaves.iter().for_each(|slave| world.kill(*slave));
-    let from = slaves.iter().map(|slave| crate::replicas::log_length(&world, *slave)).max().unwrap_or(0);
+    let from = slaves.iter().map(|slave| crate::commit_log::log_length(&world, *slave)).max().unwrap_or(0);
     let workload = Workload::start(&cluster, &plan);
     world.sleep(Duration::from_micros(random.below(plan.workload_us().max(1)))).await;
     let master = cluster.brokers[0];
     // What the checkpoint does not know to be synced a start takes for the end of the log if it is damaged.
-    let limit = crate::replicas::log_length(&world, master);
+    let limit = crate::commit_log::log_length(&world, master);
     world.sleep(CHECKPOINTED).await;
     world.kill(master);
     let rotten = flip(&world, master, (from..limit, false), &mut random);
@@ -159,6 +159,6 @@ async fn last(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// Flips bits of some records on `victim` that all `members` have. Returns how many messages that hit.
 fn rot(world: &World, victim: NodeId, members: &[NodeId], random: &mut Stream) -> usize {
-    let everywhere = members.iter().map(|node| crate::replicas::log_length(world, *node)).min().unwrap_or(0);
+    let everywhere = members.iter().map(|node| crate::commit_log::log_length(world, *node)).min().unwrap_or(0);
     flip(world, victim, (0..everywhere, true), random).len()
 }

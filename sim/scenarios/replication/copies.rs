@@ -7,26 +7,29 @@ use futures::future::{abortable, FutureExt};
 use metaq::broker::metadata_sync::HOLD_MS;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
+use crate::bounds::Bounds;
 use crate::checkers::{messages_intact, Violation};
-use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
+use crate::client::requests;
+use crate::cluster::Cluster;
+use crate::commit_log::log_length;
 use crate::draft::Draft;
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::kit::replication::copies::{heal_after, play, COPIED_WITHIN};
 use crate::kit::replication::ending::{deliveries, slaves_are_copies};
 use crate::kit::replication::settings;
 use crate::kit::replication::slaves::{ask, begin_in_sync, nothing_lost};
-use crate::kit::requests;
 use crate::kit::script::power_cut;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::replicas::{log_length, send_junk};
+use crate::replicas::send_junk;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
+use crate::stage::begin_faults;
 use crate::triggers::{Moment, Trigger};
+use crate::well_known::{GROUP, QUEUES, TOPIC};
 use crate::workload::{all_take_messages, Workload};
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// Whatever happens to whom, slaves become their master again.
 pub const COPIES: Scenario = Scenario {

@@ -4,10 +4,10 @@ use futures::future::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use super::copies::members;
-use crate::cluster::GROUP;
 use crate::faults::Harm;
 use crate::kit::replication::{copies, settings};
 use crate::scenarios::Scenario;
+use crate::well_known::GROUP;
 
 /// Queues and index follow from the log, so their files may go.
 pub const DERIVED: Scenario = Scenario::new(

@@ -7,15 +7,15 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::remoting::response;
 
 use crate::checkers::Violation;
-use crate::cluster::TOPIC;
+use crate::commit_log::log_length;
 use crate::kit::replication::calm::{self, send_some, AT_ONCE, REJOINED};
 use crate::kit::replication::slaves::{send_to, started, tables};
 use crate::kit::script::{at_step, kill, stop, Script};
 use crate::plan::Plan;
-use crate::replicas::log_length;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::World;
+use crate::well_known::TOPIC;
+use crate::world::{Verdict, World};
 
 pub const FENCED: Scenario = Scenario {
     name: "master_fenced",

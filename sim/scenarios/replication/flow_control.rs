@@ -11,10 +11,10 @@ use crate::kit::replication::ending::slaves_are_copies;
 use crate::kit::script::{at_step, kill, Script};
 use crate::plan::Plan;
 use crate::replicas::log_index::LogIndex;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 pub const FLOW_CONTROL: Scenario = Scenario {
     name: "replication_flow_control",

@@ -8,19 +8,21 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use super::slave_tables::compare;
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, GROUP};
+use crate::client::requests;
+use crate::cluster::Cluster;
+use crate::commit_log::log_length;
 use crate::faults::{heal, Fault, NetFault};
 use crate::kit::promises::UNTOUCHED;
 use crate::kit::replication::calm::{self, all_caught_up, becomes, send_some, visible, AT_ONCE, REJOINED};
 use crate::kit::replication::ending::slaves_are_copies;
 use crate::kit::replication::slaves::{promote_newest, replication_at, started, COPIED};
-use crate::kit::requests;
 use crate::kit::tables::{commit, entries, make_topic};
 use crate::plan::Plan;
-use crate::replicas::{log_length, parked_on};
-use crate::scenarios::{Scenario, Verdict};
+use crate::replicas::parked_on;
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::World;
+use crate::well_known::GROUP;
+use crate::world::{Verdict, World};
 
 const QUARANTINED: &str = "an old master quarantines what its successor lacks";
 const MESSAGES: u64 = 5;

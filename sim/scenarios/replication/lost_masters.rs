@@ -7,17 +7,18 @@ use futures::FutureExt;
 use metaq::config::broker::{BrokerRole, FlushDiskType};
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, GROUP};
+use crate::cluster::Cluster;
+use crate::commit_log::log_length;
 use crate::kit::replication::settings;
 use crate::kit::replication::slaves::{begin_in_sync, end_without_loss, promote_newest, started, COPIED, WORKING};
 use crate::kit::script::{at_step, power_cut, Script, HELD_US, MASTER};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::replicas::log_length;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
+use crate::well_known::GROUP;
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// Disks of a master and of a slave that was away for a while are swapped.
 pub const SWAPPED: Scenario = Scenario {

@@ -11,7 +11,7 @@ use metaq::ha::{HEARTBEAT_MS, SILENCE_MS};
 use metaq::proto::remoting::response::{FLUSH_SLAVE_TIMEOUT, SLAVE_NOT_AVAILABLE, SUCCESS, SYSTEM_ERROR};
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, TOPIC};
+use crate::cluster::Cluster;
 use crate::faults::heal;
 use crate::kit::replication::calm::{self, all_caught_up, becomes, configure, visible, AT_ONCE, REJOINED};
 use crate::kit::replication::ending::slaves_are_copies;
@@ -19,9 +19,10 @@ use crate::kit::replication::slaves::{replication_at, send_to};
 use crate::kit::script::{at_step, hang, kill, Script, MASTER};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::World;
+use crate::well_known::TOPIC;
+use crate::world::{Verdict, World};
 
 pub const RULES: Scenario = Scenario {
     name: "quorum_rules",

@@ -8,18 +8,20 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use super::copies::{end_replaced, lose_machine};
+use crate::bounds::Bounds;
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact, offsets_dense, stored_once};
-use crate::cluster::{Cluster, GROUP};
+use crate::cluster::Cluster;
+use crate::commit_log::log_length;
 use crate::history::{Event, Timed};
 use crate::kit::replication::settings;
 use crate::kit::replication::slaves::{end_in_sync, nothing_lost};
 use crate::plan::Plan;
-use crate::replicas::log_length;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
+use crate::stage::begin_faults;
+use crate::well_known::GROUP;
 use crate::workload::Workload;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// A slave that begins anew counts only for what it has.
 pub const COUNTED: Scenario = Scenario {

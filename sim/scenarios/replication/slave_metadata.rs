@@ -6,21 +6,22 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::proto::body::ConsumerOffsetSerializeWrapper;
 
+use crate::bounds::Bounds;
 use crate::checkers::Violation;
-use crate::client::Producer;
-use crate::cluster::{Cluster, GROUP, TOPIC};
+use crate::client::{requests, Producer};
+use crate::cluster::Cluster;
 use crate::kit::draws::trouble;
 use crate::kit::replication::slaves::{all_offsets, ask, in_sync, make_group, watch_offsets, COPIED};
-use crate::kit::requests;
 use crate::kit::script::power_cut;
 use crate::kit::tables::{commit, make_topic};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
 use crate::routes::{routes_are_true, watch_routes};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
-use crate::world::{NodeId, World};
+use crate::stage::begin_faults;
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 /// Slaves copy tables while master, slaves, NameServers and links fail.
 pub const METADATA: Scenario = Scenario {

@@ -11,17 +11,18 @@ use metaq::proto::remoting::response::{
 use metaq::proto::remoting::Command;
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, GROUP, TOPIC};
+use crate::client::requests::Pull;
+use crate::cluster::Cluster;
 use crate::faults::{DiskFault, Fault};
 use crate::kit::replication::calm::{self, becomes, configure, send_some, visible, AT_ONCE, REJOINED};
 use crate::kit::replication::slaves::{call, send_to};
-use crate::kit::requests::Pull;
 use crate::kit::script::{at_step, kill, Script, MASTER};
 use crate::plan::Plan;
 use crate::replicas::log_index::LogIndex;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 pub const PULLS: Scenario = Scenario {
     name: "slave_pulls",

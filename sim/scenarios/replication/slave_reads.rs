@@ -11,8 +11,9 @@ use metaq::proto::body::{from_slice, ConsumerOffsetSerializeWrapper};
 use metaq::proto::remoting::requests::GetMaxOffset;
 use metaq::proto::remoting::{own_request, request, Command};
 
+use crate::bounds::Bounds;
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, GROUP, TOPIC};
+use crate::cluster::Cluster;
 use crate::history::Event;
 use crate::kit::library::members::{commits_are_consumed, settle, Listening, Member};
 use crate::kit::library::producers::produce;
@@ -21,10 +22,10 @@ use crate::net::LinkState;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::Bounds;
-use crate::world::{NodeId, World};
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 /// The master goes and comes, and the group goes on.
 pub const READS: Scenario = Scenario {

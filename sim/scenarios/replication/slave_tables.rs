@@ -11,19 +11,20 @@ use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::Command;
 
 use crate::checkers::Violation;
+use crate::client::requests::{self, delete_topic};
 use crate::client::Producer;
-use crate::cluster::{Cluster, TOPIC};
+use crate::cluster::Cluster;
 use crate::faults::heal;
 use crate::kit::replication::calm::{self, send_some, AT_ONCE, REJOINED};
 use crate::kit::replication::slaves::{ask, started};
-use crate::kit::requests::{self, delete_topic};
 use crate::kit::script::{at_step, crash, hang, kill, power_cut, Script, HELD_US, MASTER};
 use crate::kit::tables::{commit, entries, Entries};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::World;
+use crate::well_known::TOPIC;
+use crate::world::{Verdict, World};
 
 pub const TABLES: Scenario = Scenario {
     name: "slave_tables",

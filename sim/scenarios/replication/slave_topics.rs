@@ -8,22 +8,26 @@ use metaq::config::broker::FlushDiskType;
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::{response, Command};
 
+use crate::bounds::Bounds;
 use crate::checkers::{acknowledged_kept, Violation};
-use crate::client::{message_of, Producer, Remote};
-use crate::cluster::{Cluster, BROKER_PORT, HA_PORT};
+use crate::client::requests::{self, Pull};
+use crate::client::{Producer, Remote};
+use crate::cluster::Cluster;
+use crate::commit_log::log_length;
 use crate::history::{Event, Queue};
 use crate::kit::draws::trouble;
 use crate::kit::replication::slaves::{begin_in_sync, promote_newest, COPIED};
-use crate::kit::requests::{self, Pull};
 use crate::kit::script::{at_step, hold_log, kill, stop, Script, MASTER};
+use crate::payload::message_of;
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
-use crate::replicas::{log_length, logs_become_equal};
+use crate::replicas::logs_become_equal;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
-use crate::world::{NodeId, World};
+use crate::stage::begin_faults;
+use crate::well_known::{BROKER_PORT, HA_PORT};
+use crate::world::{NodeId, Verdict, World};
 
 /// Deleted and made again, at once or a while later.
 pub const AGAIN: Scenario = Scenario {

@@ -7,7 +7,6 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
 use crate::checkers::{all_delivered, stored_in_order};
-use crate::cluster::GROUP;
 use crate::kit::replication::one_master::OneMaster;
 use crate::kit::replication::settings;
 use crate::kit::replication::slaves::{
@@ -16,10 +15,11 @@ use crate::kit::replication::slaves::{
 };
 use crate::kit::script::{at_step, master_is_lost, power_cut, Script, MASTER};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::triggers::{Moment, Trigger};
+use crate::well_known::GROUP;
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// A slave becomes the master by request while everything runs.
 pub const PROMOTION: Scenario = Scenario {

@@ -2,11 +2,11 @@
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::plan::Expect;
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
+use crate::well_known::GROUP;
 
 /// No fault at all.
 pub const CALM: Scenario =

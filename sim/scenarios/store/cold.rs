@@ -11,19 +11,19 @@ use metaq::proto::message::{ids, sys_flag};
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
-use crate::client::body_of;
-use crate::cluster::{GROUP, TOPIC};
+use crate::client::peer::{pull_one, Peer, Pulled};
+use crate::client::requests::{self, Pull, SendMessage};
 use crate::faults::{DiskFault, Fault, Limit, ProcessFault};
 use crate::kit::exact::{at_step, choices};
-use crate::kit::peer::{pull_one, Peer, Pulled};
-use crate::kit::requests::{self, Pull, SendMessage};
 use crate::kit::transactions::halves::{half, prepared};
+use crate::payload::body_of;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::{self, Stage};
 use crate::trace::What;
-use crate::world::World;
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{Verdict, World};
 
 /// Every reader of the store meets cold pages, and all other promises hold meanwhile.
 pub const CACHE: Scenario = Scenario {

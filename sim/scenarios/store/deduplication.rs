@@ -8,12 +8,12 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::remoting::response;
 
 use crate::checkers::Violation;
-use crate::cluster::TOPIC;
 use crate::kit::operator::{Operator, Request};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::World;
+use crate::well_known::TOPIC;
+use crate::world::{Verdict, World};
 
 pub const WINDOW: Scenario = Scenario {
     name: "deduplication_window",

@@ -2,10 +2,10 @@
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use crate::cluster::GROUP;
 use crate::faults::{DiskFault, Fault};
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
+use crate::well_known::GROUP;
 
 /// What is not synced is not shown, even if the power goes while the disk stalls.
 pub const SLOW: Scenario = Scenario::new(

@@ -15,12 +15,12 @@ use metaq::proto::message::BodyCrc;
 use metaq::proto::remoting::{response, Command, Serialization};
 
 use crate::checkers::Violation;
+use crate::client::requests::{Pull, SendMessage};
 use crate::client::Remote;
-use crate::cluster::{BROKER_PORT, GROUP, STORE, TOPIC};
-use crate::kit::requests::{Pull, SendMessage};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
-use crate::world::World;
+use crate::scenarios::Scenario;
+use crate::well_known::{BROKER_PORT, GROUP, STORE, TOPIC};
+use crate::world::{Verdict, World};
 
 /// Slow readers and stalled frames.
 pub const HOARDERS: Scenario = Scenario {

@@ -3,10 +3,10 @@
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use crate::cluster::GROUP;
 use crate::kit::draws::trouble;
 use crate::kit::replication::copies;
 use crate::scenarios::Scenario;
+use crate::well_known::GROUP;
 
 /// What the simulator's own speed is measured with: a thousand messages a second for ten seconds.
 pub const BUSY: Scenario =

@@ -12,17 +12,16 @@ use metaq::env::{Disk, OpenMode};
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
-use crate::cluster::{QUEUES, STORE, TOPIC};
-use crate::disk::DriveSettings;
+use crate::client::requests;
+use crate::disk::{disk_of, DriveSettings};
 use crate::kit::operator::{Operator, Request};
-use crate::kit::requests;
 use crate::ledger::NEEDLESS;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::replicas::disk_of;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::World;
+use crate::well_known::{QUEUES, STORE, TOPIC};
+use crate::world::{Verdict, World};
 
 pub const RULES: Scenario = Scenario {
     name: "retention_rules",

@@ -8,10 +8,12 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::env::Disk;
 
+use crate::bounds::Bounds;
 use crate::checkers::{all_delivered, delayed_kept, messages_intact, offsets_dense, timed_kept, Violation};
 use crate::client::Producer;
-use crate::cluster::{Cluster, GROUP, STOP_LIMIT, TOPIC};
-use crate::disk::DriveSettings;
+use crate::cluster::{Cluster, STOP_LIMIT};
+use crate::commit_log::log_length;
+use crate::disk::{disk_of, DriveSettings};
 use crate::faults::{self, Harm};
 use crate::history::Event;
 use crate::inspect::only_oldest_expire;
@@ -19,14 +21,15 @@ use crate::judge::promised;
 use crate::kit::replication::slaves::{ask, COPIED};
 use crate::kit::transactions::halves::waiting;
 use crate::plan::{Plan, Send};
-use crate::replicas::{disk_of, log_length, logs_become_equal};
+use crate::replicas::logs_become_equal;
 use crate::routes::routes_are_true;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
+use crate::stage::begin_faults;
 use crate::triggers::{self, Moment};
+use crate::well_known::{GROUP, TOPIC};
 use crate::workload::{all_take_messages, Workload};
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// Young files go, and what waits in them.
 pub const TOO_SMALL: Scenario = Scenario {

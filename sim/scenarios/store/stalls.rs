@@ -6,16 +6,18 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use crate::cluster::{Cluster, GROUP};
+use crate::bounds::Bounds;
+use crate::cluster::Cluster;
 use crate::disk::DriveSettings;
 use crate::faults::{DiskFault, Draw, Fault, ProcessFault};
 use crate::judge::judge;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
+use crate::stage::begin_faults;
+use crate::well_known::GROUP;
 use crate::workload::{all_take_messages, Workload};
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// Nothing is promised, shown or handed back before it is on the disk.
 pub const STALLED_CUT: Scenario = Scenario::new(

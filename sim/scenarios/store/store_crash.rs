@@ -13,19 +13,19 @@ use metaq::proto::QueueOffset;
 use metaq::store::{open, EntryForFilter, FlushMode, ReadLimits, Store, StoreOptions};
 
 use crate::checkers::{acknowledged_kept, all_delivered, nothing_read_early, offsets_dense, stored_once, Violation};
-use crate::client::{check_properties, message_of};
 use crate::draft::Draft;
 use crate::faults::{heal, DiskFault, Draw, Fault, ProcessFault};
 use crate::history::{Event, Message, Queue};
 use crate::judge::promised;
 use crate::kit::draws::power_cut;
+use crate::payload::{check_properties, message_of};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::begin_faults;
 use crate::store_process::{StoreProcess, StoreWork};
 use crate::trace::What;
 use crate::triggers::{self, Moment};
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// SYNC_FLUSH and power cuts.
 pub const POWER_CUT: Scenario = Scenario {

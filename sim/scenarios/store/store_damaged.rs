@@ -12,10 +12,10 @@ use metaq::store::{open, Opened};
 use super::store_crash::read_one;
 use crate::checkers::Violation;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::small_store::{append, by_key, maintain, options, KEY};
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// The log is all that counts.
 pub const DAMAGED: Scenario = Scenario {

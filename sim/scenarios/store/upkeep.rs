@@ -12,14 +12,15 @@ use metaq::env::OpenMode;
 use metaq::proto::remoting::response;
 
 use crate::checkers::{acknowledged_kept, Violation};
-use crate::cluster::{Cluster, NAMESERVER_PORT, TOPIC};
+use crate::cluster::Cluster;
 use crate::judge::judge;
 use crate::kit::replication::slaves::{begin_in_sync, end_well, send_to};
 use crate::plan::{Expect, Plan};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
+use crate::well_known::{NAMESERVER_PORT, TOPIC};
 use crate::workload::{all_take_messages, Workload};
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// The last messages come behind a sync that hangs.
 pub const LONG_STALL: Scenario = Scenario {

@@ -2,9 +2,9 @@
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use crate::cluster::GROUP;
 use crate::faults::{Fault, NetFault, ProcessFault, WireFault};
 use crate::scenarios::Scenario;
+use crate::well_known::GROUP;
 
 /// No fault is longer: real time passes.
 const LONGEST_US: u64 = 3_000_000;

@@ -2,11 +2,11 @@
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::{Fault, Harm, NetFault};
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
+use crate::well_known::GROUP;
 
 /// Scenario 34: links that clog and open in another order.
 pub const NETWORK: Scenario = Scenario::new(

@@ -3,11 +3,11 @@
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use super::{Scenario, Subject};
-use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::bucket_kinds;
+use crate::plan::{Tiering, Work};
 use crate::triggers::Moment;
-use crate::workload::{Tiering, Work};
+use crate::well_known::GROUP;
 
 pub const SUBJECT: Subject = Subject {
     name: "tier",

@@ -7,18 +7,19 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
+use crate::bounds::Bounds;
 use crate::checkers::{
     acknowledged_kept, all_delivered, delayed_kept, messages_intact, timed_kept, transactions_as_decided, Promises,
     Violation,
 };
-use crate::cluster::{Cluster, GROUP};
+use crate::cluster::Cluster;
 use crate::history::{Event, Timed};
 use crate::kit::transactions::sellers::{find_given_up, of_transactions, Database, Habits, Seller};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
-use crate::stage::Bounds;
+use crate::scenarios::Scenario;
+use crate::well_known::GROUP;
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// Timed and delayed messages and transactions.
 pub const JUMPS: Scenario = Scenario {

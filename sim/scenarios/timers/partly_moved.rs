@@ -7,13 +7,13 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::checkers::Violation;
-use crate::client::message_of;
-use crate::cluster::STORE;
 use crate::kit::operator::{Operator, Request};
+use crate::payload::message_of;
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::World;
+use crate::well_known::STORE;
+use crate::world::{Verdict, World};
 
 pub const SCENARIO: Scenario = Scenario {
     name: "delays_partly_moved",

@@ -15,15 +15,15 @@ use metaq::proto::remoting::response::{
 use metaq::proto::remoting::Command;
 
 use crate::checkers::Violation;
-use crate::client::{body_of, message_of};
-use crate::cluster::{QUEUES, TOPIC};
+use crate::client::requests;
 use crate::kit::operator::{Operator, Request};
-use crate::kit::requests;
+use crate::payload::{body_of, message_of};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::World;
+use crate::well_known::{QUEUES, TOPIC};
+use crate::world::{Verdict, World};
 
 pub const SENDS: Scenario = Scenario {
     name: "send_rules",

@@ -8,19 +8,21 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
+use crate::bounds::Bounds;
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
+use crate::client::requests;
+use crate::cluster::Cluster;
 use crate::draft::Draft;
 use crate::faults::{self, Calls, DiskFault, Fault};
 use crate::inspect::only_in_read_queues;
 use crate::judge::judge;
-use crate::kit::requests;
 use crate::plan::{Expect, Plan};
-use crate::scenarios::{Scenario, Verdict};
-use crate::stage::{begin_faults, Bounds};
+use crate::scenarios::Scenario;
+use crate::stage::begin_faults;
 use crate::triggers::{self, Moment};
+use crate::well_known::{GROUP, QUEUES, TOPIC};
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// No fault: in time, once, and never what was taken back.
 pub const CALM: Scenario = Scenario::new(

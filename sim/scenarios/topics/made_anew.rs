@@ -12,14 +12,16 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::{response, Command};
 
 use crate::checkers::Violation;
-use crate::client::{body_of, message_of, Remote};
-use crate::cluster::{Cluster, BROKER_PORT};
+use crate::client::requests::{self, Pull, SendMessage};
+use crate::client::Remote;
+use crate::cluster::Cluster;
 use crate::history::Event;
-use crate::kit::requests::{self, Pull, SendMessage};
+use crate::payload::{body_of, message_of};
 use crate::plan::Plan;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::World;
+use crate::well_known::BROKER_PORT;
+use crate::world::{Verdict, World};
 
 pub const OUTLIVED: Scenario = Scenario {
     play: |world, plan| outlived(world, plan).boxed_local(),

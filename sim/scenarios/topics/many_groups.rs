@@ -13,15 +13,15 @@ use metaq::proto::remoting::{request, response, Command};
 
 use super::journal::{crashes, has_restarted, reach_mark, ACKNOWLEDGED, CHANGES};
 use crate::checkers::Violation;
-use crate::client::{Asker, Remote};
-use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT, TOPIC};
-use crate::kit::requests;
+use crate::client::{requests, Asker, Remote};
+use crate::cluster::{Cluster, START_LIMIT};
 use crate::model::{Answer, Request};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::begin_faults;
-use crate::world::World;
+use crate::well_known::{BROKER_PORT, TOPIC};
+use crate::world::{Verdict, World};
 use crate::{faults, triggers};
 
 /// Single groups change while changes go to the journal.

@@ -10,13 +10,13 @@ use metaq::proto::remoting::{request, Command};
 
 use super::journal::{crashes, has_restarted, reach_mark, ACKNOWLEDGED, CHANGES};
 use crate::checkers::Violation;
+use crate::client::requests;
 use crate::cluster::Cluster;
-use crate::kit::requests;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::begin_faults;
-use crate::world::World;
+use crate::world::{Verdict, World};
 use crate::{faults, triggers};
 
 /// Single topics change where changes stand beside the file.

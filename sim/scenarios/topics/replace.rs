@@ -12,16 +12,16 @@ use metaq::proto::remoting::{request, response, Command};
 
 use self::application::{App, AWAY, FIFO, GROUPS, LATE, PLAIN};
 use crate::checkers::Violation;
+use crate::client::requests;
 use crate::draft::Draft;
 use crate::faults::{self, Fault, ProcessFault};
-use crate::kit::requests;
 use crate::plan::{broker_name, Plan};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::security::Security;
 use crate::sometimes;
 use crate::stage::{begin_faults, Stage};
 use crate::trace::What;
-use crate::world::World;
+use crate::world::{Verdict, World};
 
 /// INV-MOVE-1 to 4.
 pub(crate) const WRITABLE: &str = "a topic that moves keeps a writable queue";

@@ -13,16 +13,17 @@ use metaq::proto::body::{from_slice, GroupForbidden, SubscriptionGroupConfig};
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, TOPIC};
+use crate::client::requests;
+use crate::cluster::Cluster;
 use crate::disk::Drive;
 use crate::inspect::Tables;
 use crate::kit::replication::slaves::{ask, send_to, started, tables};
-use crate::kit::requests;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::well_known::TOPIC;
+use crate::world::{NodeId, Verdict, World};
 
 /// Topics, groups and settings.
 pub const TOLD_AGAIN: Scenario = Scenario {

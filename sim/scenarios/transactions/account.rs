@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::checkers::Violation;
 use crate::history::Message;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 const ENDS_ONCE: &str = "a transaction ends once in the log";
 /// A retried half message may restart the count.

@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::account::Transaction;
 use crate::checkers::Violation;
 use crate::kit::transactions::sellers::Talk;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// Exempt: a transaction that may be open after a fault of its broker's clock.
 const NOT_EARLY: &str = "back-checks are not early";

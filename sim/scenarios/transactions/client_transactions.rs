@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use metaq::client::{Client, LocalTransaction, Message, Received, TransactionProducer};
 
-use crate::client::body_of;
-use crate::cluster::TOPIC;
 use crate::history::Event;
 use crate::kit::transactions::sellers::{Seller, COMMIT, PRODUCERS, ROLLBACK};
+use crate::payload::body_of;
 use crate::random::Stream;
+use crate::well_known::TOPIC;
 
 impl Seller {
     /// Sends its messages, several at a time, and answers back-checks for ever.

@@ -11,19 +11,20 @@ use metaq::proto::remoting::{request, Command};
 
 use super::on_disk::LogReader;
 use crate::checkers::Violation;
-use crate::client::{message_of, Remote};
-use crate::cluster::{Cluster, BROKER_PORT, TOPIC};
+use crate::client::{requests, Remote};
+use crate::cluster::Cluster;
 use crate::faults::{Calls, DiskFault, Fault, ProcessFault};
 use crate::kit::draws::crash;
-use crate::kit::requests;
 use crate::kit::transactions::halves::{half, prepared, pull_given_up, Prepared};
 use crate::kit::transactions::sellers::{Database, Habits, Seller, COMMIT, ROLLBACK};
+use crate::payload::message_of;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::stage::begin_faults;
 use crate::triggers::{Moment, Trigger};
-use crate::world::World;
+use crate::well_known::{BROKER_PORT, TOPIC};
+use crate::world::{Verdict, World};
 
 /// One request after the other, each with a known response.
 pub const GUARDS: Scenario = Scenario {

@@ -13,12 +13,12 @@ use metaq::proto::message::{parse, properties, sys_flag, BodyCrc, Parsed, Record
 
 use super::account::{Account, Record, Transaction, PROGRESS};
 use crate::checkers::Violation;
-use crate::client::message_of;
-use crate::cluster::{Cluster, STORE};
+use crate::cluster::Cluster;
 use crate::disk::Drive;
 use crate::history::Event;
-use crate::scenarios::Verdict;
-use crate::world::{NodeId, World};
+use crate::payload::message_of;
+use crate::well_known::STORE;
+use crate::world::{NodeId, Verdict, World};
 
 /// Longer than any record of these scenarios.
 const RECORD_MAX: usize = 2_048;

@@ -13,6 +13,7 @@ use metaq::proto::remoting::{request, Command};
 use super::account::Account;
 use super::back_checks::Schedule;
 use super::on_disk::{saved_progress, watch_acknowledgements, watch_progress, LogReader};
+use crate::bounds::Bounds;
 use crate::checkers::{transactions_as_decided, Promises, Violation};
 use crate::cluster::Cluster;
 use crate::exemptions::clock_faults;
@@ -20,12 +21,12 @@ use crate::faults::{self, Fault};
 use crate::history::{Event, Message, Timed};
 use crate::kit::library::members::{Listening, Member};
 use crate::kit::transactions::sellers::{find_given_up, Database, Habits, Seller};
-use crate::plan::{Plan, Quality};
+use crate::net::Quality;
+use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::Verdict;
-use crate::stage::{begin_faults, Bounds};
+use crate::stage::begin_faults;
 use crate::trace::What;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 use crate::{sometimes, triggers};
 
 /// The producers' machines.

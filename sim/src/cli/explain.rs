@@ -10,7 +10,7 @@ use sim::files;
 use sim::plan::Plan;
 use sim::report::failure;
 use sim::show::{beside, run_as_page};
-use sim::trace::transcript::{replay, Filter, HEADER};
+use sim::transcript::{replay, Filter, HEADER};
 use sim::{shrink as shrinking, why as reasons};
 
 /// Lines of a trace that `why` prints in one list, at most.

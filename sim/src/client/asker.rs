@@ -7,11 +7,11 @@ use metaq::proto::body::small::GetConsumerListByGroupResponseBody;
 use metaq::proto::body::{from_slice, LockBatchResponseBody};
 use metaq::proto::remoting::{response, Command};
 
-use super::body_of;
-use crate::cluster::TOPIC;
-use crate::kit::peer::{number, pull_one, Peer, Pulled, Retry};
-use crate::kit::requests::{self, Pull, SendMessage};
+use super::peer::{number, pull_one, Peer, Pulled, Retry};
+use super::requests::{self, Pull, SendMessage};
 use crate::model::{Answer, Queue, Request};
+use crate::payload::body_of;
+use crate::well_known::TOPIC;
 use crate::world::{NodeId, World};
 
 /// The timeout of a request. A deletion fsyncs several files, and each fsync may take a second.

@@ -7,11 +7,12 @@ use metaq::proto::body::TopicRouteData;
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::{response, Command};
 
+use super::requests::{self, Pull};
 use super::routes::CALL_LIMIT;
-use super::{message_of, ClientError, Routes};
+use super::{ClientError, Routes};
 use crate::checkers::Violation;
 use crate::history::{Event, Message, Queue};
-use crate::kit::requests::{self, Pull};
+use crate::payload::message_of;
 use crate::random::Stream;
 use crate::world::{NodeId, World};
 
@@ -25,7 +26,7 @@ const PAUSE: Duration = Duration::from_millis(300);
 /// The bits of a pull's `sysFlag`: commit the offset, use long polling, and the request includes the subscription.
 const COMMIT: i32 = 1;
 const SUSPEND: i32 = 2;
-pub(super) const SUBSCRIPTION: i32 = 4;
+pub(crate) const SUBSCRIPTION: i32 = 4;
 /// The most messages that one pull requests.
 const PULLED_MAX: i32 = 32;
 
@@ -221,7 +222,7 @@ impl Consumer {
 }
 
 /// A pull of `count` messages at most, without a filter.
-pub(super) fn pull(group: &str, queue: &Queue, from: u64, sys_flag: i32, count: i32) -> Command {
+pub(crate) fn pull(group: &str, queue: &Queue, from: u64, sys_flag: i32, count: i32) -> Command {
     let pull =
         Pull { most: count as u32, expression_type: Some("TAG"), ..Pull::new(group, &queue.topic, queue.id, from) };
     Pull { commit: Some(from), hold: Some(HOLD), ..pull }.command_with_flags(sys_flag)

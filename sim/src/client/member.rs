@@ -10,12 +10,12 @@ use metaq::proto::body::{from_slice, LockBatchResponseBody, MessageQueue};
 use metaq::proto::remoting::requests::GetConsumerListByGroup;
 use metaq::proto::remoting::{request, response, Command};
 
+use super::peer::{number, pull_one};
+use super::requests::{self, Pull};
 use super::routes::CALL_LIMIT;
 use super::Remote;
-use crate::cluster::TOPIC;
 use crate::history::{Event, Queue};
-use crate::kit::peer::{number, pull_one};
-use crate::kit::requests::{self, Pull};
+use crate::well_known::TOPIC;
 use crate::world::{NodeId, World};
 
 /// How long a client assumes that it holds a queue lock, measured from its request. RocketMQ's clients measure from the

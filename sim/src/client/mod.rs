@@ -5,19 +5,25 @@
 mod asker;
 mod consumer;
 mod member;
-mod message;
+pub(crate) mod peer;
 mod producer;
 mod remote;
+pub mod requests;
 mod routes;
 pub(crate) mod sdk;
-mod seeker;
 pub(crate) mod stubborn;
 
 pub use asker::Asker;
 pub use consumer::Consumer;
+pub(crate) use consumer::{pull, SUBSCRIPTION};
 pub use member::{Member, LOCK_TRUST};
-pub use message::{body_of, check_properties, message_of, properties_of};
 pub use producer::Producer;
 pub use remote::Remote;
+pub(crate) use routes::CALL_LIMIT;
 pub use routes::{ClientError, Routes};
-pub use seeker::Seeker;
+
+// Released paths of items that have moved.
+#[doc(hidden)]
+pub use crate::inspect::Seeker;
+#[doc(hidden)]
+pub use crate::payload::{body_of, check_properties, message_of, properties_of};

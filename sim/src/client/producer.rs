@@ -7,10 +7,11 @@ use metaq::proto::body::{QueueData, TopicRouteData};
 use metaq::proto::message::batch;
 use metaq::proto::remoting::{response, Command};
 
+use super::requests::{self, SendMessage};
 use super::routes::CALL_LIMIT;
-use super::{body_of, ClientError, Routes};
+use super::{ClientError, Routes};
 use crate::history::{Event, Place, Queue};
-use crate::kit::requests::{self, SendMessage};
+use crate::payload::body_of;
 use crate::plan::{Send, SendMode};
 use crate::sometimes;
 use crate::world::{NodeId, World};

@@ -10,8 +10,8 @@ use metaq::env::{Credentials, Env};
 use metaq::proto::grpc::{code, frame, Message, ReceiveMessageRequest, Rpc, StatusResponse, Time};
 
 use super::routes::CALL_LIMIT;
-use crate::cluster::GRPC_PORT;
 use crate::security;
+use crate::well_known::GRPC_PORT;
 use crate::world::{NodeId, World};
 
 /// The keep-alive timeout of the Java SDK, which closes a connection whose pings get no response for this long.

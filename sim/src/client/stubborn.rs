@@ -9,8 +9,7 @@ use metaq::proto::body::{from_slice, QueueData, TopicRouteData};
 use metaq::proto::remoting::{response, Command};
 
 use super::routes::CALL_LIMIT;
-use super::Remote;
-use crate::kit::requests;
+use super::{requests, Remote};
 use crate::security;
 use crate::world::{NodeId, World};
 

@@ -14,7 +14,12 @@ use super::pages::PAGE;
 use super::tree::{lock, Entry, FileRef};
 use crate::trace::tap::{self, Observed};
 use crate::trace::What;
-use crate::world::Life;
+use crate::world::{Life, NodeId, World};
+
+/// Returns a handle to a machine's disk that works whether or not its process is alive.
+pub fn disk_of(world: &World, node: NodeId) -> SimDisk {
+    SimDisk::new(world.disk(node), Life::default())
+}
 
 /// A machine's disk as one process sees it.
 pub struct SimDisk {

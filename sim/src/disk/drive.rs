@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use metaq::env::{Clock, Millis};
@@ -11,10 +11,10 @@ use metaq::env::{Clock, Millis};
 use super::cache::Cache;
 use super::crash::{Choose, Style};
 use super::faults::{eio, DiskFaults, FailedPages};
+use super::observer::Observer;
 use super::pages::PAGE;
 use super::tree::{lock, FileRef, Tree};
 use crate::agenda::Agenda;
-use crate::ledger::Ledger;
 use crate::random::Stream;
 use crate::trace::{Trace, What};
 use crate::world::NodeId;
@@ -71,7 +71,7 @@ pub struct Drive {
     pub(super) node: NodeId,
     clock: Arc<dyn Clock>,
     state: Mutex<State>,
-    pub(super) ledger: Mutex<Ledger>,
+    pub(super) observer: OnceLock<Box<dyn Observer>>,
 }
 
 impl Drive {
@@ -94,7 +94,7 @@ impl Drive {
             latency: Stream::new(seed, &format!("disk {}", node.0)),
             crashes: Stream::new(seed, &format!("crash {}", node.0)),
         };
-        Arc::new(Drive { agenda, trace, node, clock, state: Mutex::new(state), ledger: Mutex::default() })
+        Arc::new(Drive { agenda, trace, node, clock, state: Mutex::new(state), observer: OnceLock::new() })
     }
 
     /// Reseeds the disk's latencies and crash outcomes with `number`, so that the run takes another course from here

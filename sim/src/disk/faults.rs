@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use super::drive::Drive;
 use super::inode::Landing;
+use super::observer::Present;
 use super::pages::SECTOR;
 use super::tree::{lock, Tree};
 use crate::marks;
@@ -21,7 +22,7 @@ use crate::trace::What;
 /// A copy of a disk at one moment.
 pub(crate) struct Snapshot {
     tree: Tree,
-    log: crate::ledger::Present,
+    log: Present,
 }
 
 /// The state in which a failed fsync leaves the page cache. The device may have some of the sectors.
@@ -282,7 +283,7 @@ impl Drive {
     /// Deletes a file durably, as a fault. No process may run on the machine.
     pub fn lose_file(&self, path: &Path) -> io::Result<()> {
         self.trace.note(self.node, What::DiskLostAFile, &[], &path.display().to_string());
-        self.ledger().on_file_lost(path);
+        self.report_lost(path);
         let mut state = self.lock();
         state.tree.remove(path)?;
         state.tree.settle_all();
@@ -314,14 +315,17 @@ impl Drive {
     /// Takes an atomic snapshot of the whole disk.
     pub(crate) fn snapshot(&self) -> Snapshot {
         let tree = self.lock().tree.snapshot();
-        Snapshot { tree, log: self.ledger().present() }
+        let log = self.observer.get().map(|observer| observer.present()).unwrap_or_default();
+        Snapshot { tree, log }
     }
 
     /// Replaces the disk with a snapshot. No process may run on the machine.
     pub(crate) fn restore(&self, snapshot: Snapshot) {
         self.wipe();
         self.lock().tree = snapshot.tree;
-        self.ledger().on_restored(snapshot.log, self.agenda.now());
+        if let Some(observer) = self.observer.get() {
+            observer.on_restored(snapshot.log, self.agenda.now());
+        }
     }
 
     /// Makes this disk, which no process has used, a clone of `other`.

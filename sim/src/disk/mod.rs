@@ -26,6 +26,7 @@ mod drive;
 mod fault_tests;
 mod faults;
 mod inode;
+mod observer;
 mod pages;
 mod peek;
 #[cfg(test)]
@@ -35,7 +36,8 @@ mod tree;
 pub use atlas::{Atlas, Content};
 pub use cache::Blocked;
 pub use crash::{Choose, Odometer, Style};
-pub use door::SimDisk;
+pub use door::{disk_of, SimDisk};
 pub use drive::{Drive, DriveSettings};
 pub use faults::FailedPages;
 pub(crate) use faults::Snapshot;
+pub(crate) use observer::{Observer, Present};

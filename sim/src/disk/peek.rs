@@ -1,11 +1,9 @@
 //! Disk reads for checkers. They take no time, leave no trace event and ignore faults, so they do not change the run.
 
 use std::path::Path;
-use std::sync::{MutexGuard, PoisonError};
 
 use super::drive::{Drive, DriveSettings};
 use super::tree::lock;
-use crate::ledger::Ledger;
 
 impl Drive {
     /// The names in a directory as a process sees them, in order; none if it does not exist.
@@ -36,11 +34,6 @@ impl Drive {
     /// True if the file has writes that no fsync has covered.
     pub(crate) fn is_dirty(&self, path: &Path) -> bool {
         self.lock().tree.file(path).is_ok_and(|file| lock(&file).dirty_bytes() > 0)
-    }
-
-    /// The record of what brokers wrote to the commit log on this machine.
-    pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
-        self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// From now on an fsync takes less than a millisecond unless a fault delays it, so a scenario can check tight deadlines.

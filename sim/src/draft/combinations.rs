@@ -1,11 +1,12 @@
 //! The methods of [`Draft`] that add security, workloads and lasting faults to a cluster's layout.
 
 use super::Draft;
-use crate::faults::{kind, role, Draw, Fault, Harm, OutageFault, PAUSED};
+use crate::faults::{kind, role, Draw, Fault, Harm, OutageFault};
+use crate::plan::{Consumes, Filter, Flow, Script, Sends, Via, Work};
 use crate::security::Security;
 use crate::triggers::{Moment, Trigger};
-use crate::workload::generated::{Choice, Script};
-use crate::workload::{Consumes, Filter, Flow, Sends, Via, Work};
+use crate::workload::generated::Choice;
+use crate::world::PAUSED;
 
 /// In a plan with workloads (simulated applications), temporary faults begin within this many seconds.
 const FAULTS_WITHIN_S: u64 = 8;

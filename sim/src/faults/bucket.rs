@@ -2,29 +2,9 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
 use super::{Draw, Fault, Harm, Kind};
+use crate::bucket::BucketFault;
 use crate::world::World;
-
-/// Faults of object storage. Each affects the requests that are sent during `for_us`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-#[allow(clippy::enum_variant_names, reason = "a variant's name is its kind in plans")]
-pub enum BucketFault {
-    /// Requests get no response.
-    BucketDown { for_us: u64 },
-    /// Requests are refused, as with a wrong access key.
-    BucketRefuses { for_us: u64 },
-    /// Requests take effect, but their senders get an error.
-    BucketLosesResponses { for_us: u64 },
-    /// Requests arrive `later_us` late, which may be after their timeout.
-    BucketSlow { later_us: u64, for_us: u64 },
-    /// Objects that are read come truncated, or with a flipped bit.
-    BucketCorrupts { for_us: u64 },
-    /// Every object that is read is reported as missing.
-    BucketForgets { for_us: u64 },
-}
 
 const fn kind(name: &'static str, draw: fn(&mut Draw<'_>) -> Fault) -> Kind {
     Kind { name, harm: Harm::Site, draw }
@@ -46,7 +26,7 @@ fn seconds(d: &mut Draw<'_>) -> u64 {
 }
 
 impl BucketFault {
-    pub(crate) fn name(self) -> &'static str {
+    fn name(self) -> &'static str {
         Fault::Bucket(self).kind().name
     }
 
@@ -61,7 +41,7 @@ impl BucketFault {
     }
 
     pub(super) fn apply(self, world: &World) -> bool {
-        world.bucket().disturb(self, Duration::from_micros(self.lasts_us()));
+        world.bucket().disturb(self, BucketFault::name, Duration::from_micros(self.lasts_us()));
         true
     }
 }

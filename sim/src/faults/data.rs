@@ -7,9 +7,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Draw, Fault, Harm, Kind};
+use crate::commit_log::log_length;
 use crate::disk::Content;
 use crate::marks;
-use crate::replicas::log_length;
 use crate::rot::flip;
 use crate::world::{NodeId, World};
 

@@ -1,6 +1,8 @@
 //! Faults of replica groups with automatic failover: an operator's actions, and data loss that only such a group has to
 //! survive.
 
+use std::sync::{Arc, OnceLock};
+
 use serde::{Deserialize, Serialize};
 
 use super::{DiskFate, Draw, Fault, Harm, Kind};
@@ -18,6 +20,22 @@ pub trait Operator: Send + Sync {
     /// Whether a machine may lose fsynced data in this way. If so, the loss is recorded as having happened.
     fn may_lose_data(&self, _node: NodeId, _fate: DiskFate) -> bool {
         false
+    }
+}
+
+/// The [`Operator`] of a run, if it has one.
+#[derive(Default)]
+struct Installed(OnceLock<Arc<dyn Operator>>);
+
+impl World {
+    /// Installs the [`Operator`], which resolves roles such as `@master` in faults and injects the faults of replica
+    /// groups. Only the first call has an effect.
+    pub(crate) fn set_operator(&self, operator: Arc<dyn Operator>) {
+        let _ = self.extension::<Installed>().0.set(operator);
+    }
+
+    pub(crate) fn operator(&self) -> Option<Arc<dyn Operator>> {
+        self.extension::<Installed>().0.get().cloned()
     }
 }
 

@@ -14,7 +14,6 @@ mod clock;
 mod data;
 mod disk;
 mod group;
-mod inside;
 mod net;
 mod outage;
 mod points;
@@ -29,7 +28,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use bucket::BucketFault;
 pub use client::ClientFault;
 pub(crate) use clock::went_days_ahead;
 pub use clock::ClockFault;
@@ -37,12 +35,9 @@ pub use data::DataFault;
 pub(crate) use disk::restart_after_failed_write_backs;
 pub use disk::{Calls, DiskFault, Limit};
 pub use group::{GroupFault, Operator};
-pub use inside::SimFaults;
-pub(crate) use inside::{PAUSED, REFUSED};
 pub use net::NetFault;
 pub(crate) use outage::{outage, stop};
 pub use outage::{DiskFate, End, OutageFault};
-pub use points::PointFault;
 pub use process::ProcessFault;
 pub use roster::{Draw, Roster};
 pub(crate) use site::fill;
@@ -51,9 +46,15 @@ pub use site::SiteFault;
 pub use wire::WireFault;
 pub(crate) use wire::{FramesOf, REPEATED};
 
+pub use crate::bucket::BucketFault;
 use crate::marks;
 use crate::trace::What;
+pub use crate::world::PointFault;
 use crate::world::{NodeId, World};
+
+// The released path of an item that has moved.
+#[doc(hidden)]
+pub use crate::world::SimFaults;
 
 /// One fault. As text it is its kind and its parameters: `{"power_cut": {"machine": "broker-0", "down_us": 1200}}`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,8 +10,9 @@ use metaq::proto::message::system::{is_system_topic, SCHEDULE_TOPIC, TIMER_TOPIC
 use serde::{Deserialize, Serialize};
 
 use super::{data, Draw, Fault, Harm, Kind};
-use crate::replicas::{disk_of, LOG};
+use crate::disk::disk_of;
 use crate::trace::What;
+use crate::well_known::LOG;
 use crate::world::{NodeId, World};
 use crate::{marks, sometimes};
 
@@ -246,7 +247,7 @@ fn lose_tail(world: &World, node: NodeId, segment: &Path) -> Option<()> {
     lengths.first()?;
     let kept: usize = lengths[..lengths.len() / 2].iter().sum();
     world.note(node, What::DiskLostAFile, &[], &segment.display().to_string());
-    drive.ledger().on_file_lost(segment);
+    drive.report_lost(segment);
     let file = disk_of(world, node).open(segment, OpenMode::Write).ok()?;
     let written = file.write_at(kept as u64, &vec![0; bytes.len() - kept]);
     drive.settle();

@@ -4,22 +4,9 @@
 use std::time::Duration;
 
 use metaq::env::Point;
-use serde::{Deserialize, Serialize};
 
 use super::{Draw, Fault, Harm, Kind};
-use crate::world::World;
-
-/// Faults at injection points. Each is active for `for_us`, and hits each visit of its points with a probability of one
-/// half.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-#[non_exhaustive]
-pub enum PointFault {
-    /// A task is paused for up to `pause_us`.
-    PauseAt { points: Vec<Point>, pause_us: u64, for_us: u64 },
-    /// An append is refused, as when the next segment cannot be created.
-    RefuseAppends { points: Vec<Point>, for_us: u64 },
-}
+use crate::world::{PointFault, World};
 
 pub(super) const KINDS: &[Kind] = &[
     Kind {

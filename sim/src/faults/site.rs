@@ -8,10 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::net::shut;
 use super::{Draw, Fault, Harm, Kind};
-use crate::disk::DriveSettings;
+use crate::disk::{disk_of, DriveSettings};
 use crate::marks;
 use crate::net::LinkState;
-use crate::replicas::disk_of;
 use crate::trace::What;
 use crate::world::{NodeId, World};
 

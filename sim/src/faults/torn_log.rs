@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use metaq::env::{Disk, OpenMode};
 use metaq::proto::message::{parse, BodyCrc, Parsed};
 
-use crate::cluster::STORE;
-use crate::disk::{Choose, Drive};
-use crate::replicas::disk_of;
+use crate::disk::{disk_of, Choose, Drive};
+use crate::well_known::STORE;
 use crate::world::{NodeId, World};
 
 struct KeepAll;

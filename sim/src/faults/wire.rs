@@ -6,9 +6,9 @@ use metaq::proto::remoting::request;
 use serde::{Deserialize, Serialize};
 
 use super::{Draw, Fault, Harm, Kind};
-use crate::cluster::HA_PORT;
 use crate::net::{Barred, FrameFault, FrameRule, Frames, LinkSettings, LinkState, Shape, Spread};
 use crate::random::Stream;
+use crate::well_known::HA_PORT;
 use crate::world::{NodeId, World};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,10 +12,9 @@ use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
 use crate::checkers::Violation;
 use crate::disk::DriveSettings;
 use crate::ledger::{Process, Record};
-use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::trace::What;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// The checker that delayed and timed messages are written to their real topic neither early nor late. A clock fault
 /// while a message waits excuses an early delivery. A late one is excused by any earlier clock fault, disk waits and

@@ -10,7 +10,7 @@ use metaq::proto::message::system::{is_system_topic, SCHEDULE_TOPIC, TIMER_TOPIC
 use crate::checkers::Violation;
 use crate::history::{Event, Message, Timed};
 use crate::ledger::Record;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The checker of the SYNC_FLUSH guarantee. With slaves, a durable copy at any member is enough.
 pub(crate) const DURABLE_FIRST: &str = "nothing is acknowledged or consumed before it is durable";

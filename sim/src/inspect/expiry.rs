@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::checkers::Violation;
 use crate::history::{Event, Message};
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The name of the checker [`only_oldest_expire`]. Only the scenario `disk_too_small` applies it.
 pub const OLDEST_GO: &str = "only the oldest messages expire";

@@ -1,7 +1,7 @@
 //! Checks that a server leaks neither closed connections nor handles of removed files.
 
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
+use crate::world::{NodeId, Verdict, World};
 
 /// The most removed files that a server may have open. A read that is in progress when its file is removed may finish,
 /// but such reads are few.
@@ -17,6 +17,13 @@ pub struct Holdings {
     pub dead_sockets: usize,
     /// The number of removed files that are still open, so that their space is not freed.
     pub removed_files: usize,
+}
+
+impl World {
+    /// Counts the dead sockets and deleted files that a machine's process still holds open.
+    pub fn holdings(&self, node: NodeId) -> Holdings {
+        Holdings { dead_sockets: self.network().dead_sockets(node), removed_files: self.disk(node).removed_but_open() }
+    }
 }
 
 impl Holdings {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::checkers::Violation;
 use crate::history::Message;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The messages sent to a topic before and after its last deletion.
 #[derive(Default)]

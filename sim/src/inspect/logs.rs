@@ -1,12 +1,9 @@
 //! Checks that a slave's commit log equals its master's, byte for byte.
 
-use std::collections::BTreeMap;
-
 use metaq::proto::message::parse;
 use metaq::proto::message::record::{BodyCrc, Parsed, BLANK_SIZE};
 
-/// The files of a log by their names.
-pub type Segments = BTreeMap<String, Vec<u8>>;
+use crate::commit_log::Segments;
 
 /// Compares two logs from the first segment that both still have, since each broker deletes old segments independently.
 /// A preallocated segment holds nothing and may be missing.

@@ -14,6 +14,7 @@ mod masters;
 mod owners;
 mod reconnects;
 mod removed_queues;
+mod seeker;
 mod slave_offsets;
 mod stores;
 mod tables;
@@ -23,11 +24,12 @@ pub(crate) use durability::{at_risk, without_lost, Records, DURABLE_FIRST};
 pub use expiry::{only_oldest_expire, OLDEST_GO};
 pub use holdings::Holdings;
 pub use lives::Lives;
-pub use logs::{same_log, Segments};
+pub use logs::same_log;
 pub use lookups::{Lookups, Record, Sight, LOOKED_UP};
 pub use masters::{Masters, Term};
 pub use owners::Ownership;
 pub use removed_queues::only_in_read_queues;
+pub use seeker::Seeker;
 pub use slave_offsets::SlaveOffsets;
 pub use tables::Tables;
 
@@ -37,11 +39,13 @@ use std::time::Duration;
 use crate::checkers::follow;
 use crate::exemptions::{harmed_until, log_harmed_until, may_be_corrupt, may_share_log};
 use crate::history::{Event, Queue, Timed};
-use crate::plan::{broker_name, Plan};
-use crate::scenarios::Verdict;
+use crate::plan::{broker_name, Plan, Work};
 use crate::trace::What;
-use crate::workload::Work;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
+
+// The released path of an item that has moved.
+#[doc(hidden)]
+pub use crate::commit_log::Segments;
 
 /// The final checks of every run, whatever its scenario: the history agrees with the reference model, no server
 /// reconnects in a busy loop or leaks sockets or files, and the running brokers stop cleanly and leave consistent

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
 use crate::trace::What;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// The shortest allowed average pause between a server's connection attempts to one port number. Up to three machines
 /// listen on the same port number, and a master tries each one that is down five times in 2 s: to register, to send

@@ -2,7 +2,7 @@
 
 use crate::checkers::Violation;
 use crate::history::Event;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// Checks that no message is found in a queue whose id is `queues` or higher. For a topic that lost those queues before
 /// any message was due.

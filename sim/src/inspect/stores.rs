@@ -11,13 +11,12 @@ use metaq::env::Disk;
 use metaq::store::check::{check_store, CheckOptions, Severity};
 
 use crate::checkers::Violation;
-use crate::cluster::{STOP_LIMIT, STORE};
-use crate::disk::DriveSettings;
+use crate::cluster::STOP_LIMIT;
+use crate::disk::{disk_of, DriveSettings};
 use crate::plan::Plan;
-use crate::replicas::disk_of;
-use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::well_known::STORE;
+use crate::world::{NodeId, Verdict, World};
 
 /// Ends the disk faults of the running brokers, and stops those brokers. Returns the ones that stopped cleanly. A
 /// broker whose store has failed after a disk error exits without a clean stop, which is no violation.

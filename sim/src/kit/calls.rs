@@ -8,7 +8,7 @@ use metaq::proto::grpc::{
     Subscription, SubscriptionEntry, SystemProperties, TelemetryCommand, Time,
 };
 
-use crate::client::body_of;
+use crate::payload::body_of;
 
 /// The id of the message of this number.
 pub fn id_of(number: u64) -> String {

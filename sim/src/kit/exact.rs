@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::peer::Peer;
 use crate::checkers::Violation;
+use crate::client::peer::Peer;
 use crate::cluster::{Cluster, START_LIMIT, STOP_LIMIT};
 use crate::draft::Draft;
 use crate::faults::{Fault, ProcessFault};

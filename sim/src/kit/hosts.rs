@@ -17,10 +17,11 @@ use metaq::env::Env;
 use metaq::HealthProbe;
 
 use crate::checkers::Violation;
-use crate::cluster::{BROKER_PORT, GRPC_PORT, NAMESERVER_PORT, STOP_LIMIT};
+use crate::cluster::STOP_LIMIT;
 use crate::plan::{broker_name, Plan};
 use crate::random::SimRng;
 use crate::security;
+use crate::well_known::{BROKER_PORT, GRPC_PORT, NAMESERVER_PORT};
 use crate::world::{NodeId, World};
 
 pub(crate) const GROUPS: usize = 3;

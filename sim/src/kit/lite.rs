@@ -7,8 +7,8 @@ use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::{request, Command};
 use serde_json::{json, Value};
 
-use super::requests::{self, Pull, SendMessage};
-use crate::client::{body_of, message_of};
+use crate::client::requests::{self, Pull, SendMessage};
+use crate::payload::{body_of, message_of};
 
 const LITE_TOPIC: &str = "__LITE_TOPIC";
 

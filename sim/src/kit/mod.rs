@@ -8,17 +8,19 @@ pub(crate) mod exact;
 pub(crate) mod hosts;
 pub(crate) mod library;
 pub(crate) mod operator;
-pub(crate) mod peer;
 pub(crate) mod pipe;
 pub(crate) mod presets;
 pub(crate) mod promises;
 pub(crate) mod replication;
 pub(crate) mod lite;
-pub mod requests;
 pub(crate) mod script;
 pub(crate) mod tables;
 pub(crate) mod transactions;
 pub(crate) mod users;
+
+// The released path of an item that has moved.
+#[doc(hidden)]
+pub use crate::client::requests;
 
 #[cfg(test)]
 mod tests;

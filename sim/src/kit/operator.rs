@@ -5,15 +5,16 @@ use std::time::Duration;
 use metaq::proto::message::record::{iterate, BodyCrc, RecordView};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::requests::{Pull, SendMessage};
 use crate::checkers::Violation;
-use crate::client::{body_of, Remote};
-use crate::cluster::{Cluster, AUDITORS, BROKER_PORT, QUEUES, START_LIMIT, TOPIC};
+use crate::client::requests::{Pull, SendMessage};
+use crate::client::Remote;
+use crate::cluster::{Cluster, START_LIMIT};
 use crate::faults::{Fault, ProcessFault};
+use crate::payload::body_of;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::Verdict;
-use crate::world::{NodeId, World};
+use crate::well_known::{AUDITORS, BROKER_PORT, QUEUES, TOPIC};
+use crate::world::{NodeId, Verdict, World};
 
 /// A send request. It is not recorded in the history.
 #[derive(Clone, Debug)]

@@ -9,8 +9,9 @@ use metaq::proto::body::{
 use metaq::proto::remoting::{request, Command};
 
 use super::replication::slaves::{all_offsets, ask};
-use super::requests;
-use crate::cluster::{Cluster, TOPIC};
+use crate::client::requests;
+use crate::cluster::Cluster;
+use crate::well_known::TOPIC;
 use crate::world::NodeId;
 
 /// Each entry of a broker's tables as text, by its table and key.

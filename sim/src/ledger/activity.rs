@@ -7,9 +7,8 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::Process;
-use crate::faults::{PAUSED, REFUSED};
 use crate::trace::What;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, World, PAUSED, REFUSED};
 
 /// When one process had fsyncs or file allocations in progress.
 #[derive(Clone, Debug, Default)]

@@ -3,9 +3,8 @@
 
 use super::{Process, VOUCHED};
 use crate::checkers::Violation;
-use crate::cluster::HA_PORT;
-use crate::scenarios::Verdict;
-use crate::world::{NodeId, World};
+use crate::well_known::HA_PORT;
+use crate::world::{NodeId, Verdict, World};
 
 /// The checker that a master has no replication session with a slave left when it has closed its store. With automatic
 /// failover, the same process reopens the store and may truncate the log, so an old session could send its slave

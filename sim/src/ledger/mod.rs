@@ -16,7 +16,7 @@ mod vouched;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metaq::config::broker::BrokerConfig;
@@ -29,7 +29,7 @@ pub(crate) use activity::Activity;
 pub(crate) use owed::OWED;
 pub(crate) use vouched::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
 
-use crate::disk::Drive;
+use crate::disk::{Drive, Observer, Present};
 use crate::history::Message;
 use crate::world::{NodeId, World};
 
@@ -139,9 +139,6 @@ pub(crate) struct Process {
 /// The fields that a record shares with its copies: body checksum, born time, reconsume times and UNIQ_KEY.
 type Identity = (u32, Millis, i32, String);
 
-/// The records of a log at one moment, as a map from log position to index in [`Ledger::records`].
-pub(crate) type Present = BTreeMap<u64, usize>;
-
 /// The commit log of one machine over a whole run.
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
@@ -151,7 +148,7 @@ pub(crate) struct Ledger {
     pub topics: topics::SavedTopics,
     /// Whether the disk has ever faked an fsync or corrupted data. The disk may have been replaced since.
     pub is_doubted: bool,
-    /// The records that the log holds now.
+    /// The records that the log holds now, each as its index in `records`.
     present: Present,
     /// The log positions of the records that are not yet durable.
     unsynced: BTreeSet<u64>,
@@ -176,26 +173,6 @@ impl Ledger {
     /// but that broker may die before its recovery has removed them from the disk.
     pub fn is_behind_hole(&self, position: u64, drive: &Drive) -> bool {
         !self.present.contains_key(&position) || self.has_hole_before(position, drive)
-    }
-
-    pub fn present(&self) -> Present {
-        self.present.clone()
-    }
-
-    /// Records that the disk has returned from a snapshot, in which all of `log` is durable.
-    pub fn on_restored(&mut self, log: Present, now: Duration) {
-        for index in log.values() {
-            self.records[*index].durable_at.get_or_insert(now);
-        }
-        self.present = log;
-        self.unsynced.clear();
-    }
-
-    /// Records that a fault has removed this file.
-    pub fn on_file_lost(&mut self, path: &Path) {
-        for record in &mut self.records {
-            record.has_lost_segment |= record.segment.as_ref().is_some_and(|(segment, _)| **segment == *path);
-        }
     }
 
     fn unsynced(&self) -> impl Iterator<Item = &Record> {
@@ -297,5 +274,47 @@ impl Ledger {
     fn forget(&mut self, positions: std::ops::Range<u64>) {
         self.present.retain(|position, _| !positions.contains(position));
         self.unsynced.retain(|position| !positions.contains(position));
+    }
+}
+
+/// A drive's [`Ledger`], as its observer.
+#[derive(Default)]
+struct Shared(Mutex<Ledger>);
+
+impl Shared {
+    fn lock(&self) -> MutexGuard<'_, Ledger> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Observer for Shared {
+    fn present(&self) -> Present {
+        self.lock().present.clone()
+    }
+
+    fn has_hole_before(&self, position: u64, drive: &Drive) -> bool {
+        self.lock().has_hole_before(position, drive)
+    }
+
+    fn on_restored(&self, log: Present, now: Duration) {
+        let mut ledger = self.lock();
+        for index in log.values() {
+            ledger.records[*index].durable_at.get_or_insert(now);
+        }
+        ledger.present = log;
+        ledger.unsynced.clear();
+    }
+
+    fn on_file_lost(&self, path: &Path) {
+        for record in &mut self.lock().records {
+            record.has_lost_segment |= record.segment.as_ref().is_some_and(|(segment, _)| **segment == *path);
+        }
+    }
+}
+
+impl Drive {
+    /// The record of what brokers wrote to the commit log on this machine.
+    pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        self.observer::<Shared>().lock()
     }
 }

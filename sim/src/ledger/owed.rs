@@ -9,7 +9,7 @@ use metaq::proto::message::system::{TRANS_HALF_TOPIC, TRANS_OP_HALF_TOPIC};
 
 use super::{Ledger, Record};
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The name of the checker that retention deletes no pending message (INV-RET-2). A delayed or timed message, a retry
 /// or a half message may lose its segment only once a later record has copied, delivered, recalled, committed or rolled

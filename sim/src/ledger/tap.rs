@@ -13,9 +13,8 @@ use super::{closed, Ledger, Process, Record};
 use crate::clock::Oscillator;
 use crate::disk::Drive;
 use crate::exemptions::may_be_corrupt;
-use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// Observes the disk calls of one broker process.
 pub(super) struct Tap {

@@ -51,7 +51,7 @@ fn a_corrupt_record_needs_its_queue_entry_and_one_of_a_lost_segment_does_not() {
     simulate(0, |world| async move {
         let drive = world.disk(machine(&world, "broker", b"a-c").await);
         let excused = || [0, 1, 2].map(|index| drive.ledger().records[index].is_lost_with_segment(&drive));
-        drive.ledger().on_file_lost(Path::new("/another"));
+        drive.report_lost(Path::new("/another"));
         assert_eq!(excused(), [false; 3]);
         drive.lose_file(Path::new(SEGMENT)).unwrap();
         assert_eq!(excused(), [true; 3]);

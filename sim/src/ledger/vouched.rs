@@ -16,8 +16,8 @@ use metaq::store::CQ_UNIT_SIZE;
 use super::tap::Tap;
 use super::{Ledger, Record};
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
 use crate::sometimes;
+use crate::world::Verdict;
 
 /// The name of the checker that a broker's files describe data as durable only if it is. Recovery relies on such
 /// statements. A broker makes them by writing the checkpoint, the file `queueTable`, the progress of the delay levels

@@ -8,10 +8,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use metaq::proto::remoting::{frame, Head};
+use metaq::proto::remoting::{frame, own_request, request, Head};
 
 use crate::random::Stream;
-use crate::trace::transcript::request_name;
 use crate::world::NodeId;
 
 /// How many requests without a response are remembered per connection. Older ones are forgotten.
@@ -72,6 +71,11 @@ impl fmt::Display for FrameRule {
         write!(f, " {} in 1,000 {frames}", self.per_mille)?;
         self.codes.iter().try_for_each(|code| write!(f, " {}", request_name(*code)))
     }
+}
+
+/// The name of a request code, such as `SEND_MESSAGE_V2`.
+pub(crate) fn request_name(code: i32) -> String {
+    request::name(code).or(own_request::name(code)).map_or_else(|| format!("request {code}"), str::to_owned)
 }
 
 /// A piece that a [`Cutter`] has split off a byte stream.

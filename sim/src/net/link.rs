@@ -3,8 +3,20 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use super::connection::WayId;
 use crate::random::Stream;
+
+/// The quality of a run's network links.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Quality {
+    /// All links behave as in a good data centre.
+    Lan,
+    /// Each link gets a random quality, from good to poor.
+    Mixed,
+}
 
 /// How a link behaves while it is open.
 #[derive(Clone, Copy, Debug)]

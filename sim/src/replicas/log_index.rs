@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use metaq::proto::message::parse;
 use metaq::proto::message::record::{BodyCrc, Parsed};
 
-use super::LOG;
 use crate::disk::Drive;
 use crate::history::Message;
+use crate::well_known::LOG;
 
 /// One record of a log.
 #[derive(Clone, Debug)]

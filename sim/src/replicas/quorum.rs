@@ -12,6 +12,7 @@ use super::log_index::{segments, LogIndex, Stored};
 use crate::checkers::Violation;
 use crate::history::{Event, Message};
 use crate::trace::What;
+use crate::well_known::LOG;
 use crate::world::{NodeId, World};
 
 /// The name of the replica checker. Messages are exempt if they were sent before a promotion, a change of the quorum,
@@ -131,7 +132,7 @@ impl QuorumWatch {
     /// Whether a fault has destroyed data at or after `since`: a disk, a segment, or under ASYNC_FLUSH a page cache.
     fn may_have_lost_a_copy(&self, world: &World, since: Duration) -> bool {
         let destroys = |what: What, words: &str| match what {
-            What::DiskLostAFile => words.starts_with(super::LOG),
+            What::DiskLostAFile => words.starts_with(LOG),
             What::PowerCut | What::OsCrash | What::DiskSyncFailed => !self.is_sync_flush,
             what => matches!(what, What::DiskReplaced | What::DisksSwapped),
         };
@@ -161,7 +162,6 @@ mod tests {
 
     use super::*;
     use crate::history::Queue;
-    use crate::replicas::LOG;
     use crate::testing::simulate;
 
     const MESSAGE: Message = 7;

@@ -15,7 +15,7 @@ pub(crate) use self::matters::{matters, Matters};
 use crate::marks;
 use crate::plan::{Client, Plan};
 use crate::runner::Outcome;
-use crate::trace::transcript::HEADER;
+use crate::transcript::HEADER;
 
 /// The result of a run, which a child process prints as JSON.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

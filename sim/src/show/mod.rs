@@ -10,8 +10,8 @@ use serde_json::{json, Value};
 use crate::plan::Plan;
 use crate::report::{commit, flags, matters};
 use crate::runner::Outcome;
-use crate::trace::transcript::{lasts_and_machines, replay, Filter, Line, Transcript};
 use crate::trace::{Noted, Recording, What};
+use crate::transcript::{lasts_and_machines, replay, Filter, Line, Transcript};
 
 const PAGE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");

@@ -9,12 +9,13 @@ use metaq::proto::remoting::{request, response, Command};
 
 use super::Stage;
 use crate::checkers::Violation;
-use crate::client::{body_of, Remote};
+use crate::client::requests::SendMessage;
+use crate::client::Remote;
 use crate::faults::{role, DiskFate, Fault, GroupFault, OutageFault};
-use crate::kit::requests::SendMessage;
 use crate::manual::RECOVERY;
-use crate::scenarios::Verdict;
-use crate::world::NodeId;
+use crate::payload::body_of;
+use crate::plan::Phase;
+use crate::world::{NodeId, Verdict};
 use crate::{sometimes, workload};
 
 /// The name of the checker that every replica group accepts a send within 20 s after the lasting faults strike.
@@ -28,19 +29,6 @@ const NOTICED: Duration = Duration::from_secs(5);
 const VOTES_AGAIN: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 const CALL_LIMIT: Duration = Duration::from_secs(4);
-
-/// The phases of a run with workloads.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Phase {
-    /// Temporary faults are being injected.
-    #[default]
-    Faults,
-    /// The temporary faults have healed, and the lasting ones have struck.
-    Struck,
-    /// The servers have adapted to the lasting faults, and no further fault strikes.
-    Settled,
-}
 
 /// The progress of a run with workloads.
 #[derive(Default)]

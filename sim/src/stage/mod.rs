@@ -10,17 +10,20 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use self::failover::LOOK_EVERY;
-pub use self::fixed::{Bounds, TCP_TIMEOUT};
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, BROKER_PORT, GRPC_PORT, HA_PORT};
+use crate::cluster::Cluster;
 use crate::faults::{self, Fault};
-use crate::plan::Plan;
+use crate::plan::{Plan, Tiering, Work};
 use crate::routes::{routes_are_true, watch_routes};
-use crate::scenarios::Verdict;
 use crate::trace::What;
 use crate::triggers;
-use crate::workload::{self, Tiering, Work, Workload};
-use crate::world::{NodeId, World};
+use crate::well_known::{BROKER_PORT, GRPC_PORT, HA_PORT};
+use crate::workload::{self, Workload};
+use crate::world::{NodeId, Verdict, World};
+
+// Released paths of items that have moved.
+#[doc(hidden)]
+pub use crate::bounds::{Bounds, TCP_TIMEOUT};
 
 /// Executes a plan from its start to its verdict. A scenario with custom code calls these steps itself, with its code
 /// between them.

@@ -1,7 +1,6 @@
-//! The trace of a run: its events, and a rolling hash of them. [`transcript`] formats the events for people.
+//! The trace of a run: its events, and a rolling hash of them. [`crate::transcript`] formats the events for people.
 
 pub(crate) mod tap;
-pub mod transcript;
 mod what;
 
 use std::sync::{Mutex, OnceLock};
@@ -11,9 +10,12 @@ use madsim::time::TimeHandle;
 use smallvec::SmallVec;
 
 use self::tap::Observed;
-use self::transcript::Transcript;
 pub use self::what::What;
 use crate::world::NodeId;
+
+// The released path of an item that has moved.
+#[doc(hidden)]
+pub use crate::transcript;
 
 /// FNV-1a, 64 bits: fast, and the same on every machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,14 +77,6 @@ pub struct Noted {
     pub numbers: Numbers,
     /// The event's text argument.
     pub words: Box<str>,
-}
-
-impl Noted {
-    /// Formats the event as a line of a trace. The line lacks details that need earlier events, such as the path of a
-    /// file.
-    pub fn line(&self, names: &[String]) -> String {
-        Transcript::new(names).event(self).to_string()
-    }
 }
 
 /// The recorded events of a run, and the names of its machines.

@@ -18,13 +18,18 @@ use futures::future::select;
 use futures::FutureExt;
 
 pub(crate) use self::kinds::{prepare, run, validate};
-pub use self::kinds::{Consumes, Filter, Flow, Sends, Tiering, Via, Work};
 use crate::checkers::Violation;
-use crate::client::{Consumer, Producer, Seeker};
-use crate::cluster::{Cluster, TOPIC};
+use crate::client::{Consumer, Producer};
+use crate::cluster::Cluster;
 use crate::history::Queue;
+use crate::inspect::Seeker;
 use crate::plan::{Client, Plan, Send, SendMode};
+use crate::well_known::TOPIC;
 use crate::world::{NodeId, World};
+
+// Released paths of items that have moved.
+#[doc(hidden)]
+pub use crate::plan::{Consumes, Filter, Flow, Sends, Tiering, Via, Work};
 
 /// The name of the event that the generated workload reports, through [`World::step`], when a change of the cluster's
 /// state was acknowledged. A plan can make a fault strike at that moment.

@@ -9,15 +9,14 @@ use metaq::proto::message::system::TIMER_TOPIC;
 use metaq::proto::remoting::Command;
 
 use crate::checkers::Violation;
-use crate::client::body_of;
-use crate::kit::requests::{self, SendMessage};
+use crate::client::requests::{self, SendMessage};
+use crate::payload::body_of;
+use crate::plan::Phase;
 use crate::replicas::log_index::{segments, LogIndex};
-use crate::replicas::LOG;
-use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::stage::lasting::Phase;
 use crate::stage::Stage;
-use crate::world::{NodeId, World};
+use crate::well_known::LOG;
+use crate::world::{NodeId, Verdict, World};
 
 const IN_TIME: &str = "retention deletes in time";
 const TOPIC: &str = "archive";

@@ -1,6 +1,8 @@
 //! A simulated world: machines with their network, disks and clocks, and the means to inject faults into them.
 
 mod current;
+mod extensions;
+mod inside;
 mod links;
 mod machines;
 mod product_marks;
@@ -11,7 +13,7 @@ use std::future::Future;
 use std::io;
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::channel::oneshot;
@@ -21,20 +23,19 @@ use metaq::env::{Canary, Env};
 use metaq::PopProbe;
 
 pub(crate) use current::current_machine;
+pub use inside::{PointFault, SimFaults};
+pub(crate) use inside::{PAUSED, REFUSED};
+pub use verdict::Verdict;
 
 use crate::agenda::{Agenda, Sleep};
 use crate::bucket::SimBucket;
 use crate::clock::{pace_timers, Oscillator, SimClock};
 use crate::disk::{Atlas, Drive, DriveSettings, SimDisk};
-use crate::faults::{Operator, SimFaults};
 use crate::history::History;
-use crate::inspect::Holdings;
-use crate::net::{LinkSettings, Network, SimNet};
-use crate::plan::Quality;
+use crate::net::{LinkSettings, Network, Quality, SimNet};
 use crate::random::{SimRng, Stream};
 use crate::thresholds::Thresholds;
 use crate::trace::{Noted, Recording, Trace, What};
-use crate::triggers::Triggers;
 
 /// A machine of the simulated world. 0 is the world itself, on which scenarios run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -141,11 +142,10 @@ struct Shared {
     messages: AtomicU64,
     /// Tracks the good copies of each broker's data, so that no fault destroys the last one.
     atlas: Mutex<Atlas>,
-    verdict: Mutex<verdict::Verdict>,
+    violations: Mutex<verdict::Violations>,
     begun: Mutex<Duration>,
-    triggers: Triggers,
     branched: AtomicBool,
-    operator: OnceLock<Arc<dyn Operator>>,
+    extensions: Mutex<extensions::Extensions>,
 }
 
 /// The simulated world, cheap to clone.
@@ -187,11 +187,10 @@ impl World {
             breaks: Mutex::default(),
             messages: AtomicU64::new(FIRST_OTHER_MESSAGE),
             atlas: Mutex::default(),
-            verdict: Mutex::default(),
+            violations: Mutex::default(),
             begun: Mutex::default(),
-            triggers: Triggers::default(),
             branched: AtomicBool::new(false),
-            operator: OnceLock::new(),
+            extensions: Mutex::default(),
         }));
         if let Some((at, number)) = options.branch {
             world.later(at, move |world| world.branch(number));
@@ -218,22 +217,8 @@ impl World {
         self.0.branched.load(Ordering::Relaxed)
     }
 
-    /// Installs the [`Operator`], which resolves roles such as `@master` in faults and injects the faults of replica
-    /// groups. Only the first call has an effect.
-    pub(crate) fn set_operator(&self, operator: Arc<dyn Operator>) {
-        let _ = self.0.operator.set(operator);
-    }
-
-    pub(crate) fn operator(&self) -> Option<Arc<dyn Operator>> {
-        self.0.operator.get().cloned()
-    }
-
     pub(crate) fn inside(&self) -> &SimFaults {
         &self.0.faults
-    }
-
-    pub(crate) fn triggers(&self) -> &Triggers {
-        &self.0.triggers
     }
 
     pub(crate) fn trace(&self) -> &Trace {
@@ -442,11 +427,6 @@ impl World {
     /// Maps a machine's events so far with `pick`, and returns the results that are `Some`.
     pub fn noted<T>(&self, node: NodeId, mut pick: impl FnMut(&Noted) -> Option<T>) -> Vec<T> {
         self.0.trace.collect(|noted| if noted.node == node { pick(noted) } else { None })
-    }
-
-    /// Counts the dead sockets and deleted files that a machine's process still holds open.
-    pub fn holdings(&self, node: NodeId) -> Holdings {
-        Holdings { dead_sockets: self.network().dead_sockets(node), removed_files: self.disk(node).removed_but_open() }
     }
 
     /// Takes all recorded events, at the end of a run.

@@ -20,10 +20,10 @@ use crate::checkers::Violation;
 use crate::draft::Draft;
 use crate::plan::{broker_name, Plan};
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::security::Security;
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 pub(crate) const ELECTS_SURVIVOR: &str = "the survivor of a disaster is elected, and no empty or former member";
 const KEEPS: &str = "a recovered cluster has all that its survivor had";

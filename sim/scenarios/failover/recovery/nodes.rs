@@ -21,11 +21,11 @@ use metaq::env::Env;
 use metaq::Recovery;
 use serde_json::Value;
 
-use crate::cluster::{BROKER_PORT, NAMESERVER_PORT};
 use crate::plan::{broker_name, Plan};
 use crate::random::SimRng;
 use crate::security;
 use crate::trace::What;
+use crate::well_known::{BROKER_PORT, NAMESERVER_PORT};
 use crate::world::{NodeId, World};
 
 pub const GROUPS: usize = 2;
@@ -210,7 +210,7 @@ impl Nodes {
         settings.config.store_path_root_dir = store(group).display().to_string();
         security::apply(&self.world, node, &mut settings)?;
         settings.apply("enableFailover=true\ngrpcServerPort=0")?;
-        settings.apply(&crate::workload::tier::settings(&self.plan))?;
+        settings.apply(&crate::settings::tier_settings(&self.plan))?;
         Ok(settings)
     }
 }

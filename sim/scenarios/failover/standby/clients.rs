@@ -9,9 +9,10 @@ use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, HeartbeatD
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::{response, Command};
 
-use crate::client::{body_of, message_of, Remote};
-use crate::kit::peer::{number, subscriber};
-use crate::kit::requests::{self, Pop, Pull, SendMessage};
+use crate::client::peer::{number, subscriber};
+use crate::client::requests::{self, Pop, Pull, SendMessage};
+use crate::client::Remote;
+use crate::payload::{body_of, message_of};
 use crate::scenarios::failover::recovery::nodes::Nodes;
 use crate::world::{NodeId, World};
 

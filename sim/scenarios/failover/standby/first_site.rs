@@ -8,17 +8,17 @@ use super::clients::TOPIC;
 use super::log::Log;
 use super::{Operator, FORGOTTEN, KEPT, WORKS};
 use crate::checkers::Violation;
-use crate::client::{body_of, Remote};
-use crate::cluster::HA_PORT;
-use crate::kit::requests::SendMessage;
+use crate::client::requests::SendMessage;
+use crate::client::Remote;
 use crate::net::{LinkState, PortFilter};
+use crate::payload::body_of;
 use crate::scenarios::failover::owed::ensure;
 use crate::scenarios::failover::recovery::nodes::{store, GROUPS};
 use crate::scenarios::failover::recovery::wait;
-use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::standby::{self, CATCHES_UP, STANDBY, UNCOUNTED};
-use crate::world::NodeId;
+use crate::well_known::HA_PORT;
+use crate::world::{NodeId, Verdict};
 
 /// Twice `fileReservedTime`.
 const AGE_MS: i64 = 2 * 3_600_000;

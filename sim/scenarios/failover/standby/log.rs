@@ -8,8 +8,8 @@ use metaq::proto::message::parse;
 use metaq::proto::message::record::{BodyCrc, Parsed};
 
 use super::clients::{Sent, TOPIC};
-use crate::client::message_of;
 use crate::disk::Drive;
+use crate::payload::message_of;
 
 /// The producers' messages in one log.
 #[derive(Debug, Default)]

@@ -22,10 +22,10 @@ use crate::checkers::Violation;
 use crate::draft::Draft;
 use crate::plan::{Plan, BUCKET_HOURS};
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::security::Security;
 use crate::standby::{self, CATCHES_UP, ROUND_TRIPS_MS, STANDBY};
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 const PREFIX: &str = "the log after a take-over is a prefix of the confirmed one";
 pub(crate) const OWED: &str = "after a take-over, a group gets all that it is owed";

@@ -9,19 +9,18 @@ use super::clients::{POPPERS, PULLERS, TOPIC};
 use super::log::Log;
 use super::{Operator, HARMLESS, OWED, PREFIX, WORKS};
 use crate::checkers::Violation;
-use crate::client::body_of;
-use crate::kit::peer::{Peer, Retry};
-use crate::kit::requests::SendMessage;
+use crate::client::peer::{Peer, Retry};
+use crate::client::requests::SendMessage;
+use crate::payload::body_of;
 use crate::plan::BUCKET_HOURS;
 use crate::scenarios::failover::owed::ensure;
 use crate::scenarios::failover::recovery::contents::Contents;
 use crate::scenarios::failover::recovery::nodes::{store, Nodes};
 use crate::scenarios::failover::recovery::wait;
-use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::standby::TRUE_LAG;
 use crate::trace::What;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 /// About as many waits for the disk as the take-over of one store has.
 const RECOVERY_WAITS: u64 = 50;

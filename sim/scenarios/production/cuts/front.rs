@@ -11,9 +11,9 @@ use futures::future::{select, Either};
 use metaq::env::{Env, Stream};
 
 use super::table::{client_port, Front, CHECK_PORT};
-use crate::cluster::{GRPC_PORT, NAMESERVER_PORT};
 use crate::kit::hosts::Hosts;
 use crate::kit::pipe;
+use crate::well_known::{GRPC_PORT, NAMESERVER_PORT};
 use crate::world::NodeId;
 
 // The figures of deploy/haproxy.cfg.

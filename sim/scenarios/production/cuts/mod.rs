@@ -21,10 +21,10 @@ use crate::draft::Draft;
 use crate::kit::hosts::Hosts;
 use crate::net::{LinkState, PortFilter};
 use crate::plan::{broker_name, Plan};
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::security::{self, Security};
 use crate::trace::What;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 use crate::{manual, sometimes};
 
 pub(crate) const GOES_ON: &str = "sends and receives go on beside a cut link";

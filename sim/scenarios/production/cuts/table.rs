@@ -2,7 +2,7 @@
 //!
 //! Host 0 has the controllers' leader.
 
-use crate::cluster::{BROKER_PORT, GRPC_PORT, NAMESERVER_PORT};
+use crate::well_known::{BROKER_PORT, GRPC_PORT, NAMESERVER_PORT};
 
 /// The port of the nodes' health checks.
 pub(super) const CHECK_PORT: u16 = 5557;

@@ -12,13 +12,14 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::response;
 
 use super::table::client_port;
+use crate::client::requests::{Pull, SendMessage};
 use crate::client::sdk::Sdk;
-use crate::client::{body_of, Remote, Routes};
-use crate::cluster::NAMESERVER_PORT;
+use crate::client::{Remote, Routes};
 use crate::kit::calls;
-use crate::kit::requests::{Pull, SendMessage};
+use crate::payload::body_of;
 use crate::plan::broker_name;
 use crate::security;
+use crate::well_known::NAMESERVER_PORT;
 use crate::world::{NodeId, World};
 
 /// A member that is cut off still serves super users.

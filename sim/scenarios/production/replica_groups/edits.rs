@@ -1,8 +1,8 @@
 //! The rows that the operator edits in all replica groups: their commands, and their facts.
 
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
 use crate::workload::generated::model::{exactly, Call, Edit, Fact, Model, Name, Reading, Table, ABSENT, FACTS};
+use crate::world::Verdict;
 
 /// A topic, whose value is its `reserve.time`, or a consumer group, whose value is its number of retries.
 #[derive(Clone, Copy, Debug)]

@@ -24,13 +24,13 @@ use crate::faults::{self, Fault, NetFault, ProcessFault};
 use crate::kit::hosts::{self, Hosts, GROUPS};
 use crate::plan::{broker_name, Plan};
 use crate::random::Stream;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Scenario;
 use crate::security::{self, Security};
 use crate::sometimes;
 use crate::trace::What;
 use crate::workload::generated::model::{Edit, Model, Reading, Server, DEFAULT_RETRIES};
 use crate::workload::generated::read_back::read_back;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// INV-CL-1 to 5.
 pub(crate) const REACHES_ALL: &str = "a change that was reported as done is in force at every replica group";

@@ -14,8 +14,7 @@ use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
 use crate::kit::calls;
 use crate::kit::hosts::Hosts;
-use crate::scenarios::Verdict;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 pub(super) const FIFO: &str = "Fifo";
 pub(super) const PLAIN: &str = "Plain";

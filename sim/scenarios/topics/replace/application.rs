@@ -12,9 +12,9 @@ use metaq::client::{
 
 use super::{EMPTY, IN_ORDER, UNSKIPPED};
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
 use crate::security;
 use crate::stage::Stage;
+use crate::world::Verdict;
 
 pub const PLAIN: &str = "Plain";
 pub const FIFO: &str = "Fifo";

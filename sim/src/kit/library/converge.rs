@@ -9,11 +9,11 @@ use metaq::proto::remoting::{request, Command};
 
 use super::members::{judge_group, queue_of, SETTLE};
 use crate::checkers::{everything_consumed, Violation};
-use crate::cluster::{Cluster, BROKER_PORT, GROUP, QUEUES, TOPIC};
+use crate::client::peer::Peer;
+use crate::cluster::Cluster;
 use crate::history::{Event, Queue};
-use crate::kit::peer::Peer;
-use crate::scenarios::Verdict;
-use crate::world::World;
+use crate::well_known::{BROKER_PORT, GROUP, QUEUES, TOPIC};
+use crate::world::{Verdict, World};
 
 /// The checker that a consumer group's rebalancing gives each queue one owner, and shares the queues evenly. The group
 /// gets 5 s for that, 15 s more if the broker batches its notifications of membership changes, and 31 s more if a dead

@@ -15,10 +15,11 @@ use metaq::client::{
 use crate::checkers::{
     acknowledged_kept, commits_consumed, everything_consumed, nothing_read_early, offsets_dense, Violation,
 };
-use crate::cluster::{Cluster, GROUP, TOPIC};
+use crate::cluster::Cluster;
 use crate::history::{Event, Place, Queue};
 use crate::inspect::Ownership;
 use crate::random::Stream;
+use crate::well_known::{GROUP, TOPIC};
 use crate::world::{NodeId, World};
 
 /// How long a consumer that stops gracefully waits for its running listener calls.

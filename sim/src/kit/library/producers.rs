@@ -7,9 +7,10 @@ use metaq::client::{AutoBatch, Client, Durability, Message, SendError, Sent};
 
 use super::members::queue_of;
 use crate::checkers::Violation;
-use crate::client::body_of;
-use crate::cluster::{Cluster, TOPIC};
+use crate::cluster::Cluster;
 use crate::history::Event;
+use crate::payload::body_of;
+use crate::well_known::TOPIC;
 use crate::world::World;
 
 /// The timeout of a send, including its retries.

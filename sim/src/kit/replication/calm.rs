@@ -8,11 +8,11 @@ use metaq::proto::remoting::response;
 
 use super::slaves::{ask, begin_in_sync, replication_at, send_to};
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, TOPIC};
-use crate::kit::requests;
+use crate::client::requests;
+use crate::cluster::Cluster;
 use crate::plan::Plan;
-use crate::scenarios::Verdict;
-use crate::world::{NodeId, World};
+use crate::well_known::TOPIC;
+use crate::world::{NodeId, Verdict, World};
 
 /// On a LAN with fast disks, anything that waits for no timer happens within this time.
 pub(crate) const AT_ONCE: Duration = Duration::from_millis(200);

@@ -8,6 +8,7 @@ use futures::future::{abortable, FutureExt};
 use super::ending::{deliveries, slaves_are_copies};
 use super::lag::{mark_lag, mark_unsynced};
 use super::slaves::COPIED;
+use crate::bounds::{Bounds, TCP_TIMEOUT};
 use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, synced_kept};
 use crate::cluster::Cluster;
 use crate::history::Event;
@@ -15,11 +16,10 @@ use crate::judge::{as_sent, judge, unsafe_for};
 use crate::plan::{Plan, Timed};
 use crate::replicas::wipe_corrupt_slaves;
 use crate::routes::routes_are_true;
-use crate::scenarios::Verdict;
-use crate::stage::{begin_faults, Bounds, TCP_TIMEOUT};
+use crate::stage::begin_faults;
 use crate::trace::What;
 use crate::workload::{all_take_messages, Workload};
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 use crate::{faults, sometimes, triggers};
 
 /// Time for a slave to find its master again and to copy what it lacks.

@@ -9,15 +9,15 @@ use metaq::proto::PhysicalOffset;
 use metaq::store::epoch::Epochs;
 
 use super::slaves::replication_at;
+use crate::bounds::{Bounds, TCP_TIMEOUT};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, Slave};
 use crate::history::{Event, Message, Timed};
 use crate::plan::{Client, Plan};
 use crate::replicas::log_index::{segments, LogIndex};
 use crate::replicas::logs_become_equal;
-use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::stage::{Bounds, TCP_TIMEOUT};
+use crate::world::Verdict;
 
 /// The interval at which the history or a slave is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -13,23 +13,24 @@ use metaq::proto::remoting::{own_request, request, response, Command};
 use metaq::store::epoch::Lineage;
 
 use super::ending::{deliveries, slaves_are_copies};
+use crate::bounds::Bounds;
 use crate::checkers::{
     acknowledged_kept, all_delivered, messages_intact, nothing_read_early, offsets_dense, stored_once, Violation,
 };
-use crate::client::{body_of, Remote};
-use crate::cluster::{Cluster, Slave, BROKER_PORT, GROUP, TOPIC};
+use crate::client::requests::{self, SendMessage};
+use crate::client::Remote;
+use crate::cluster::{Cluster, Slave};
 use crate::history::Event;
 use crate::inspect::{SlaveOffsets, Tables};
-use crate::kit::requests::{self, SendMessage};
+use crate::payload::body_of;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::routes::routes_are_true;
-use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::stage::Bounds;
 use crate::trace::What;
+use crate::well_known::{BROKER_PORT, GROUP, TOPIC};
 use crate::workload::all_take_messages;
-use crate::world::{NodeId, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// The scenario step, usable as a fault's trigger, at which clients have begun to work.
 pub(crate) const WORKING: &str = "clients work";

@@ -5,10 +5,10 @@ use metaq::proto::remoting::requests::SendResponse;
 use metaq::proto::remoting::{response, Command};
 
 use super::sellers::PRODUCERS;
-use crate::client::body_of;
-use crate::cluster::{AUDITORS, TOPIC};
-use crate::kit::requests::{self, Pull, SendMessage};
+use crate::client::requests::{self, Pull, SendMessage};
+use crate::payload::body_of;
 use crate::random::Stream;
+use crate::well_known::{AUDITORS, TOPIC};
 
 /// A stored half message: its number, its queue offset and its position in the commit log.
 #[derive(Clone, Copy, Debug)]

@@ -15,11 +15,12 @@ use metaq::proto::remoting::{request, response, Command, Head, RawFrame};
 
 use super::halves::{half, key, prepared, pull_given_up, Prepared};
 use crate::checkers::Violation;
-use crate::client::message_of;
-use crate::cluster::{Cluster, QUEUES, TOPIC};
+use crate::client::requests;
+use crate::cluster::Cluster;
 use crate::history::Event;
-use crate::kit::requests;
+use crate::payload::message_of;
 use crate::random::Stream;
+use crate::well_known::{QUEUES, TOPIC};
 use crate::world::{NodeId, World};
 
 /// The producer group.

@@ -10,7 +10,6 @@ use super::checkers::{LIVELY, ONE_ROUTE, STAYS};
 use super::{LOOK_EVERY, WHOLE_WITHIN};
 use crate::checkers::{one_lock_holder, Violation};
 use crate::client::{Producer, Routes};
-use crate::cluster::TOPIC;
 use crate::history::{Event, Timed};
 use crate::inspect::same_log;
 use crate::judge::judge_promised;
@@ -18,11 +17,11 @@ use crate::manual::{RECOVERY, REPAIR_AGAIN};
 use crate::plan::{broker_name, Expect, Send};
 use crate::replicas::files;
 use crate::replicas::log_index::segments;
-use crate::scenarios::Verdict;
 use crate::stage::Stage;
 use crate::trace::What;
+use crate::well_known::TOPIC;
 use crate::workload::Workload;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 use crate::{faults, sometimes, triggers};
 
 /// How long a recovered replica group is watched for another election. This is longer than a heartbeat timeout.

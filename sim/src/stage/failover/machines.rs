@@ -15,13 +15,13 @@ use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
 
 use crate::checkers::Violation;
-use crate::cluster::{ended, failure_before_stop, BROKER_PORT, NAMESERVER_PORT, STOP_LIMIT};
+use crate::cluster::{ended, failure_before_stop, STOP_LIMIT};
 use crate::history::Event;
-use crate::scenarios::Verdict;
 use crate::security;
 use crate::stage::Stage;
 use crate::trace::What;
-use crate::world::NodeId;
+use crate::well_known::{BROKER_PORT, NAMESERVER_PORT};
+use crate::world::{NodeId, Verdict};
 
 /// A NameServer's data folder. The files of its controller are in the subfolder `controller/`.
 pub const NAMESERVER_DATA: &str = "/data/nameserver";

@@ -19,12 +19,13 @@ use self::checkers::{Watch, LIVELY};
 use self::machines::Machines;
 use super::Stage;
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, HA_PORT};
+use crate::cluster::Cluster;
 use crate::exemptions::Losses;
 use crate::faults;
-use crate::plan::{Layout, Plan, Quality};
-use crate::scenarios::Verdict;
-use crate::world::{NodeId, World};
+use crate::net::Quality;
+use crate::plan::{Layout, Plan};
+use crate::well_known::HA_PORT;
+use crate::world::{NodeId, Verdict, World};
 
 /// The interval at which the members' states are polled.
 pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(50);

@@ -17,15 +17,13 @@ use super::{LOOK_EVERY, WHOLE_WITHIN};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::STOP_LIMIT;
-use crate::disk::Snapshot;
+use crate::disk::{disk_of, Snapshot};
 use crate::faults::{has_stale_names, role, DiskFate, GroupFault, Operator};
 use crate::plan::broker_name;
-use crate::replicas::disk_of;
-use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
 use crate::trace::What;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 impl Operator for Stage {
     fn holder(&self, name: &str, broker: usize) -> Option<NodeId> {

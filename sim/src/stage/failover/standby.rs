@@ -11,14 +11,14 @@ use serde_json::Value;
 use super::WHOLE_WITHIN;
 use crate::checkers::Violation;
 use crate::client::Remote;
+use crate::commit_log::Segments;
 use crate::faults::{DiskFate, Fault, NetFault};
-use crate::inspect::{same_log, Segments};
+use crate::inspect::same_log;
 use crate::plan::broker_name;
-use crate::replicas::LOG;
-use crate::scenarios::Verdict;
 use crate::stage::Stage;
 use crate::standby::{self, CATCHES_UP, STANDBY, TRUE_LAG, UNCOUNTED};
-use crate::world::NodeId;
+use crate::well_known::LOG;
+use crate::world::{NodeId, Verdict};
 use crate::{security, sometimes};
 
 /// The member ids of standbys begin here.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::checkers::Violation;
 use crate::history::Message;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The name of the checker of a topic's final content. A message whose request got no response may be stored or not.
 pub(crate) const STORED: &str = "a topic holds what was sent, committed and not recalled, once";

@@ -7,11 +7,11 @@ use metaq::proto::message::record::RecordView;
 
 use super::App;
 use crate::checkers::Violation;
-use crate::client::body_of;
 use crate::history::Message;
 use crate::kit::calls;
+use crate::payload::body_of;
+use crate::plan::{Filter, Flow, Sends};
 use crate::trace::What;
-use crate::workload::{Filter, Flow, Sends};
 
 const WHOLE: &str = "consumers get whole messages";
 /// The name of a user property for SQL92 filters. Its value is the message's tag.
@@ -57,7 +57,7 @@ impl Content {
         // Every seventh message gets a tag that the group's filter excludes. For gRPC consumers it is "BB", which has
         // the same hash as the subscribed "Aa", to test that the broker compares the tags themselves. A remoting client
         // would have to do that itself.
-        let is_alike = flow.consumes.is_pop() && flow.consumes_via != crate::workload::Via::Remoting;
+        let is_alike = flow.consumes.is_pop() && flow.consumes_via != crate::plan::Via::Remoting;
         let tag = match number.is_multiple_of(7) {
             true if is_alike => "BB",
             true => "skipped",

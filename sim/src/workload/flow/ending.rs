@@ -12,17 +12,14 @@ use super::book::{Fate, Lag, MessageState, Place};
 use super::content::{always_fails, Content};
 use super::{losses, App, FIRST_RESIZE, QUEUES, QUEUES_MAX};
 use crate::checkers::{one_lock_holder, Violation};
-use crate::cluster::AUDITORS;
+use crate::client::requests::{self, Pull};
 use crate::history::Message;
-use crate::kit::requests::{self, Pull};
 use crate::manual::{GRPC_GOES_ON, REMOTING_GOES_ON, REMOTING_GOES_ON_AFTER_WRONG_NAMES};
-use crate::plan::Plan;
-use crate::scenarios::Verdict;
-use crate::stage::lasting::Phase;
+use crate::plan::{Consumes, Phase, Plan, Sends, Via};
 use crate::trace::What;
+use crate::well_known::AUDITORS;
 use crate::workload::pop::checkers;
-use crate::workload::{Consumes, Sends, Via};
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 /// The name of the checker that sends resume after the last fault. The time limits are in [`crate::manual`].
 pub(crate) const SENDS: &str = "sends go on in the documented time";

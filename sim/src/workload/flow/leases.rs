@@ -13,16 +13,14 @@ use metaq::proto::remoting::response;
 use super::content::Content;
 use super::{losses, App, Link};
 use crate::checkers::Violation;
+use crate::client::requests::{self, Pop};
 use crate::history::Message;
 use crate::kit::calls;
-use crate::kit::requests::{self, Pop};
-use crate::plan::broker_name;
+use crate::plan::{broker_name, Consumes, Filter, Phase};
 use crate::sometimes;
 use crate::stage::kept::POP_JOURNAL;
-use crate::stage::lasting::Phase;
 use crate::workload::pop::checkers::HANDLE;
 use crate::workload::pop::seen::{Call, Delivery, Use};
-use crate::workload::{Consumes, Filter};
 
 /// The invisible time of a push consumer's message if its lease is not renewed.
 const UNRENEWED: Duration = Duration::from_secs(60);

@@ -7,9 +7,9 @@ use metaq::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
 use super::book::{Book, Fate};
 use super::App;
 use crate::exemptions::Losses;
+use crate::plan::Sends;
 use crate::stage::kept::POP_JOURNAL;
 use crate::workload::pop::seen::{Call, Delivery, Seen};
-use crate::workload::Sends;
 
 impl App {
     /// Flags each of the flow's messages that a permitted data loss, such as that of a forced election, may have

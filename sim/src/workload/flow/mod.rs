@@ -20,18 +20,16 @@ use metaq::proto::body::SubscriptionGroupConfig;
 
 use self::book::Book;
 use super::pop::seen::{Seen, Terms};
-use super::{Consumes, Flow, Via};
+use crate::client::requests::{self, Pop};
 use crate::client::sdk::Sdk;
 use crate::client::stubborn::Stubborn;
-use crate::kit::requests::{self, Pop};
 use crate::kit::users;
+use crate::plan::{Consumes, Flow, Phase, Via};
 use crate::random::Stream;
-use crate::scenarios::Verdict;
 use crate::security::{self, Security};
-use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 use crate::trace::What;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 /// The number of queues of a flow's topic at each broker, unless the topic is resized.
 const QUEUES: u32 = 2;

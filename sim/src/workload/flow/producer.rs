@@ -10,16 +10,15 @@ use metaq::proto::message::{batch, ids, properties};
 use super::book::{Fate, MessageState};
 use super::content::Content;
 use super::{transactions, App, Link, PAUSE};
+use crate::client::requests::{self, SendMessage};
 use crate::client::sdk::Sdk;
 use crate::client::stubborn::Stubborn;
 use crate::history::Message;
 use crate::kit::calls;
-use crate::kit::requests::{self, SendMessage};
+use crate::plan::{Phase, Sends};
 use crate::random::Stream;
 use crate::sometimes;
-use crate::stage::lasting::Phase;
 use crate::trace::What;
-use crate::workload::Sends;
 
 /// After the servers have recovered from the last fault, the producer goes on until it has successfully sent this many
 /// messages that the consumer group must receive.

@@ -11,15 +11,13 @@ use metaq::proto::remoting::response;
 use super::content::{always_fails, Content};
 use super::{App, ATTEMPTS, PAUSE, QUEUES};
 use crate::checkers::Violation;
+use crate::client::requests::{self, Pull};
 use crate::client::stubborn::Stubborn;
 use crate::client::LOCK_TRUST;
 use crate::history::{Event, Queue};
-use crate::kit::requests::{self, Pull};
-use crate::plan::broker_name;
-use crate::stage::lasting::Phase;
+use crate::plan::{broker_name, Consumes, Phase};
 use crate::trace::What;
 use crate::workload::pop::checkers::ATTEMPTS as COUNTED;
-use crate::workload::Consumes;
 
 const HOLD: Duration = Duration::from_secs(5);
 

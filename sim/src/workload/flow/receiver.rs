@@ -10,10 +10,9 @@ use super::content::always_fails;
 use super::leases::{Action, Lease, Leases};
 use super::{App, Link, ATTEMPTS, PAUSE};
 use crate::kit::calls;
+use crate::plan::{Consumes, Phase, Via};
 use crate::random::Stream;
 use crate::sometimes;
-use crate::stage::lasting::Phase;
-use crate::workload::{Consumes, Via};
 
 const POLL_MS: u64 = 3_000;
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(10);

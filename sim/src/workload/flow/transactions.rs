@@ -12,14 +12,14 @@ use super::book::Fate;
 use super::content::Content;
 use super::producer::Receipt;
 use super::{App, Link, PAUSE};
+use crate::client::requests;
 use crate::client::sdk::Sdk;
 use crate::client::stubborn::Stubborn;
-use crate::kit::{calls, requests};
-use crate::plan::broker_name;
+use crate::kit::calls;
+use crate::plan::{broker_name, Sends, Via};
 use crate::random::Stream;
 use crate::sometimes;
 use crate::trace::What;
-use crate::workload::{Sends, Via};
 
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(3);
 

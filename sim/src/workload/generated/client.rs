@@ -14,20 +14,18 @@ use serde_json::Value;
 use super::intent::{Intent, To, REFUSALS};
 use super::model::{Call, Change, Model, Name, Outcome, NEVER, VALID};
 use super::read_back::{master_process, Modelled};
-use super::{table, Run, Step, TOPICS};
+use super::{table, Run, TOPICS};
+use crate::bounds::Bounds;
 use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
 use crate::client::Remote;
 use crate::faults::REPEATED;
 use crate::kit::changes;
 use crate::manual::RECOVERY;
-use crate::plan::broker_name;
+use crate::plan::{broker_name, Phase, Step};
 use crate::random::Stream;
-use crate::scenarios::Verdict;
-use crate::stage::lasting::Phase;
-use crate::stage::Bounds;
 use crate::trace::What;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 use crate::{marks, security};
 
 /// The name of the liveness checker. A request to a broker must succeed within 15 s of the last fault. One that depends

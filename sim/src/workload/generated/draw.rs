@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::table::{self, Row, Setting, ROWS};
-use super::{Script, Step, TOPICS};
-use crate::plan::Plan;
+use super::TOPICS;
+use crate::plan::{Phase, Plan, Script, Step};
 use crate::random::Stream;
-use crate::stage::lasting::Phase;
 
 /// The time over which the steps of the fault phase are spread, which is as long as the faults last. `STRUCK` and
 /// `SETTLED` are the same for the phases of those names.

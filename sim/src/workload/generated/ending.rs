@@ -16,13 +16,13 @@ use super::rows::sending::{DEAD_LETTERS, RETRIES};
 use super::rows::{groups, lite, members, operator, reading, servers, topics, GROUPS, POPPERS, PULLERS};
 use super::{hand_over, Setting, QUEUES};
 use crate::checkers::Violation;
-use crate::cluster::AUDITORS;
+use crate::client::requests::{self, Pull};
 use crate::history::Message;
-use crate::kit::requests::{self, Pull};
 use crate::kit::users;
-use crate::scenarios::Verdict;
 use crate::security::Security;
 use crate::sometimes;
+use crate::well_known::AUDITORS;
+use crate::world::Verdict;
 
 /// The time within which a group must finish its next message. After the loss of a master, a FIFO queue may stay
 /// blocked for a minute.

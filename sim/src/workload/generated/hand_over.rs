@@ -8,10 +8,10 @@ use serde_json::json;
 use super::client::Client;
 use super::read_back::Modelled;
 use super::rows::operator;
+use crate::client::requests;
 use crate::faults::End;
-use crate::kit::requests;
-use crate::scenarios::Verdict;
 use crate::sometimes;
+use crate::world::Verdict;
 
 /// A topic that only this check uses, and that the reference model does not track. The same goes for `GROUP`.
 const TOPIC: &str = "heirlooms";

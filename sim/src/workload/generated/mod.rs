@@ -16,7 +16,6 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use anyhow::ensure;
-use serde::{Deserialize, Serialize};
 
 use self::client::Client;
 pub(crate) use self::client::IN_TIME;
@@ -29,11 +28,13 @@ use self::read_back::Modelled;
 use self::rows::library::Subscriber;
 pub(crate) use self::table::Setting;
 pub use self::table::{served, UNDRAWN};
-use crate::plan::{is_default, Plan};
-use crate::scenarios::Verdict;
-use crate::stage::lasting::Phase;
+use crate::plan::{Phase, Plan, Step, Work};
 use crate::stage::Stage;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
+
+// The released path of an item that has moved.
+#[doc(hidden)]
+pub use crate::plan::Script;
 
 /// The name of the checker that clients can send and consume while the cluster's health check reports `healthy` without
 /// a warning (INV-OP-4).
@@ -42,42 +43,6 @@ const TOPICS: [&str; 3] = ["apples", "pears", "plums"];
 /// The most queues that a topic of this workload has at one broker.
 const QUEUES: u32 = 4;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-
-/// The part of a plan that describes the generated workload: its clients, its topics and its steps.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-#[non_exhaustive]
-pub struct Script {
-    /// The number of clients. Their machines are named `client-0` and so on.
-    pub(crate) clients: usize,
-    /// The number of topics that exist at the start, with two queues each.
-    pub(crate) topics: usize,
-    /// Whether the last broker is a spare for `broker replace`. No step addresses it.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) has_spare: bool,
-    pub(crate) steps: Vec<Step>,
-}
-
-/// One operation of one client.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(crate) struct Step {
-    #[serde(skip_serializing_if = "is_default")]
-    pub phase: Phase,
-    /// The step's start time, from the beginning of its phase. It starts later if the client is still busy with its
-    /// previous step.
-    pub at_us: u64,
-    #[serde(skip_serializing_if = "is_default")]
-    pub client: usize,
-    /// The name of the operation, which is a row of the table in `table.rs`.
-    pub row: String,
-    #[serde(skip_serializing_if = "is_default")]
-    pub broker: usize,
-    #[serde(skip_serializing_if = "is_default")]
-    pub topic: usize,
-    /// The seed for the operation's other random choices, such as its queue.
-    pub dice: u32,
-}
 
 /// The state that the workload's clients share. It survives crashes of their processes.
 #[derive(Default)]
@@ -107,10 +72,6 @@ struct Run {
 }
 
 impl Script {
-    pub(super) fn machines(&self) -> Vec<String> {
-        (0..self.clients).map(|index| format!("client-{index}")).collect()
-    }
-
     fn has_lite_steps(&self) -> bool {
         self.steps.iter().any(|step| table::find(&step.row).is_some_and(|row| row.family == "lite"))
     }
@@ -154,7 +115,7 @@ pub(super) async fn run(Prepared(run): Prepared) -> Verdict {
         let node = world.find(name).expect("it was added when the run was prepared");
         // The retention workload moves all clocks ahead by hours, and may have done so before this machine was added.
         // So set this machine's clock to the admin machine's.
-        if run.stage.plan.workloads.contains(&super::Work::Retention) {
+        if run.stage.plan.workloads.contains(&Work::Retention) {
             world.shift_clock(node, world.oscillator(run.stage.clients.admin).now().0 - world.oscillator(node).now().0);
         }
         let run = run.clone();

@@ -12,10 +12,8 @@ use super::client::{Client, Taken};
 use super::rows::{
     commands, groups, library, lite, members, offsets, operator, popping, reading, sending, servers, throttling, topics,
 };
-use super::Script;
-use crate::plan::Plan;
+use crate::plan::{Plan, Script, Work};
 use crate::security::Security;
-use crate::workload::Work;
 
 /// One kind of operation that a step can run.
 pub(super) struct Row {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::seen::{Call, Delivery, Seen};
 use crate::checkers::Violation;
 use crate::history::Message;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The name of the checker that a POP group skips no message: each is still to be consumed ("open"), acknowledged or
 /// dead-lettered (INV-POP-1). Exempt are expired messages, and the group's offsets at a slave that has replaced an

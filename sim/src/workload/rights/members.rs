@@ -9,11 +9,11 @@ use serde_json::{json, Value};
 use super::waiting::TOPIC;
 use super::CALL_LIMIT;
 use crate::checkers::Violation;
-use crate::client::Remote;
-use crate::kit::{requests, users};
+use crate::client::{requests, Remote};
+use crate::kit::users;
 use crate::random::Stream;
-use crate::scenarios::Verdict;
 use crate::stage::Stage;
+use crate::world::Verdict;
 use crate::{security, sometimes};
 
 /// The name of this checker. It runs after the faults, and first makes changes that must leave the member connected.

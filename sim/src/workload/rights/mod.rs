@@ -20,15 +20,15 @@ use super::generated::model::rights::{Need, User};
 use super::generated::model::Model;
 use super::generated::read_back::{Modelled, Recorder};
 use crate::checkers::Violation;
+use crate::client::requests::{self, SendMessage};
 use crate::client::sdk::Sdk;
-use crate::client::{body_of, Remote};
-use crate::kit::requests::{self, SendMessage};
+use crate::client::Remote;
+use crate::payload::body_of;
+use crate::plan::Phase;
 use crate::random::Stream;
-use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::stage::lasting::Phase;
 use crate::stage::Stage;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 /// The name of the checker that forbidden requests are refused. This checker and [`GRANTED`] exempt slaves if the
 /// master's response to the user's last change says that a slave has not copied it.

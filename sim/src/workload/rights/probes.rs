@@ -7,10 +7,10 @@ use metaq::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
 use metaq::proto::remoting::{own_request, request, response, Command};
 use serde_json::json;
 
-use crate::client::body_of;
+use crate::client::requests::{self, Pop, Pull, SendMessage};
 use crate::client::sdk::Sdk;
-use crate::kit::requests::{self, Pop, Pull, SendMessage};
 use crate::kit::{calls, users};
+use crate::payload::body_of;
 use crate::workload::generated::model::rights::{Need, SUPER_USER};
 
 pub(super) const TOPIC: &str = "vault";

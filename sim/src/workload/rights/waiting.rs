@@ -10,14 +10,15 @@ use serde_json::json;
 use super::probes::{self, BROKER};
 use super::{CALL_LIMIT, RIGHTS};
 use crate::checkers::Violation;
+use crate::client::requests::{self, Pop, Pull, SendMessage};
 use crate::client::sdk::Sdk;
-use crate::client::{body_of, Remote};
-use crate::kit::requests::{self, Pop, Pull, SendMessage};
+use crate::client::Remote;
 use crate::kit::{calls, users};
+use crate::payload::body_of;
 use crate::random::Stream;
-use crate::scenarios::Verdict;
 use crate::security;
 use crate::stage::Stage;
+use crate::world::Verdict;
 
 pub(super) const TOPIC: &str = "alerts";
 /// A user that may consume [`TOPIC`] at first, and loses that right while its long polls wait.

@@ -14,14 +14,15 @@ use metaq::proto::body::SubscriptionGroupConfig;
 use metaq::proto::grpc::{code, Message, Rpc, SendResultEntry, SystemProperties};
 
 use crate::checkers::Violation;
+use crate::client::requests;
 use crate::client::sdk::Sdk;
 use crate::faults::{Fault, SiteFault};
-use crate::kit::{calls, requests};
+use crate::kit::calls;
 use crate::manual::RECOVERY;
-use crate::scenarios::Verdict;
+use crate::plan::Phase;
 use crate::sometimes;
-use crate::stage::lasting::Phase;
 use crate::stage::Stage;
+use crate::world::Verdict;
 
 /// The name of this workload's checker. It runs only after the servers have recovered from the last fault.
 const DOCUMENTED: &str = "a gRPC call gets its documented response";

@@ -10,10 +10,10 @@ use metaq::proto::remoting::{request, Command};
 
 use super::{Client, BROKER, RETRIES};
 use crate::checkers::Violation;
-use crate::client::body_of;
+use crate::client::requests::{self, SendMessage};
 use crate::kit::calls;
-use crate::kit::requests::{self, SendMessage};
-use crate::scenarios::Verdict;
+use crate::payload::body_of;
+use crate::world::Verdict;
 
 const STALE: i32 = code::INVALID_RECEIPT_HANDLE;
 /// An invisible time so long that it never expires during a check.

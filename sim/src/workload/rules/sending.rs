@@ -6,12 +6,13 @@ use metaq::proto::grpc::kinds::{message_type, permission};
 use metaq::proto::grpc::{code, Bytes, Message, Resource, Time};
 
 use super::Client;
+use crate::bounds::Bounds;
 use crate::checkers::Violation;
-use crate::client::Routes;
-use crate::kit::{calls, requests};
+use crate::client::{requests, Routes};
+use crate::kit::calls;
 use crate::plan::broker_name;
-use crate::scenarios::Verdict;
-use crate::stage::{Bounds, Stage};
+use crate::stage::Stage;
+use crate::world::Verdict;
 
 const HOUR_MS: i64 = 3_600_000;
 

@@ -5,9 +5,10 @@ use std::time::Duration;
 use metaq::proto::remoting::{response, Command};
 
 use crate::checkers::Violation;
-use crate::client::{body_of, Remote};
+use crate::client::requests::{Pull, SendMessage};
+use crate::client::Remote;
 use crate::faults::REPEATED;
-use crate::kit::requests::{Pull, SendMessage};
+use crate::payload::body_of;
 use crate::stage::Stage;
 use crate::workload::generated::model::archive::{records, Queue, Records};
 use crate::workload::generated::model::{Fact, Hold, Place, Sent, Values, NEVER};

@@ -18,16 +18,13 @@ use super::generated::model::archive::{records, Queue};
 pub(crate) use super::generated::model::archive::{KEPT, RESTORED, SAME};
 use super::generated::model::{exactly, Fact, Hold, Model, Name, ABSENT};
 use super::generated::read_back::{Modelled, Recorder};
-use super::{Tiering, Work};
 use crate::checkers::Violation;
-use crate::client::{body_of, message_of};
-use crate::kit::requests::{self, Pop, Pull, SendMessage};
-use crate::plan::{Plan, BUCKET_HOURS};
-use crate::random::Stream;
-use crate::scenarios::Verdict;
+use crate::client::requests::{self, Pop, Pull, SendMessage};
+use crate::payload::{body_of, message_of};
+use crate::plan::{Phase, Tiering};
 use crate::sometimes;
-use crate::stage::lasting::Phase;
 use crate::stage::Stage;
+use crate::world::Verdict;
 
 /// The name of the checker that a failure of the bucket never makes a consumer skip an offset (INV-TIER-3).
 pub(crate) const STAYS: &str = "a failing bucket moves no offset";
@@ -48,23 +45,6 @@ const GROUP: &str = "historians";
 /// The interval at which all clocks jump ahead by two hours, with [`Tiering::Aging`].
 const AGE_EVERY: Duration = Duration::from_secs(4);
 const AGE_MS: i64 = 2 * 3_600_000;
-
-/// The object storage settings of a plan's brokers, as lines of `broker.conf`. Empty if the plan has no bucket.
-pub(crate) fn settings(plan: &Plan) -> String {
-    let retention = match plan.settings.get(BUCKET_HOURS) {
-        Some(hours) => hours,
-        None if plan.workloads.iter().any(|work| matches!(work, Work::Tier(_))) => "1",
-        None => return String::new(),
-    };
-    let mut random = Stream::new(plan.seed, "tier settings");
-    let interval = *random.pick(&[300, 1_000, 5_000]);
-    let hours = *random.pick(&[0, 3, 24]);
-    let cache = *random.pick(&[1, 1, 20_000, 64 << 20]);
-    format!(
-        "tieredStoreUrl=http://bucket/metaq\n{BUCKET_HOURS}={retention}\ntieredBackupInterval={interval}\n\
-         tieredBackupHours={hours}\ntieredStoreCacheBytes={cache}"
-    )
-}
 
 const fn named(name: &'static str) -> Name {
     Name { broker: 0, name }

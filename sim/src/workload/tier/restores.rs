@@ -19,13 +19,13 @@ use super::{DORMANT, GROUP, RESTORED, TOPICS, YEARLY};
 use crate::bucket::{Content, Seen};
 use crate::checkers::Violation;
 use crate::client::Remote;
-use crate::cluster::{BROKER_PORT, STOP_LIMIT, STORE};
-use crate::scenarios::Verdict;
+use crate::cluster::STOP_LIMIT;
 use crate::stage::Stage;
+use crate::well_known::{BROKER_PORT, STORE};
 use crate::workload::generated::model::archive::as_restored;
 use crate::workload::generated::model::{Call, Reading, Server};
 use crate::workload::generated::read_back::{read_back, Modelled, Recorder};
-use crate::world::{Life, NodeId};
+use crate::world::{Life, NodeId, Verdict};
 use crate::{security, sometimes};
 
 /// The name of the checker that no object is deleted while a backup needs it (INV-TIER-4). It checks the newest backup,

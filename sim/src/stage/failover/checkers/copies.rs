@@ -18,11 +18,10 @@ use crate::ledger::Record;
 use crate::plan::broker_name;
 use crate::replicas::log_index::segments;
 use crate::replicas::parked_on;
-use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
 use crate::trace::What;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 /// A member's clock may be ahead of the others by this much without being treated as wrong.
 const CLOCKS_DIFFER_MS: i64 = 30_000;

@@ -26,11 +26,10 @@ use super::LOOK_EVERY;
 use crate::checkers::Violation;
 use crate::exemptions::Losses;
 use crate::history::{Event, Message};
-use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
 use crate::trace::What;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 /// The name of the checker that only one process of one member acts as the master of each epoch (INV-FO-1).
 pub const ONE_MASTER: &str = "an epoch has one master";

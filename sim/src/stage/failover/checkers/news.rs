@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::AT_ONCE;
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The time within which a member must receive a change. It is far more than a response takes on a LAN, and less than
 /// the default `brokerHeartbeatInterval`.

@@ -4,7 +4,7 @@ use metaq::proto::controller::Group;
 
 use super::{ELECTED, MINIMUM, ONE_MASTER};
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// What the checker needs to know about a change of a replica group's state, besides the state before and after it.
 pub(super) struct Facts<'a> {

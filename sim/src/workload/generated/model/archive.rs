@@ -7,9 +7,9 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 
 use super::{exactly, Call, Fact, Hold, Model, Name, Place, Reading, Table};
 use crate::checkers::Violation;
-use crate::client::message_of;
 use crate::history::Message;
-use crate::scenarios::Verdict;
+use crate::payload::message_of;
+use crate::world::Verdict;
 
 /// The name of the checker that every confirmed message is in the local log or in object storage until its retention
 /// ends (INV-TIER-1). It also checks that no message of a deleted topic comes back.

@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use super::{Call, Delivery, Model, Outcome};
+use crate::bounds::TCP_TIMEOUT;
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
-use crate::stage::TCP_TIMEOUT;
+use crate::world::Verdict;
 
 /// The name of the checker that each POP delivery raises a message's attempt number by one (INV-POP-5). A receive whose
 /// outcome is unknown may have raised it too. The delivery of a FIFO message that is not the first of its batch need

@@ -7,8 +7,7 @@ use std::time::Duration;
 use super::{Call, Model, Name, Outcome, DEFAULT_RETRIES};
 use crate::checkers::Violation;
 use crate::history::Message;
-use crate::scenarios::Verdict;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 /// The name of the checker that a read of topics, groups, offsets or other state shows the last acknowledged change, or
 /// one still in flight. This must also hold across elections (INV-FO-8). A request whose outcome is unknown may take

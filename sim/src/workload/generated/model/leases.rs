@@ -7,7 +7,7 @@ use super::{exactly, Call, Fact, Model, Name, Outcome, Place, ABSENT};
 use crate::checkers::Violation;
 use crate::history::Message;
 use crate::manual::LOCKS_WITHHELD;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The name of the checker that a POP message is redelivered only after its invisible time, and never after its ack
 /// (INV-POP-2 to 5). An offset reset, a deletion or a manual promotion ends the invisible time, and may undo acks.

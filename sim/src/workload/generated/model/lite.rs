@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::{exactly, Call, Delivery, Fact, Model, Name, Outcome, KEPT};
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The name of the checker that a group gets each lite topic's messages in order, one batch at a time, and none again
 /// after its ack (INV-LITE-2). A subscription with an offset option, a deletion or a manual promotion ends leases, and

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::{exactly, Call, Fact, Model, Name, Outcome};
 use crate::checkers::Violation;
 use crate::history::Message;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The name of the checker for messages that must not be in a queue. A delayed message may be there twice if its broker
 /// lost a master after the send.

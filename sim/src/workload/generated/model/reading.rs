@@ -8,8 +8,7 @@ use serde_json::Value;
 
 use super::{Call, Fact, Model, Outcome};
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 /// The name of the checker that compares snapshots of a master's state from before and after a clean restart or a
 /// switch-over. An entry is exempt if a request to change it has an unknown outcome. Such an entry is only checked

@@ -6,8 +6,7 @@ use serde_json::{json, Value};
 use super::archive::{Record, Records, RESTORED, SAME};
 use super::rights::{Entry, User};
 use super::*;
-use crate::scenarios::Verdict;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 const TOPIC: Name = Name { broker: 0, name: "apples" };
 const GROUP: Name = Name { broker: 0, name: "pullers" };

@@ -7,7 +7,7 @@ use serde_json::{json, Value};
 
 use super::{exactly, items, Call, Fact, Hold, Model, FACTS};
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// One entry of a user's ACL policy: it allows or denies some actions on a resource.
 #[derive(Clone, Debug)]

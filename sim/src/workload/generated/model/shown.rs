@@ -15,7 +15,7 @@ use super::leases::LOCK_TRUST;
 use super::reading::Row;
 use super::{exactly, items, rights, Call, Fact, Model, Name, Outcome, Reading, Server, Table, ABSENT, LOCKS};
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 impl Server {
     /// The table and key under which a snapshot of this server shows `fact`, a value that the model tracks. `None` if

@@ -3,7 +3,7 @@
 
 use super::{Call, Fact, Model, Name, Outcome, ABSENT};
 use crate::checkers::Violation;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 /// The name of the checker that a new consumer group skips no message sent after it subscribed (INV-OFF-3). It applies
 /// only at the master that received the group's subscribing heartbeat.

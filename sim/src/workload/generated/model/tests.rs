@@ -38,7 +38,7 @@ fn send(model: &mut Model, at: u64, number: Message, kind: Kind) -> Call {
     send
 }
 
-fn rejecter(verdict: crate::scenarios::Verdict) -> Option<&'static str> {
+fn rejecter(verdict: crate::world::Verdict) -> Option<&'static str> {
     verdict.err().map(|violation| violation.checker)
 }
 

@@ -15,11 +15,11 @@ use super::super::IN_TIME;
 use super::read_back;
 use crate::checkers::Violation;
 use crate::client::Remote;
-use crate::cluster::NAMESERVER_PORT;
 use crate::manual::RECOVERY;
-use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
+use crate::well_known::NAMESERVER_PORT;
+use crate::world::Verdict;
 
 /// The interval for detecting a new master. It is short, so that the master is read before clients overwrite what it
 /// may have lost.

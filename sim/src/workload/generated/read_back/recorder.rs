@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use super::super::model::{Call, Model, Outcome, NEVER};
 use super::{master_process, Modelled};
-use crate::stage::lasting::Phase;
+use crate::plan::Phase;
 use crate::stage::Stage;
 
 pub(crate) struct Recorder {

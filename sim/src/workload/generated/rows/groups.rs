@@ -9,8 +9,8 @@ use super::super::intent::Intent;
 use super::super::model::{exactly, Call, Fact, Name, ABSENT, ANY};
 use super::super::{QUEUES, TOPICS};
 use super::{body, json, GROUPS, POPPERS, PULLERS};
-use crate::kit::requests;
-use crate::scenarios::Verdict;
+use crate::client::requests;
+use crate::world::Verdict;
 
 pub fn puts(group: Name, retries: i32, is_enabled: bool) -> Intent {
     Intent::new().sets(Fact::Retries(group), retries).sets(Fact::IsDisabled(group), !is_enabled)

@@ -13,12 +13,11 @@ use super::super::model::{exactly, tag_of, Call, Fact, Kind, Name, Outcome, Plac
 use super::super::{Run, POLL_INTERVAL, QUEUES, TOPICS};
 use super::sending::{key_of, needs_any_broker};
 use super::topics;
-use crate::client::body_of;
 use crate::history::Message;
+use crate::payload::body_of;
 use crate::plan::broker_name;
-use crate::scenarios::Verdict;
 use crate::trace::What;
-use crate::world::NodeId;
+use crate::world::{NodeId, Verdict};
 
 /// The name of the checker that push consumers get every message. It covers messages sent after the consumer was
 /// assigned all queues, in topics that no client has changed since the consumer started. If the run has a spare broker

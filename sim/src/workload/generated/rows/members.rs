@@ -12,7 +12,8 @@ use super::super::intent::{Intent, To};
 use super::super::model::{exactly, Fact, Hold, Name, Outcome, ABSENT, FACTS};
 use super::{body, json};
 use crate::checkers::Violation;
-use crate::kit::{calls, requests};
+use crate::client::requests;
+use crate::kit::calls;
 use crate::manual::RECOVERY;
 use crate::plan::broker_name;
 

@@ -13,7 +13,7 @@ use super::members::MEMBERS;
 use super::reading::{pull_with, somewhere};
 use super::{body, number, GROUPS, PULLERS};
 use crate::checkers::Violation;
-use crate::kit::requests::{self, Pull};
+use crate::client::requests::{self, Pull};
 
 /// An offset beyond the end of every queue of a run. A commit of it must be refused.
 const BEYOND: u64 = 5_000;

@@ -19,17 +19,17 @@ use super::super::read_back::Modelled;
 use super::super::{POLL_INTERVAL, QUEUES, TOPICS};
 use super::{body, lite, reading, POPPERS};
 use crate::checkers::Violation;
+use crate::client::requests::{self, Pull};
 use crate::client::Remote;
-use crate::cluster::{AUDITORS, TOPIC};
 use crate::faults::{stop, DiskFate, End, Fault, OutageFault};
 use crate::inspect::Tables;
 use crate::kit::replication::slaves::{all_follow, has_been_promoted, replication_at, tables_become};
-use crate::kit::requests::{self, Pull};
 use crate::manual::RECOVERY;
 use crate::plan::broker_name;
-use crate::scenarios::Verdict;
 use crate::trace::What;
+use crate::well_known::{AUDITORS, TOPIC};
 use crate::workload::{all_take_messages, tier};
+use crate::world::Verdict;
 use crate::{marks, sometimes};
 
 /// The time within which a slave copies its master's offsets and tables.

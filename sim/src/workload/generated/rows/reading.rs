@@ -14,12 +14,12 @@ use super::super::QUEUES;
 use super::sending::{self, key_of};
 use super::{body, number};
 use crate::checkers::Violation;
-use crate::client::message_of;
-use crate::cluster::AUDITORS;
+use crate::client::requests::{self, Pull};
 use crate::history::Message;
-use crate::kit::requests::{self, Pull};
 use crate::manual::RECOVERY;
+use crate::payload::message_of;
 use crate::trace::What;
+use crate::well_known::AUDITORS;
 
 const ANSWERS: [i32; 3] = [response::PULL_NOT_FOUND, response::PULL_RETRY_IMMEDIATELY, response::PULL_OFFSET_MOVED];
 

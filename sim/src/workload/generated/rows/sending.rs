@@ -13,11 +13,11 @@ use super::super::client::{Client, Taken};
 use super::super::intent::{Intent, To};
 use super::super::model::{exactly, tag_of, Call, Fact, Hold, Kind, Name, Outcome, Place, Sent, ABSENT};
 use super::{number, topics, PULLERS};
-use crate::client::body_of;
+use crate::client::requests::{self, SendMessage};
 use crate::client::sdk::Sdk;
 use crate::history::Message;
 use crate::kit::calls;
-use crate::kit::requests::{self, SendMessage};
+use crate::payload::body_of;
 use crate::trace::What;
 
 const SELLERS: &str = "sellers";

@@ -8,7 +8,8 @@ use super::super::intent::{Intent, To};
 use super::super::model::{Fact, ABSENT, RECORDED};
 use super::{body, number, PULLERS};
 use crate::checkers::Violation;
-use crate::kit::{changes, requests, users};
+use crate::client::requests;
+use crate::kit::{changes, users};
 use crate::plan::broker_name;
 use crate::world::NodeId;
 

@@ -6,7 +6,7 @@ use super::super::client::{Client, Taken};
 use super::super::intent::Intent;
 use super::super::model::{Fact, ABSENT};
 use super::reading::{records, somewhere};
-use crate::kit::requests::{self, Pull};
+use crate::client::requests::{self, Pull};
 
 const THROTTLED: &str = "throttled";
 /// The group's `retryMaxTimes`, which is the default.

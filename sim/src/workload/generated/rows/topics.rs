@@ -9,9 +9,10 @@ use super::super::intent::{Intent, To};
 use super::super::model::{exactly, Call, Fact, Hold, Name, ABSENT, ANY, PRESENT};
 use super::super::QUEUES;
 use super::{body, POPPERS, PULLERS};
-use crate::kit::{calls, requests};
+use crate::client::requests;
+use crate::kit::calls;
 use crate::plan::broker_name;
-use crate::scenarios::Verdict;
+use crate::world::Verdict;
 
 pub fn puts(topic: Name, queues: u32, perm: i32) -> Intent {
     let with_queues = Intent::new().assumes_no_deletion(topic).sets(Fact::Queues(topic), queues);

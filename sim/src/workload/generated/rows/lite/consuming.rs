@@ -13,9 +13,10 @@ use super::super::super::model::{exactly, Call, Delivery, Fact, Hold, Name, Sour
 use super::super::popping::{INVISIBLE_MS, STALE};
 use super::{any_name, parent, place, places, EXCLUSIVE, GROUPS, NAMES, PARENT, SHARED, WILDCARD};
 use crate::checkers::Violation;
+use crate::client::requests;
 use crate::client::sdk::Sdk;
+use crate::kit::calls;
 use crate::kit::lite::Member;
-use crate::kit::{calls, requests};
 use crate::plan::broker_name;
 use crate::sometimes;
 use crate::trace::What;

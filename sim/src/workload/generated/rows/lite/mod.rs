@@ -13,13 +13,14 @@ use super::super::intent::{Intent, To};
 use super::super::model::{Fact, Name, Place, Pulled, Sent, ABSENT, ANY, SHOWN};
 use super::number;
 use crate::checkers::Violation;
+use crate::client::requests;
 use crate::client::sdk::Sdk;
-use crate::cluster::AUDITORS;
 use crate::history::Message;
-use crate::kit::{calls, lite, requests};
+use crate::kit::{calls, lite};
 use crate::manual::RECOVERY;
 use crate::sometimes;
 use crate::trace::What;
+use crate::well_known::AUDITORS;
 
 pub const PARENT: &str = "chat";
 pub const NAMES: [&str; 3] = ["ann", "bob", "eve"];

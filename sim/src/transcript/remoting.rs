@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 
 use metaq::proto::message::record::{self, BodyCrc};
 use metaq::proto::message::{batch, properties, sys_flag};
-use metaq::proto::remoting::{own_request, request, response, Head, RawFrame};
+use metaq::proto::remoting::{request, response, Head, RawFrame};
 
 use super::{controllers, excerpt, message_in, Phrase};
 use crate::history::Message;
+use crate::net::request_name;
 
 /// The header fields that traces omit, because they rarely explain anything. All others are shown, so a new request
 /// needs no entry here.
@@ -49,10 +50,6 @@ const PROPERTIES: [&str; 6] = [
     properties::TIMER_DELIVER_MS,
     properties::TAGS,
 ];
-
-pub(crate) fn request_name(code: i32) -> String {
-    request::name(code).or(own_request::name(code)).map_or_else(|| format!("request {code}"), str::to_owned)
-}
 
 /// Remembers the requests of one connection, since a response names neither its request code nor, often, its messages.
 #[derive(Default)]

@@ -25,7 +25,6 @@ use std::time::Duration;
 pub(crate) use events::messages_of;
 pub(crate) use faults::{lasts_and_machines, strikes, Strike};
 pub use filter::Filter;
-pub(crate) use remoting::request_name;
 
 use crate::faults::Fault;
 use crate::history::Message;
@@ -76,6 +75,14 @@ impl fmt::Display for Line {
             None => self.machine.to_string(),
         };
         write!(f, "{:>11.6} {who:<22} {}", self.at.as_secs_f64(), self.text)
+    }
+}
+
+impl Noted {
+    /// Formats the event as a line of a trace. The line lacks details that need earlier events, such as the path of a
+    /// file.
+    pub fn line(&self, names: &[String]) -> String {
+        Transcript::new(names).event(self).to_string()
     }
 }
 

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 
-use super::{events, fill, remoting, span, Kind};
+use super::{events, fill, span, Kind};
 use crate::faults::Fault;
+use crate::net::request_name;
 use crate::trace::{Noted, Recording, What};
 
 /// The text template of each kind of fault. Placeholders name the fault's fields. In a fault that has an unnamed value
@@ -134,7 +135,7 @@ fn spell(name: &str, value: &Value) -> String {
         Value::Array(values) if values.is_empty() => (if name == "codes" { "any" } else { "nobody" }).to_owned(),
         Value::Array(values) => values.iter().map(|value| spell(name, value)).collect::<Vec<_>>().join(", "),
         _ => match value.as_u64() {
-            Some(code) if name == "codes" => remoting::request_name(code as i32),
+            Some(code) if name == "codes" => request_name(code as i32),
             Some(micros) if name.ends_with("_us") => span(micros),
             _ => value.to_string(),
         },

@@ -10,12 +10,12 @@ use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::{response, Command};
 
-use super::requests::{self, Pull, SendMessage};
 use crate::checkers::Violation;
-use crate::client::{body_of, message_of, Remote};
-use crate::cluster::TOPIC;
-use crate::scenarios::Verdict;
-use crate::world::{NodeId, World};
+use crate::client::requests::{self, Pull, SendMessage};
+use crate::client::Remote;
+use crate::payload::{body_of, message_of};
+use crate::well_known::TOPIC;
+use crate::world::{NodeId, Verdict, World};
 
 const ANSWERS: &str = "a broker without faults answers";
 /// The default timeout of a request. It is longer than any long poll of the scenarios.

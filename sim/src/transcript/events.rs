@@ -2,9 +2,10 @@
 
 use super::storage::short;
 use super::Kind::{self, Client, Disk, Fault, Net, Other};
-use super::{faults, fill, remoting, span, Transcript};
+use super::{faults, fill, span, Transcript};
 use crate::disk::DriveSettings;
 use crate::history::Message;
+use crate::net::request_name;
 use crate::trace::{Noted, What};
 use crate::world::NodeId;
 
@@ -149,7 +150,7 @@ fn value(placeholder: &str, number: u64, node: NodeId, known: &Transcript) -> St
         "offset" => format!("offset={number}"),
         "us" => span(number),
         "ms" => span(number.saturating_mul(1_000)),
-        "request" => remoting::request_name(number as i32),
+        "request" => request_name(number as i32),
         "machine" => known.name(NodeId(number as u32)).to_string(),
         "file" => known.storage.name(node, number),
         "connection" => match known.connections.peer(number, node) {

@@ -7,12 +7,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metaq::env::{BuggifySite, Canary, Faults, Point, Threshold};
+use serde::{Deserialize, Serialize};
 
-use super::PointFault;
+use super::{current_machine, NodeId};
 use crate::marks;
 use crate::random::Stream;
 use crate::thresholds::Thresholds;
-use crate::world::{current_machine, NodeId};
 
 /// The name of the coverage point that is recorded when a task is paused at an injection point, a named place in the
 /// product's code. A planned crash can use it as its trigger.
@@ -23,6 +23,18 @@ pub(crate) const REFUSED: &str = "an append was refused at a point";
 const ACTIVE_PER_MILLE: u64 = 250;
 /// Of 1,000 visits to an active buggify site, how many take the rare path.
 const FIRE_PER_MILLE: u64 = 100;
+
+/// Faults at injection points. Each is active for `for_us`, and hits each visit of its points with a probability of one
+/// half.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[non_exhaustive]
+pub enum PointFault {
+    /// A task is paused for up to `pause_us`.
+    PauseAt { points: Vec<Point>, pause_us: u64, for_us: u64 },
+    /// An append is refused, as when the next segment cannot be created.
+    RefuseAppends { points: Vec<Point>, for_us: u64 },
+}
 
 /// The simulator's implementation of [`Faults`]: it decides which faults are injected inside the product during one
 /// run.
@@ -53,7 +65,7 @@ impl SimFaults {
         SimFaults { thresholds, ..self }
     }
 
-    pub(super) fn arm(&self, fault: PointFault) {
+    pub(crate) fn arm(&self, fault: PointFault) {
         self.points().armed.push(fault);
     }
 
@@ -62,7 +74,7 @@ impl SimFaults {
         self.points().once = Some((node, point, pause));
     }
 
-    pub(super) fn disarm(&self, is_over: impl Fn(&PointFault) -> bool) {
+    pub(crate) fn disarm(&self, is_over: impl Fn(&PointFault) -> bool) {
         self.points().armed.retain(|armed| !is_over(armed));
     }
 

@@ -6,8 +6,8 @@ use metaq::proto::{PhysicalOffset, QueueOffset};
 use metaq::store::timer::{Pending, PendingKind, Unit};
 
 use super::*;
-use crate::client::body_of;
 use crate::faults::{kinds, Draw, Roster};
+use crate::payload::body_of;
 use crate::random::Stream;
 use crate::trace::{Recording, What};
 

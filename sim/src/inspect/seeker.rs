@@ -7,17 +7,14 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::requests::{BoundaryType, QueryMessage, SearchOffsetByTimestamp, ViewMessageById};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::consumer::{pull, SUBSCRIPTION};
-use super::routes::CALL_LIMIT;
-use super::Remote;
+use super::{Lookups, Record, Sight, LOOKED_UP};
 use crate::checkers::Violation;
-use crate::cluster::{BROKER_PORT, GROUP};
+use crate::client::{pull, requests, Remote, CALL_LIMIT, SUBSCRIPTION};
 use crate::exemptions::may_be_corrupt;
 use crate::history::Queue;
-use crate::inspect::{Lookups, Record, Sight, LOOKED_UP};
-use crate::kit::requests;
 use crate::random::Stream;
 use crate::sometimes;
+use crate::well_known::{BROKER_PORT, GROUP};
 use crate::world::{NodeId, World};
 
 /// The group of RocketMQ's tools. The broker may take a reader of any other group for a consumer, and lead it back.
