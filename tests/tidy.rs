@@ -1,5 +1,8 @@
 //! Reads the sources and says where they leave the plan of DESIGN.md: who may use whom, and who may touch the world.
 
+#[path = "tidy/simulator.rs"]
+mod simulator;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -162,7 +165,7 @@ fn expand(prefix: &[String], text: &mut &str, paths: &mut Vec<Vec<String>>) {
     }
 }
 
-/// A source file, by its path below `src/`.
+/// A source file, by its path below its crate's `src/`.
 struct Source {
     name: String,
     text: String,
@@ -346,8 +349,9 @@ fn findings(sources: &[Source]) -> Vec<String> {
     findings
 }
 
-fn read_sources() -> Vec<Source> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+/// The sources below a folder of the repository.
+fn read_sources(folder: &str) -> Vec<Source> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
     let mut files = Vec::new();
     sources(&root, &mut files);
     let read = |path: &PathBuf| Source {
@@ -359,7 +363,7 @@ fn read_sources() -> Vec<Source> {
 
 #[test]
 fn the_sources_keep_to_the_plan() {
-    let findings = findings(&read_sources());
+    let findings = findings(&read_sources("src"));
     assert!(findings.is_empty(), "{}", findings.join("\n"));
 }
 
@@ -428,7 +432,8 @@ fn only_one_file_may_read_the_text_of_an_error() {
 /// Each asserted id, with the file that asserts it.
 fn asserted_invariants() -> BTreeSet<(String, String)> {
     let mut asserted = BTreeSet::new();
-    for Source { name, text } in read_sources().iter().filter(|it| it.name != "env/invariants.rs" && !it.is_test()) {
+    for Source { name, text } in read_sources("src").iter().filter(|it| it.name != "env/invariants.rs" && !it.is_test())
+    {
         let code: String = shipped_lines(text).map(|(_, line)| line).collect();
         let ids: Vec<_> = code.split("\"INV-").skip(1).map(|message| message.split(':').next().unwrap()).collect();
         let assertions = code.matches("invariant!(").count();

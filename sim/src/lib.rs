@@ -1,15 +1,21 @@
 //! Deterministic simulation of metaq. A seed determines a whole run with its faults, so every run can be replayed.
 //!
-//! The modules, in reading order:
+//! The modules are in layers. Each uses only its own layer and those before it, which `tests/tidy.rs` checks.
 //!
-//! - A [`plan`] describes a run as data. [`draft`] builds a plan from a seed, for one of the [`scenarios`].
-//! - [`stage`] executes a plan: a [`cluster`] and a [`workload`] in a simulated [`world`], which consists of [`agenda`]
-//!   (timers), [`net`], [`disk`] and [`clock`]. [`faults`] strike at fixed times or on [`triggers`].
-//! - [`history`] records what clients did and saw, and [`checkers`] verify it. [`inspect`] examines the machines.
-//! - [`runner`] runs one plan. A [`campaign`] runs many, each in a child process ([`children`]). [`determinism`] runs each
-//!   twice, to check determinism.
-//! - [`shrink`], [`why`] and [`show`] help to explain a failure.
-//! - [`selection`] picks the runs that the tests execute.
+//! 1. **World.** A [`world`] of machines consists of [`agenda`] (timers), [`clock`], [`net`], [`disk`] and a bucket,
+//!    and draws from [`random`] streams. It records a [`trace`], the clients' [`history`] and coverage [`marks`].
+//!    [`well_known`], [`payload`], [`commit_log`], [`security`] and [`thresholds`] say what is on its machines.
+//! 2. **Faults.** [`faults`] strike at fixed times or on [`triggers`]. [`rot`] corrupts records.
+//! 3. **Plans.** A [`plan`] describes a run as data, with its [`settings`] and [`interruptions`].
+//! 4. **Clients.** A [`client`] speaks the wire format, and records what it did and saw.
+//! 5. **Checkers.** A [`cluster`] runs the servers with their checkers attached, such as each disk's ledger. [`routes`]
+//!    and [`replicas`] watch it, and [`bounds`] limit its recovery. At the end, [`judge`] applies the product's
+//!    [`checkers`] to the history, and [`inspect`] examines the machines.
+//! 6. **Runs.** [`draft`] builds a plan from a seed, for one of the [`scenarios`]. [`stage`] executes it, with each
+//!    [`workload`]. Scenarios share the [`kit`], and those of the store alone use a [`store_process`].
+//! 7. **Tools.** [`runner`] runs one plan. A [`campaign`] runs many, in child processes ([`children`]), and
+//!    [`determinism`] runs each twice. [`report`], [`transcript`], [`shrink`], [`why`] and [`show`] explain a failure.
+//!    [`canaries`] hunts the planted bugs, and [`selection`] picks the runs that the tests execute.
 
 pub mod agenda;
 pub mod bounds;
@@ -50,7 +56,7 @@ pub mod runner;
 pub mod scenarios;
 pub mod security;
 pub mod selection;
-mod settings;
+pub mod settings;
 pub mod show;
 pub mod shrink;
 mod small_store;

@@ -1,5 +1,5 @@
-//! The names of the simulator's marks. `sometimes!` does not compile with an unlisted name, so the marks that were never
-//! reached are known too.
+//! The names of the simulator's marks. `sometimes!` does not compile with an unlisted name, so the marks that were
+//! never reached are known too.
 
 /// The coverage marks that all scenarios share.
 pub const ALL: &[&str] = &[
