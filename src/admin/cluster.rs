@@ -314,7 +314,7 @@ impl Cluster {
         !self.scope.is_all()
     }
 
-    /// Whether `--broker` was given.
+    /// Whether `--broker` was given. [`Cluster::command`] passes it on.
     pub fn is_one_broker(&self) -> bool {
         self.scope.broker.is_some()
     }
@@ -362,11 +362,6 @@ impl Cluster {
     /// operation's `--cluster` and `--broker`, so that the suggested command cannot affect more brokers.
     pub fn command(&self, command: &str) -> String {
         format!("`metaq {}`", with_flags(&self.scoped(command), &self.session.hint_flags))
-    }
-
-    /// Whether this operation has `--broker`, which [`Cluster::command`] passes on.
-    pub(super) fn is_of_one_broker(&self) -> bool {
-        self.scope.broker.is_some()
     }
 
     /// Appends this operation's `--cluster` and `--broker` to a command line.

@@ -32,7 +32,7 @@ pub async fn warn_of_hidden_messages(cluster: &Cluster, broker: &str, readable: 
         Ok(stored) => format!("hold {}", count(stored.values().map(|it| it.end - it.start).sum(), "message")),
         Err(_) => "may hold messages".to_owned(),
     };
-    let restore = cluster.command(&restore_queues_command(topic, readable, broker, cluster.is_of_one_broker()));
+    let restore = cluster.command(&restore_queues_command(topic, readable, broker, cluster.is_one_broker()));
     note!(cluster, "warning: the removed queues of {topic} on {broker} {held}, which groups that pull cannot read or replay; {restore} brings the queues back");
 }
 

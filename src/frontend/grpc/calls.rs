@@ -76,7 +76,9 @@ impl Call {
     }
 
     pub(super) fn note_namespace(&self, resource: &Option<Resource>) {
-        resource.iter().for_each(|resource| self.backend().note_namespace(&resource.resource_namespace));
+        if let Some(resource) = resource {
+            self.backend().note_namespace(&resource.resource_namespace);
+        }
     }
 
     /// Checks `needs` against the current access rules. Needs that name a stored message are left for a later check.
@@ -133,7 +135,9 @@ pub(super) async fn serve(
                     Err(denial(&denied))
                 }
             };
-            stopwatch.iter().for_each(Stopwatch::stop);
+            if let Some(stopwatch) = &stopwatch {
+                stopwatch.stop();
+            }
             if let Err(status) = served {
                 refuse(method, status, &mut responder);
             }

@@ -21,7 +21,7 @@ use super::group_start::Starts;
 use super::links::Links;
 use super::listener::LOG_EVERY;
 use super::lite::{self, Behind, LiteSet};
-use super::places::Facts;
+use super::places::RemoteSettings;
 use super::receive::Receives;
 use super::relays::{self, Questions};
 use super::renewal::Renewals;
@@ -68,7 +68,7 @@ pub(crate) struct Clients {
     /// counts while it is still arriving.
     pub(crate) requests: ByteBudget,
     pub(super) kept: Arc<Gauge>,
-    pub(super) facts: Facts,
+    pub(super) remote_settings: RemoteSettings,
     pub(super) avoided: Avoided,
     pub(super) detours: Detours,
     /// Limits the log lines about refused settings, by status code.
@@ -81,7 +81,7 @@ impl Clients {
             all: Mutex::default(),
             requests: ByteBudget::new(Clients::request_bytes_max(node)),
             kept: Gauge::new(fitted(KEPT_BYTES_MAX, node.env.disk.memory())),
-            facts: Facts::default(),
+            remote_settings: RemoteSettings::default(),
             avoided: Avoided::default(),
             detours: Detours::default(),
             refusals: Mutex::new(LogLimit::new(LOG_EVERY)),
@@ -94,9 +94,10 @@ impl Clients {
 
     /// Charges `bytes` to the memory that clients keep between calls. Fails if that is used up.
     pub(super) fn keep(&self, bytes: usize) -> Result<Charge, Status> {
-        match self.kept.is_full() {
-            true => Err(Status::refusal(code::TOO_MANY_REQUESTS, "the memory for gRPC clients is used up")),
-            false => Ok(self.kept.charge(bytes)),
+        if self.kept.is_full() {
+            Err(Status::refusal(code::TOO_MANY_REQUESTS, "the memory for gRPC clients is used up"))
+        } else {
+            Ok(self.kept.charge(bytes))
         }
     }
 
@@ -111,7 +112,9 @@ impl Clients {
 
     pub(super) fn close_all(&self) {
         let all: Vec<_> = lock(&self.all).by_id.values().filter_map(Weak::upgrade).collect();
-        all.iter().for_each(|client| client.close());
+        for client in all {
+            client.close();
+        }
     }
 }
 
@@ -197,7 +200,8 @@ pub(super) struct State {
     pub half_topics: BTreeSet<String>,
     /// The topics in which the client has had leases renewed.
     pub held_topics: BTreeSet<String>,
-    /// The queue of the client's newest Telemetry stream, and the response budget of that connection.
+    /// Sends the broker's commands, such as back-checks, to the client's newest Telemetry stream. Their bytes count against
+    /// the [`Responses`] of that stream's connection.
     pub commands: Option<(mpsc::Sender<Bytes>, Responses)>,
 }
 

@@ -60,9 +60,10 @@ pub(super) enum End {
 
 impl From<h2::Error> for End {
     fn from(error: h2::Error) -> End {
-        match error.is_io() || error.is_remote() {
-            true => End::Broken(error.to_string()),
-            false => End::Malformed(error),
+        if error.is_io() || error.is_remote() {
+            End::Broken(error.to_string())
+        } else {
+            End::Malformed(error)
         }
     }
 }
@@ -114,7 +115,9 @@ impl Connection {
     }
 
     fn close_clients(&self) {
-        lock(&self.clients).drain(..).for_each(|visit| visit.0.close());
+        for visit in lock(&self.clients).drain(..) {
+            visit.0.close();
+        }
     }
 }
 
@@ -297,9 +300,11 @@ impl Task {
         }
 
         ticks.stalled = if responses.is_stalled() { ticks.stalled + 1 } else { 0 };
-        match ticks.stalled > if responses.is_short() { 1 } else { TIMEOUT_TICKS } {
-            true => Err(End::Stalled),
-            false => Ok(()),
+        let ticks_max = if responses.is_short() { 1 } else { TIMEOUT_TICKS };
+        if ticks.stalled > ticks_max {
+            Err(End::Stalled)
+        } else {
+            Ok(())
         }
     }
 }

@@ -84,7 +84,8 @@ pub(super) fn test_soon(backend: &Arc<Backend>, master: &Master) {
 
 fn note(backend: &Backend, master: Master, slave: Option<String>) {
     let detours = &backend.grpc.detours;
-    if let Some(slave) = slave.as_ref().filter(|_| detours.address_for(&master) == master.address) {
+    let was_direct = detours.address_for(&master) == master.address;
+    if let (true, Some(slave)) = (was_direct, &slave) {
         crate::sometimes!("gRPC calls took a detour through a slave");
         tracing::warn!(master = master.address, slave, "cannot reach a master; forwarding gRPC calls through a slave");
     }
@@ -98,9 +99,10 @@ async fn slaves_of(backend: &Backend, master: &Master) -> Vec<String> {
     let in_use = backend.grpc.detours.address_for(master);
     let listed = backend.routes.brokers_of(&backend.node, &master.name).await.unwrap_or_default();
     let slaves = Vec::from_iter(listed.into_values().filter(|address| *address != master.address));
-    match slaves.contains(&in_use) {
-        true => vec![in_use],
-        false => slaves,
+    if slaves.contains(&in_use) {
+        vec![in_use]
+    } else {
+        slaves
     }
 }
 

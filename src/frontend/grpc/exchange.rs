@@ -91,10 +91,9 @@ impl Responses {
     pub(super) async fn with_room<T>(&self, long: bool, work: impl Future<Output = T>) -> T {
         let [mut own, mut all] = self.charge(0);
         let mut work = pin!(work);
-        poll_fn(|cx| match own.poll_full(cx) || long && all.poll_full(cx) {
-            true => Poll::Pending,
-            false => work.as_mut().poll(cx),
-        })
+        poll_fn(
+            |cx| if own.poll_full(cx) || (long && all.poll_full(cx)) { Poll::Pending } else { work.as_mut().poll(cx) },
+        )
         .await
     }
 }

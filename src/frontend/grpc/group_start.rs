@@ -82,7 +82,8 @@ pub(super) async fn on_route(call: &Call, topic: &str) {
         }
         return;
     };
-    if let Some(member) = membership.consumer_data_set.first().filter(|_| may_consume(call, topic)) {
+    let Some(member) = membership.consumer_data_set.first() else { return };
+    if may_consume(call, topic) {
         on_subscription(call, Consuming { group: &member.group_name, topic }).await;
     }
 }

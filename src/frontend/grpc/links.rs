@@ -121,7 +121,7 @@ impl Client {
         let mut slot = slot.lock().await;
         if slot.master != master.address || slot.address != *address {
             let begins_detour = slot.master == master.address && slot.address == master.address;
-            if let Some(link) = slot.link.as_ref().filter(|_| begins_detour) {
+            if let (true, Some(link)) = (begins_detour, &slot.link) {
                 link.give_up();
             }
             *slot = Slot { master: master.address.clone(), address: address.clone(), ..Slot::default() };
@@ -135,7 +135,10 @@ impl Client {
             Slot { failed: Some((at, status)), .. } if node.now().since(*at) < CONNECT_AGAIN_MS => {
                 return Err(status.clone())
             }
-            _ => slot.link.take().iter().for_each(|link| link.give_up()),
+            _ => {}
+        }
+        if let Some(link) = slot.link.take() {
+            link.give_up();
         }
         let relay = Arc::new(Relay { client: Arc::downgrade(self), broker_name: name.clone() });
         match admission::forwarding(&node.env, self.party(), node.env.connect_within(address, CONNECT_LIMIT)).await {

@@ -140,9 +140,10 @@ impl Port {
             }
             drop(counted);
         };
-        match moves {
-            true => self.threads.spawn(serve),
-            false => drop(spawn(serve)),
+        if moves {
+            self.threads.spawn(serve);
+        } else {
+            spawn(serve);
         }
     }
 

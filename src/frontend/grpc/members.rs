@@ -211,7 +211,8 @@ async fn other_masters(client: &Client, data: &HeartbeatData, group: &str) -> Ve
             topics.extend(it.subscription_data_set.iter().map(|it| it.topic.clone()))
         }
         Some(it) => topics.extend(client.starts.topics().into_iter().chain([names::retry_topic(&it.group_name)])),
-        None => topics.extend(names::validate_group(group).is_ok().then(|| names::retry_topic(group))),
+        None if names::validate_group(group).is_ok() => topics.extend([names::retry_topic(group)]),
+        None => {}
     }
     let mut masters = BTreeMap::new();
     for topic in topics {

@@ -28,9 +28,10 @@ use crate::proto::key_queues;
 use crate::proto::remoting::requests::{GetSubscriptionGroupConfig, GetTopicConfig};
 use crate::proto::remoting::{request, Command};
 
-/// How long a setting fetched from another broker is cached, and how many are.
-const FACT_MS: u64 = 5_000;
-const FACTS_MAX: usize = 10_000;
+/// How long a topic's or group's setting that was fetched from another broker is cached.
+const CACHED_MS: u64 = 5_000;
+/// Maximum number of cached settings.
+const CACHED_MAX: usize = 10_000;
 
 /// How often a call that waits for the master of this broker's group checks for one.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -104,7 +105,10 @@ fn is_here(node: &Node, broker_name: &str) -> bool {
 /// How this broker handles requests for `broker_name`, if that is its own name and it has failover. It then knows its
 /// master sooner than any route does.
 fn handling(node: &Node, broker_name: &str) -> Option<Handling> {
-    let failover = node.failover.as_ref().filter(|_| node.settings().config.broker_name == broker_name)?;
+    let failover = node.failover.as_ref()?;
+    if node.settings().config.broker_name != broker_name {
+        return None;
+    }
     Some(Handling::of(&failover.standing(), &node.route_address()))
 }
 
@@ -114,7 +118,8 @@ pub(super) async fn replaced(backend: &Backend, master: &Master) {
     if node.env.canary(Canary::ForwardOutlivesMaster) {
         return std::future::pending().await;
     }
-    if let Some(failover) = node.member().filter(|_| node.settings().config.broker_name == master.name) {
+    let is_own_group = node.settings().config.broker_name == master.name;
+    if let (true, Some(failover)) = (is_own_group, node.member()) {
         let epoch = failover.standing().epoch();
         let has_changed = |standing: &Standing| {
             let elected = standing.group.as_ref().and_then(|group| group.master_member());
@@ -138,19 +143,20 @@ pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRou
     let is_alone = settings.config.name_servers().next().is_none();
     // Without failover, a slave has only the routes to find its master by.
     let can_place = is_alone || node.role.takes_writes() || node.member().is_some();
-    let Some(view) = backend.tables.topic_directory.get(topic).filter(|_| can_place) else {
-        return match is_alone {
-            true => Err(BrokerError::TopicNotExist { topic: topic.into() }.into()),
-            false => Ok(backend.routes.of(node, topic).await?),
+    let (true, Some(view)) = (can_place, backend.tables.topic_directory.get(topic)) else {
+        return if is_alone {
+            Err(BrokerError::TopicNotExist { topic: topic.into() }.into())
+        } else {
+            Ok(backend.routes.of(node, topic).await?)
         };
     };
-    let told = if is_alone { Arc::default() } else { backend.routes.of_own(node, topic).await };
+    let routed = if is_alone { Arc::default() } else { backend.routes.of_own(node, topic).await };
     // The NameServers know this master. Use their permissions, where an operator can remove the write permission.
-    if told.broker_datas.iter().any(|brokers| brokers.broker_name == *name && brokers.broker_addrs.contains_key(&0)) {
-        return Ok(told);
+    if routed.broker_datas.iter().any(|brokers| brokers.broker_name == *name && brokers.broker_addrs.contains_key(&0)) {
+        return Ok(routed);
     }
     let (queues, brokers) = own_entry(node, view.config())?;
-    let mut route = Arc::unwrap_or_clone(told);
+    let mut route = Arc::unwrap_or_clone(routed);
     route.queue_datas.retain(|other| other.broker_name != *name);
     route.broker_datas.retain(|other| other.broker_name != *name);
     route.queue_datas.push(queues);
@@ -244,21 +250,21 @@ pub(super) async fn place(backend: &Backend, topic: &str, broker_name: &str) -> 
 
 /// A cache of settings fetched from other brokers, by request code, broker name, and topic or group.
 #[derive(Default)]
-pub(super) struct Facts(Mutex<BTreeMap<FactKey, (Millis, i32)>>);
+pub(super) struct RemoteSettings(Mutex<BTreeMap<SettingKey, (Millis, i32)>>);
 
-type FactKey = (i32, String, String);
+type SettingKey = (i32, String, String);
 
-impl Facts {
-    fn get(&self, key: &FactKey, now: Millis) -> Option<i32> {
-        lock(&self.0).get(key).filter(|(told, _)| now.since(*told) < FACT_MS).map(|(_, value)| *value)
+impl RemoteSettings {
+    fn get(&self, key: &SettingKey, now: Millis) -> Option<i32> {
+        lock(&self.0).get(key).filter(|(fetched, _)| now.since(*fetched) < CACHED_MS).map(|(_, value)| *value)
     }
 
-    fn put(&self, key: FactKey, now: Millis, value: i32) -> i32 {
-        let mut facts = lock(&self.0);
-        if facts.len() >= FACTS_MAX {
-            facts.clear();
+    fn put(&self, key: SettingKey, now: Millis, value: i32) -> i32 {
+        let mut cached = lock(&self.0);
+        if cached.len() >= CACHED_MAX {
+            cached.clear();
         }
-        facts.insert(key, (now, value));
+        cached.insert(key, (now, value));
         value
     }
 }
@@ -273,20 +279,22 @@ pub(super) async fn topic_type(call: &Call, topic: &str, holders: &[Holder<'_>])
         return Ok(message_type::of_attribute(view.message_type()));
     }
     let key = (request::GET_TOPIC_CONFIG, String::new(), topic.to_owned());
-    let mut told =
-        grpc.facts.get(&key, node.now()).ok_or_else(|| BrokerError::TopicNotExist { topic: topic.into() }.into());
+    let mut found = grpc
+        .remote_settings
+        .get(&key, node.now())
+        .ok_or_else(|| BrokerError::TopicNotExist { topic: topic.into() }.into());
     let mut holders = holders.to_vec();
     holders.sort_by_cached_key(|holder| grpc.avoided.health(&holder.queues.broker_name, topic, node.now()));
     for holder in holders {
-        let (Err(_), Some(Place::There(master))) = (&told, holder.place(node)) else { continue };
+        let (Err(_), Some(Place::There(master))) = (&found, holder.place(node)) else { continue };
         let command = Command::request(key.0).with_ext(&GetTopicConfig { topic: topic.into(), logical: None });
-        told = call.forwarder().ask(&master, command, SHORT_LIMIT_MS).await.and_then(|response| {
+        found = call.forwarder().ask(&master, command, SHORT_LIMIT_MS).await.and_then(|response| {
             let config: TopicConfig = from_slice(&response.body).map_err(unreadable)?;
             let kind = config.attributes.get("message.type").and_then(|kind| message_type::of_attribute(kind));
-            Ok(grpc.facts.put(key.clone(), node.now(), kind.unwrap_or(0)))
+            Ok(grpc.remote_settings.put(key.clone(), node.now(), kind.unwrap_or(0)))
         });
     }
-    told.map(|kind| Some(kind).filter(|kind| *kind != 0))
+    found.map(|kind| Some(kind).filter(|kind| *kind != 0))
 }
 
 async fn group_here(Backend { node, tables, .. }: &Backend, group: &str) -> Result<Arc<GroupView>, Status> {
@@ -351,10 +359,10 @@ pub(super) async fn consume_kind(call: &Call, place: &Place, group: &str) -> Res
         return Ok(ConsumeKind::of(group_here(call.backend(), group).await?.config()));
     };
     let key = (request::GET_SUBSCRIPTIONGROUP_CONFIG, master.name.clone(), group.to_owned());
-    if let Some(known) = grpc.facts.get(&key, node.now()) {
+    if let Some(known) = grpc.remote_settings.get(&key, node.now()) {
         return Ok(ConsumeKind::ALL[known as usize]);
     }
     let consume_kind = ConsumeKind::of(&group_there(call, master, group).await?);
-    grpc.facts.put(key, node.now(), consume_kind as i32);
+    grpc.remote_settings.put(key, node.now(), consume_kind as i32);
     Ok(consume_kind)
 }

@@ -62,9 +62,10 @@ fn queue(topic: &Option<Resource>, id: i32, permission: i32, broker: &Broker) ->
 
 fn check_namespace(call: &Call, topic: &Option<Resource>) -> Result<(), Status> {
     call.note_namespace(topic);
-    match topic.as_ref().is_some_and(|topic| topic.resource_namespace.len() > 255) {
-        true => Err(Status::refusal(code::ILLEGAL_TOPIC, "a namespace has at most 255 bytes")),
-        false => Ok(()),
+    if topic.as_ref().is_some_and(|topic| topic.resource_namespace.len() > 255) {
+        Err(Status::refusal(code::ILLEGAL_TOPIC, "a namespace has at most 255 bytes"))
+    } else {
+        Ok(())
     }
 }
 

@@ -39,7 +39,7 @@ use crate::proto::remoting::{request, response, version, Command, Text};
 
 /// Maximum number of messages in one request.
 const MESSAGES_MAX: usize = 1024;
-/// The allowance for the parts of a request besides one message body.
+/// How many bytes a request may have beyond the largest message body: for properties, names and framing.
 const ENVELOPE_BYTES: usize = 64 << 10;
 /// Maximum number of topics for which a connection caches handles and a round-robin position.
 const TOPICS_MAX: usize = 64;
@@ -190,7 +190,9 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
     let outcomes = join_all(pending).await;
     let entries: Vec<_> =
         outcomes.into_iter().zip(&messages).zip(&names).map(|((it, of), at)| entry(of, at, it)).collect();
-    entries.iter().flat_map(|entry| &entry.status).zip(names).for_each(|(status, at)| targets.on_result(at, status));
+    for (status, broker_name) in entries.iter().flat_map(|entry| &entry.status).zip(names) {
+        targets.on_result(broker_name, status);
+    }
     Ok(SendMessageResponse { status: Some(Status::of_all(entries.iter().flat_map(|entry| &entry.status))), entries })
 }
 
@@ -256,7 +258,7 @@ fn store(call: &Call, topic: &str, queue_id: i32, checked: &Checked) -> BoxFutur
         client_version: version::CURRENT,
         peer: call.connection.peer,
     };
-    // Without a template no topic is created.
+    // A gRPC send names no default topic, so it never creates its topic.
     let message = Message {
         request,
         producer_group: "",

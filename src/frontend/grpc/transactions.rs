@@ -24,8 +24,8 @@ const HANDLE_BYTES_MAX: usize = 2048;
 /// EndTransaction. It responds once the decision is as durable as a send.
 pub(super) async fn end(mut call: Call, request: EndTransactionRequest) -> Result<StatusResponse, Status> {
     let topic = inbound::topic(&request.topic)?;
-    let handle =
-        TransactionHandle::parse(&request.transaction_id).filter(|_| request.transaction_id.len() <= HANDLE_BYTES_MAX);
+    let text = &request.transaction_id;
+    let handle = if text.len() <= HANDLE_BYTES_MAX { TransactionHandle::parse(text) } else { None };
     let TransactionHandle { broker_name, queue_offset, position, id } = handle.ok_or_else(|| {
         Status::refusal(code::INVALID_TRANSACTION_ID, "the transaction id is not one from a send's response")
     })?;

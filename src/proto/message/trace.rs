@@ -98,7 +98,7 @@ impl Trace {
     /// Appends the record as Java's clients write it.
     pub fn encode(&self, out: &mut String) {
         let Trace { at, group, message_id, keys, .. } = self;
-        // Writing to a String never fails. Separators within fields would split a field in two.
+        // As in Java, nothing escapes a separator within a field.
         let mut fields = Fields { out, first: true };
         match &self.kind {
             TraceKind::Sent {

@@ -227,7 +227,7 @@ async fn examine<T>(
     super::unread::add_parts(cluster, &masters.brokers, group, &mut reports).await?;
     let command = |command: &str| cluster.command(command);
     let mut case = Case::new(group, &reports, &masters.missing, patience.as_millis() as i64, &command);
-    case.is_of_one_broker = cluster.is_of_one_broker();
+    case.is_of_one_broker = cluster.is_one_broker();
     if case.waits() {
         case.of_slaves = ask_slaves(cluster, &masters.brokers, group).await;
     }

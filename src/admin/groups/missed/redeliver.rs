@@ -153,7 +153,7 @@ fn readings(cluster: &Cluster, group: &str, recorded: &Recorded, ranges: &[Misse
         if let Some(remedy) = obstacle.remedy() {
             failure = failure.hint(remedy);
         }
-        let replays = readers.replays(ranges, cluster.is_of_one_broker());
+        let replays = readers.replays(ranges, cluster.is_one_broker());
         for line in replays.iter().take(REPLAYS_SHOWN_MAX) {
             failure = failure.hint(format!("to replay them with all later messages, use {}", cluster.command(line)));
         }
@@ -295,7 +295,7 @@ impl Run<'_> {
             "stopped in {queues} at a message whose body cannot be decompressed; the later messages there stay missed"
         ));
         let readers = Readers { group: self.group, reports: &self.recorded.reports };
-        for line in readers.replays(&self.stopped, cluster.is_of_one_broker()).iter().take(REPLAYS_SHOWN_MAX) {
+        for line in readers.replays(&self.stopped, cluster.is_one_broker()).iter().take(REPLAYS_SHOWN_MAX) {
             failure = failure.hint(format!("to let the group read on from there, use {}", cluster.command(line)));
         }
         let dismiss = cluster.command(&args.line("--dismiss"));

@@ -27,7 +27,8 @@ use crate::proto::remoting::{request, Command, Language};
 
 /// Approximate memory of one name in a set.
 const NAME_BYTES: usize = 128;
-/// Displacements that wait for the client's next change. Masters repeat those that are dropped.
+/// Maximum number of lite topics that other members have taken from a client and that are still in its set. Masters
+/// repeat the notices that are dropped.
 const DISPLACED_MAX: usize = 4096;
 
 /// What this broker knows of one client's subscriptions.
@@ -48,12 +49,12 @@ pub(in super::super) struct LiteSet {
     _charge: Option<Charge>,
 }
 
-/// The changes that masters and a client's [`LiteSet`] have not applied yet.
+/// Where a client's [`LiteSet`] and the masters' copies of it are out of step.
 #[derive(Default)]
 pub(in super::super) struct Behind {
     /// The broker names that have missed a change of the set.
     brokers: Mutex<BTreeSet<String>>,
-    /// Names that another member has taken.
+    /// Lite topics that another member of the exclusive group has taken, and that are still in the set.
     displaced: Mutex<Names>,
 }
 
@@ -235,7 +236,11 @@ impl LiteSet {
         self.lost.retain(|name| !names.contains(name));
         match action {
             LiteAction::PartialAdd => self.add(names),
-            LiteAction::PartialRemove => names.iter().for_each(|name| _ = self.names.remove(name)),
+            LiteAction::PartialRemove => {
+                for name in names {
+                    self.names.remove(name);
+                }
+            }
             LiteAction::CompleteAdd => self.names = names,
             LiteAction::CompleteRemove => self.names.clear(),
         }

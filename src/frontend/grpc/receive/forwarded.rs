@@ -220,7 +220,7 @@ fn messages<'a>(
     let starts = fields.start_offset_info.as_deref().unwrap_or_default();
     let message = |record: RecordView<'a>| {
         let stored_in = record.topic();
-        let lite = lite::place_of(&record).filter(|_| kind == ConsumeKind::Lite);
+        let lite = if kind == ConsumeKind::Lite { lite::place_of(&record) } else { None };
         let (queue_id, offset) = lite.map_or((record.queue_id(), record.queue_offset().0), |place| (0, place.offset));
         let is_origin = |origin: &Origin| origin.topic(of.group, of.topic) == stored_in;
         let origin = [Origin::RetryV1, Origin::RetryV2].into_iter().find(is_origin).unwrap_or(Origin::Topic);
