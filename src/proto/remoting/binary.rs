@@ -64,7 +64,7 @@ pub(crate) fn with_lossy_values(header: &[u8]) -> Option<Vec<u8>> {
 /// Restores a request code from the 16 bits of a binary header. Java truncates the POP codes, and no other request uses
 /// the truncated values.
 fn request_code(short: i16) -> i32 {
-    const POP: [i32; 8] = [
+    const POP: [i32; 11] = [
         request::POP_MESSAGE,
         request::ACK_MESSAGE,
         request::PEEK_MESSAGE,
@@ -73,6 +73,9 @@ fn request_code(short: i16) -> i32 {
         request::POLLING_INFO,
         request::POP_ROLLBACK,
         request::BATCH_ACK_MESSAGE,
+        request::POP_LITE_MESSAGE,
+        request::LITE_SUBSCRIPTION_CTL,
+        request::NOTIFY_UNSUBSCRIBE_LITE,
     ];
     POP.into_iter().find(|code| *code as i16 == short).unwrap_or(i32::from(short))
 }
@@ -180,6 +183,10 @@ mod tests {
         let mut header = MINIMAL;
         header[..2].copy_from_slice(&3442i16.to_be_bytes());
         assert_eq!(parse(&header).unwrap().code, request::POP_MESSAGE);
+        for code in [request::POP_LITE_MESSAGE, request::LITE_SUBSCRIPTION_CTL, request::NOTIFY_UNSUBSCRIBE_LITE] {
+            header[..2].copy_from_slice(&(code as i16).to_be_bytes());
+            assert_eq!(parse(&header).unwrap().code, code);
+        }
         header[..2].copy_from_slice(&3543i16.to_be_bytes());
         assert_eq!(parse(&header).unwrap().code, request::BATCH_ACK_MESSAGE);
         // A response code is never expanded to a POP code.
