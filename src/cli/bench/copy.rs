@@ -129,12 +129,11 @@ impl Source {
         let mut poller = Poller::new()?;
         poller.watch(&socket, 0)?;
         let began = self.clock.monotonic();
-        let mut tokens = Vec::new();
         self.read(bytes, |mut piece| {
             while !piece.is_empty() {
                 match socket.write(piece)? {
                     Some(written) => piece = &piece[written..],
-                    None => poller.wait(Some(LIMIT), &mut tokens)?,
+                    None => self.wait_for_sink(&mut poller)?,
                 }
             }
             Ok(())
@@ -144,8 +143,17 @@ impl Source {
             match socket.read(&mut done)? {
                 Some(0) => bail!("the sink closed the connection"),
                 Some(_) => return Ok(self.clock.monotonic() - began),
-                None => poller.wait(Some(LIMIT), &mut tokens)?,
+                None => self.wait_for_sink(&mut poller)?,
             }
         }
+    }
+
+    fn wait_for_sink(&self, poller: &mut Poller) -> Result<()> {
+        let began = self.clock.monotonic();
+        poller.wait(Some(LIMIT), &mut Vec::new())?;
+        if self.clock.monotonic() - began >= LIMIT {
+            bail!("the sink did not respond for {} s", LIMIT.as_secs());
+        }
+        Ok(())
     }
 }

@@ -109,7 +109,7 @@ enum BenchCommand {
         #[command(flatten)]
         common: Common,
         /// Target messages per second; each send waits until the previous message is delivered
-        #[arg(long, default_value_t = 1000.0, value_name = "N")]
+        #[arg(long, default_value_t = 1000.0, value_name = "N", value_parser = positive_rate)]
         rate: f64,
     },
     Pop(pop::PopArgs),
@@ -213,7 +213,7 @@ struct SendArgs {
     #[arg(long, value_name = "N", default_value_t = 1)]
     batch: u32,
     /// Send at this fixed rate per second, even if the broker falls behind (default: as fast as it responds)
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = positive_rate)]
     rate: Option<f64>,
 }
 
@@ -428,4 +428,10 @@ fn against(bench: &Bench, common: &Common, ground: &Ground, target: &Target, cas
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn positive_rate(text: &str) -> Result<f64> {
+    let rate: f64 = text.parse()?;
+    anyhow::ensure!(rate > 0.0, "the rate must be above 0");
+    Ok(rate)
 }

@@ -140,12 +140,13 @@ pub fn run(bench: &Bench, args: QueuesArgs) -> Result<ExitCode> {
 /// Creates the topics by request, and returns the rate of each step.
 fn create(bench: &Bench, target: &Target, topics: &[String], args: &QueuesArgs) -> Result<Value> {
     let mut parts = Vec::new();
+    let mut made = 0;
     for part in topics.chunks(topics.len().div_ceil(PARTS).max(1)) {
         let mut load = Creation { topics: part, queues: args.per_topic, next: 0, measured: Measured::default() };
         load.measured.elapsed = bench.run(target, args.in_flight.max(1), &mut load, PART_LIMIT)?;
         let measured = load.measured;
         ensure!(measured.errors.is_empty(), "cannot create a topic: {:?}", measured.errors);
-        let made = parts.len() * part.len() + part.len();
+        made += part.len();
         tell!("{made:>6} topics  {:>7}/s  p50 {}", grouped(measured.rate() as u64), span(measured.micros(0.5)));
         parts.push(json!({ "topics": part.len(), "perSecond": measured.rate(), "p50Micros": measured.micros(0.5) }));
     }

@@ -165,7 +165,10 @@ async fn tunnel(env: &Env, proxy: &str, address: &str) -> Result<Box<dyn Stream>
     let request = format!("CONNECT {address} HTTP/1.1\r\nHost: {address}\r\n\r\n");
     let mut unsent = request.as_bytes();
     while !unsent.is_empty() {
-        unsent = &unsent[poll_fn(|cx| stream.poll_write(cx, unsent)).await.map_err(failed)?..];
+        match poll_fn(|cx| stream.poll_write(cx, unsent)).await.map_err(failed)? {
+            0 => return Err(failed(io::ErrorKind::WriteZero.into())),
+            written => unsent = &unsent[written..],
+        }
     }
     // Read byte by byte, since the bytes after the proxy's response belong to the server.
     let mut head = Vec::new();
