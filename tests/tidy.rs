@@ -44,6 +44,8 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
 const CLI_FOLDERS: [&str; 5] = ["support", "commands", "mqadmin", "bench", "serve"];
 /// Modules that hold the rules of the servers.
 const RULES: [&str; 5] = ["access", "nameserver", "controller", "broker", "ha"];
+/// The rules of the front ends, which decide as those modules do.
+const FRONT_END_RULES: [&str; 2] = ["frontend/remoting/relay/rules/", "frontend/grpc/receive/rules/"];
 /// All that rules may name of the store: plain values, and traits that the caller implements.
 const STORE_VALUES: [&str; 13] = [
     "EntryForFilter",
@@ -176,6 +178,10 @@ impl Source {
         self.name.ends_with("tests.rs") || self.name.contains("/tests/")
     }
 
+    fn is_front_end_rule(&self) -> bool {
+        FRONT_END_RULES.iter().any(|folder| self.name.starts_with(folder))
+    }
+
     fn module(&self) -> Vec<String> {
         self.name.trim_end_matches(".rs").trim_end_matches("/mod").split('/').map(str::to_owned).collect()
     }
@@ -222,7 +228,8 @@ fn check_imports(source: &Source, allowed: &BTreeMap<&str, Vec<&str>>, findings:
         }
         let is_io = used == "store" && !STORE_VALUES.contains(&item)
             || used == "env" && path.iter().any(|name| ENV_TRAITS.contains(&&**name));
-        if RULES.contains(&module) && is_io {
+        let is_front_end_io = source.is_front_end_rule() && (is_io || ["net", "actors", "ops"].contains(&used));
+        if RULES.contains(&module) && is_io || is_front_end_io {
             found("rules do no I/O");
         }
         if module == "ops" && (used == "net" || path.starts_with(&["proto".into(), "remoting".into()])) {
@@ -233,7 +240,7 @@ fn check_imports(source: &Source, allowed: &BTreeMap<&str, Vec<&str>>, findings:
 
 fn check_lines(source: &Source, findings: &mut Vec<String>) {
     let module = &*source.module()[0];
-    let decides = DECIDE.contains(&module) || source.name.starts_with("client/rules");
+    let decides = DECIDE.contains(&module) || source.name.starts_with("client/rules") || source.is_front_end_rule();
     let is_test = source.is_test();
     let owns_role = source.name.starts_with("ha/leadership") || source.name == "broker/role.rs" || is_test;
     let mut applies_effects = false;
@@ -380,6 +387,7 @@ fn each_way_to_leave_the_plan_is_seen() {
         "`store::Store`: rules do no I/O",
     );
     seen(&[("ha/a.rs", "fn f(disk: &dyn crate::env::Disk) {}")], "rules do no I/O");
+    seen(&[("frontend/grpc/receive/rules/a.rs", "use crate::net::Charge;")], "rules do no I/O");
     seen(&[("ops/a.rs", "use crate::proto::{body::X, remoting::Response};")], "no wire type");
     seen(&[("ops/a/b.rs", "use super::super::super::frontend::Backend;")], "may not use `frontend`");
     seen(&[("ops/a.rs", "use crate::compat::Shared;")], "may not use `compat`");

@@ -19,7 +19,7 @@ use super::pages::PAGE;
 use super::tree::{lock, FileRef};
 use crate::agenda::Sleep;
 use crate::marks;
-use crate::trace::What;
+use crate::trace::{DriveFault, What};
 
 /// Deleting a file of at least this length takes time while the page cache is cold.
 pub(super) const LARGE_FILE: u64 = 16 << 10;
@@ -53,7 +53,7 @@ pub struct Blocked {
 impl Drive {
     /// Drops all clean pages. For `duration`, reading one of them takes `read_time`.
     pub fn evict(&self, read_time: Duration, duration: Duration) {
-        self.note_fault("cold page cache", read_time.as_micros() as u32);
+        self.note_fault(DriveFault::ColdPageCache, read_time.as_micros() as u32);
         let mut state = self.lock();
         state.tree.files().for_each(|file| lock(file).evict());
         state.cache.read_time = read_time;

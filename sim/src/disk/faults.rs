@@ -17,7 +17,7 @@ use super::observer::Present;
 use super::pages::SECTOR;
 use super::tree::{lock, Tree};
 use crate::marks;
-use crate::trace::What;
+use crate::trace::{DriveFault, What};
 
 /// A copy of a disk at one moment.
 pub(crate) struct Snapshot {
@@ -166,43 +166,43 @@ impl Drive {
 
     /// Makes the next `count` syncs of directories fail.
     pub fn fail_dir_syncs(&self, count: u32) {
-        self.note_fault("directory syncs", count);
+        self.note_fault(DriveFault::DirectorySyncs, count);
         self.lock().faults.dir_syncs = count;
     }
 
     /// Makes the next `count` reads fail (not those of mapped pages, which the cache holds).
     pub fn fail_reads(&self, count: u32) {
-        self.note_fault("reads", count);
+        self.note_fault(DriveFault::Reads, count);
         self.lock().faults.reads = count;
     }
 
     /// Makes the next `count` writes fail; each may have written a part.
     pub fn fail_writes(&self, count: u32) {
-        self.note_fault("writes", count);
+        self.note_fault(DriveFault::Writes, count);
         self.lock().faults.writes = count;
     }
 
     /// Makes the next `count` renames fail.
     pub fn fail_renames(&self, count: u32) {
-        self.note_fault("renames", count);
+        self.note_fault(DriveFault::Renames, count);
         self.lock().faults.renames = count;
     }
 
     /// Limits the number of open files; further opens fail with "too many open files".
     pub fn limit_files(&self, most: Option<usize>) {
-        self.note_fault("open files", most.map_or(u32::MAX, |most| most as u32));
+        self.note_fault(DriveFault::OpenFiles, most.map_or(u32::MAX, |most| most as u32));
         self.lock().faults.files_max = most;
     }
 
     /// Makes the creation of files and directories fail although there is space, as when no inodes are left.
     pub fn fail_new_names(&self, failing: bool) {
-        self.note_fault("new names", u32::from(failing));
+        self.note_fault(DriveFault::NewNames, u32::from(failing));
         self.lock().faults.no_names = failing;
     }
 
     /// Makes fsyncs and allocations take `times` times as long, for `duration`.
     pub fn slow_down(&self, times: u32, duration: Duration) {
-        self.note_fault("slowness", times);
+        self.note_fault(DriveFault::Slowness, times);
         let faults = &mut self.lock().faults;
         faults.slowness = times;
         faults.slow_until = self.agenda.now() + duration;
@@ -211,7 +211,7 @@ impl Drive {
     /// Throttles the device for `duration`, like a cloud volume that is out of credits: it pauses for a second after
     /// every `burst` fsynced bytes.
     pub fn throttle(&self, burst: u64, duration: Duration) {
-        self.note_fault("burst", burst as u32);
+        self.note_fault(DriveFault::Burst, burst as u32);
         let faults = &mut self.lock().faults;
         faults.burst = burst;
         faults.burst_left = burst;
@@ -220,7 +220,7 @@ impl Drive {
 
     /// Makes fsyncs report success without writing anything, until this is called with `false`.
     pub fn lie(&self, lying: bool) {
-        self.note_fault("lies", u32::from(lying));
+        self.note_fault(DriveFault::Lies, u32::from(lying));
         let mut state = self.lock();
         state.faults.lies = lying;
         state.tree.has_lied = true;
@@ -255,7 +255,7 @@ impl Drive {
     /// Makes the next `count` writes that reach the device go to a wrong position of their file. The page cache stays
     /// correct.
     pub fn misdirect_writes(&self, count: u32) {
-        self.note_fault("misdirected", count);
+        self.note_fault(DriveFault::Misdirected, count);
         let mut state = self.lock();
         state.faults.misdirected = count;
         state.tree.is_corrupt = true;
@@ -263,7 +263,7 @@ impl Drive {
 
     /// Makes the device drop the next `count` writes that reach it. The page cache stays correct.
     pub fn lose_writes(&self, count: u32) {
-        self.note_fault("lost writes", count);
+        self.note_fault(DriveFault::LostWrites, count);
         let mut state = self.lock();
         state.faults.lost = count;
         state.tree.is_corrupt = true;
@@ -367,8 +367,8 @@ impl Drive {
         Ok(len)
     }
 
-    pub(super) fn note_fault(&self, what: &str, count: u32) {
-        self.trace.note(self.node, What::DiskFault, &[u64::from(count)], what);
+    pub(super) fn note_fault(&self, fault: DriveFault, count: u32) {
+        self.trace.note(self.node, What::DiskFault, &[u64::from(count)], fault.name());
     }
 
     /// Returns an injected error if failures of this kind of call are pending.

@@ -15,7 +15,7 @@ type Period = RangeInclusive<Duration>;
 /// The periods in which a machine's clock was set or disturbed.
 pub(crate) fn clock_faults(world: &World, node: NodeId) -> Vec<Period> {
     world.noted(node, |it| match it.what {
-        What::ClockShifted => Some(it.at..=it.at),
+        What::ClockShifted | What::ClockStepped => Some(it.at..=it.at),
         What::ClockDisturbed => Some(it.at..=it.at + Duration::from_micros(it.numbers[0])),
         _ => None,
     })

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::may_share_log;
-use crate::trace::What;
+use crate::trace::{DriveFault, What};
 use crate::world::{NodeId, World};
 
 /// The last moment at which a fault may have destroyed data on this machine, if any did.
@@ -11,11 +11,14 @@ use crate::world::{NodeId, World};
 /// After a failed or faked fsync, or a write that the device will misdirect, that moment is unknown. Then this returns
 /// [`Duration::MAX`].
 pub(crate) fn harmed_until(world: &World, node: NodeId) -> Option<Duration> {
-    let times = world.noted(node, |noted| match (noted.what, &*noted.words) {
-        (What::PowerCut | What::OsCrash | What::DiskReplaced | What::DiskLostAFile | What::DiskLostHalfAFile, _)
-        | (What::DiskRots | What::DiskSectorBad, _) => Some(noted.at),
-        (What::DiskSyncFailed | What::DiskWriteBackFailed | What::DisksSwapped, _)
-        | (What::DiskFault, "lies" | "misdirected" | "lost writes") => Some(Duration::MAX),
+    const SILENT: [DriveFault; 3] = [DriveFault::Lies, DriveFault::Misdirected, DriveFault::LostWrites];
+    let times = world.noted(node, |noted| match noted.what {
+        What::PowerCut | What::OsCrash | What::DiskReplaced | What::DiskLostAFile | What::DiskLostHalfAFile => {
+            Some(noted.at)
+        }
+        What::DiskRots | What::DiskSectorBad => Some(noted.at),
+        What::DiskSyncFailed | What::DiskWriteBackFailed | What::DisksSwapped => Some(Duration::MAX),
+        What::DiskFault if SILENT.iter().any(|fault| noted.is_drive_fault(*fault)) => Some(Duration::MAX),
         _ => None,
     });
     times.into_iter().max()

@@ -162,7 +162,7 @@ impl ClockEvent {
     /// wrong, so that is no event.
     fn of(noted: &Noted) -> Option<ClockEvent> {
         match (noted.what, &*noted.words) {
-            (What::ClockShifted, "stepped") => Some(ClockEvent::Step(noted.numbers[0] as i64)),
+            (What::ClockStepped, _) => Some(ClockEvent::Step(noted.numbers[0] as i64)),
             (What::Mark, CHECKED) => Some(ClockEvent::Checked),
             (What::Restarted, _) => Some(ClockEvent::Restart),
             _ => None,

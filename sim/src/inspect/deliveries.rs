@@ -71,7 +71,7 @@ pub(super) fn check(world: &World, node: NodeId) -> Verdict {
             What::BrokerServes => machine.starts.push(noted.at),
             What::Killed | What::PowerCut | What::OsCrash | What::AskedToStop => machine.ends.push(noted.at),
             What::Stopped => machine.stops.push(noted.at),
-            What::ClockShifted => machine.clock_faults.push((noted.at, noted.at)),
+            What::ClockShifted | What::ClockStepped => machine.clock_faults.push((noted.at, noted.at)),
             What::ClockDisturbed => {
                 machine.clock_faults.push((noted.at, noted.at + Duration::from_micros(noted.numbers[0])))
             }

@@ -3,6 +3,7 @@
 
 use super::{Process, VOUCHED};
 use crate::checkers::Violation;
+use crate::trace::DriveFault;
 use crate::well_known::HA_PORT;
 use crate::world::{NodeId, Verdict, World};
 
@@ -38,7 +39,7 @@ impl Process {
 
 pub(super) fn serves_no_slave(world: &World, node: NodeId) -> Verdict {
     let sessions = world.network().unhindered_connections(node, HA_PORT, HANDSHAKE_BYTES);
-    let evictions = || world.noted(node, |noted| (&*noted.words == "cold page cache").then_some(()));
+    let evictions = || world.noted(node, |noted| noted.is_drive_fault(DriveFault::ColdPageCache).then_some(()));
     if sessions == 0 || !evictions().is_empty() {
         return Ok(());
     }

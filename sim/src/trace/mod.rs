@@ -10,6 +10,7 @@ use madsim::time::TimeHandle;
 use smallvec::SmallVec;
 
 use self::tap::Observed;
+pub(crate) use self::what::DriveFault;
 pub use self::what::What;
 use crate::world::NodeId;
 
@@ -77,6 +78,12 @@ pub struct Noted {
     pub numbers: Numbers,
     /// The event's text argument.
     pub words: Box<str>,
+}
+
+impl Noted {
+    pub(crate) fn is_drive_fault(&self, fault: DriveFault) -> bool {
+        self.what == What::DiskFault && *self.words == *fault.name()
+    }
 }
 
 /// The recorded events of a run, and the names of its machines.

@@ -71,6 +71,7 @@ const EVENTS: &[(What, Kind, &str)] = &[
     (What::Ended, Fault, "ended by itself: {words}"),
     (What::Promoted, Fault, "promoted to master"),
     (What::ClockShifted, Fault, "clock shifted by {signed} ms"),
+    (What::ClockStepped, Fault, "clock shifted by {signed} ms"),
     (What::ClockDisturbed, Fault, "clock disturbed for {us}: {words}"),
     (What::Link, Fault, "link to {machine}: {state}"),
     (What::LinkQuality, Fault, "link quality to {machine}: {words}"),

@@ -312,7 +312,7 @@ impl World {
     /// Steps a node's wall clock, as a wrong time server does. Its steady clock does not move, so a process can detect
     /// the step.
     pub fn step_clock(&self, node: NodeId, millis: i64) {
-        self.note(node, What::ClockShifted, &[millis as u64], "stepped");
+        self.note(node, What::ClockStepped, &[millis as u64], "stepped");
         self.oscillator(node).shift(millis);
     }
 
