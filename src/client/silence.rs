@@ -16,8 +16,8 @@ use crate::proto::remoting::{request, Command};
 pub(crate) const SLOW_FAILURE: Duration = Duration::from_secs(1);
 /// The pause between two probes of a silent NameServer.
 const PROBE_PAUSE: Duration = Duration::from_millis(100);
-/// How long a NameServer is skipped after a failed probe. This outlasts the next probe, and the closing of the client
-/// that probed.
+/// How long a NameServer is skipped after a failed probe. It is longer than the next probe takes, and lets a command
+/// keep skipping that NameServer after the client that probed has closed.
 const SILENT_FOR: Duration = Duration::from_secs(10);
 
 /// The silent NameServers. The clients of one command share it.

@@ -443,7 +443,8 @@ pub enum Order {
         name: String,
         /// The member; `None` for the best.
         id: Option<u64>,
-        /// Promote even a member that may lack acknowledged messages, or whose group is still waiting for adoption.
+        /// Promote even a member that may lack acknowledged messages, or whose group has not finished switching to
+        /// automatic failover.
         force: bool,
     },
     /// Remove a member that is gone for good.

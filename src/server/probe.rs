@@ -31,7 +31,7 @@ impl BrokerHandle {
         group.map(|group| group.version)
     }
 
-    /// A probe of the broker's health checks, which stays valid in later runs.
+    /// A handle that answers a load balancer's health checks for this broker, also after it has reopened its store.
     #[cfg(feature = "sim")]
     pub fn health_probe(&self) -> HealthProbe {
         HealthProbe(self.watched())

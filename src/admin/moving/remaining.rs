@@ -175,8 +175,9 @@ struct Round<'a> {
 }
 
 impl Round<'_> {
-    /// Collects what is left, and returns the digest of the queue ends. The ends are read last, so they show any
-    /// message that moved into a queue during the round.
+    /// Collects the messages and transactions that the broker still holds, and returns a digest of its queue ends, to
+    /// compare with the next round's. The ends are read last, so they show a delayed message or a retry that reached
+    /// its queue during the round.
     async fn count(&mut self) -> Result<u32> {
         let cluster = &self.cluster.clone();
         let side = self.side;

@@ -78,7 +78,7 @@ fn keys_depend_on_others(args: &UpdateTopic, route: &TopicRouteData, read: &[(St
         || matches!(args.message_type, Some(MessageType::Fifo | MessageType::Lite))
         || has_keys && args.queues.is_some();
     let lacks_routed = route.broker_datas.iter().any(|it| is_unread(&it.broker_name));
-    // A replica group that is down is in the key queues, but not in the route.
+    // An ordered topic's stored list of queues still names a replica group that is down, but the route does not.
     let resizes_unread =
         listed.iter().any(|(name, now)| is_unread(name) && args.queues.is_some_and(|queues| queues != *now));
     sets_keys && lacks_routed || resizes_unread

@@ -328,8 +328,8 @@ impl BrokerSettings {
         self.extra.check()
     }
 
-    /// [`BrokerConfig::check_role`], skipped with failover. A slave then needs an id only if its store turns out not to
-    /// belong to a member.
+    /// [`BrokerConfig::check_role`], skipped with failover, where the controllers assign roles and ids. A slave then
+    /// needs a `brokerId` only if its store shows that it has not joined automatic failover yet.
     pub(crate) fn check_role(&self) -> Result<(), String> {
         if self.extra.enable_failover {
             Ok(())

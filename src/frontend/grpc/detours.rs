@@ -84,8 +84,7 @@ pub(super) fn test_soon(backend: &Arc<Backend>, master: &Master) {
 
 fn note(backend: &Backend, master: Master, slave: Option<String>) {
     let detours = &backend.grpc.detours;
-    let was_direct = detours.address_for(&master) == master.address;
-    if let (true, Some(slave)) = (was_direct, &slave) {
+    if slave.is_some() && detours.address_for(&master) == master.address {
         crate::sometimes!("gRPC calls took a detour through a slave");
         tracing::warn!(master = master.address, slave, "cannot reach a master; forwarding gRPC calls through a slave");
     }

@@ -121,8 +121,9 @@ impl Client {
         let mut slot = slot.lock().await;
         if slot.master != master.address || slot.address != *address {
             let begins_detour = slot.master == master.address && slot.address == master.address;
-            if let (true, Some(link)) = (begins_detour, &slot.link) {
-                link.give_up();
+            match &slot.link {
+                Some(link) if begins_detour => link.give_up(),
+                _ => {}
             }
             *slot = Slot { master: master.address.clone(), address: address.clone(), ..Slot::default() };
         }

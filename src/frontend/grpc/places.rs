@@ -119,7 +119,8 @@ pub(super) async fn replaced(backend: &Backend, master: &Master) {
         return std::future::pending().await;
     }
     let is_own_group = node.settings().config.broker_name == master.name;
-    if let (true, Some(failover)) = (is_own_group, node.member()) {
+    let own_failover = if is_own_group { node.member() } else { None };
+    if let Some(failover) = own_failover {
         let epoch = failover.standing().epoch();
         let has_changed = |standing: &Standing| {
             let elected = standing.group.as_ref().and_then(|group| group.master_member());
@@ -143,7 +144,8 @@ pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRou
     let is_alone = settings.config.name_servers().next().is_none();
     // Without failover, a slave has only the routes to find its master by.
     let can_place = is_alone || node.role.takes_writes() || node.member().is_some();
-    let (true, Some(view)) = (can_place, backend.tables.topic_directory.get(topic)) else {
+    let own_topic = if can_place { backend.tables.topic_directory.get(topic) } else { None };
+    let Some(view) = own_topic else {
         return if is_alone {
             Err(BrokerError::TopicNotExist { topic: topic.into() }.into())
         } else {

@@ -95,7 +95,8 @@ impl TakeOver {
         Ok(())
     }
 
-    /// Renames the standby's folder, which makes the data directory a node's.
+    /// Ends the take-over by renaming the standby's folder. Without that folder, the data directory starts as an
+    /// ordinary node.
     pub(crate) async fn finish(&self) -> Result<()> {
         let former = Folder::after_take_over(&self.env.disk, &self.data);
         Ok(move_path(&*self.env.disk, self.folder.root(), former.root()).await?)

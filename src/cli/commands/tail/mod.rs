@@ -117,7 +117,7 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
     }
     let from = match args.read.from {
         None => ConsumeFrom::Last,
-        // `ConsumeFrom::Last` would read a queue from its beginning while the queue still has its first message.
+        // `ConsumeFrom::Last` would read a queue from its beginning while its first message is stored and recent.
         Some(From::End) => ConsumeFrom::Time(cluster.now()),
         Some(From::Begin) => ConsumeFrom::First,
         Some(From::Time(when)) => ConsumeFrom::Time(cluster.start_time(when)?),

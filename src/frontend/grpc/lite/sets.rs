@@ -237,7 +237,7 @@ impl LiteSet {
         match action {
             LiteAction::PartialAdd => self.add(names),
             LiteAction::PartialRemove => {
-                for name in names {
+                for name in &names {
                     self.names.remove(name);
                 }
             }

@@ -61,10 +61,11 @@ pub(super) async fn attempt(
     };
 
     let forwarded = Forwarded { kind: *kind, is_sent: is_sent.load(Ordering::Relaxed) };
-    if let (true, Some(id)) = (forwarded.is_lost(&event), &attempt_id) {
+    if forwarded.is_lost(&event) {
         crate::sometimes!("the attempt id of a failed forwarded receive was kept");
         let source = Source::new(pop.group, pop.topic, &master.name);
-        lock(&client.receives.lost_attempts).note(&source, id, call.connection.peer, call.node().now());
+        let attempt_id = attempt_id.as_deref().unwrap_or_default();
+        lock(&client.receives.lost_attempts).note(&source, attempt_id, call.connection.peer, call.node().now());
     }
     match forwarded.on(event) {
         rule::Command::Deliver(answer) => deliver(receive, master, answer, delivered, responder).await,

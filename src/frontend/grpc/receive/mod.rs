@@ -1,6 +1,6 @@
 //! ReceiveMessage: POP on all queues of one broker at a time. The response is a status, the messages, and a timestamp.
 //!
-//! [`rules`] decide, and the other files carry out: [`all_masters`] and [`one_master`] run a plan, [`local`] and
+//! [`rules`] decide where and when to receive. [`all_masters`] and [`one_master`] run a plan, [`local`] and
 //! [`forwarded`] make one attempt, and [`response`] writes the result.
 
 mod all_masters;

@@ -7,7 +7,7 @@ use futures::future::{select, Either};
 
 use super::rules::search::Target;
 use super::rules::sources::{Notification, RETRY_AFTER};
-use super::{Receive, POLL_MS_MAX};
+use super::Receive;
 use crate::actors::state::lock;
 use crate::broker::pop::Hide;
 use crate::broker::BrokerError;
@@ -76,21 +76,13 @@ impl Watch {
         if group_start::tell(&self.by, self.consuming(), &source.broker_name, place).await.is_err() {
             return Notification::Unanswered;
         }
-        // Receive first: at a master of 0.4.0, a notification would start a new group at the oldest message.
-        if self.kind != ConsumeKind::Lite && !lock(&client.receives.sources).has_begun(source) {
-            return Notification::Messages;
-        }
-        // What a lost attempt has leased is invisible, so only a receive finds it.
         let has_lost = !lock(&client.receives.lost_attempts).at(source, client.backend.node.now()).is_empty();
-        let wait_ms = if has_lost { 0 } else { POLL_MS_MAX as u64 };
-        let notification = match place {
+        let probe = lock(&client.receives.sources).probe(source, self.kind, has_lost);
+        let Some(wait_ms) = probe.wait_ms() else { return Notification::Messages };
+        probe.conclude(match place {
             Place::Here => self.ask_here(wait_ms).await,
             Place::There(master) => self.ask_there(master, wait_ms).await,
-        };
-        if has_lost && notification == Notification::Nothing {
-            return Notification::Messages;
-        }
-        notification
+        })
     }
 
     async fn ask_here(&self, wait_ms: u64) -> Notification {

@@ -10,12 +10,13 @@ use futures::future::BoxFuture;
 use super::held::{put, requests_in, Held, LastHeartbeat, Request};
 use super::link::{put_signal, Link, OUTPUT_BYTES_MAX, TAKES_PROBES};
 use super::local::Local;
-use super::rules::handling::{Handling, HOLD};
+use super::rules::handling::{Handling, Kind, HOLD};
 use super::rules::messages::{BrokerState, ChangeCommand, ClientState, Command, Diversion, Facts, Refusal, Verdict};
 use super::rules::Router;
 use super::upstream::{Polled, Upstream};
 use super::MemberService;
 use crate::actors::failover::Standing;
+use crate::broker::BrokerError;
 use crate::env::Subscriber;
 use crate::frontend::callers::Callers;
 use crate::frontend::remoting::owed::Owed;
@@ -66,16 +67,18 @@ impl MemberConnection {
 
     #[inline]
     fn facts(&self, member: &MemberService) -> Facts {
-        // Reading the settings takes a lock, which the requests at a master are spared.
-        let allows_slave_reads = !self.router.is_master()
-            && self.local.service().is_some_and(|service| service.node().settings().config.slave_read_enable);
         Facts {
             has_held: !self.held.is_empty(),
             link: self.upstream.state(),
             is_stopping: member.is_stopping.load(Ordering::Relaxed),
             is_memory_full: self.requests.gauge().is_full(),
-            allows_slave_reads,
+            allows_slave_reads: false,
         }
+    }
+
+    /// Reading the settings takes a lock, so only pulls and rounds ask for this.
+    fn allows_slave_reads(&self) -> bool {
+        self.local.service().is_some_and(|service| service.node().settings().config.slave_read_enable)
     }
 
     /// Tells the router of a change of run or standing. It runs before each request, so none is served here once the
@@ -133,7 +136,9 @@ impl MemberConnection {
         if is_registration(head) {
             self.heartbeat.note(head, frame, member.now());
         }
-        let facts = self.facts(member);
+        let allows_slave_reads =
+            Kind::of(head.code) == Kind::Pull && !self.router.is_master() && self.allows_slave_reads();
+        let facts = Facts { allows_slave_reads, ..self.facts(member) };
         match self.router.on_request(head, frame, &facts) {
             Verdict::Serve => return self.local.request(head, frame, output),
             Verdict::Divert(diversion) => self.divert(member, diversion, head, frame, &mut output.bytes),
@@ -156,7 +161,7 @@ impl MemberConnection {
         let service = self.local.service().ok_or_else(|| Refusal::Reopening.response())?;
         service.admit_server(self.local.peer, head, frame.body)?;
         let client = self.router.on_relay_open(head, self.local.has_served());
-        self.local.peer = client.map_err(|remark| Response::error(response::SYSTEM_ERROR, remark))?;
+        self.local.peer = client.map_err(Refusal::response)?;
         self.local.is_relayed = true;
         self.local.takes_probes = head.ext.bool(TAKES_PROBES) == Some(true);
         self.heartbeat.adopt(frame.body, member.now());
@@ -172,13 +177,10 @@ impl MemberConnection {
         frame: &RawFrame<'_>,
         out: &mut Vec<u8>,
     ) {
-        // The connection counts against its user's limits at this member too.
-        if let (Some(service), true) = (self.local.service(), self.callers.is_empty()) {
-            if let Err(error) = service.identify(&mut self.callers, self.local.peer, head, frame.body) {
-                member.refuse(head, frame, &refusal(&error), out);
-                self.local.handle.close();
-                return;
-            }
+        if let Err(error) = self.identify(head, frame) {
+            member.refuse(head, frame, &refusal(&error), out);
+            self.local.handle.close();
+            return;
         }
         match diversion {
             Diversion::Relay => self.upstream.usable_link().send(frame, Owed::of(head, frame), member.now()),
@@ -189,6 +191,16 @@ impl MemberConnection {
                 put(out, frame);
             }
             Diversion::Refuse(why) => member.refuse(head, frame, &why.response(), out),
+        }
+    }
+
+    /// Counts the connection against its user's limits at this member, although the master serves its requests.
+    fn identify(&mut self, head: &Head<'_>, frame: &RawFrame<'_>) -> Result<(), BrokerError> {
+        match self.local.service() {
+            Some(service) if self.callers.is_empty() => {
+                service.identify(&mut self.callers, self.local.peer, head, frame.body)
+            }
+            _ => Ok(()),
         }
     }
 
@@ -212,6 +224,7 @@ impl MemberConnection {
         let facts = self.facts(member);
         let mut has_progress = false;
         if !self.router.is_direct(&facts) {
+            let facts = Facts { allows_slave_reads: self.allows_slave_reads(), ..facts };
             has_progress = self.run_round(member, facts, cx, output);
             self.submit(output);
         }

@@ -60,8 +60,8 @@ impl Upstream {
     /// The link, for a command that the router gives only with [`LinkState::Usable`].
     pub(super) fn usable_link(&mut self) -> &mut Link {
         match &mut self.state {
-            State::Open(link) => link,
-            State::Closed | State::Opening(_) => unreachable!("the router relays only over a usable link"),
+            State::Open(link) if !link.is_leaving() => link,
+            _ => unreachable!("the router relays only over a usable link"),
         }
     }
 

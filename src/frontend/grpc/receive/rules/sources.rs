@@ -5,7 +5,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::request::POLL_MS_MAX;
 use super::Source;
+use crate::frontend::grpc::places::ConsumeKind;
 use crate::proto::remoting::{response, Command};
 
 /// How soon a master that has failed is asked again, and how often a waiting receive rechecks the route.
@@ -66,6 +68,35 @@ impl Notification {
     }
 }
 
+/// How a watch finds out whether a master has messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Probe {
+    LongPoll,
+    /// Only check that the master responds, and then receive. What a lost attempt has leased is invisible, so no
+    /// notification would report it.
+    Ping,
+    /// Receive without asking: at a master of 0.4.0, a notification would start a new group at the oldest message.
+    Skip,
+}
+
+impl Probe {
+    /// The poll time of the notification request; `None` if there is no request.
+    pub(crate) fn wait_ms(self) -> Option<u64> {
+        match self {
+            Probe::LongPoll => Some(POLL_MS_MAX as u64),
+            Probe::Ping => Some(0),
+            Probe::Skip => None,
+        }
+    }
+
+    pub(crate) fn conclude(self, answer: Notification) -> Notification {
+        match (self, answer) {
+            (Probe::Ping, Notification::Nothing) => Notification::Messages,
+            _ => answer,
+        }
+    }
+}
+
 impl Sources {
     fn state(&mut self, source: &Source) -> &mut State {
         self.0.entry(source.clone()).or_default()
@@ -75,7 +106,7 @@ impl Sources {
         self.0.get(source).is_some_and(|state| state.is_quiet)
     }
 
-    pub(crate) fn has_begun(&self, source: &Source) -> bool {
+    pub(super) fn has_begun(&self, source: &Source) -> bool {
         self.0.get(source).is_some_and(|state| state.has_begun)
     }
 
@@ -122,6 +153,17 @@ impl Sources {
         let state = self.0.get_mut(source).filter(|state| state.is_quiet && !state.is_watched)?;
         state.is_watched = true;
         Some(std::mem::take(&mut state.pause))
+    }
+
+    /// `has_lost` says whether the client has lost attempts at `source`.
+    pub(crate) fn probe(&self, source: &Source, kind: ConsumeKind, has_lost: bool) -> Probe {
+        if kind != ConsumeKind::Lite && !self.has_begun(source) {
+            Probe::Skip
+        } else if has_lost {
+            Probe::Ping
+        } else {
+            Probe::LongPoll
+        }
     }
 
     pub(crate) fn on_notification(&mut self, source: &Source, notification: Notification) {

@@ -50,7 +50,7 @@ impl Handling {
 
 /// Which members can serve a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     /// The member that received it: the request is about that member, or has an unknown code.
     Own,
     /// Only the master.
@@ -62,7 +62,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    pub(super) fn of(code: i32) -> Kind {
+    pub(crate) fn of(code: i32) -> Kind {
         match code {
             PULL_MESSAGE | LITE_PULL_MESSAGE => Kind::Pull,
 

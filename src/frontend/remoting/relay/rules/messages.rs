@@ -17,7 +17,7 @@ pub(crate) struct Facts {
     pub is_stopping: bool,
     /// The held and relayed requests of all connections have used up their memory.
     pub is_memory_full: bool,
-    /// The setting `slaveReadEnable`; `false` while the store is closed.
+    /// The setting `slaveReadEnable`; `false` while the store is closed. It matters only to pulls and rounds at a slave.
     pub allows_slave_reads: bool,
 }
 
@@ -118,17 +118,27 @@ pub(crate) enum Refusal {
     Stopping,
     /// GO_AWAY tells a client that the port will close, and that its request had no effect.
     GoAway,
+    /// RELAY_OPEN on a connection that has had other requests.
+    NotFirst,
+    /// RELAY_OPEN at a member that has another master.
+    NotMaster,
+    /// RELAY_OPEN without the relayed client's address.
+    NoClientAddress,
 }
 
 impl Refusal {
     pub(crate) fn response(self) -> Response {
         const STOPPING: &str = "this broker is stopping and is not the master";
-        match self {
-            Refusal::Reopening => Response::error(response::SYSTEM_ERROR, "the broker is reopening its store"),
-            Refusal::CutOff => Response::error(response::SYSTEM_ERROR, "this broker is cut off from its group"),
-            Refusal::Overload => refusal(&BrokerError::Overload),
-            Refusal::Stopping => Response::error(response::SYSTEM_ERROR, STOPPING),
-            Refusal::GoAway => Response::error(response::GO_AWAY, STOPPING),
-        }
+        let remark = match self {
+            Refusal::Overload => return refusal(&BrokerError::Overload),
+            Refusal::GoAway => return Response::error(response::GO_AWAY, STOPPING),
+            Refusal::Stopping => STOPPING,
+            Refusal::Reopening => "the broker is reopening its store",
+            Refusal::CutOff => "this broker is cut off from its group",
+            Refusal::NotFirst => "RELAY_OPEN must be the first request of its connection",
+            Refusal::NotMaster => "this broker is not the master",
+            Refusal::NoClientAddress => "the field clientAddr must be IP:PORT",
+        };
+        Response::error(response::SYSTEM_ERROR, remark)
     }
 }

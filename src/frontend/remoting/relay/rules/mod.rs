@@ -24,7 +24,7 @@ pub(super) const CLIENT_ADDRESS: &str = "clientAddr";
 const PAUSE_MIN: Duration = Duration::from_millis(25);
 const PAUSE_MAX: Duration = Duration::from_millis(400);
 
-/// The kind of peer on a connection.
+/// The kind of peer on a connection. It only moves down this list.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Peer {
     Client,
@@ -168,17 +168,17 @@ impl Router {
         facts.allows_slave_reads && !self.is_from_relay() && !self.is_master()
     }
 
-    /// Decides on a RELAY_OPEN of an authorized server. Returns the address of the relayed client, or the remark of the
-    /// refusal. `has_served` says whether the current run has served a request of this connection.
-    pub(super) fn on_relay_open(&mut self, head: &Head<'_>, has_served: bool) -> Result<SocketAddr, &'static str> {
+    /// Decides on a RELAY_OPEN of an authorized server. Returns the address of the relayed client.
+    /// `has_served` says whether the current run has served a request of this connection.
+    pub(super) fn on_relay_open(&mut self, head: &Head<'_>, has_served: bool) -> Result<SocketAddr, Refusal> {
         if self.is_from_relay() || self.has_needed_master || has_served {
-            return Err("RELAY_OPEN must be the first request of its connection");
+            return Err(Refusal::NotFirst);
         }
         if matches!(self.handling, Handling::Relay(_)) {
-            return Err("this broker is not the master");
+            return Err(Refusal::NotMaster);
         }
         let client = head.ext.str(CLIENT_ADDRESS).and_then(|address| address.parse().ok());
-        let client = client.ok_or("the field clientAddr must be IP:PORT")?;
+        let client = client.ok_or(Refusal::NoClientAddress)?;
         self.peer = Peer::Relay;
         self.registration = Registration::Missing;
         self.has_needed_master = true;
@@ -255,6 +255,7 @@ impl Router {
 
     fn open_link(&mut self, now: Duration) -> Option<Command> {
         let master = self.handling.other_master()?;
+        debug_assert!(!self.is_from_relay(), "a relayed request takes no second hop");
         let first = || LinkAttempts { master: master.clone(), pause: PAUSE_MIN, next_at: now, failure: None };
         let link = self.link.get_or_insert_with(first);
         if now < link.next_at {

@@ -103,7 +103,7 @@ impl Driver {
         parsed(request, |head, frame| self.router.on_request(head, frame, &facts))
     }
 
-    fn open(&mut self, request: &Request, has_served: bool) -> Result<SocketAddr, &'static str> {
+    fn open(&mut self, request: &Request, has_served: bool) -> Result<SocketAddr, Refusal> {
         parsed(request, |head, _| self.router.on_relay_open(head, has_served))
     }
 }
@@ -258,6 +258,21 @@ fn a_new_master_serves_the_last_heartbeat_before_any_other_request() {
 }
 
 #[test]
+fn a_heartbeat_or_a_run_that_comes_during_a_replay_causes_another() {
+    let mut beating = Driver::client(master());
+    beating.router.on_heartbeat_replayed();
+    assert_eq!(beating.request(&Request::request(request::HEART_BEAT), IDLE), HOLD);
+
+    let mut reopened = Driver::client(master());
+    reopened.router.on_heartbeat_replayed();
+    reopened.change(BrokerState { has_run_changed: true, ..master() });
+
+    for mut client in [beating, reopened] {
+        assert_eq!(client.round(HOLDING), [Command::ReplayHeartbeat, Command::RepeatRound]);
+    }
+}
+
+#[test]
 fn the_pause_after_a_failed_link_doubles_and_ends_with_its_master() {
     let mut client = Driver::client(slave());
     for pause_ms in [25, 50, 100, 200, 400, 400] {
@@ -284,18 +299,14 @@ fn only_a_new_connection_to_a_member_without_another_master_becomes_a_link() {
     for (mut driver, request, has_served, refusal) in [
         (Driver::client(master()), relay_open(), false, None),
         (Driver::client(electing()), relay_open(), false, None),
-        (Driver::client(slave()), relay_open(), false, Some("not the master")),
-        (Driver::client(master()), relay_open(), true, Some("first request")),
-        (wrote, relay_open(), false, Some("first request")),
-        (Driver::relay(), relay_open(), false, Some("first request")),
-        (Driver::client(master()), Request::request(own_request::RELAY_OPEN), false, Some("clientAddr")),
+        (Driver::client(slave()), relay_open(), false, Some(Refusal::NotMaster)),
+        (Driver::client(master()), relay_open(), true, Some(Refusal::NotFirst)),
+        (wrote, relay_open(), false, Some(Refusal::NotFirst)),
+        (Driver::relay(), relay_open(), false, Some(Refusal::NotFirst)),
+        (Driver::client(master()), Request::request(own_request::RELAY_OPEN), false, Some(Refusal::NoClientAddress)),
     ] {
         assert_eq!(driver.request(&request, IDLE), Verdict::OpenRelay);
-        match (driver.open(&request, has_served), refusal) {
-            (Ok(client), None) => assert_eq!(client.to_string(), "10.0.0.9:4000"),
-            (Err(remark), Some(part)) => assert!(remark.contains(part), "{remark}"),
-            other => panic!("{other:?}"),
-        }
+        assert_eq!(driver.open(&request, has_served), refusal.map_or(Ok(SocketAddr::from(([10, 0, 0, 9], 4000))), Err));
     }
 }
 

@@ -4,7 +4,7 @@ use super::*;
 use crate::frontend::grpc::places::ConsumeKind;
 use crate::frontend::grpc::receive::rules::search::{Command, Event, Search, Target};
 use crate::frontend::grpc::receive::rules::sources::{
-    Notification, Sources, AFTER_FALSE_ALARM, RETRY_AFTER, SOURCES_MAX,
+    Notification, Probe, Sources, AFTER_FALSE_ALARM, RETRY_AFTER, SOURCES_MAX,
 };
 use crate::proto::remoting::{self, response};
 
@@ -157,6 +157,24 @@ fn a_watch_pauses_after_a_failure_or_a_false_alarm() {
 
     sources.on_notification(&a, Notification::Nothing);
     assert_eq!(sources.begin_watch(&a), Some(Duration::ZERO));
+}
+
+#[test]
+fn a_watch_waits_only_where_a_notification_would_tell_the_truth() {
+    let mut sources = Sources::default();
+    sources.on_no_message(&source("polled"));
+    for (name, kind, has_lost, expected) in [
+        ("polled", Plain, false, Probe::LongPoll),
+        ("polled", Fifo, true, Probe::Ping),
+        ("new", Plain, false, Probe::Skip),
+        ("new", Lite, false, Probe::LongPoll),
+    ] {
+        assert_eq!(sources.probe(&source(name), kind, has_lost), expected, "{name} {kind:?}");
+    }
+    assert_eq!([Probe::LongPoll, Probe::Ping, Probe::Skip].map(Probe::wait_ms), [Some(20_000), Some(0), None]);
+    assert_eq!(Probe::LongPoll.conclude(Notification::Nothing), Notification::Nothing);
+    assert_eq!(Probe::Ping.conclude(Notification::Nothing), Notification::Messages);
+    assert_eq!(Probe::Ping.conclude(Notification::Unanswered), Notification::Unanswered);
 }
 
 #[test]
