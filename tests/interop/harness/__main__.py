@@ -18,6 +18,7 @@ from .positions import group as positions
 from .report import Report
 
 RESULTS = toolchain.HERE / "results-apache.txt"
+RESULTS_HEADING = "# The checks with foreign clients against Apache's RocketMQ 5.3.3, not against metaq. See README.md.\n"
 # Groups of checks that are no client's driver; all but `cli` need Java.
 GROUPS = ["across", "cli", "mqadmin", "apache-broker", "processes", "migration", "security", "grpc", "pop"]
 GROUPS += ["lite", "examples", "frameworks", "replace", "grpc-faults", "explain", "positions", "failover", "cut-off"]
@@ -41,7 +42,7 @@ def main():
     for target in targets:
         Target(target, options, report, directory / target).run()
     if "apache" in targets and not options.only:
-        RESULTS.write_text("".join(line + "\n" for line in report.results("apache")))
+        RESULTS.write_text(RESULTS_HEADING + "".join(line + "\n" for line in report.results("apache")))
     code = report.close()
     print(f"took {time.monotonic() - began:.0f} s", file=sys.stderr)
     if code == 0 and not options.keep:
