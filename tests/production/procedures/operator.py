@@ -52,6 +52,7 @@ class Operator:
         self.followed: set[Step] = set()
         # Holds the slowing of a host.
         self._brake = contextlib.ExitStack()
+        self._slow_host: str | None = None
         self._log = deployment.directory / "steps.log"
 
     def add_machine(self, name: str, number: int) -> None:
@@ -161,10 +162,22 @@ class Operator:
     @contextlib.contextmanager
     def slowing(self, host: str | None) -> Iterator[None]:
         """Slows the host's node, until `await_elections` or the end of the block."""
+        self._slow_host = host
         with self._brake:
-            if host:
-                self._brake.enter_context(self.machines[host].slowed())
+            self._slow_down()
             yield
+
+    @contextlib.contextmanager
+    def all_in_sync(self) -> Iterator[None]:
+        """Slows no host within the block, and first waits for every member to be in its in-sync set."""
+        self._brake.close()
+        self.await_clean_health()
+        yield
+        self._slow_down()
+
+    def _slow_down(self) -> None:
+        if self._slow_host:
+            self._brake.enter_context(self.machines[self._slow_host].slowed())
 
     def await_elections(self) -> None:
         """Until each replica group has a master. From then on, no host is slowed."""

@@ -35,7 +35,8 @@ SETTING, VALUE = "fileReservedTime", "168"
 
 def from_a_survivor(operator: Operator) -> None:
     change_a_setting(operator)
-    _lose(operator, OTHERS)
+    with operator.all_in_sync():
+        _lose(operator, OTHERS)
     operator.follow(RECOVER, FIRST)
     _complete(operator, OTHERS)
 
@@ -43,8 +44,9 @@ def from_a_survivor(operator: Operator) -> None:
 def from_an_archive(operator: Operator) -> None:
     """Of one host, and unpacked on another. The empty nodes start first."""
     change_a_setting(operator)
-    copied = time.time()
-    archive = _make_archive(operator, OTHERS[0])
+    with operator.all_in_sync():
+        copied = time.time()
+        archive = _make_archive(operator, OTHERS[0])
     operator.traffic.await_working()
     _lose(operator, NODES)
     lost = time.time()
@@ -62,9 +64,10 @@ def from_a_snapshot(operator: Operator) -> None:
     change_a_setting(operator)
     machine = operator.machines[FIRST]
     snapshot = str(machine.host.home / "snapshot")
-    copied = time.time()
-    with machine.frozen():
-        machine.host.run("cp", "--archive", str(DATA.parent), snapshot)
+    with operator.all_in_sync():
+        copied = time.time()
+        with machine.frozen():
+            machine.host.run("cp", "--archive", str(DATA.parent), snapshot)
     operator.traffic.await_working()
     _lose(operator, NODES)
     lost = time.time()
@@ -78,7 +81,8 @@ def from_a_snapshot(operator: Operator) -> None:
 
 def with_other_peers(operator: Operator) -> None:
     change_a_setting(operator)
-    _lose(operator, OTHERS)
+    with operator.all_in_sync():
+        _lose(operator, OTHERS)
     successors = dict(zip(OTHERS, ("d", "e"), strict=True))
     for old, new in successors.items():
         operator.follow(ADD_HOST, d=new)
@@ -100,7 +104,8 @@ def with_other_peers(operator: Operator) -> None:
 
 def alone(operator: Operator) -> None:
     change_a_setting(operator)
-    _lose(operator, OTHERS)
+    with operator.all_in_sync():
+        _lose(operator, OTHERS)
     operator.follow(ALONE, FIRST)
     operator.traffic.await_working()
     operator.await_health_saying("one copy")
@@ -161,7 +166,8 @@ def rehearse_with(operator: Operator, source: str, outsider: str, owed: set[str]
 
 def by_hand(operator: Operator) -> None:
     change_a_setting(operator)
-    _lose(operator, OTHERS)
+    with operator.all_in_sync():
+        _lose(operator, OTHERS)
     operator.follow(DELETE_CONTROLLER, FIRST)
     operator.follow_at_each(START_EMPTY, OTHERS)
     as_user = ["--user", USER, "--secret-file", f"secrets/{USER}"]
