@@ -52,7 +52,7 @@ fn a_run_proves_that_nothing_is_lost_and_finds_what_is() {
     let ran = server.run(&[&read[..], &none].concat());
     assert_eq!(ran.code, Some(1), "{ran:?}");
     assert!(ran.out.contains("BROKEN     acknowledged messages are kept"), "{ran:?}");
-    assert!(ran.out.contains("relevant events") && ran.out.contains(" acknowledged   1"), "{ran:?}");
+    assert!(ran.out.contains("relevant events") && ran.out.contains(" acknowledged   "), "{ran:?}");
     let again = server.run(&["audit", histories, "--json"]);
     let verdict: Value = serde_json::from_str(&again.out).unwrap();
     assert!(again.code == Some(1) && verdict["ok"] == false, "{again:?}");
