@@ -87,8 +87,8 @@ pub(crate) enum Command {
     Publish(Standing),
     /// Save this record of the broker's membership to `config/member.json`, and report [`Event::RecordSaved`].
     SaveRecord(MemberRecord),
-    /// The replica group leaves automatic failover: save this broker's current role in `group` to its settings. Then
-    /// save `record`, and report [`Event::RecordSaved`].
+    /// The replica group leaves automatic failover: save the group's settings, and this broker's current role in
+    /// `group`, as its own settings. Then save `record`, and report [`Event::RecordSaved`].
     SaveManualRole {
         id: u64,
         group: ReplicaGroup,

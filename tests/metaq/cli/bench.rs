@@ -77,3 +77,11 @@ fn produce_exits_with_3_when_its_broker_dies() {
     let ended = bench.ended();
     assert!(ended.code == Some(3) && ended.says("the server closed a connection"), "{ended:?}");
 }
+
+#[test]
+fn a_rate_must_be_above_zero() {
+    for words in [["bench", "produce", "--rate=0"], ["bench", "roundtrip", "--rate=-5"]] {
+        let ended = run(&words);
+        assert!(ended.code == Some(2) && ended.says("--rate"), "{ended:?}");
+    }
+}

@@ -38,6 +38,31 @@ fn a_longer_retention_reaches_a_lost_host_and_outlasts_a_restart_of_all() {
 }
 
 #[test]
+#[ignore = "long tier"]
+fn the_retention_of_a_restored_group_stays_when_failover_is_turned_off() {
+    let mut trio = Trio::start(&[]);
+    (0..3).for_each(|node| trio.stop(node));
+    // A restore brings this file, and none of the member's own settings.
+    for node in &trio.nodes {
+        let settings = r#"{"settings":{"fileReservedTime":"720"}}"#;
+        std::fs::write(node.data.join("config/groupSettings.json"), settings).unwrap();
+    }
+    trio.start_all();
+    trio.whole();
+
+    trio.done(&["broker", "manual", NAME, "--yes"]);
+    for node in &trio.nodes {
+        let saved = || std::fs::read_to_string(node.data.join("config/member.json")).ok();
+        eventually_blocking(|| saved().filter(|saved| saved.contains("released")));
+    }
+    (0..3).for_each(|node| trio.stop(node));
+    trio.settings.push("enableFailover=false".to_owned());
+    trio.start_all();
+    (0..3).for_each(|node| await_retention(&trio, node, "720"));
+    assert!(trio.nodes.iter().all(|node| !node.data.join("config/groupSettings.json").exists()));
+}
+
+#[test]
 fn a_member_that_promises_less_is_the_last_choice() {
     let trio = Trio::start(&[]);
     let group = trio.group_when(|_| true);

@@ -3,7 +3,7 @@
 import json
 
 from ..deployment import NODES, SERVICE
-from . import guide
+from . import guide, recovery
 from .guide import CHANGE_BALANCER, CHANGE_NODE_ENV, CONNECT, INSTALL_NODE, NODE_ENV
 from .operator import GROUPS, Operator
 from .pages import steps
@@ -63,12 +63,14 @@ def grow_a_single_node(operator: Operator) -> None:
 
 
 def turn_failover_off_and_on(operator: Operator) -> None:
+    recovery.change_a_setting(operator)
     for group in GROUPS:
         operator.follow(MANUAL, GROUP=group)
     operator.follow(FAILOVER_OFF)
     _restart_slaves_first(operator)
     operator.traffic.await_working()
     operator.await_clean_health()
+    recovery.check_the_setting(operator)
     if (flags := set(operator.metaq("cluster", "groups", "--format", "{failover}").split())) != {"no"}:
         raise AssertionError(f"the replica groups show this under FAILOVER: {flags}")
 

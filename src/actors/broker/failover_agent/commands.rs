@@ -7,8 +7,10 @@ use crate::actors::broker::following;
 use crate::actors::broker::members::members_of;
 use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
 use crate::actors::ha::Followed;
+use crate::actors::state::SettingsError;
 use crate::broker::role::MASTER_ID;
 use crate::config::promises::pending_delay_levels;
+use crate::config::properties;
 use crate::env::{spawn, Canary};
 use crate::ha::group::ReplicaGroup;
 use crate::ha::leadership;
@@ -28,6 +30,7 @@ impl Agent {
             Command::Publish(standing) => failover.publish(standing),
             Command::SaveRecord(record) => return Some(self.save(record).await),
             Command::SaveManualRole { id, group, record } => {
+                self.keep_group_settings().await.ok()?;
                 self.save_manual_role(id, group).await.ok()?;
                 return Some(self.save(record).await);
             }
@@ -98,6 +101,25 @@ impl Agent {
         // `MemberFile::change` logs a failure, and keeps the old record.
         let _ = self.file.change(|record| *record = new).await;
         Event::RecordSaved(self.file.record().clone())
+    }
+
+    /// Saves the replica group's settings as this broker's own, because a start without failover ignores
+    /// `config/groupSettings.json`. After a restore, no other file has them.
+    async fn keep_group_settings(&self) -> anyhow::Result<()> {
+        let Parts { failover, tables, .. } = &self.parts;
+        for (key, value) in failover.group_settings.values() {
+            let mut text = String::new();
+            properties::write(&mut text, &key, &value);
+            match tables.flusher.update_settings(text).await? {
+                // A broker that refuses the group's value has been running with its own.
+                Ok(_) | Err(SettingsError::Refused(_)) => {}
+                Err(error) => {
+                    tracing::warn!(key, %error, "cannot save a setting of the replica group; failover stays on");
+                    return Err(error.into());
+                }
+            }
+        }
+        Ok(())
     }
 
     async fn save_manual_role(&self, id: u64, group: ReplicaGroup) -> Result<(), String> {
