@@ -20,6 +20,8 @@ use crate::proto::controller::{Group, GroupReport, Order};
 
 /// How long a new master may take to appear in the routes.
 const ROUTE_LIMIT: Duration = Duration::from_secs(10);
+/// How long the controllers may count a member that has stopped as running, with the default heartbeat time-out.
+const NOTICE_LIMIT: Duration = Duration::from_secs(3);
 /// How long a member that has stopped may take to leave the in-sync set.
 const LEAVE_LIMIT: Duration = Duration::from_secs(10);
 
@@ -251,20 +253,37 @@ pub async fn forget(cluster: Cluster, MemberArgs { id, group: args }: MemberArgs
     }))
 }
 
-/// The controllers' state, once member `id` is no longer about to leave the in-sync set, or after [`LEAVE_LIMIT`].
+/// The controllers' state, once they have had time to notice that member `id` has just stopped, and to remove it from
+/// the in-sync set.
 async fn after_leaving(cluster: &Cluster, name: &str, id: u64) -> Result<Controllers> {
     let mut all = after_election(cluster).await?;
+    if is_living(&all, name, id) {
+        let is_missed = async || {
+            refresh(cluster, &mut all).await;
+            !is_living(&all, name, id)
+        };
+        cluster.until(NOTICE_LIMIT, is_missed).await;
+    }
     if is_leaving(&all, name, id) {
         note!(cluster, "waiting for member {id} to leave the in-sync set of {name}");
         let has_left = async || {
-            if let Ok(Some(now)) = cluster.admin.controllers().await {
-                all = now;
-            }
+            refresh(cluster, &mut all).await;
             !is_leaving(&all, name, id)
         };
         cluster.until(LEAVE_LIMIT, has_left).await;
     }
     Ok(all)
+}
+
+/// Keeps the old state if no controller responds.
+async fn refresh(cluster: &Cluster, all: &mut Controllers) {
+    if let Ok(Some(now)) = cluster.admin.controllers().await {
+        *all = now;
+    }
+}
+
+fn is_living(all: &Controllers, name: &str, id: u64) -> bool {
+    all.managed(name).is_some_and(|(_, report)| report.living.contains_key(&id))
 }
 
 /// Whether member `id` is down, and still in an in-sync set that can do without it.

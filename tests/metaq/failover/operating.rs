@@ -66,6 +66,20 @@ fn an_operator_sees_and_steers_the_group() {
     eventually_blocking(|| ports[last].get("/readyz").status == 503);
 }
 
+#[test]
+#[ignore = "long tier"]
+fn a_member_can_be_forgotten_right_after_its_stop() {
+    let mut trio = Trio::start(&[]);
+    let group = trio.whole();
+    // An election of the controllers would make the command wait anyway.
+    let leads = |n: usize| overview(&trio.nodes[n].nameserver).unwrap().leads;
+    let stopped = (0..3).find(|n| *n != trio.master() && !leads(*n)).unwrap();
+    let id = *group.members.iter().find(|(_, member)| member.address == trio.nodes[stopped].broker).unwrap().0;
+    trio.stop(stopped);
+    trio.done(&["broker", "forget", NAME, "--id", &id.to_string(), "--yes"]);
+    assert!(!trio.group_when(|_| true).members.contains_key(&id));
+}
+
 /// The requests of Apache's five commands. They make member `next` the master.
 async fn as_mqadmin(trio: &Trio, master: u64, next: u64) {
     let body = |answer: Command| serde_json::from_slice::<Value>(&answer.body).unwrap();
