@@ -76,6 +76,9 @@ def turn_failover_off_and_on(operator: Operator) -> None:
 
     operator.follow(FAILOVER_ON)
     _restart_slaves_first(operator)
+    operator.await_elections()
+    operator.await_clean_health()
+    recovery.change_a_setting(operator)
 
 
 def _restart_slaves_first(operator: Operator) -> None:
