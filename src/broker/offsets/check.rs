@@ -71,6 +71,10 @@ impl Visit<'_> {
         self.client.map(|client| crc32fast::hash(client.as_bytes()))
     }
 
+    fn is_of_library(&self) -> bool {
+        self.client.is_some_and(|client| is_library_id(client))
+    }
+
     /// Whether the sender is a consumer whose group shares its positions.
     pub(super) fn shares_offsets(&self) -> bool {
         !matches!(self.reader, Reader::Broadcasting | Reader::Anonymous)
@@ -430,7 +434,7 @@ impl Position {
     /// PULL_OFFSET_MOVED, which commits nothing in a foreign pull consumer.
     fn is_out_of_range(&self, from: i64, visit: &Visit<'_>) -> bool {
         let commits_itself = match visit.reader {
-            Reader::Pull => !visit.client.is_some_and(|client| is_library_id(client)),
+            Reader::Pull => !visit.is_of_library(),
             reader => reader == Reader::Anonymous,
         };
         commits_itself && from > visit.end && self.account.as_deref().is_none_or(|account| account.reuse.is_none())
@@ -528,7 +532,11 @@ impl Position {
             account.resumed.insert(0, visit.connection);
             account.resumed.truncate(RESUMED_MAX);
         }
-        account.led.iter_mut().filter(|led| led.is_of(visit)).for_each(|led| led.has_followed = true);
+        for led in account.led.iter_mut().filter(|led| led.is_of(visit)) {
+            led.has_followed = true;
+            // metaq's library drops its old offset when it follows, and does not repeat a commit that was ignored.
+            led.is_stale &= !visit.is_of_library();
+        }
         account.is_changed |= account.reuse.as_mut().is_some_and(|reuse| reuse.on_served(visit, from, around.is_told));
         if visit.reader == Reader::Anonymous {
             let own = account.read_aside.take().filter(|it| (it.offsets.start..=it.offsets.end).contains(&from));

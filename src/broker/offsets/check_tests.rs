@@ -166,6 +166,21 @@ fn inv_acc_2_an_offset_from_a_lost_tail_is_led_back_for_every_kind_of_consumer()
 }
 
 #[test]
+fn a_member_that_has_followed_may_commit_its_old_offset_at_once_only_if_it_is_of_the_library() {
+    for (reader, id, admission) in [
+        (Reader::SeekingPush, "host@0123456789abcdef", Admission::Admitted),
+        (Reader::Push, "host@1234", Admission::Ignored),
+    ] {
+        let mut master = Master { end: 10, ..after_a_lost_tail(reader) };
+        let member = Client { id: Some(id.into()), ..client(reader, 2) };
+        assert_eq!(master.pull(&member, 10, None), Err(Lead::Moved(5)));
+        assert_eq!(master.commit(&member, 10), Admission::Ignored, "{id}");
+        assert_eq!(master.pull(&member, 5, None), Ok(5..10));
+        assert_eq!(master.commit(&member, 10), admission, "{id}");
+    }
+}
+
+#[test]
 fn a_mark_outlasts_a_second_crash_and_another_members_progress() {
     let mut master = after_a_lost_tail(Reader::Pull);
     master.restart(15, true);
