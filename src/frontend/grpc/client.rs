@@ -110,9 +110,12 @@ impl Clients {
         lock(&self.all).by_id.get(&id)?.upgrade()
     }
 
+    pub(super) fn all(&self) -> Vec<Arc<Client>> {
+        lock(&self.all).by_id.values().filter_map(Weak::upgrade).collect()
+    }
+
     pub(super) fn close_all(&self) {
-        let all: Vec<_> = lock(&self.all).by_id.values().filter_map(Weak::upgrade).collect();
-        for client in all {
+        for client in self.all() {
             client.close();
         }
     }

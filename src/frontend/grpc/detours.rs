@@ -87,6 +87,10 @@ fn note(backend: &Backend, master: Master, slave: Option<String>) {
     if slave.is_some() && detours.address_for(&master) == master.address {
         crate::sometimes!("gRPC calls took a detour through a slave");
         tracing::warn!(master = master.address, slave, "cannot reach a master; forwarding gRPC calls through a slave");
+        // No call waits for a send whose client has gone away, but a repaired link would still deliver it.
+        for client in backend.grpc.all() {
+            client.links.give_up_direct(&master);
+        }
     }
     let detour = slave.map(|slave| (master.address, slave));
     lock(&detours.0).insert(master.name, Way { detour, tested: Some(backend.node.now()) });

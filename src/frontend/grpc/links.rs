@@ -87,6 +87,16 @@ impl Links {
         }
         links
     }
+
+    /// Gives up the direct link to `master`, if there is one.
+    pub(super) fn give_up_direct(&self, master: &Master) {
+        let Some(slot) = lock(&self.0).get(&master.name).cloned() else { return };
+        // Whoever holds the slot is about to make a request, which tests the path itself.
+        let Ok(slot) = slot.try_lock() else { return };
+        if let Some(link) = slot.link.as_ref().filter(|link| link.address == master.address) {
+            link.give_up();
+        }
+    }
 }
 
 /// Sends a client's requests to other masters. A client's calls can come from several addresses, so this holds the
