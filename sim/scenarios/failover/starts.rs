@@ -286,7 +286,8 @@ impl Model {
             let from = self.offsets[&broker];
             let commit = (self.kind != Kind::Broadcasting).then_some(from);
             let pull = Pull { commit, ..Pull::new(&self.group, TOPIC, 0, from) }.command();
-            let answer = self.call(broker, pull, &[response::PULL_NOT_FOUND, response::PULL_OFFSET_MOVED]).await?;
+            let empty = [response::PULL_NOT_FOUND, response::PULL_OFFSET_MOVED, response::PULL_RETRY_IMMEDIATELY];
+            let answer = self.call(broker, pull, &empty).await?;
             if answer.code == response::PULL_NOT_FOUND {
                 break;
             }

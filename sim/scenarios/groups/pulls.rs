@@ -88,11 +88,15 @@ fn heartbeat(member: &Peer, consumer: ConsumerData) -> Command {
 /// Whether a pull at `from` for `most` messages, of a tag or of any, may get this from a queue that holds `stored`.
 fn is_right(pulled: &Pulled, stored: &[(u64, &str)], (from, most): (u64, u32), tag: Option<&str>) -> bool {
     let end = stored.len() as u64;
-    if from >= end {
-        // A member beyond the end is led back with either code.
-        let leading = [response::PULL_OFFSET_MOVED, response::PULL_RETRY_IMMEDIATELY];
-        let codes: &[i32] = if from == end { &[response::PULL_NOT_FOUND] } else { &leading };
-        return codes.iter().any(|code| *pulled == Pulled::empty(*code, end));
+    if from == end {
+        return *pulled == Pulled::empty(response::PULL_NOT_FOUND, end);
+    }
+    if from > end {
+        // A member beyond the end is led back with either code. With the first, it would drop its messages and commit,
+        // so that code leads to the group's offset, which stays 0 here.
+        let leads =
+            [Pulled::empty(response::PULL_OFFSET_MOVED, 0), Pulled::empty(response::PULL_RETRY_IMMEDIATELY, end)];
+        return leads.contains(pulled);
     }
     let Some(next) = pulled.next.filter(|next| (from + 1..=end).contains(next)) else { return false };
     let passed = (from..next).map(|offset| (offset, stored[offset as usize]));
@@ -259,11 +263,14 @@ mod tests {
             right(0, 2, response::SUCCESS, 3, &[(0, 10), (2, 12)]) && right(0, 2, response::SUCCESS, 1, &[(0, 10)])
         );
         assert!(right(1, 1, response::PULL_RETRY_IMMEDIATELY, 2, &[]) && right(3, 1, response::PULL_NOT_FOUND, 3, &[]));
-        assert!(right(4, 1, response::PULL_OFFSET_MOVED, 3, &[]));
+        assert!(
+            right(4, 1, response::PULL_OFFSET_MOVED, 0, &[]) && right(4, 1, response::PULL_RETRY_IMMEDIATELY, 3, &[])
+        );
         assert!(!right(0, 2, response::SUCCESS, 3, &[(0, 10)]), "skipped");
         assert!(!right(0, 1, response::SUCCESS, 3, &[(0, 10), (2, 12)]), "too many");
         assert!(!right(1, 1, response::SUCCESS, 2, &[(1, 11)]), "another tag");
         assert!(!right(1, 1, response::PULL_RETRY_IMMEDIATELY, 1, &[]), "no progress");
-        assert!(!right(4, 1, response::PULL_OFFSET_MOVED, 0, &[]), "rewound");
+        assert!(!right(4, 1, response::PULL_OFFSET_MOVED, 3, &[]), "past what is not committed");
+        assert!(!right(4, 1, response::PULL_RETRY_IMMEDIATELY, 0, &[]), "rewound");
     }
 }

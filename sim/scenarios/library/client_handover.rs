@@ -168,6 +168,10 @@ impl Group {
         let (loaded, repeats): (Verdict, _) = join(load, self.carry_out(change)).await;
         let repeats = loaded.and(repeats)?;
         until(&world, PROMPTLY, async || everything_consumed(&world.history().events(), GROUP)).await?;
+        if since == 0 && matches!(self.mode, Mode::Polling | Mode::Scheduled) {
+            // Until a pull consumer's first commit, the broker tells a tool how far it has pulled.
+            world.sleep(COMMITS_WITHIN).await;
+        }
         until(&world, COMMITS_WITHIN, async || are_committed(&cluster).await).await?;
         let calls = self.calls();
         if let Repeats::ExceptOf(leaver) = repeats {

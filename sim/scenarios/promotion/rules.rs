@@ -88,6 +88,10 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let (messages, epoch) = takes_over(&mut cluster, chosen, chosen.id == behind.id).await?;
     script.step(PROMOTED, &[(MASTER, chosen.node)]).await;
     stop(&world, chosen.node);
+    if log_length(&world, ahead.node) > log_length(&world, chosen.node) {
+        // A master that has stored nothing since its forced promotion may start only without the slave that has more.
+        stop(&world, ahead.node);
+    }
     cluster.boot_once_as_slave(chosen);
     started(&cluster, chosen.node).await;
     let state = || async {

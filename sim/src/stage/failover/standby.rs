@@ -67,6 +67,7 @@ impl Stage {
             DiskFate::Emptied.destroy_data(world, node);
             world.boot(node);
         }
+        self.synchronize_clocks();
         let deadline = world.now() + WHOLE_WITHIN;
         while let Err(error) = self.command("standby wait", &[STANDBY, "--timeout", "20s"]).await {
             if world.now() > deadline {
@@ -86,6 +87,17 @@ impl Stage {
         self.health_says_behind(CUT - SKEW).await?;
         sometimes!("a standby was judged beside other workloads");
         Ok(())
+    }
+
+    /// Sets right the clocks that a fault has left wrong. The manual asks for that, or the lag's seconds are wrong too.
+    fn synchronize_clocks(&self) {
+        let time_at = |node| self.world.oscillator(node).now().0;
+        for node in self.world.nodes_by_name().into_values() {
+            let behind_ms = time_at(self.clients.admin) - time_at(node);
+            if Duration::from_millis(behind_ms.unsigned_abs()) > SKEW {
+                self.world.shift_clock(node, behind_ms);
+            }
+        }
     }
 
     fn standby_has_log(&self, node: NodeId, broker: usize) -> Result<(), String> {
