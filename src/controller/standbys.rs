@@ -223,13 +223,18 @@ mod tests {
 
     #[test]
     fn two_running_processes_of_a_name_are_reported_and_a_restart_is_not() {
-        for (heartbeats, is_reported) in [([(2, 100), (1, 200)], true), ([(2, 2_000), (2, 3_000)], false)] {
+        for (what, heartbeats, now, is_reported) in [
+            ("both run", [(2, 100), (1, 200)], 3_000, true),
+            ("the second has stopped long ago", [(2, 100), (1, 200)], 11_000, false),
+            ("the first has fallen silent", [(2, 2_000), (2, 2_500)], 2_500, false),
+            ("the second has taken over", [(2, 2_000), (2, 3_000)], 3_000, false),
+        ] {
             let (mut standbys, groups) = with_listed_standby();
             for (run, at) in heartbeats {
                 standbys.on_heartbeat(&groups, heartbeat("d", run), Millis(at)).unwrap();
             }
-            let lags = standbys.lags(&groups, |_, _| None, Millis(3_000), Millis(0));
-            assert_eq!(lags[0].trouble.is_some(), is_reported);
+            let lags = standbys.lags(&groups, |_, _| None, Millis(now), Millis(0));
+            assert_eq!(lags[0].trouble.is_some(), is_reported, "{what}");
         }
     }
 
@@ -251,5 +256,34 @@ mod tests {
         assert!(!is_taken("") && !is_taken("a\nb"));
         assert!((0..STANDBYS_MAX).all(|number| is_taken(&number.to_string())));
         assert!(!is_taken("more") && is_taken("0"));
+    }
+
+    #[test]
+    fn the_copies_of_a_heartbeat_and_their_texts_have_bounds() {
+        for (copies, texts, is_taken) in [
+            (GROUPS_MAX, 0, true),
+            (GROUPS_MAX + 1, 0, false),
+            (1, TEXT_BYTES_MAX, true),
+            (1, TEXT_BYTES_MAX + 1, false),
+        ] {
+            let copy = CopyReport { weaker_settings: vec![String::new(); texts], ..CopyReport::default() };
+            let mut sent = heartbeat("d", 1);
+            sent.copies = (0..copies).map(|number| (number.to_string(), copy.clone())).collect();
+            let answer = Standbys::new(Millis(0)).on_heartbeat(&cluster(), sent, Millis(0));
+            assert_eq!(answer.is_ok(), is_taken, "{copies} copies with {texts} empty texts");
+        }
+    }
+
+    #[test]
+    fn silent_standbys_that_no_group_lists_do_not_pile_up() {
+        let mut standbys = Standbys::new(Millis(0));
+        for minute in 0..3_i64 {
+            for run in [1, 2] {
+                standbys
+                    .on_heartbeat(&cluster(), heartbeat(&minute.to_string(), run), Millis(60_000 * minute))
+                    .unwrap();
+            }
+        }
+        assert_eq!((standbys.heard.len(), standbys.rivals.len()), (1, 1));
     }
 }

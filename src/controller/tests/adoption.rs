@@ -227,3 +227,16 @@ fn a_store_of_another_history_is_neither_adopted_nor_admitted() {
     bench.pass(TICK_MS);
     assert!(!bench.answer(4).apply, "a member is known by its store, whatever its log");
 }
+
+#[test]
+fn an_empty_store_stays_outside_the_set_unless_it_is_the_master_or_only_a_learner_has_a_log() {
+    let rows: [(Pair, &[u64]); 3] =
+        [(|_, _| {}, &[2]), (|one, _| one.past.is_master = true, &[1, 2]), (|_, two| two.member.learner = true, &[1])];
+    for (row, (pair, set)) in rows.into_iter().enumerate() {
+        let mut bench = applied(pair);
+        bench.report(2).end = 500;
+        bench.pass(TICK_MS);
+        bench.order(promote(None, true)).unwrap();
+        assert_eq!(Vec::from_iter(bench.group().set.iter().copied()), set, "row {row}");
+    }
+}

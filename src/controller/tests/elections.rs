@@ -157,6 +157,7 @@ fn a_log_counts_once_its_member_is_ready_and_has_learned_that_there_is_no_master
     for obstacle in obstacles {
         let mut bench = Bench::settled();
         bench.crash_all();
+        (bench.report(2).end, bench.report(2).has_confirmed) = (500, true);
         obstacle(&mut bench);
         bench.pass(3_000);
         assert_eq!((bench.group().master, bench.shown().unwrap().awaited), (None, None));
@@ -197,6 +198,20 @@ fn two_logs_suffice_if_the_whole_set_ran_under_sync_flush_when_it_crashed() {
         bench.pass(1_000);
         assert_eq!(bench.group().master, Some(master), "{restarts_with_sync_flush:?}");
     }
+}
+
+#[test]
+fn the_first_election_needs_all_logs_also_under_sync_flush() {
+    let mut bench = Bench { sync_flush: true, ..Bench::empty() };
+    for (store, end, ready) in [(1, 100, true), (2, 100, true), (3, 500, false)] {
+        bench.start(store);
+        (bench.report(store).end, bench.report(store).ready) = (end, ready);
+    }
+    bench.pass(5_000);
+    assert_eq!(bench.group().master, None);
+    bench.report(3).ready = true;
+    bench.pass(TICK_MS);
+    assert_eq!(bench.group().master, Some(3));
 }
 
 #[test]

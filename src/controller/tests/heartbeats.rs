@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::controller::contacts::{CONTACTS_MAX, EPOCHS_TEXT_MAX, EXPECTED_MAX, TEXT_MAX};
+use crate::proto::controller::{Recovery, FORMER_GROUPS_MAX};
 
 #[test]
 fn each_field_of_a_heartbeat_is_taken_up_to_its_limit() {
@@ -12,7 +13,10 @@ fn each_field_of_a_heartbeat_is_taken_up_to_its_limit() {
     fn text(bytes: u64) -> String {
         "x".repeat(bytes as usize)
     }
-    let limits: [(Field, u64); 10] = [
+    fn recovery(former_groups: u64) -> Option<Recovery> {
+        Some(Recovery { former_groups: (0..former_groups).collect(), ..Recovery::default() })
+    }
+    let limits: [(Field, u64); 12] = [
         (|it, bytes| it.name = text(bytes), TEXT_MAX as u64),
         (|it, bytes| it.opening = Some(text(bytes)), TEXT_MAX as u64),
         (|it, bytes| it.report.epochs = Some(text(bytes)), EPOCHS_TEXT_MAX as u64),
@@ -23,6 +27,8 @@ fn each_field_of_a_heartbeat_is_taken_up_to_its_limit() {
         (|it, id| application(it).past.expected = [id].into(), u32::MAX.into()),
         (|it, count| application(it).past.expected = (0..count).collect(), EXPECTED_MAX as u64),
         (|it, version| application(it).past.version = version, (1 << 53) - 1),
+        (|it, count| it.former_groups = (0..count).collect(), FORMER_GROUPS_MAX as u64),
+        (|it, count| application(it).past.recovery = recovery(count), FORMER_GROUPS_MAX as u64),
     ];
     for (row, (set, limit)) in limits.into_iter().enumerate() {
         for value in [limit, limit + 1] {
@@ -66,6 +72,15 @@ fn a_start_lives_until_its_connection_closes_or_carries_another_start_or_is_sile
     assert!(living(&bench).is_empty());
     bench.judge.on_tick(&bench.groups, bench.now);
     assert_eq!(bench.judge.names().count(), 0, "a name without brokers is forgotten");
+}
+
+#[test]
+fn relayed_heartbeats_do_not_keep_a_member_alive() {
+    let mut bench = Bench::settled();
+    for (is_relayed, seconds) in [(true, 2), (false, 0)] {
+        bench.broker(3).is_relayed = is_relayed;
+        assert_eq!(bench.seconds_until(|it| it.shown().unwrap().living.contains_key(&3) != is_relayed), seconds);
+    }
 }
 
 #[test]

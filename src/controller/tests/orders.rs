@@ -117,3 +117,30 @@ fn force_elects_the_newest_final_log_and_prefers_the_set_while_no_log_is_final()
         assert_eq!(bench.group().master, Some(elected));
     }
 }
+
+#[test]
+fn force_waits_only_for_a_broker_that_may_have_a_longer_log_and_can_be_elected() {
+    for (what, is_learner, is_admitted, end, waits) in [
+        ("a member that is starting", false, true, 500, true),
+        ("a learner", true, true, 500, false),
+        ("an applicant with a log", false, false, 500, true),
+        ("an empty applicant", false, false, 0, false),
+    ] {
+        let mut bench = Bench::settled();
+        bench.kill(3);
+        bench.crash(2);
+        // The master has the longest log, and member 2 goes on applying after it is admitted. Neither is waited for.
+        (bench.report(1).end, bench.report(2).end) = (900, 100);
+        bench.without_responses.insert(2);
+        bench.pass(TICK_MS);
+
+        bench.start(4).member.learner = is_learner;
+        (bench.report(4).end, bench.report(4).ready) = (end, false);
+        if is_admitted {
+            bench.pass(TICK_MS);
+        }
+        bench.send_heartbeats();
+        assert_eq!(bench.order(promote(None, true)).is_err(), waits, "{what}");
+        assert_eq!(bench.group().master, Some(if waits { 1 } else { 2 }), "{what}");
+    }
+}

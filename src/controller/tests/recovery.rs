@@ -6,11 +6,27 @@ use crate::proto::controller::Recovery;
 const FORMER: u64 = 5;
 
 impl Bench {
-    fn start_founder(&mut self, store: u64, former_group: u64, serves_alone: bool) {
+    fn start_founder(&mut self, store: u64, former_group: u64, serves_alone: bool) -> &mut Application {
         let past = &mut self.start(store).past;
         past.epoch = 7_001;
         past.recovery = Some(Recovery { former_groups: vec![99, former_group], serves_alone, time: None });
         self.report(store).end = 500;
+        self.broker(store).application.as_mut().unwrap()
+    }
+
+    /// Starts the broker at `m3:1`, which is still opening its store. Its heartbeats have the store id 0.
+    fn start_opening(&mut self) {
+        let opening = Some("m3:1".into());
+        self.brokers.push(Heartbeat { name: NAME.into(), start: 99, opening, ..Heartbeat::default() });
+    }
+
+    /// A settled group whose members have all stopped, and the founder 4 that was recovered from it.
+    fn with_founder_of_stopped_group() -> Bench {
+        let mut bench = Bench::settled();
+        let former = bench.group().id;
+        (1..=3).for_each(|store| bench.kill(store));
+        bench.start_founder(4, former, false);
+        bench
     }
 
     /// Two empty members and the survivor 3 apply under SYNC_FLUSH to controllers without files.
@@ -56,6 +72,26 @@ fn empty_members_form_no_group_that_a_recovered_node_has_reserved() {
     bench.start_founder(3, FORMER, false);
     bench.pass(1_000);
     assert_eq!(bench.group().master, bench.group().id_of(3));
+
+    bench.order(Order::Retire { name: NAME.into(), force: true }).unwrap();
+    (1..=3).for_each(|store| bench.kill(store));
+    bench.start_all(4..=5);
+    bench.pass(3_000);
+    assert!(bench.is_adopted(), "the reservation has ended with the founding");
+}
+
+#[test]
+fn an_empty_founder_gives_other_brokers_one_time_out_to_apply() {
+    let events: [Setup; 2] = [|_| {}, |it| it.pause(10_000)];
+    for (row, event) in events.into_iter().enumerate() {
+        let mut bench = Bench::empty();
+        bench.pass(5_000);
+        bench.start_founder(1, FORMER, false);
+        bench.report(1).end = 0;
+        bench.pass(TICK_MS);
+        event(&mut bench);
+        assert_eq!(bench.seconds_until(|it| it.is_adopted()), 2, "row {row}");
+    }
 }
 
 #[test]
@@ -73,24 +109,38 @@ fn an_empty_founder_is_refused_beside_a_broker_with_messages() {
 
 #[test]
 fn a_set_without_logs_elects_only_while_no_other_member_has_confirmed_messages() {
-    for has_confirmed in [false, true] {
+    for (has_confirmed, is_learner, waits) in [(false, false, false), (true, false, true), (true, true, false)] {
         let mut bench = Bench::settled();
         bench.alter(&[1, 2]).unwrap();
+        bench.restart(3).member.learner = is_learner;
         (bench.report(3).end, bench.report(3).has_confirmed) = (500, has_confirmed);
         bench.crash(1);
         bench.crash(2);
         bench.pass(5_000);
-        assert_eq!(bench.group().master.is_none(), has_confirmed);
-        assert_eq!(bench.shown().unwrap().awaited.is_some(), has_confirmed);
+        assert_eq!(bench.group().master.is_none(), waits);
+        assert_eq!(bench.shown().unwrap().awaited.is_some(), waits);
     }
+}
+
+#[test]
+fn a_set_without_logs_waits_for_a_store_that_is_being_opened() {
+    let mut bench = Bench::settled();
+    bench.alter(&[1, 2]).unwrap();
+    bench.kill(3);
+    bench.start_opening();
+    bench.crash(1);
+    bench.crash(2);
+    bench.pass(5_000);
+    assert_eq!(bench.group().master, None);
+    bench.kill(0);
+    assert_eq!(bench.seconds_until(|it| it.group().master.is_some()), 0);
 }
 
 #[test]
 fn force_waits_for_a_store_that_is_being_opened() {
     let mut bench = Bench::with_slow_survivor();
-    let opening = Heartbeat { name: NAME.into(), start: 99, opening: Some("m3:1".into()), ..Heartbeat::default() };
     bench.kill(3);
-    bench.brokers.push(opening);
+    bench.start_opening();
     bench.pass(TICK_MS);
     assert_names(bench.order(promote(None, true)).err(), "m3:1 is still opening its store");
 }
@@ -110,17 +160,59 @@ fn a_founder_is_elected_at_once_and_stores_from_before_are_refused() {
 }
 
 #[test]
-fn a_group_serves_alone_until_its_master_asks_for_its_usual_minimum() {
+fn a_founded_group_has_its_founders_minimum_and_an_epoch_above_its_tables() {
+    for (serves_alone, setting, min_in_sync) in [(false, 3, 3), (false, 0, 1), (true, 3, 1)] {
+        let mut bench = Bench::empty();
+        let founder = bench.start_founder(1, FORMER, serves_alone);
+        founder.member.min_in_sync = setting;
+        founder.past.state_version = 9_001;
+        bench.pass(TICK_MS);
+        assert_eq!(bench.group().min_in_sync, min_in_sync);
+        bench.pass(2_500);
+        assert!(bench.group().epoch > 9_001);
+    }
+}
+
+#[test]
+fn a_founder_that_crashes_before_it_has_saved_its_membership_is_admitted_again() {
     let mut bench = Bench::empty();
-    bench.start_founder(1, FORMER, true);
+    bench.start_founder(1, FORMER, false);
+    bench.pass(TICK_MS);
+    bench.kill(1);
+    let start = bench.start_founder(1, FORMER, false).member.start;
     bench.pass(2_500);
-    bench.crash(1);
-    bench.pass(1_000);
-    assert_eq!((bench.group().master, bench.group().min_in_sync), (Some(1), 1));
-    bench.start(2);
-    bench.pass(500);
-    bench.alter(&[1, 2]).unwrap();
-    assert_eq!((bench.group().serves_alone, bench.group().min_in_sync), (false, 2));
+    assert_eq!(bench.group().master_member().map(|master| master.start), Some(start));
+}
+
+#[test]
+fn a_learner_neither_founds_a_group_nor_replaces_one() {
+    let mut bench = Bench::empty();
+    bench.start_founder(1, FORMER, false).member.learner = true;
+    bench.pass(7_000);
+    assert!(!bench.is_adopted());
+    assert_names(bench.answer(1).refusal, "without asyncLearner");
+
+    let mut bench = Bench::with_founder_of_stopped_group();
+    let former = bench.group().clone();
+    bench.broker(4).application.as_mut().unwrap().member.learner = true;
+    bench.pass(7_000);
+    assert_eq!(bench.group(), &former);
+}
+
+#[test]
+fn a_group_serves_alone_until_its_master_asks_for_its_usual_minimum() {
+    for (usual, serves_alone) in [(2, false), (3, true)] {
+        let mut bench = Bench::empty();
+        bench.start_founder(1, FORMER, true);
+        bench.pass(2_500);
+        bench.crash(1).member.min_in_sync = usual;
+        bench.pass(1_000);
+        assert_eq!((bench.group().master, bench.group().min_in_sync), (Some(1), 1));
+        bench.start(2);
+        bench.pass(500);
+        bench.alter(&[1, 2]).unwrap();
+        assert_eq!((bench.group().serves_alone, bench.group().min_in_sync), (serves_alone, 2));
+    }
 }
 
 #[test]
@@ -138,6 +230,26 @@ fn a_founder_replaces_its_former_group_only_while_none_of_that_runs() {
             None => assert!(bench.group().epoch > former.epoch && bench.group().master == bench.group().id_of(4)),
         }
         assert_eq!(bench.group().id == former.id, refusal.is_some());
+    }
+}
+
+#[test]
+fn a_former_group_is_retired_only_after_a_time_out_without_a_sign_of_its_members() {
+    let rows: [(&str, Setup, bool); 4] = [
+        ("nothing happens", |_| {}, true),
+        ("the controller has paused", |it| it.pause(10_000), false),
+        ("a member opens its store", |it| it.start_opening(), false),
+        ("a member applies", |it| it.start(1).group = Some(it.group().id), false),
+    ];
+    for (what, event, is_retired) in rows {
+        let mut bench = Bench::with_founder_of_stopped_group();
+        bench.pass(TIMEOUT_MS);
+        assert_eq!(bench.answer(4).refusal, None, "the founder has to wait");
+        bench.pause(2 * TICK_MS);
+        event(&mut bench);
+        bench.send_heartbeats();
+        let step = bench.decide(NAME).map(|change| change.step);
+        assert_eq!(matches!(step, Some(Step::Retire { .. })), is_retired, "{what}");
     }
 }
 

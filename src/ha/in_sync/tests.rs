@@ -58,6 +58,16 @@ fn a_master_that_serves_alone_asks_for_its_usual_minimum_once_a_slave_has_caught
 }
 
 #[test]
+fn the_minimum_waits_for_the_set_only_while_a_group_serves_alone_and_never_falls_with_it() {
+    for (serves_alone, doubted, asked) in [(false, None, Some(3)), (true, None, None), (true, Some(2), None)] {
+        let mut set = master_of(&[1, 2]);
+        set.on_group(Arc::new(Group { serves_alone, doubted: doubted.into_iter().collect(), ..group(2, &[1, 2]) }));
+        let desired = set.desired_change(MasterLog { min_in_sync: 3, ..LOG }, Millis(0));
+        assert_eq!(desired.map(|alter| alter.min_in_sync), asked, "{serves_alone} {doubted:?}");
+    }
+}
+
+#[test]
 fn the_slowest_member_of_the_set_decides_what_is_replicated() {
     let mut set = master_of(&[1, 2, 3]);
     report(&mut set, 2, 100);

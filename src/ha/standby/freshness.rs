@@ -69,6 +69,7 @@ mod tests {
         for (time, confirmed) in [(1, 100), (2, 200), (3, 200), (4, 300)] {
             freshness.on_tables_saved(Millis(time), confirmed);
         }
+        assert_eq!(freshness.master_end(), Some(300));
         let mut whole_with = |end| {
             freshness.on_log(end);
             freshness.whole_at().map(|time| time.0)

@@ -138,10 +138,10 @@ mod tests {
     #[test]
     fn a_topic_that_was_created_again_gets_no_offset_before_its_own_log() {
         let mut held = HeldOffsets::default();
-        held.hold(fetched(100, &[("a", 1_000)]), |_, _| 900);
+        held.hold(fetched(100, &[("a", 1_000), ("b", 10)]), |_, _| 900);
         held.forget(|key| key == "a");
-        held.hold(fetched(200, &[("a", 500)]), |_, _| 0);
-        assert_eq!([100, 200].map(|safe| held.release(safe).map(shown).unwrap()), ["a=0", "a=500"]);
+        held.hold(fetched(200, &[("a", 500), ("b", 20)]), |_, _| 0);
+        assert_eq!([100, 200].map(|safe| held.release(safe).map(shown).unwrap()), ["a=0 b=10", "a=500 b=20"]);
     }
 
     #[test]
@@ -154,5 +154,16 @@ mod tests {
         assert_eq!(held.applied_at(), Some(Millis(150)));
         held.on_unchanged(Some(Millis(170)));
         assert_eq!(held.applied_at(), Some(Millis(170)));
+    }
+
+    #[test]
+    fn a_former_masters_offsets_are_never_released() {
+        let mut held = HeldOffsets::default();
+        held.hold(fetched(100, &[("a", 10)]), |_, _| 0);
+        held.hold(fetched(200, &[("a", 20)]), |_, _| 0);
+        held.on_master_left();
+        assert!(held.is_empty());
+        held.hold(fetched(50, &[("a", 7)]), |_, _| 0);
+        assert_eq!(held.release(300).map(shown).unwrap(), "a=7");
     }
 }

@@ -111,6 +111,7 @@ impl KnownCluster {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::env::Millis;
 
     fn groups(all: &[(&str, u64)]) -> BTreeMap<String, Group> {
         all.iter().map(|(name, id)| ((*name).to_owned(), Group { id: *id, ..Group::default() })).collect()
@@ -119,6 +120,15 @@ mod tests {
     fn known() -> KnownCluster {
         let mut known = KnownCluster::default();
         known.on_groups(groups(&[("a", 1), ("b", 2)]), |_| false).unwrap();
+        known
+    }
+
+    /// Like [`known`], but the group `a` has this id, and its copy is complete up to `time`.
+    fn known_with(id: u64, time: Option<i64>) -> KnownCluster {
+        let mut known = known();
+        let copy = known.groups.get_mut("a").unwrap();
+        copy.group.id = id;
+        copy.completeness = Completeness { whole_at: time.map(Millis), offsets_at: time.map(Millis) };
         known
     }
 
@@ -139,12 +149,13 @@ mod tests {
             assert_eq!(own.on_groups(sent, |_| true), expected);
             assert!(expected.is_ok() || own == known());
         }
+        assert_eq!(known().on_groups(groups(&[("a", 5)]), |_| false), Ok(()), "without stores, any cluster fits");
     }
 
     #[test]
     fn a_name_whose_store_was_moved_away_is_copied_anew() {
         let mut own = known();
-        own.groups.get_mut("b").unwrap().completeness.whole_at = Some(crate::env::Millis(1));
+        own.groups.get_mut("b").unwrap().completeness.whole_at = Some(Millis(1));
         own.on_groups(groups(&[("a", 1), ("b", 6)]), |name| name == "a").unwrap();
         assert_eq!((own.groups["b"].group.id, own.groups["b"].completeness.whole_at), (6, None));
     }
@@ -158,5 +169,36 @@ mod tests {
             own.groups["a"].group.epoch
         };
         assert_eq!([epoch_after(2, 20), epoch_after(1, 19), epoch_after(3, 5)], [2, 2, 3]);
+    }
+
+    #[test]
+    fn a_retired_or_manual_group_is_not_copied_and_its_successor_is_not_taken_for_another_cluster() {
+        for (retired, manual) in [(true, false), (false, true)] {
+            let mut own = known();
+            own.groups.get_mut("a").unwrap().group = Group { id: 1, retired, manual, ..Group::default() };
+            assert_eq!(["a", "b"].map(|name| own.groups[name].is_copied()), [false, true]);
+            assert!(!own.has_same_groups(&known()));
+            assert_eq!(own.on_groups(groups(&[("a", 5)]), |_| true), Err(Misfit::FoundedAnew("a".to_owned())));
+        }
+    }
+
+    #[test]
+    fn a_new_id_or_first_name_changes_the_groups_and_progress_does_not() {
+        let renamed = KnownCluster { first_name: "b".to_owned(), ..known() };
+        let others = [known_with(5, None), renamed, known_with(1, Some(9))];
+        assert_eq!(others.map(|other| other.has_same_groups(&known())), [false, false, true]);
+    }
+
+    #[test]
+    fn a_copy_counts_as_no_more_complete_than_it_is_or_than_the_same_groups_copy_was() {
+        for (earlier_id, earlier, now, expected) in [
+            (1, Some(5), Some(9), Some(5)),
+            (1, Some(5), None, None),
+            (1, None, Some(9), None),
+            (7, Some(5), Some(9), None),
+        ] {
+            let capped = known_with(1, now).with_completeness_of(&known_with(earlier_id, earlier));
+            assert_eq!(capped, known_with(1, expected), "{earlier_id} {earlier:?} {now:?}");
+        }
     }
 }

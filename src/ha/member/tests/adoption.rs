@@ -3,7 +3,7 @@
 use super::*;
 use crate::ha::group::ReplicaGroup;
 use crate::ha::member::record::Opening;
-use crate::proto::controller::RunningMaster;
+use crate::proto::controller::{Recovery, RunningMaster};
 
 /// Returns a heartbeat response in which the controllers report that the group's master runs at `address`, still
 /// without automatic failover, and that its log ends at 800.
@@ -101,4 +101,17 @@ fn a_released_store_keeps_its_role_and_joins_no_group() {
     assert_eq!([tick(), Event::RecordSaved(released)].map(|event| driver.names(event)), ["", ""]);
     assert_eq!(driver.on(Event::HeartbeatDue(Facts::default())), [Command::StopHeartbeats]);
     assert!(!driver.member.is_waiting_to_join());
+}
+
+#[test]
+fn a_founder_copies_no_master_and_once_it_has_joined_only_names_its_former_groups() {
+    let recovery = Some(Recovery { former_groups: vec![5], ..Recovery::default() });
+    let mut driver = Driver::opening(MemberRecord { recovery, ..record(Stage::Member) });
+    driver.on(master_runs_at("a:10911"));
+    assert_eq!(driver.names(tick()), "");
+
+    driver.on(changed(Group { former_ids: vec![5], ..group(1, 1, None) }));
+    let heartbeat = Driver::opening(driver.member.record.clone()).heartbeat(Facts::default());
+    assert_eq!(heartbeat.former_groups, [5]);
+    assert_eq!(heartbeat.application.unwrap().past.recovery, None);
 }

@@ -1,6 +1,7 @@
 //! What each event does in each phase.
 
 use super::*;
+use crate::ha::standby::with_learner;
 use crate::proto::controller::{Alter, Fitness};
 
 const LEADING: &[Phase] = &[Promoting, Master, HandingOver];
@@ -218,4 +219,11 @@ fn a_member_that_was_elected_with_a_full_disk_stays_in_a_group_of_two() {
         driver.on(tick());
         assert_eq!(driver.phase(), Master);
     }
+}
+
+#[test]
+fn a_standby_follows_the_master_of_a_group_that_does_not_list_it() {
+    let mut driver = Driver::opening(MemberRecord { store: 900, ..record(Stage::Member) });
+    let commands = driver.on(changed(with_learner(&group(1, 1, Some(2)), 9, 900, START)));
+    assert!(commands.iter().any(|command| matches!(command, Command::Follow { .. })), "{commands:?}");
 }
