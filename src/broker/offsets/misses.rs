@@ -157,5 +157,65 @@ mod tests {
         }
         assert!(misses.all().len() <= RANGES_MAX);
         assert_eq!(misses.all().iter().map(|miss| miss.count).sum::<i64>(), 1500);
+        assert!(misses.all().iter().all(|miss| miss.lite.is_none() || miss.count == 3), "a name stands for one topic");
+    }
+
+    #[test]
+    fn a_range_that_grows_keeps_its_lite_topic() {
+        let lite = Some(MissedLiteTopic { name: "chat".into(), incarnation: 1 });
+        let miss = |offsets: Range<i64>| Miss { lite: lite.clone(), ..Miss::new(offsets, Retention, Millis(0)) };
+        let mut misses = Misses::default();
+        misses.add(miss(0..3));
+        misses.add(miss(3..5));
+        assert_eq!(misses.all(), [miss(0..5)]);
+    }
+
+    #[test]
+    fn a_message_that_is_recorded_again_counts_once() {
+        for (known, count, cause) in [(12..13, 1, RefusedSendBack), (10..30, 4, Retention)] {
+            let mut misses = Misses::load(vec![Miss { count, ..Miss::new(known.clone(), cause, Millis(0)) }]);
+            assert_eq!(misses.add(Miss::new(12..13, cause, Millis(0))), 0, "{cause:?}");
+            assert_eq!(rows(&misses), [(known, count)]);
+        }
+    }
+
+    #[test]
+    fn the_parts_of_a_merged_range_count_as_much_as_the_whole() {
+        for ended in [0..15, 15..20, 25..40] {
+            let mut misses = Misses::load(vec![Miss { count: 4, ..Miss::new(10..30, Seek, Millis(0)) }]);
+            misses.end(ended.clone(), |_| true);
+            assert_eq!(misses.all().iter().map(|miss| miss.count).sum::<i64>(), 4, "without {ended:?}");
+        }
+    }
+
+    #[test]
+    fn the_record_stays_bounded_and_in_order_when_ranges_are_split() {
+        let mut misses = Misses::default();
+        misses.add(Miss::new(0..1000, Seek, Millis(0)));
+        misses.add(Miss::new(2000..2010, Retention, Millis(0)));
+        (1..1000).step_by(2).for_each(|offset| _ = misses.end(offset..offset + 1, |_| true));
+        assert!(misses.all().len() <= RANGES_MAX);
+        assert!(misses.all().is_sorted_by_key(|miss| miss.from));
+        assert_eq!(misses.all().iter().map(|miss| miss.count).sum::<i64>(), 510);
+    }
+
+    #[test]
+    fn a_full_record_keeps_the_count_of_each_cause() {
+        let mut misses = Misses::default();
+        for from in (0..800).step_by(4) {
+            misses.add(Miss::new(from..from + 1, Seek, Millis(0)));
+            misses.add(Miss::new(from + 2..from + 3, Retention, Millis(0)));
+        }
+        for cause in [Seek, Retention] {
+            let of_cause = misses.all().iter().filter(|miss| miss.cause == cause);
+            assert_eq!(of_cause.map(|miss| miss.count).sum::<i64>(), 200, "{cause:?}");
+        }
+    }
+
+    #[test]
+    fn an_impossible_range_in_a_file_is_no_miss() {
+        let in_file = [(-1, 1, 2), (2, 2, 1), (4, 3, 1), (5, 6, 0), (7, 9, 2)];
+        let in_file = in_file.map(|(from, to, count)| Miss { count, ..Miss::new(from..to, Seek, Millis(0)) });
+        assert_eq!(rows(&Misses::load(in_file.to_vec())), [(7..9, 2)]);
     }
 }

@@ -4,6 +4,8 @@
 //! Written to `consumerOffset.json` every few seconds when dirty; what a crash loses of it is consumed again.
 
 mod accounts;
+#[cfg(test)]
+mod accounts_tests;
 mod check;
 #[cfg(test)]
 mod check_tests;
