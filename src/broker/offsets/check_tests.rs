@@ -1,5 +1,9 @@
 //! Tests of the [check](super::check): a table of its cases, and a seeded model of a group and its log.
 
+mod jumps;
+mod leading;
+mod marks;
+
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -11,6 +15,8 @@ use crate::proto::body::misses::{Miss, MissCause};
 
 const WALL: i64 = 1_800_000_000_000;
 const QUEUE: (&str, i32) = ("t", 0);
+const HOUR_MS: i64 = 3_600_000;
+const DAY_MS: i64 = 24 * HOUR_MS;
 
 /// A master with one queue, which the group `g` reads.
 struct Master {
@@ -49,6 +55,10 @@ impl Master {
         Millis(WALL + self.now.0)
     }
 
+    fn wait(&mut self, ms: i64) {
+        self.now = self.now.plus(ms);
+    }
+
     fn visit<'a>(&self, client: &'a Client, finished: Option<i64>) -> Visit<'a> {
         let Master { min, end, now, .. } = *self;
         let Client { reader, connection, drops_failures, .. } = *client;
@@ -65,14 +75,19 @@ impl Master {
         }
     }
 
-    /// Pulls up to ten messages, and returns their offsets.
-    fn pull(&mut self, client: &Client, from: i64, finished: Option<i64>) -> Result<Range<i64>, Lead> {
+    /// Begins a pull, and reads nothing.
+    fn arrive(&mut self, client: &Client, from: i64, finished: Option<i64>, may_begin: bool) -> Arrival {
         let topic = QUEUE.0.into();
         let by = client.id.as_ref().map_or(Who::Other, Who::Member);
         let commit = finished.filter(|offset| from.max(*offset) <= self.end);
         let step = PullStep { group: "g", topic: &topic, queue_id: 0, from, commit, by, holder: None };
         let visit = self.visit(client, finished);
-        if let Some(lead) = self.table.on_pull(step, Some(&visit), false, self.now, &mut Vec::new()).lead() {
+        self.table.on_pull(step, Some(&visit), may_begin, self.now, &mut Vec::new())
+    }
+
+    /// Pulls up to ten messages, and returns their offsets.
+    fn pull(&mut self, client: &Client, from: i64, finished: Option<i64>) -> Result<Range<i64>, Lead> {
+        if let Some(lead) = self.arrive(client, from, finished, false).lead() {
             return Err(lead);
         }
         if from < self.min {
@@ -246,6 +261,7 @@ fn a_broadcasting_member_that_restarts_under_a_new_id_gets_nothing_twice() {
         master.now = master.now.plus(3_600_000);
         assert_eq!(master.pull(&named(3, ids[1]), 12, None), Ok(12..15), "{ids:?}");
         assert_eq!(master.pull(&named(4, "10.0.0.2@DEFAULT"), 12, None), Err(Lead::Retry(5)));
+        assert_eq!(master.pull(&named(5, "10.0.0.1@OTHER"), 12, None), Err(Lead::Retry(5)));
     }
 }
 
@@ -331,12 +347,14 @@ fn a_client_that_follows_neither_code_is_served_after_a_minute_and_the_range_is_
 
 #[test]
 fn a_broadcasting_member_that_ignores_a_reset_gets_the_other_code() {
-    let mut master = Master::with(None, 10);
-    let [first, second] = [1, 2].map(|number| client(Reader::Broadcasting, number));
-    master.table.reset("g", QUEUE, 2, &mut Vec::new());
-    for member in [first, second] {
-        assert_eq!([0, 0].map(|_| master.pull(&member, 10, None)), [Err(Lead::Moved(2)), Err(Lead::Retry(2))]);
-        assert_eq!((master.pull(&member, 2, None), master.pull(&member, 10, None)), (Ok(2..10), Ok(10..10)));
+    for from in [10, 12] {
+        let mut master = Master::with(None, 10);
+        let [first, second] = [1, 2].map(|number| client(Reader::Broadcasting, number));
+        master.table.reset("g", QUEUE, 2, &mut Vec::new());
+        for member in [first, second] {
+            assert_eq!([0, 0].map(|_| master.pull(&member, from, None)), [Err(Lead::Moved(2)), Err(Lead::Retry(2))]);
+            assert_eq!((master.pull(&member, 2, None), master.pull(&member, 10, None)), (Ok(2..10), Ok(10..10)));
+        }
     }
 }
 
