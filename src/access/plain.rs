@@ -252,6 +252,25 @@ dataVersion:
         assert!(error.reason.contains("too many values"), "{error}");
     }
 
+    #[test]
+    fn a_line_without_effect_is_an_error_if_it_would_restrict_and_else_a_warning() {
+        for (default, line, restricts) in [
+            ("SUB", "Pay*=PUB", true),
+            ("SUB", "Pay*=PUB|SUB", false),
+            ("DENY", "Pay*=DENY", false),
+            // A right on the group opens its retry topic and its dead letters, whatever the default is.
+            ("DENY", "%RETRY%g=DENY", true),
+            ("SUB", "%RETRY%g=PUB", false),
+            ("DENY", "%DLQ%pay*=DENY", true),
+            ("DENY", "%DLQ%pay*=SUB", false),
+        ] {
+            let account = format!("accessKey: a, secretKey: s, defaultTopicPerm: {default}, topicPerms: ['{line}']");
+            let added = PlainAcl::default().add(format!("accounts:\n- {{{account}}}\n").as_bytes());
+            let warnings = added.map(|warnings| warnings.len()).ok();
+            assert_eq!(warnings, if restricts { None } else { Some(1) }, "{line} with the default {default}");
+        }
+    }
+
     proptest! {
         #[test]
         fn no_error_about_a_damaged_file_shows_a_secret(at in 0..FILE.len(), len in 0..4usize, text in r"[ -~\n]{0,2}") {

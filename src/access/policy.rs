@@ -368,6 +368,29 @@ mod tests {
         assert!(!allows(vec![entry("Allow List Topic:a*"), entry("Allow List Topic:a")], Actions::LIST, None));
     }
 
+    #[test]
+    fn a_right_on_a_group_opens_its_dead_letters_but_no_group_of_that_name() {
+        let policy = Policy::of(vec![entry("Allow Sub Group:g")]).unwrap();
+        let is_allowed = |kind: Kind| {
+            let right = Right { kind, name: Some("%DLQ%g".into()), actions: Actions::SUB };
+            policy.decide(&right, None).is_some_and(|entry| entry.allows)
+        };
+        assert_eq!([Kind::Topic, Kind::Group].map(is_allowed), [true, false]);
+    }
+
+    #[test]
+    fn an_entry_without_actions_and_a_policy_with_too_many_entries_are_refused() {
+        let deny = entry("Deny Pub Topic:Orders");
+        assert!(Entry::parse(PolicyType::Custom, &EntryInfo { actions: Vec::new(), ..deny.info() }).is_err());
+        assert!(Policy::of(vec![deny; ENTRIES_MAX + 1]).is_err());
+    }
+
+    #[test]
+    fn only_the_selected_entries_are_listed() {
+        let policy = Policy::of(vec![entry("Allow Pub Topic:a"), entry("Deny Pub Topic:b")]).unwrap();
+        assert_eq!(Entry::parse_all(&policy.infos(|it| it.allows)), Ok(vec![entry("Allow Pub Topic:a")]));
+    }
+
     proptest! {
         #[test]
         fn a_resource_that_parses_reads_back(text in r"(\*|[Tt]opic|Group|cluster|Namespace|x):?[a-c*% :]{0,5}") {

@@ -487,8 +487,8 @@ fn message<'a>(id: &str, actions: Actions) -> Result<Need<'a>, Unfit> {
 
 #[cfg(test)]
 mod tests {
-    use super::{needs, Unfit};
-    use crate::proto::remoting::{own_request, request, ExtFields};
+    use super::{needs, Actions, Need, Unfit};
+    use crate::proto::remoting::{own_request, request, Command, ExtFields};
 
     #[test]
     fn every_request_code_has_a_row() {
@@ -497,5 +497,25 @@ mod tests {
             |(code, _): &(i32, &str)| matches!(needs(*code, &ExtFields::default(), b"{}"), Err(Unfit::Unlisted));
         assert_eq!(named.filter(unlisted).collect::<Vec<_>>(), []);
         assert!(unlisted(&(13, "")));
+    }
+
+    #[test]
+    fn the_needs_of_a_request_follow_from_what_it_reads_or_changes() {
+        let read = Actions::SUB | Actions::GET;
+        let update = Actions::UPDATE;
+        let forbidden = Command::request(request::UPDATE_AND_GET_GROUP_FORBIDDEN).with("group", "g").with("topic", "T");
+        let stats = Command::request(request::GET_CONSUME_STATS).with("consumerGroup", "g");
+        let mark = |body: &str| Command::request(own_request::MARK_CHANGE).with_body(body);
+        for (command, expected) in [
+            (forbidden.clone(), vec![Need::group("g", read), Need::topic("T", read)]),
+            (forbidden.with("readable", "true"), vec![Need::group("g", update), Need::topic("T", read | update)]),
+            (stats.with("topicList", "T; ;"), vec![Need::group("g", read), Need::topic("T", read)]),
+            (mark(r#"{"edits":[[{"topic":"T"},"delete"]]}"#), vec![Need::topic("T", Actions::DELETE)]),
+            (mark("{}"), vec![Need::cluster(update)]),
+        ] {
+            let ext = command.ext_fields().unwrap();
+            let found = needs(command.code, &ext, &command.body).unwrap().to_vec();
+            assert_eq!(found, expected, "{command:?}");
+        }
     }
 }

@@ -182,3 +182,22 @@ impl<'a> Need<'a> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::message::{encode_record, NewRecord};
+
+    const RECORDS: &[u8] = include_bytes!("../../tests/vectors/store/captured/records.bin");
+
+    #[test]
+    fn a_message_belongs_to_its_real_topic_only_while_it_waits_in_an_internal_one() {
+        let Ok(Parsed::Record(captured)) = parse(RECORDS, BodyCrc::Verify) else { panic!("no record") };
+        for (stored_in, owner) in [(system::SCHEDULE_TOPIC, "Public"), ("Salaries", "Salaries")] {
+            let mut record = Vec::new();
+            encode_record(&mut record, &NewRecord::copy_of(&captured, stored_in, "REAL_TOPIC\u{1}Public\u{2}"))
+                .unwrap();
+            assert_eq!(Need::of_record(&record, Actions::GET), Need::topic(owner, Actions::GET));
+        }
+    }
+}

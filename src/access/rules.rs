@@ -339,3 +339,23 @@ impl Rules {
         Err(Denied::Lacks { user: user.name.clone(), right })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    /// A quicker refusal would reveal which users exist.
+    #[test]
+    fn the_signature_of_an_unknown_user_is_checked_too() {
+        let checks = Cell::new(0);
+        let signed = |_: &Secret| {
+            checks.set(checks.get() + 1);
+            true
+        };
+        let peer: SocketAddr = "10.0.0.1:1".parse().unwrap();
+        let refusal = Rules::default().identify(peer.into(), "nobody", signed).unwrap_err();
+        assert_eq!((refusal, checks.get()), (Denied::Signature("nobody".to_owned()), 1));
+    }
+}

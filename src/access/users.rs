@@ -459,6 +459,22 @@ mod tests {
         assert_eq!(table.users.keys().collect::<Vec<_>>(), ["root"]);
     }
 
+    #[test]
+    fn an_invalid_setting_refuses_the_whole_change() {
+        let bob = || info("bob", Some("b"), "");
+        let mut table = Table::default();
+        table.create_user(&bob(), true).unwrap();
+        for wrong in [
+            info("bob", Some("b"), "Admin"),
+            UserInfo { user_status: Some("off".into()), ..bob() },
+            UserInfo { limits: UserLimits { connections: Some(-1), ..UserLimits::default() }, ..bob() },
+        ] {
+            assert!(matches!(Table::default().create_user(&wrong, true), Err(ChangeError::Invalid(_))));
+            assert!(matches!(table.update_user(&wrong, true), Err(ChangeError::Invalid(_))));
+            assert!(matches!(Table::of_lists(&[wrong], Vec::new()), Err(ChangeError::Invalid(_))));
+        }
+    }
+
     proptest! {
         #[test]
         fn any_secret_survives_the_file(secret in r"\S.{0,40}") {

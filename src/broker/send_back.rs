@@ -375,4 +375,28 @@ mod tests {
         let refused = plan(&rules(), &request(0, None), &known, &read_only, &captured(PLAIN), "ID", 0);
         assert_eq!(refused.unwrap_err().code(), 16);
     }
+
+    #[test]
+    fn failures_and_origin_count_only_in_the_groups_own_retry_topics() {
+        let topics = ["%RETRY%cg1", "%RETRY%cg1+T", "%RETRY%cg1_T", "%RETRY%cg2", "%DLQ%cg1"];
+        assert_eq!(topics.map(|topic| is_retry_topic_of("cg1", topic)), [true, true, true, false, false]);
+
+        let plan = plan_of(RETRIED, SendBackRequest { group: "watcher", ..request(0, None) }, &group(1, 16));
+        assert_eq!(plan.reconsume_times, 1);
+        assert_eq!(find(&plan.properties, "RETRY_TOPIC"), Some("%RETRY%cg1"));
+        assert_eq!(find(&plan.properties, "ORIGIN_MESSAGE_ID"), Some("ID"));
+    }
+
+    #[test]
+    fn only_a_recent_send_back_of_the_same_message_and_group_counts_as_taken() {
+        let mut send_backs = SendBacks::default();
+        let taken = request(0, None);
+        send_backs.note_taken(&taken, Millis(0));
+        let requests = [taken, SendBackRequest { offset: 1, ..taken }, SendBackRequest { group: "cg2", ..taken }];
+        assert_eq!(requests.map(|it| send_backs.is_taken(&it, Millis(1))), [true, false, false]);
+        assert!(!send_backs.is_taken(&taken, Millis(SendBacks::TAKEN_KEPT_MS as i64 + 1)));
+
+        (0..2 * SendBacks::TAKEN_MAX).for_each(|_| send_backs.note_taken(&taken, Millis(0)));
+        assert_eq!(send_backs.taken.len(), SendBacks::TAKEN_MAX);
+    }
 }

@@ -123,4 +123,29 @@ mod tests {
         sides.note("Orders", outside, Side::Outside, Millis(KEPT_MS as i64 + 1));
         assert_eq!(sides.entries, 1, "the others have expired");
     }
+
+    #[test]
+    fn a_full_table_renews_its_clients_and_takes_others_once_some_have_expired() {
+        let client = |number: usize| IpAddr::from((number as u32).to_be_bytes());
+        let mut sides = ClientSides::default();
+        sides.note("Old", client(0), Side::Outside, Millis(0));
+        sides.note(&"T".repeat(TOPIC_BYTES_MAX + 1), client(0), Side::Outside, Millis(0));
+        assert_eq!(sides.entries, 1, "no topic has such a long name");
+        (0..ENTRIES_MAX).for_each(|number| sides.note("Orders", client(number), Side::Outside, Millis(0)));
+        assert_eq!(sides.entries, ENTRIES_MAX);
+
+        sides.note("Orders", client(0), Side::Outside, Millis(30_000));
+        let later = Millis(KEPT_MS as i64 + 1);
+        sides.note("Orders", client(ENTRIES_MAX), Side::Outside, later);
+        let is_known = |number: usize| sides.find("Orders", client(number), later).is_some();
+        assert_eq!([0, 1, ENTRIES_MAX].map(is_known), [true, false, true]);
+        assert_eq!((sides.entries, sides.topics.len()), (2, 1));
+    }
+
+    #[test]
+    fn a_sighting_reads_back_from_its_name() {
+        for sighting in [Sighting::GroupOutside, Sighting::Inside, Sighting::Outside] {
+            assert_eq!(Sighting::named(sighting.name()), Some(sighting));
+        }
+    }
 }

@@ -126,7 +126,7 @@ impl Group {
 
 #[cfg(test)]
 mod tests {
-    use super::super::registration::RegistrationExtras;
+    use super::super::registration::{RegisterError, RegistrationExtras, NAME_BYTES_MAX};
     use super::super::service_addresses::tests::{group, in_words, lose, register};
     use super::*;
 
@@ -176,5 +176,20 @@ mod tests {
         register(&mut table, 5, ("b", 0), member(true, "lb")).unwrap();
         assert_eq!(shown(&table), "a 6 {0: h0}, b 6 {0: h5}");
         assert!(table.outside_warnings()[0].starts_with("a, b have the same outsideAddress lb"));
+    }
+
+    #[test]
+    fn without_failover_a_shared_address_takes_no_sends_while_the_master_is_gone() {
+        let mut table = group(&[member(false, "lb"); 2]);
+        lose(&mut table, 0);
+        register(&mut table, 1, ("a", 1), member(false, "lb")).unwrap();
+        assert_eq!(shown(&table), "a 4 {1: lb}");
+    }
+
+    #[test]
+    fn an_outside_address_is_bounded() {
+        let long = "x".repeat(NAME_BYTES_MAX + 1);
+        let refused = register(&mut group(&[]), 0, ("a", 0), member(true, &long));
+        assert_eq!(refused, Err(RegisterError::IllegalName("outsideAddress")));
     }
 }

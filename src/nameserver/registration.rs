@@ -427,4 +427,24 @@ mod tests {
         table.connection_closed(ConnectionId(0), &mut Vec::new());
         assert!(!register(&mut table, 1, Some(&[])), "the routes still have the master's permissions");
     }
+
+    #[test]
+    fn the_whole_table_is_needed_after_a_tool_has_added_a_topic_or_the_master_has_left() {
+        let mut table = RouteTable::new(Default::default());
+        assert!(register(&mut table, 0, None) && register(&mut table, 1, None));
+        table.register_topic("W", &[("a", QUEUES)]).unwrap();
+        assert!(!register(&mut table, 0, Some(&[])));
+
+        assert!(register(&mut table, 0, None));
+        table.unregister(ConnectionId(0), "a", 0, "host-0", &mut Vec::new());
+        assert!(!register(&mut table, 0, Some(&[])));
+    }
+
+    #[test]
+    fn a_slave_removes_no_topic_even_without_a_master() {
+        let mut table = RouteTable::new(Default::default());
+        register(&mut table, 1, None);
+        register(&mut table, 1, Some(&["U".to_owned()]));
+        assert_eq!(Vec::from_iter(table.topics.names()), ["T", "U", "V"]);
+    }
 }

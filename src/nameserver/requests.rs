@@ -223,3 +223,119 @@ impl From<&QueueData> for Queues {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::nameserver::KvConfig;
+    use crate::proto::body::unrouted::{ASKED_TOPIC, WITHOUT_TOPIC};
+    use crate::proto::remoting::{own_request, request, Command, Head};
+    use crate::proto::roster::{KNOWN_NAMES, RETIRED_NAMES};
+
+    fn nameserver() -> NameServer {
+        NameServer::new(Default::default(), KvConfig::default(), Millis(0))
+    }
+
+    fn ask(server: &mut NameServer, now: i64, command: &Command) -> Response {
+        let head = Head { code: command.code, ext: command.ext_fields().unwrap(), ..Head::default() };
+        server.handle(Millis(now), ConnectionId(1), &head, &command.body, &mut Vec::new())
+    }
+
+    fn field<'a>(response: &'a Response, name: &str) -> Option<&'a str> {
+        response.ext.iter().find(|(own, _)| *own == name).map(|(_, value)| value.as_str())
+    }
+
+    /// A request of the master of `a`.
+    fn of_master(code: i32) -> Command {
+        let fields = [("clusterName", "c"), ("brokerName", "a"), ("brokerAddr", "host:1"), ("brokerId", "0")];
+        fields.into_iter().fold(Command::request(code), |command, (name, value)| command.with(name, value))
+    }
+
+    /// Registers the topics `Keyed`, which has key queues, and `Plain`. Like those of old brokers, it has no checksum.
+    fn registration() -> Command {
+        let mut keyed = TopicConfig::new("Keyed", 4, 6);
+        keyed.attributes.insert(key_queues::ATTRIBUTE.to_owned(), "a:4".to_owned());
+        let mut content = RegisterBrokerBody::default();
+        for topic in [keyed, TopicConfig::new("Plain", 4, 6)] {
+            content.topic_config_serialize_wrapper.topic_config_table.insert(topic.topic_name.clone(), topic);
+        }
+        of_master(request::REGISTER_BROKER).with("haServerAddr", "host:2").with_body(body::to_vec(&content))
+    }
+
+    fn registered() -> NameServer {
+        let mut server = nameserver();
+        assert_eq!(ask(&mut server, 0, &registration()).code, response::SUCCESS);
+        server
+    }
+
+    #[test]
+    fn a_name_without_failover_is_saved_and_refused_once_it_is_retired() {
+        let mut server = registered();
+        let Some(Effect::SaveKvConfig(mut kv)) = server.save_names() else { panic!("the name is not saved") };
+        assert_eq!(kv.get(KNOWN_NAMES, "a"), Some("c"));
+
+        kv.put(RETIRED_NAMES, "a", "c", 10).unwrap();
+        server.kv_saved(kv);
+        assert_eq!(ask(&mut server, 0, &registration()).code, response::SYSTEM_ERROR);
+        assert_eq!(ask(&mut server, 0, &registration().with(HAS_FAILOVER, "true")).code, response::SUCCESS);
+    }
+
+    #[test]
+    fn a_broker_is_told_that_changes_are_enough_only_after_its_whole_table() {
+        let mut server = nameserver();
+        let changes = registration().with(REMOVED_TOPICS, "[]");
+        let whole = registration().with(COMPLETE_TOPIC_TABLE, "true");
+        let responses = [&changes, &whole, &changes].map(|command| ask(&mut server, 0, command));
+        assert_eq!(responses.map(|it| field(&it, HAS_TOPIC_TABLE).is_some()), [false, true, true]);
+    }
+
+    #[test]
+    fn a_heartbeat_keeps_a_broker_in_the_routes() {
+        let mut server = registered();
+        ask(&mut server, 100_000, &of_master(request::BROKER_HEARTBEAT));
+        server.tick(Millis(200_000), &mut Vec::new());
+        assert_eq!(server.routes.member_count(), 1);
+    }
+
+    #[test]
+    fn registered_key_queues_always_count_and_those_of_the_kv_config_only_if_enabled() {
+        let mut server = registered();
+        server.kv.put(ORDER_TOPIC_CONFIG, "Plain", "a:2", 10).unwrap();
+        for (is_enabled, of_plain) in [(false, None), (true, Some("a:2"))] {
+            server.routes.settings.order_message_enable = is_enabled;
+            assert_eq!([server.key_queues("Keyed"), server.key_queues("Plain")], [Some("a:4"), of_plain]);
+        }
+    }
+
+    #[test]
+    fn the_topics_and_keys_of_a_departed_broker_are_remembered() {
+        let mut server = registered();
+        ask(&mut server, 0, &of_master(request::UNREGISTER_BROKER));
+        assert_eq!(Vec::from_iter(server.routes.departed.with_keys()), ["a"]);
+        for (topic, without) in [("Plain", "[]"), ("Other", r#"["a"]"#)] {
+            let question = Command::request(own_request::GET_UNROUTED_BROKERS).with(ASKED_TOPIC, topic);
+            assert_eq!(field(&ask(&mut server, 0, &question), WITHOUT_TOPIC), Some(without));
+        }
+    }
+
+    #[test]
+    fn the_brokers_of_other_zones_are_hidden_only_in_zone_mode() {
+        let mut server = registered();
+        for (zone_mode, brokers) in [("true", 0), ("false", 1)] {
+            let question = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", "Plain");
+            let question = question.with("__ZONE_NAME", "west").with("__ZONE_MODE", zone_mode);
+            let route: TopicRouteData = body::from_slice(&ask(&mut server, 0, &question).body).unwrap();
+            assert_eq!(route.broker_datas.len(), brokers);
+        }
+    }
+
+    #[test]
+    fn a_deletion_with_an_empty_cluster_name_applies_to_all_clusters() {
+        for (cluster, stays) in [("other", true), ("", false)] {
+            let mut server = registered();
+            let deletion = Command::request(request::DELETE_TOPIC_IN_NAMESRV).with("topic", "Plain");
+            ask(&mut server, 0, &deletion.with("clusterName", cluster));
+            assert_eq!(server.routes.route("Plain", None).is_some(), stays, "`{cluster}`");
+        }
+    }
+}

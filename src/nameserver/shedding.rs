@@ -222,6 +222,7 @@ mod tests {
             (3_000, false, &[1], Freshness::CutOff),
             (7_900, true, &[2, 3], Freshness::Fresh),
             (8_000, true, &[2, 3], Freshness::CutOff),
+            (8_000, true, &[], Freshness::CutOff),
         ] {
             assert_eq!(after(ms, has_leader, living).freshness(), expected, "{ms} {has_leader} {living:?}");
         }
@@ -304,5 +305,25 @@ mod tests {
         assert_eq!(gets(Freshness::CutOff, Language::Java, &route), marked);
         assert_eq!(gets(Freshness::CutOff, Language::Cpp, &route), None);
         assert!(gets(Freshness::CutOff, Language::Go, &Response::success()).is_some());
+    }
+
+    #[test]
+    fn without_a_leader_a_group_that_has_no_master_does_not_count_as_alive() {
+        let group = Some(Group { master: None, set: [1].into(), ..Group::default() });
+        let report = GroupReport { group, living: [(1, Report::default())].into(), ..GroupReport::default() };
+        let overview = Overview { groups: [("a".to_owned(), report)].into(), ..Overview::default() };
+        let mut shedding = Shedding::new(false);
+        shedding.on_overview(&overview, Millis(0));
+        shedding.on_overview(&overview, Millis(3_000));
+        assert_eq!(shedding.freshness(), Freshness::CutOff);
+    }
+
+    #[test]
+    fn clients_stay_once_the_local_master_has_disconnected() {
+        let mut shedding = Shedding::new(true);
+        ask(&mut shedding, 8, MASTER, 0);
+        ask(&mut shedding, 1, ROUTE, 0);
+        shedding.on_closed(ConnectionId(8));
+        assert_eq!(closed(&mut shedding, 10_000), [0; 0]);
     }
 }

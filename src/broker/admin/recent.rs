@@ -95,4 +95,11 @@ mod tests {
         let summary = sends.summary("producer", Millis(0)).unwrap();
         assert!(summary.starts_with("1000, of") && summary.ends_with(", others"), "{summary}");
     }
+
+    #[test]
+    fn a_name_that_no_group_can_have_is_counted_but_not_kept() {
+        let mut sends = RecentCounts::new(HOUR_MS);
+        sends.add(&"g".repeat(NAME_BYTES_MAX + 1), 1, Millis(0));
+        assert_eq!(sends.summary("producer", Millis(0)).as_deref(), Some("1"));
+    }
 }

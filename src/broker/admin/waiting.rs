@@ -68,3 +68,31 @@ impl DueCounts {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_counts_until_it_is_recalled_or_due_or_its_topic_is_deleted() {
+        let position = PhysicalOffset(100);
+        let mut counts = DueCounts::default();
+        for (topic, due) in [("a", 1_000), ("a", 2_000), ("a", 2_500), ("a", 3_000), ("b", 1_000)] {
+            counts.on_message(topic, Millis(due), position);
+        }
+        // One recall is repeated, and one has no message.
+        for (topic, name, due) in [("a", "a+key", 2_000), ("a", "a+key", 2_000), ("c", "c+key", 1_000)] {
+            counts.on_recall(topic, name, Millis(due), position);
+        }
+        let entries = |counts: &DueCounts| (counts.topics.len(), counts.seconds, counts.recalls.len());
+        assert_eq!(Vec::from_iter(counts.topics()), [("a", 3, Millis(1_000)), ("b", 1, Millis(1_000))]);
+        assert_eq!(entries(&counts), (3, 5, 2));
+
+        counts.expire(Millis(1_000), |_| position);
+        assert_eq!(Vec::from_iter(counts.topics()), [("a", 2, Millis(2_000))]);
+        assert_eq!(entries(&counts), (1, 2, 1), "expired entries take no room");
+
+        counts.expire(Millis(1_000), |_| PhysicalOffset(101));
+        assert_eq!(counts.topics().count(), 0);
+    }
+}

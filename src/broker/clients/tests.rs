@@ -1,9 +1,10 @@
 use super::*;
 use crate::broker::groups::start::{RequestedStart, Wish};
 use crate::broker::groups::{GroupRules, GroupTable};
+use crate::broker::offsets::Reader;
 use crate::broker::topics::{TopicRules, TopicTable};
 use crate::proto::body::{
-    ConsumerData, HeartbeatData, MessageModel, ProducerData, SubscriptionGroupWrapper, TopicConfig,
+    ConsumeType, ConsumerData, HeartbeatData, MessageModel, ProducerData, SubscriptionGroupWrapper, TopicConfig,
     TopicConfigSerializeWrapper,
 };
 use crate::proto::filter::{ExpressionType, SubscriptionData};
@@ -372,4 +373,58 @@ fn a_connection_that_a_slave_relays_is_no_further_process() {
 
     assert!(warns(broker.beat(4, &data, 0).1));
     assert_eq!(broker.clients.consumers.twins("g", Millis(0))["a"].len(), 2);
+}
+
+#[test]
+fn a_heartbeat_tells_which_kind_of_consumer_a_member_is() {
+    use ConsumeType::{ConsumeActively, ConsumePassively};
+    use MessageModel::{Broadcasting, Clustering};
+
+    for (client, model, kind, reader, is_foreign_push) in [
+        ("10.0.0.1@0123456789abcdef", Clustering, ConsumePassively, Reader::SeekingPush, false),
+        ("10.0.0.1@4711", Clustering, ConsumePassively, Reader::Push, true),
+        ("10.0.0.1@4711#12345678901", Clustering, ConsumePassively, Reader::Push, true),
+        ("10.0.0.1@4711", Clustering, ConsumeActively, Reader::Pull, false),
+        ("10.0.0.1@4711", Broadcasting, ConsumeActively, Reader::Broadcasting, false),
+    ] {
+        let mut data = consumer(client, &[("t", "*", 1)]);
+        data.consumer_data_set[0].message_model = model;
+        data.consumer_data_set[0].consume_type = kind;
+        let mut broker = broker();
+        broker.beat(1, &data, 0);
+
+        let consumers = &mut broker.clients.consumers;
+        assert_eq!(consumers.member_over("g", ConnectionId(1)).unwrap().reader(), reader, "{client}");
+        assert_eq!(consumers.is_foreign_push_consumer("g", ConnectionId(1)), Some(is_foreign_push), "{client}");
+        consumers.note_grpc("g", ConnectionId(1));
+        assert_eq!(consumers.is_foreign_push_consumer("g", ConnectionId(1)), Some(false), "{client}");
+    }
+}
+
+#[test]
+fn a_consumer_that_does_not_respond_keeps_its_retry_limit_until_its_connection_closes() {
+    let mut clients = Clients::new(10, 1000);
+    let told = RetryLimit(Some(2));
+    let connections = [1, 2].map(ConnectionId);
+    for id in connections {
+        clients.consumers.retry_limits.note(id, "g", Some(told), Millis(0));
+    }
+    clients.on_connection_closed(ConnectionId(1), &mut Vec::new());
+    let limits = connections.map(|id| clients.consumers.retry_limits.note(id, "g", None, Millis(3_600_000)));
+    assert_eq!(limits, [RetryLimit(None), told]);
+}
+
+#[test]
+fn a_bounded_number_of_senders_of_half_messages_is_remembered_until_their_heartbeat_or_expiry() {
+    let peer = |port: u16| SocketAddr::from(([1, 2, 3, 4], port));
+    let early = |producers: &ProducerGroups| [1, 2, 3, 4].map(|port| producers.early_sender(peer(port)).is_some());
+    let mut producers = ProducerGroups::new(2);
+    producers.on_half(ConnectionId(1), peer(1), Millis(0));
+    producers.register("pg", "a", Connection { peer: peer(1), ..connection(1) }, Millis(0));
+    for port in 1..=4_u16 {
+        producers.on_half(ConnectionId(u64::from(port)), peer(port), Millis(i64::from(port) * 1_000));
+    }
+    assert_eq!(early(&producers), [false, true, true, false]);
+    producers.expire(Millis(EXPIRY_MS as i64 + 2_500));
+    assert_eq!(early(&producers), [false, false, true, false]);
 }

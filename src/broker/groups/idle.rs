@@ -223,6 +223,7 @@ mod tests {
             let mut table = after_restart(&table, at(1000));
             table.find_idle(at(1010 + error), up(10), |_| false, &mut Vec::new());
             assert!(idle_seconds(&table, "g", at(1010 + error), up(10)) <= 1010);
+            assert!(idle_seconds(&after_restart(&table, at(1015)), "g", at(1015), up(0)) <= 1015);
 
             table.find_idle(at(1020), up(20), |_| false, &mut Vec::new());
             assert_eq!(idle_seconds(&table, "g", at(1020), up(20)), 1020);

@@ -645,4 +645,28 @@ mod tests {
         assert_eq!(groups.snapshot(), loaded);
         assert_eq!(out, [], "all boot groups are there");
     }
+
+    #[test]
+    fn a_negative_number_of_retries_is_refused_unless_it_is_stored_already() {
+        for negative in [
+            SubscriptionGroupConfig { retry_max_times: -1, ..SubscriptionGroupConfig::new("g") },
+            SubscriptionGroupConfig { retry_queue_nums: -1, ..SubscriptionGroupConfig::new("g") },
+        ] {
+            let mut groups = table(true);
+            let out = &mut Vec::new();
+            assert!(groups.update(vec![negative.clone()], WALL, out).is_err());
+            groups.copy(negative.clone(), WALL, out).unwrap();
+            let disabled = SubscriptionGroupConfig { consume_enable: false, ..negative };
+            assert_eq!(groups.update(vec![disabled], WALL, out), Ok(()));
+        }
+    }
+
+    #[test]
+    fn a_range_of_names_includes_both_ends() {
+        let mut groups = table(true);
+        for name in ["a", "b", "c", "d"] {
+            groups.find_or_create(name, WALL, &mut Vec::new());
+        }
+        assert_eq!([Some("c"), None].map(|last| groups.names_between("b", last).join(" ")), ["b c", "b c d"]);
+    }
 }

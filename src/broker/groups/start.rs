@@ -303,4 +303,31 @@ mod tests {
         }
         assert!(is_kept_over(&start(5), &start(9)), "a further member of the same kind changes nothing");
     }
+
+    #[test]
+    fn store_times_count_again_once_the_start_has_moved_back() {
+        let own = GroupStart { time: WALL, ignores_store_times: true, ..GroupStart::default() };
+        let ignores = |ms| merged(Some(own), GroupStart { time: WALL.plus(ms), ..own }).ignores_store_times;
+        assert_eq!([-1, 1].map(ignores), [false, true]);
+    }
+
+    #[test]
+    fn only_a_choosing_group_that_had_offsets_before_its_start_needs_commits() {
+        for (wish, topic_exists, highest_offset, is_first, needs_commits) in [
+            (Wish::Unknown, true, Some(0), false, true),
+            (Wish::Last, true, Some(0), false, false),
+            (Wish::Unknown, true, None, true, false),
+            (Wish::Unknown, false, None, false, false),
+        ] {
+            let start = new_start(None, now(wish), Moment { topic_exists, highest_offset, ..NOW });
+            assert_eq!((start.is_first, start.needs_commits()), (is_first, needs_commits), "{start:?}");
+            assert_eq!(start.time, WALL, "an offset of 0 does not show that the group began earlier");
+        }
+    }
+
+    #[test]
+    fn a_member_is_older_than_a_time_only_if_its_version_proves_it() {
+        let is_before = |version| RequestedStart::new(Wish::Broadcasts, version).is_before(WALL);
+        assert_eq!([WALL.0 - 1, WALL.0 + 1, 7].map(is_before), [true, false, false]);
+    }
 }

@@ -237,5 +237,66 @@ mod tests {
         table.delete("g", false, WALL, out);
         table.find_or_create("g", WALL, out);
         assert_eq!(table.starts().count(), 0);
+        assert!(table.starts.all.is_empty(), "a deleted group takes no room");
+    }
+
+    #[test]
+    fn a_start_is_saved_when_it_changes_and_only_then() {
+        let mut table = table_with(&[], 9);
+        for (time, is_saved) in [(WALL, true), (WALL, false), (WALL.plus(-1), true)] {
+            let mut out = Vec::new();
+            table.begin("g", "a", GroupStart { time, ..start() }, 9, &mut out);
+            assert_eq!(out.contains(&Effect::PersistGroups), is_saved, "{time:?}");
+        }
+    }
+
+    #[test]
+    fn a_slave_saves_the_changes_that_leave_the_data_version_alone() {
+        type Change = fn(&mut GroupTable, &mut GroupTable);
+        let changes: [Change; 3] = [
+            |master, _| master.begin("g", "b", start(), 9, &mut Vec::new()),
+            |master, _| master.change_history("g", &mut Vec::new(), |history| history.idle_since = Some(WALL)),
+            |_, slave| drop(slave.find_or_create("own", WALL, &mut Vec::new())),
+        ];
+        for change in changes {
+            let mut master = table_with(&["a"], 9);
+            let mut slave = table_with(&[], 9).with_role(Role::slave(1));
+            slave.follow_stored(master.stored(), true, &mut Vec::new());
+            change(&mut master, &mut slave);
+
+            let seen = slave.recent_changes().count();
+            let mut out = Vec::new();
+            slave.follow_stored(master.stored(), true, &mut out);
+            assert_eq!(slave.stored(), master.stored());
+            assert_eq!(out, [Effect::PersistGroups]);
+            assert!(slave.recent_changes().count() > seen, "an incremental save includes the change");
+        }
+    }
+
+    #[test]
+    fn each_group_waits_for_a_topic_by_itself() {
+        let out = &mut Vec::new();
+        let mut table = table_with(&["a"], 9);
+        table.find_or_create("h", WALL, out);
+        table.begin("h", "a", start(), 9, out);
+        ["g", "h"].into_iter().for_each(|group| table.on_topic_deleted((group, "a"), true, WALL, out));
+        table.forget_start("g", "a", out);
+        assert_eq!(Vec::from_iter(table.awaiting("a").map(|(group, _)| group.to_string())), ["h"]);
+        table.forget_start("h", "a", out);
+        assert_eq!(table.awaited_topics().count(), 0);
+    }
+
+    #[test]
+    fn a_deletion_takes_the_choice_only_from_members_that_have_chosen_and_committed() {
+        for (readers, commits, expected) in [
+            (Readers::Choosing, true, Readers::Told),
+            (Readers::Choosing, false, Readers::Choosing),
+            (Readers::Broadcasting, true, Readers::Broadcasting),
+        ] {
+            let mut table = table_with(&[], 9);
+            table.begin("g", "a", GroupStart { readers, ..start() }, 9, &mut Vec::new());
+            table.on_topic_deleted(("g", "a"), commits, WALL, &mut Vec::new());
+            assert_eq!(table.start_of("g", "a").unwrap().readers, expected);
+        }
     }
 }

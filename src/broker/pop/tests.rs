@@ -162,6 +162,18 @@ fn inv_pop_6_fifo_acks_count_as_a_prefix() {
 }
 
 #[test]
+fn a_skip_takes_only_the_oldest_message_and_returns_the_rest_of_a_fifo_batch_uncounted() {
+    for (terms, returned) in [(FIFO, vec![1_u64, 2]), (PLAIN, vec![])] {
+        let mut world = World::new();
+        world.receive(terms, 3);
+        assert_eq!(world.book.skip(GROUP, &world.queue, 1, world.now), Err(Validity::Stale));
+        let skipped = world.book.skip(GROUP, &world.queue, 0, world.now).unwrap().unwrap();
+        world.book.end_dead_lettering(&skipped, true, world.now);
+        assert_eq!(world.ledger().offer(terms.is_ordered, 1, world.now).due, returned);
+    }
+}
+
+#[test]
 fn a_held_message_returns_when_its_holder_is_gone_and_a_released_one_loses_no_attempt() {
     let mut world = World::new();
     let holder = Holder::of("c", None);

@@ -125,6 +125,22 @@ fn what_forbids_a_pull_is_told_in_rocketmqs_order() {
 }
 
 #[test]
+fn only_a_tool_that_asks_for_it_and_commits_nothing_reads_a_removed_queue() {
+    let nobody = Clients::new(10, 1000).consumers;
+    let known = group(SubscriptionGroupConfig::default());
+    for (group, flags, queue_id, is_served) in [
+        (TOOLS_GROUP, flag::REMOVED_QUEUE, 4, true),
+        (TOOLS_GROUP, 0, 4, false),
+        (TOOLS_GROUP, flag::REMOVED_QUEUE, -1, false),
+        (TOOLS_GROUP, flag::REMOVED_QUEUE | flag::COMMIT_OFFSET, 4, false),
+        ("g", flag::REMOVED_QUEUE, 4, false),
+    ] {
+        let pull = PullRequest { group, queue_id, ..request(flags | flag::SUBSCRIPTION) };
+        assert_eq!(checked(&rules(), &pull, Some(&known), Some(&topic(6)), &nobody).is_ok(), is_served, "{pull:?}");
+    }
+}
+
+#[test]
 fn a_pull_may_bring_its_own_filter() {
     let nobody = Clients::new(10, 1000).consumers;
     let known = group(SubscriptionGroupConfig::default());

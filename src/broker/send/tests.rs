@@ -361,3 +361,65 @@ fn batches_are_refused_where_rocketmq_refuses_them() {
     let BatchItem { edits, .. } = plan.item(&rules, &item, || "MADE");
     assert_eq!(pairs(&edited("", &edits)).len(), 20);
 }
+
+#[test]
+fn a_delay_that_the_sender_has_set_is_kept_or_refused_but_never_ignored() {
+    let groups = groups();
+    let facts = RetryFacts { group: groups.get("g").map(|group| &**group), holds_any_lock: false };
+    let by_level = Ok((system::SCHEDULE_TOPIC, Some("3")));
+    let by_timer = Ok((system::TIMER_TOPIC, None));
+    for (name, pairs, expected) in [
+        ("t", "DELAY=soon", Err(13)),
+        ("t", "DELAY=3 TRAN_MSG=true PGROUP=p", Err(13)),
+        ("t", "TIMER_DELAY_SEC=+5", by_timer),
+        // These messages have waited before, and a consumer sends them on.
+        ("t", "REAL_TOPIC=t DELAY=3", by_level),
+        ("t", "REAL_TOPIC=t DELAY=3 TIMER_DELAY_SEC=5", by_timer),
+        ("t", "REAL_TOPIC=t TIMER_OUT_MS=1 TIMER_DELAY_SEC=5", by_timer),
+        ("%RETRY%g", "REAL_TOPIC=t DELAY=3 TIMER_DELAY_SEC=5", by_level),
+    ] {
+        let sent = text(pairs);
+        let planned = rules().plan(&request(name, &sent), &topic(6, 4, 4), Some(facts), 0, || WALL);
+        match planned {
+            Ok(plan) => {
+                let stored = edited(&sent, &plan.edits(&rules(), "MADE"));
+                assert_eq!(Ok((plan.target.place().0, find(&stored, "DELAY"))), expected, "{pairs}");
+            }
+            Err(error) => assert_eq!(Err(error.code()), expected, "{pairs}"),
+        }
+    }
+}
+
+#[test]
+fn a_batch_refuses_delays_and_transactions_but_drops_the_level_of_an_earlier_wait() {
+    let rules = rules();
+    for header in ["TRAN_MSG=true", "DELAY=soon"] {
+        assert!(rules.plan_batch(&request("t", &text(header)), &topic(6, 4, 4), 0).is_err(), "{header}");
+    }
+
+    let plan = rules.plan_batch(&request("t", ""), &topic(6, 4, 4), 0).unwrap();
+    for item in ["DELAY=3", "REAL_TOPIC=t DELAY=soon", "REAL_TOPIC=t TIMER_DELAY_SEC=5"] {
+        assert!(plan.checked_item(&rules, &text(item), || "MADE").is_err(), "{item}");
+    }
+    let sent_on = text("REAL_TOPIC=t DELAY=3");
+    let BatchItem { edits, .. } = plan.checked_item(&rules, &sent_on, || "MADE").unwrap();
+    assert_eq!(find(&edited(&sent_on, &edits), "DELAY"), None);
+}
+
+#[test]
+fn the_properties_of_a_retry_stay_only_in_a_topic_of_failed_messages() {
+    let rules = rules();
+    let view = topic(6, 4, 4);
+    let sent = text("RETRY_TOPIC=origin");
+    for (name, is_kept) in [("t", false), ("%DLQ%g", true)] {
+        let single = rules.plan(&request(name, &sent), &view, None, 0, || WALL).unwrap();
+        let in_header = rules.plan_batch(&request(name, &sent), &view, 0).unwrap();
+        let in_item = rules.plan_batch(&request(name, ""), &view, 0).unwrap();
+        let stored = [
+            edited(&sent, &single.edits(&rules, "MADE")),
+            edited("", &in_header.item(&rules, "", || "MADE").edits),
+            edited(&sent, &in_item.item(&rules, &sent, || "MADE").edits),
+        ];
+        assert_eq!(stored.map(|text| find(&text, "RETRY_TOPIC").is_some()), [is_kept; 3], "{name}");
+    }
+}

@@ -132,3 +132,32 @@ fn a_broker_takes_no_share_before_it_has_looked_for_others_and_counts_a_slave_th
     sharing.on_demands(Demands { broker_name: "a".to_owned(), broker_id: 1, groups }, Millis(0));
     assert_eq!(sharing.share("billing", 90, 500, Millis(0)), 45.0);
 }
+
+#[test]
+fn a_pause_or_a_rate_alone_limits_a_group() {
+    for (key, value, is_set) in
+        [(PAUSED, "true", true), (RATE, "5", true), (PAUSED, "false", false), (RATE, "0", false)]
+    {
+        let mut config = SubscriptionGroupConfig::new("billing");
+        config.attributes.insert(key.to_owned(), value.to_owned());
+        assert_eq!(Limit::of(&config).is_set(), is_set, "{key}={value}");
+    }
+}
+
+#[test]
+fn a_waiting_request_shows_as_use_and_as_demand_also_after_an_empty_period() {
+    let mut throttle = Throttle::new(0.0, Millis(0));
+    assert_eq!(throttle.demand(Millis(0)), 0);
+    let pull = wish(0, 32, 700);
+    assert_eq!([700, 700].map(|now| ask(&mut throttle, &pull, now)), [Admission::Read(1), Admission::Wait]);
+    assert_eq!(throttle.idle_ms(Millis(1_000)), 300);
+    assert!(throttle.demand(Millis(1_000)) >= pull.backlog);
+}
+
+#[test]
+fn a_silent_master_keeps_its_part_although_its_slave_is_heard() {
+    let mut sharing = Sharing::default();
+    sharing.on_neighbours(Some(["b".to_owned()].into()));
+    sharing.on_demands(Demands { broker_name: "b".to_owned(), broker_id: 1, groups: BTreeMap::new() }, Millis(0));
+    assert_eq!(sharing.share("billing", 90, 500, Millis(0)), 45.0);
+}

@@ -168,7 +168,7 @@ pub fn recall_text(handle: &RecallHandle, group: &str, due: DueSecond, now: Mill
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::message::{parse, BodyCrc, Parsed};
+    use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed};
 
     const RECORDS: &[u8] = include_bytes!("../../../tests/vectors/store/captured/records.bin");
 
@@ -208,6 +208,27 @@ mod tests {
         for (now, rolls) in [(two_days, true), (two_days.plus(1000), false)] {
             let kind = pending(&captured, number, now).unwrap().kind;
             assert_eq!(kind == PendingKind::Roll, rolls, "at {now:?}");
+        }
+    }
+
+    #[test]
+    fn a_copy_keeps_its_relative_delay_which_is_marked_once_on_delivery() {
+        for (delay, again, expected) in [("5", false, "+5"), ("5", true, "5"), ("+5", false, "+5"), ("-5", false, "-5")]
+        {
+            let mut text = String::new();
+            for (name, value) in
+                [("REAL_TOPIC", "T"), ("REAL_QID", "0"), ("TIMER_OUT_MS", "1"), ("TIMER_DELAY_MS", delay)]
+            {
+                properties::append(&mut text, name, value);
+            }
+            let mut bytes = Vec::new();
+            encode_record(&mut bytes, &NewRecord::copy_of(&captured(), system::TIMER_TOPIC, &text)).unwrap();
+            let Ok(Parsed::Record(view)) = parse(&bytes, BodyCrc::Verify) else { panic!("no record") };
+
+            let due = pending(&view, QueueOffset(0), Millis(0)).unwrap();
+            let mut added = String::new();
+            copy_of(&view, &due, again, Millis(0), &mut added).unwrap();
+            assert_eq!(properties::find(&added, "TIMER_DELAY_MS"), Some(expected), "{delay}, again: {again}");
         }
     }
 }

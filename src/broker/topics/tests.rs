@@ -304,3 +304,24 @@ fn a_padded_number_is_refused_and_one_that_is_stored_is_copied_in_pages() {
     let (page, _) = table.page(next.as_deref(), PAGE_BYTES);
     assert_eq!(Vec::from_iter(page.topic_config_table.into_keys()), ["t"]);
 }
+
+#[test]
+fn no_topic_gets_or_drops_the_folder_of_another_where_case_is_ignored() {
+    let update = |table: &mut TopicTable, names: &[&str]| {
+        let configs = names.iter().map(|name| topic_config(name, &[])).collect();
+        table.update(configs, WALL, &mut Vec::new()).map_err(|error| error.code())
+    };
+    let mut table = table();
+    assert_eq!(update(&mut table, &["Orders", "Both", "both"]), Ok(()));
+
+    let mut table = table.with_case_ignored(true);
+    assert_eq!(create(&mut table, first_send("orders", 4)), Err(29));
+    assert_eq!(update(&mut table, &["orders"]), Err(29));
+    assert_eq!(update(&mut table, &["Pay", "pay"]), Err(29));
+    assert_eq!(update(&mut table, &["Pay", "Pay"]), Ok(()));
+    assert_eq!(update(&mut table, &["both"]), Ok(()), "a stored topic can still be changed");
+
+    let mut out = Vec::new();
+    assert_eq!(table.delete("orders", WALL, &mut out), Ok(()));
+    assert_eq!(out, [], "the queues of `Orders` stay");
+}

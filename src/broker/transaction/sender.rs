@@ -224,4 +224,21 @@ mod tests {
         assert!(["", "a\u{2}TAGS\u{1}b", "a\0", &"a".repeat(256)].iter().all(|client| !can_record(client, "")));
         assert!(!can_record("shop", &"a".repeat(PROPERTIES_MAX - 300)));
     }
+
+    #[test]
+    fn a_sender_gets_a_round_to_reconnect_each_time_that_it_is_gone() {
+        let members = [member(1, "other", "10.0.0.2:1"), member(2, "shop", "10.0.0.1:1")];
+        let mut attendance = Attendance::default();
+        let chosen =
+            [1, 2, 1].map(|count| attendance.choose(sender(Some("shop")), &members[..count], false, Millis(0)));
+        assert_eq!(chosen, [Recipients::Later, Recipients::Sender(vec![ConnectionId(2)]), Recipients::Later]);
+    }
+
+    #[test]
+    fn the_maker_of_a_messages_id_is_asked_without_the_others_of_its_host() {
+        let members = [member(1, "other", "10.0.0.1:2"), member(2, "10.1.0.7@9", "10.0.0.1:3")];
+        let mut attendance = Attendance::default();
+        let chosen = [0, 10_000].map(|now| attendance.choose(sender(None), &members, false, Millis(now)));
+        assert_eq!(chosen, [Recipients::Later, Recipients::AnyOf(vec![ConnectionId(2)])]);
+    }
 }

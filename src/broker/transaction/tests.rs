@@ -101,6 +101,20 @@ fn the_first_decision_stands_and_later_ones_are_told_which() {
 }
 
 #[test]
+fn a_topic_counts_each_open_transaction_once() {
+    let open = |ledger: &HalfLedger| ledger.by_topic().get("T").copied();
+    let mut ledger = ledger();
+    ledger.on_half(half("a", 0, 0));
+    ledger.on_half(half("b", 1, 0));
+    put_again(&mut ledger, 0, 2);
+    assert_eq!(open(&ledger), Some(2));
+    ledger.on_ended(QueueOffset(1), Decision::Commit, op(0));
+    assert_eq!(open(&ledger), Some(1));
+    ledger.on_ended(QueueOffset(2), Decision::Rollback, op(1));
+    assert_eq!(open(&ledger), None);
+}
+
+#[test]
 fn the_op_queue_is_needed_from_the_oldest_op_that_says_something_about_an_open_half() {
     let mut ledger = ledger();
     (0..4).for_each(|offset| ledger.on_half(half(&offset.to_string(), offset, 0)));

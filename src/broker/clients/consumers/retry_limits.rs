@@ -73,3 +73,28 @@ impl ConsumerGroups {
         Some(!member.is_grpc && !member.is_of_library && member.consume_type == ConsumeType::ConsumePassively)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn inv_pop_5_the_shown_count_stays_below_the_consumers_limit() {
+        assert_eq!([None, Some(3), Some(1), Some(0)].map(|limit| RetryLimit(limit).shown_max()), [15, 2, 0, 0]);
+    }
+
+    #[test]
+    fn a_full_table_takes_a_further_limit_only_once_others_are_stale() {
+        let told = Some(RetryLimit(Some(2)));
+        let last = ConnectionId(KEPT_MAX as u64);
+        let mut limits = RetryLimits::default();
+        for id in 0..=last.0 {
+            limits.note(ConnectionId(id), "g", told, Millis(0));
+        }
+        assert_eq!([ConnectionId(0), last].map(|id| limits.fresh(id, "g", Millis(1))), [told, None]);
+
+        let later = Millis(FRESH_MS as i64 + 1);
+        limits.note(last, "g", told, later);
+        assert_eq!([ConnectionId(0), last].map(|id| limits.fresh(id, "g", later)), [None, told]);
+    }
+}
