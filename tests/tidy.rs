@@ -175,7 +175,7 @@ struct Source {
 
 impl Source {
     fn is_test(&self) -> bool {
-        self.name.ends_with("tests.rs") || self.name.contains("/tests/")
+        self.name.ends_with("tests.rs") || self.name.contains("tests/")
     }
 
     fn is_front_end_rule(&self) -> bool {

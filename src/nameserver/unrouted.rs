@@ -1,7 +1,7 @@
 //! Tracks brokers that are missing from the routes: those that vanished, and those that still run although another
 //! process has replaced them.
 //!
-//! Only `metaq cluster health` reads this. No route depends on it.
+//! `metaq cluster health` reads this. Of the routes, only that of the [template topic](super::template) depends on it.
 
 use std::collections::BTreeMap;
 

@@ -22,7 +22,7 @@ const SEVERAL: usize = 3;
 pub(super) fn seeds_min(scenario: &str) -> usize {
     let is_first = SUBJECTS[0].scenarios.iter().any(|(first, _)| first.name == scenario);
     match scenario {
-        "generated" | "production" => SEVERAL,
+        "accounting" | "generated" | "production" => SEVERAL,
         // Mutation testing does not change the CLI commands, which this scenario tests. So it kills no mutants, and
         // would never be selected otherwise.
         "interrupted" => 1,
