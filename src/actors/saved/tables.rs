@@ -98,3 +98,28 @@ impl Journaled for GroupTable {
         content.data_version = version;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::env::Millis;
+    use crate::proto::body::group_history::{GroupEntry, GroupHistory};
+    use crate::proto::body::SubscriptionGroupConfig;
+
+    #[test]
+    fn a_replayed_group_keeps_no_ban_and_no_idle_time_that_it_no_longer_has() {
+        let config = SubscriptionGroupConfig::new("billing");
+        let present = GroupEntry { config, forbidden: Default::default(), history: GroupHistory::default() };
+        let mut earlier = present.clone();
+        earlier.forbidden.insert("Orders".to_owned(), 4);
+        earlier.history.idle_since = Some(Millis(1));
+
+        let mut content = StoredGroups::default();
+        for entry in [earlier, present] {
+            <GroupTable as Journaled>::replay(&mut content, ("billing".to_owned(), Some(to_vec(&entry)))).unwrap();
+        }
+        assert!(content.subscription_group_table.contains_key("billing"));
+        assert!(content.forbidden_table.is_empty());
+        assert!(content.history_table.is_empty());
+    }
+}

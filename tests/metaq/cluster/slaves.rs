@@ -16,10 +16,11 @@ use metaq::proto::remoting::requests::{PromoteBroker, PullResponse, RegisterBrok
 use metaq::proto::remoting::{own_request, request, response, Command, Language, Response};
 
 use super::transactions::{end, send_half, COMMIT, ROLLBACK};
+use crate::cli::missed::seek;
 use crate::forms::short_or_long;
 use crate::support::{
     bodies, commit_offset, create_group, delete_topic, eventually, messages, query_offset, send_command,
-    update_settings, Broker, Client, ClientService, Cluster,
+    update_settings, Broker, Client, ClientService, Cluster, Tools,
 };
 
 pub(super) const SLAVE: &str = "brokerRole=SLAVE\nbrokerId=1\n";
@@ -347,6 +348,28 @@ async fn a_promoted_slave_goes_on_where_its_master_was() {
 
     let kept = std::fs::read_to_string(slave.directory().join("config/broker.properties")).unwrap();
     assert_eq!(kept, "brokerRole=ASYNC_MASTER\nbrokerId=0\n", "it is the master after a restart too");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_promoted_slave_knows_what_a_group_has_missed() {
+    let (cluster, master) = with_master("").await;
+    let slave = cluster.start_broker(&format!("{SLAVE}flushConsumerOffsetInterval=100\n")).await;
+    cluster.wait_members(&[0, 1]).await;
+    let tools = Tools::new(cluster.nameserver());
+    let at_master = master.client().await;
+    at_master.send("Orders", "passed over", &[]).await;
+    seek(&tools, &at_master, "g", 1).await;
+    wait_copied(&master, &slave).await;
+    wait_master_registered(&slave, true).await;
+    let offsets = slave.directory().join("config/consumerOffset.json");
+    eventually(async || std::fs::read_to_string(&offsets).is_ok_and(|it| it.contains(r#""missed""#))).await;
+
+    drop(at_master);
+    master.stop().await;
+    wait_master_registered(&slave, false).await;
+    let promoted = promote(&slave.client().await, false).await;
+    assert_eq!(promoted.code, response::SUCCESS, "{:?}", promoted.remark);
+    tools.until("group missed g --format {from}..{to}:{cause}", |ran| ran.out.trim() == "0..1:seek");
 }
 
 /// What waits at the old master, for its producer's decision or for its time, goes on at the new one.

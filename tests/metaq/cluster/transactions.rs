@@ -236,6 +236,29 @@ async fn another_member_is_asked_if_the_sender_does_not_answer_or_is_gone() {
 }
 
 #[tokio::test]
+async fn another_member_gets_the_last_back_check_if_the_sender_is_silent() {
+    let broker = Broker::start(&format!("{EAGER}transactionCheckMax=2\n")).await;
+    let other = member(broker.address(), "other service").await;
+    let sender = member(broker.address(), "shop").await;
+    send_half(&sender, "a", "K1").await;
+    eventually(async || back_checks(&sender) + back_checks(&other) == 2).await;
+    assert_eq!((back_checks(&sender), back_checks(&other)), (1, 1));
+}
+
+/// The other process does not know the transaction, and may roll it back.
+#[tokio::test]
+async fn of_two_processes_with_one_client_id_the_sender_is_asked_first() {
+    let broker = Broker::start(&format!("{EAGER}transactionCheckMax=1\n")).await;
+    let sender = member(broker.address(), "shop").await;
+    let twin = member(broker.address(), "shop").await;
+    for number in 0..20 {
+        send_half(&sender, "a", &format!("K{number}")).await;
+    }
+    eventually(async || back_checks(&sender) + back_checks(&twin) == 20).await;
+    assert_eq!(back_checks(&twin), 0);
+}
+
+#[tokio::test]
 async fn back_checks_wait_for_the_first_heartbeat_of_a_connected_sender() {
     let broker = Broker::start(EAGER).await;
     let other = member(broker.address(), "other service").await;

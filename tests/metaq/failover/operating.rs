@@ -80,6 +80,24 @@ fn a_member_can_be_forgotten_right_after_its_stop() {
     assert!(!trio.group_when(|_| true).members.contains_key(&id));
 }
 
+#[test]
+#[ignore = "long tier"]
+fn a_controller_is_not_removed_if_half_of_the_remaining_ones_are_down() {
+    let mut trio = Trio::start(&[]);
+    let lost = (0..3).find(|n| overview(&trio.nodes[*n].nameserver).is_some_and(|it| !it.leads)).unwrap();
+    trio.kill(lost);
+    let [down, running, other] = [0, 1, 2].map(|n| trio.nodes[(lost + n) % 3].nameserver.as_str());
+    eventually_blocking(|| {
+        let leading = [running, other].into_iter().filter_map(overview).find(|it| it.leads)?;
+        leading.controllers.into_iter().find(|it| it.address == down && it.reached == Some(false))
+    });
+    trio.until(&["cluster", "controllers", "--remove", running, "--yes"], |ran| {
+        assert_ne!(ran.code, Some(0), "{ran:?}");
+        ran.says("no majority of the remaining controllers")
+    });
+    assert_eq!(eventually_blocking(|| overview(other)).controllers.len(), 3);
+}
+
 /// The requests of Apache's five commands. They make member `next` the master.
 async fn as_mqadmin(trio: &Trio, master: u64, next: u64) {
     let body = |answer: Command| serde_json::from_slice::<Value>(&answer.body).unwrap();

@@ -1,8 +1,9 @@
 //! Back-checks and the warnings about undelivered messages, through relays and elections.
 
+use crate::cli::missed::seek;
 use crate::cluster::transactions::{answer_back_check, back_checks, member, send_half, UNKNOWN};
 use crate::support::trio::Trio;
-use crate::support::{eventually, send_command, Client};
+use crate::support::{eventually, eventually_blocking, send_command, Client};
 
 async fn warns(client: &Client, what: &str) {
     eventually(async || client.runtime_info().await.values().any(|value| value.contains(what))).await;
@@ -48,4 +49,21 @@ async fn a_one_way_send_that_finds_no_master_is_counted() {
     trio.kill(master);
     client.tell(send_command("Orders", "lost", &[]));
     warns(&client, "one-way sends were refused, and are lost: 1;").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[ignore = "long tier"]
+async fn an_elected_master_knows_what_a_group_has_missed() {
+    let mut trio = Trio::start(&["flushConsumerOffsetInterval=100"]);
+    trio.until("cluster health", |ran| ran.code == Some(0) && ran.says("2 of 2 slaves in sync"));
+    let old = trio.master();
+    let client = Client::connect(&trio.nodes[old].broker).await;
+    client.send("Orders", "passed over", &[]).await;
+    seek(&trio.tools, &client, "g", 1).await;
+    for node in &trio.nodes {
+        let offsets = node.data.join("config/consumerOffset.json");
+        eventually_blocking(|| std::fs::read_to_string(&offsets).is_ok_and(|it| it.contains(r#""missed""#)));
+    }
+    trio.kill(old);
+    trio.until("group missed g --format {from}..{to}:{cause}", |ran| ran.out.trim() == "0..1:seek");
 }

@@ -99,6 +99,21 @@ async fn a_change_of_a_table_alone_causes_a_backup() {
 }
 
 #[tokio::test]
+async fn a_message_alone_causes_a_backup() {
+    let site = Site::with_folder();
+    let server = site.start(&["tieredBackupInterval=100"]);
+    let client = server.client().await;
+    // The first message also changes a table, since it creates its topic.
+    client.send("Orders", "a", &[]).await;
+    for body in ["b", "c"] {
+        server.until("tier flush", |ran| ran.code == Some(0));
+        let before = site.objects("backup");
+        client.send("Orders", body, &[]).await;
+        eventually_blocking(|| site.objects("backup").iter().any(|backup| !before.contains(backup)));
+    }
+}
+
+#[tokio::test]
 async fn a_backup_has_lite_topics_and_the_progress_of_their_groups() {
     let site = Site::with_folder();
     let server = site.start(&[]);

@@ -29,20 +29,50 @@ async fn a_torn_save_leaves_the_state_before_it() {
     assert_eq!((state.voter, state.bound(), state.ballot), (1, Some(7), Some(BALLOT)));
 }
 
+/// Leaves in `folder`, which has no state yet, that of a stopped controller with one replica group.
 #[cfg(feature = "operations")]
-#[tokio::test]
-async fn a_second_recovery_keeps_the_groups_that_the_first_has_set_aside() {
+async fn save_group(disk: &Arc<dyn Disk>, folder: &Path, name: &str) {
     use crate::controller::{Change, Step};
 
-    let disk = real::env().disk;
-    let data = tempfile::tempdir().unwrap();
-    let folder = folder_in(data.path());
-    let files = Files::open(&disk, &folder, 1).await.unwrap();
-    let adoption = Change { name: "broker-a".to_owned(), step: Step::Adopt(Box::default()) };
+    let files = Files::open(disk, folder, 1).await.unwrap();
+    let adoption = Change { name: name.to_owned(), step: Step::Adopt(Box::default()) };
     let place = Place { term: 3, leader: 9, index: 0 };
     files.state().records.push(Record { place, content: Content::Change(adoption) });
     files.save().await.unwrap();
     files.close().await;
+}
+
+#[cfg(feature = "operations")]
+#[tokio::test]
+async fn a_later_recovery_sets_aside_the_groups_of_the_cluster_that_ran_last() {
+    let disk = real::env().disk;
+    let data = tempfile::tempdir().unwrap();
+    for name in ["broker-a", "broker-b"] {
+        save_group(&disk, &folder_in(data.path()), name).await;
+        set_state_aside(&*disk, data.path()).await.unwrap();
+        assert!(former_groups(&*disk, data.path(), true).get(name).is_some(), "{name}");
+    }
+}
+
+#[cfg(feature = "operations")]
+#[tokio::test]
+async fn a_recovery_fails_if_it_cannot_set_the_state_aside() {
+    let disk = real::env().disk;
+    let data = tempfile::tempdir().unwrap();
+    let folder = folder_in(data.path());
+    save_group(&disk, &folder, "broker-a").await;
+    disk.create_dir_all(&folder.join(DISCARDED)).unwrap();
+    assert!(set_state_aside(&*disk, data.path()).await.is_err());
+    assert!(has_state(&*disk, data.path()));
+}
+
+#[cfg(feature = "operations")]
+#[tokio::test]
+async fn a_second_recovery_keeps_the_groups_that_the_first_has_set_aside() {
+    let disk = real::env().disk;
+    let data = tempfile::tempdir().unwrap();
+    let folder = folder_in(data.path());
+    save_group(&disk, &folder, "broker-a").await;
     for _ in 0..2 {
         set_state_aside(&*disk, data.path()).await.unwrap();
         assert!(!has_state(&*disk, data.path()));

@@ -289,3 +289,31 @@ impl Hello {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_majority_is_more_than_half_of_each_set_of_voters() {
+        let is_majority = |voters: &[BTreeSet<u64>], counted: &[u64]| {
+            Roster { voters: voters.to_vec(), ..Roster::default() }.has_majority(|id| counted.contains(&id))
+        };
+        let four = [BTreeSet::from([1, 2, 3, 4])];
+        assert!(is_majority(&four, &[1, 2, 3]));
+        assert!(!is_majority(&four, &[1, 2, 5]), "half is not enough, and 5 is no voter");
+
+        let changing = [BTreeSet::from([1, 2, 3]), BTreeSet::from([1, 2, 4])];
+        assert!(is_majority(&changing, &[1, 2]));
+        assert!(!is_majority(&changing, &[1, 3]));
+        assert!(!is_majority(&changing, &[1, 4]));
+    }
+
+    #[test]
+    fn a_later_leaders_entry_overrules_a_committed_one_unless_it_comes_after_it() {
+        let committed = Place { term: 2, leader: 1, index: 5 };
+        let overruling = |term| [4, 5, 6].map(|index| Place { term, leader: 1, index }.overrules(committed));
+        assert_eq!(overruling(3), [true, true, false]);
+        assert_eq!(overruling(2), [false; 3]);
+    }
+}

@@ -112,4 +112,18 @@ mod tests {
             assert!(found.starts_with(expected), "{found}");
         }
     }
+
+    #[test]
+    fn a_recovered_node_founds_at_its_own_address_if_only_half_of_the_former_voters_run() {
+        let mut former = member(1);
+        former.roster.voters = vec![BTreeSet::from([1, 2])];
+        let found = judge(&recovered(9), &responses([Some(former), Some(recovered(9)), None]), true);
+        assert_eq!(found, Some(Finding::Found([(9, "b:1".to_owned())].into())));
+    }
+
+    #[test]
+    fn a_recovered_node_that_is_in_a_cluster_founds_no_other() {
+        let own = Hello { cluster: Some(8), ..recovered(9) };
+        assert_eq!(judge(&own, &responses([Some(own.clone()), None, None]), true), None);
+    }
 }

@@ -159,4 +159,67 @@ mod tests {
             assert_eq!(peers.check_election(place(1)).is_ok(), takes_part);
         }
     }
+
+    #[test]
+    fn only_a_response_of_its_own_process_shows_that_a_controller_reaches_itself() {
+        let own = hello(1, 1, 7, None);
+        let mut peers = Peers::default();
+        peers.on_survey(&own, &[("b".into(), Ok(hello(2, 2, 7, None)))].into());
+        assert!(peers.check_candidacy(place(1)).is_err());
+        peers.on_survey(&own, &[("a".into(), Ok(own.clone()))].into());
+        assert!(peers.check_candidacy(place(1)).is_ok());
+    }
+
+    fn ballot(term: u64) -> Ballot {
+        Ballot { term, candidate: 1, won: true }
+    }
+
+    #[test]
+    fn a_leader_sends_no_request_while_another_process_has_its_id_at_its_address() {
+        let own = hello(1, 1, 7, None);
+        let mut peers = Peers::default();
+        peers.on_survey(&own, &[("a".into(), Ok(hello(1, 9, 7, None)))].into());
+        assert_eq!(peers.before_request(ballot(1), 2), Err(COPY));
+        peers.on_survey(&own, &[("a".into(), Ok(hello(2, 9, 7, None)))].into());
+        assert_eq!(peers.before_request(ballot(1), 2), Ok(None), "another voter there is no copy");
+    }
+
+    #[test]
+    fn a_follower_is_held_to_the_last_entry_that_it_has_acknowledged_under_the_present_ballot() {
+        let mut peers = Peers::default();
+        assert_eq!(peers.before_request(ballot(2), 2), Ok(None));
+        for index in [4, 5, 3] {
+            peers.on_acknowledged(ballot(2), 2, place(index));
+        }
+        assert_eq!(peers.before_request(ballot(2), 2), Ok(place(5)));
+        assert_eq!(peers.before_request(ballot(2), 3), Ok(None));
+
+        // A request and a response from an earlier term change nothing.
+        assert_eq!(peers.before_request(ballot(1), 2), Ok(None));
+        peers.on_acknowledged(ballot(1), 2, place(9));
+        assert_eq!(peers.before_request(ballot(2), 2), Ok(place(5)));
+
+        assert_eq!(peers.before_request(ballot(3), 2), Ok(None), "another leader may have replaced those entries");
+    }
+
+    #[test]
+    fn a_follower_that_has_lost_entries_gets_no_request_until_it_is_readmitted_or_removed() {
+        let mut peers = Peers::default();
+        for id in [2, 3, 4] {
+            peers.before_request(ballot(1), id).unwrap();
+            peers.on_acknowledged(ballot(1), id, place(5));
+        }
+        let requests = |peers: &mut Peers| [2, 3, 4].map(|id| peers.before_request(ballot(1), id));
+        peers.on_reverted(2);
+        peers.on_reverted(3);
+        assert_eq!(requests(&mut peers), [Err(REVERTED), Err(REVERTED), Ok(place(5))]);
+        peers.readmit(2);
+        assert_eq!(requests(&mut peers), [Ok(None), Err(REVERTED), Ok(place(5))]);
+
+        let listing = |ids: [u64; 2]| Roster { addresses: ids.map(|id| (id, id.to_string())).into(), voters: vec![] };
+        peers.keep_listed(&listing([3, 4]));
+        assert_eq!(requests(&mut peers), [Ok(None), Err(REVERTED), Ok(place(5))]);
+        peers.keep_listed(&listing([2, 4]));
+        assert_eq!(requests(&mut peers), [Ok(None), Ok(None), Ok(place(5))]);
+    }
 }

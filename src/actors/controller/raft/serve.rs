@@ -176,3 +176,102 @@ pub(super) fn decode(body: &[u8]) -> Result<Call, String> {
 pub(super) fn text(error: impl std::fmt::Display) -> String {
     error.to_string()
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use futures::FutureExt;
+
+    use super::super::files::{Files, Saved};
+    use super::super::formats::{Content, Record, Roster};
+    use super::super::runtime::scoped;
+    use super::super::site::Site;
+    use super::super::{Founding, Setup};
+    use super::*;
+    use crate::actors::controller::relay::Relayed;
+    use crate::env::real;
+
+    const CLUSTER: u64 = 7;
+    const COMMITTED: Place = Place { term: 2, leader: 9, index: 1 };
+    const BALLOT: Ballot = Ballot { term: 4, candidate: 8, won: true };
+
+    /// Runs `test` on a controller whose log ends with `COMMITTED`, and that follows the leader with `BALLOT`. The
+    /// controller has no vote in its cluster, so it sends nothing.
+    fn with_voter(test: impl AsyncFnOnce(&Voter)) {
+        let folder = tempfile::tempdir().unwrap();
+        let setup = Setup {
+            env: real::env(),
+            folder: folder.path().to_owned(),
+            peers: Vec::new(),
+            listens_on: "127.0.0.1:0".parse().unwrap(),
+            observer: None,
+            founding: Founding::default(),
+        };
+        let site = Arc::new(Site::new(setup, Box::new(|| ())));
+        let roster = Roster { voters: vec![[8, 9].into()], addresses: [(8, "b".into()), (9, "c".into())].into() };
+        let records = vec![
+            Record { place: Place { term: 0, leader: 9, index: 0 }, content: Content::Roster(roster) },
+            Record { place: COMMITTED, content: Content::Blank },
+        ];
+        let saved = Saved {
+            voter: 1,
+            cluster: CLUSTER,
+            ballot: Some(BALLOT),
+            committed: Some(COMMITTED),
+            records,
+            ..Saved::default()
+        };
+        let run = async {
+            let files = Arc::new(Files::open(&site.env.disk, &site.folder, 1).await.unwrap());
+            *files.state() = saved;
+            let voter = Voter::start(&site, &files).boxed_local().await.unwrap();
+            test(&voter).await;
+            let _ = voter.raft.shutdown().await;
+        };
+        real::block_on(scoped(&site.env, run.boxed_local()));
+    }
+
+    #[test]
+    fn a_leader_that_lacks_a_committed_entry_is_refused_and_a_deposed_one_learns_the_newer_ballot() {
+        with_voter(async |voter: &Voter| {
+            let append = |term| Message::Append {
+                ballot: Ballot { term, ..BALLOT },
+                after: Some(Place { term: 3, leader: 8, ..COMMITTED }),
+                records: Vec::new(),
+                committed: None,
+            };
+            let reply = voter.receive(append(3)).boxed_local().await;
+            assert!(matches!(reply, Ok(Reply::Ballot(BALLOT))));
+            for term in [4, 5] {
+                let refusal = voter.receive(append(term)).boxed_local().await.err();
+                assert_eq!(refusal.as_deref(), Some("the leader has lost entries that are committed here"));
+            }
+        });
+    }
+
+    #[test]
+    fn a_candidate_is_refused_that_lacks_what_another_controller_has_committed() {
+        with_voter(async |voter: &Voter| {
+            let own = voter.hello();
+            let other = Hello { voter: 8, run: 8, committed: Some(Place { index: 2, ..COMMITTED }), ..own.clone() };
+            voter.peers().on_survey(&own, &[("b".to_owned(), Ok(other))].into());
+            let ballot = Ballot { term: 5, candidate: 9, won: false };
+            let vote = Message::Vote { ballot, last: Some(COMMITTED), trial: false, invited: false };
+            let refusal = voter.receive(vote).boxed_local().await.err();
+            assert_eq!(refusal.as_deref(), Some("the candidate lacks entries that are committed"));
+        });
+    }
+
+    #[test]
+    fn only_a_controller_of_the_same_cluster_can_relay_a_brokers_request() {
+        with_voter(async |voter: &Voter| {
+            for cluster in [CLUSTER, CLUSTER + 1] {
+                let call = Call::Relay { cluster, request: Relayed::Heartbeat(Box::default()) };
+                let body = serde_json::to_vec(&Envelope { version: WIRE_VERSION, call }).unwrap();
+                let served = voter.serve(&body).boxed_local().await;
+                assert_eq!(matches!(served, Ok(Served::Relayed(_))), cluster == CLUSTER);
+            }
+        });
+    }
+}

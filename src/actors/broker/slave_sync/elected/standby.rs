@@ -68,3 +68,110 @@ pub(super) fn release_offsets(parts: &MetadataSyncArguments, copy: &StandbyCopy)
     }
     lock(&copy.offsets).is_empty()
 }
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::actors::failover::GroupSettings;
+    use crate::config::broker::{BrokerSettings, InEffect};
+    use crate::env::{real, Env, Millis, Published};
+    use crate::proto::message::{encode_record, patch_offsets, NewRecord};
+    use crate::proto::{PhysicalOffset, QueueOffset};
+    use crate::store::{Opened, StoreOptions};
+
+    /// Where the log of [`open_copy`] ends.
+    const END: u64 = 100;
+
+    /// Opens a store with one replicated record, which is confirmed and not fsynced.
+    async fn open_copy(env: &Env, root: &Path) -> Opened {
+        let host = "127.0.0.1:10911".parse().unwrap();
+        let message = NewRecord {
+            topic: "T",
+            queue_id: 0,
+            flag: 0,
+            sys_flag: 0,
+            born_timestamp: Millis(1),
+            born_host: host,
+            store_host: host,
+            reconsume_times: 0,
+            prepared_transaction_offset: 0,
+            body: &[7; 8],
+            properties: "",
+            edits: &[],
+        };
+        let mut bytes = Vec::new();
+        encode_record(&mut bytes, &message).unwrap();
+        patch_offsets(&mut bytes, QueueOffset(0), PhysicalOffset(0), Millis(1));
+        let options =
+            StoreOptions { segment_size: 4096, queue_file_size: 160, index_enabled: false, ..StoreOptions::new(root) };
+        let mut opened = crate::store::open(env, options).await.unwrap();
+        opened.writer.set_following(true);
+        opened.writer.append_replicated(PhysicalOffset(0), &bytes).await.unwrap();
+        assert_eq!((opened.store.confirmed().0, opened.store.flushed().0), (END, 0));
+        opened
+    }
+
+    fn failover_with(env: &Env, root: &Path, fitness: Fitness) -> Failover {
+        let mut own = InEffect { settings: BrokerSettings::default(), warnings: Vec::new() };
+        own.settings.config.store_path_root_dir = root.display().to_string();
+        let group_settings = GroupSettings::load_into(env, &mut own).unwrap();
+        let failover =
+            Failover::new(env, &own.settings, group_settings, Published::default(), Some(Default::default()));
+        lock(&failover.succession).on_measured(fitness, Millis(0));
+        failover
+    }
+
+    fn master_with(log_min: u64, confirmed: u64) -> TableChanges {
+        TableChanges { log_min, moment: Some((Millis(1), confirmed)), ..TableChanges::default() }
+    }
+
+    #[test]
+    fn a_standby_keeps_what_its_master_has_deleted_until_it_has_fsynced_the_masters_log() {
+        let env = real::env();
+        let root = tempfile::tempdir().unwrap();
+        real::block_on(async {
+            let mut opened = open_copy(&env, root.path()).await;
+            let failover = failover_with(&env, root.path(), Fitness::Full);
+            let copy = StandbyCopy::default();
+            let news = master_with(END, END);
+            assert_eq!(pin(&opened.store, &failover, &copy, &news), 0);
+
+            let done = opened.writer.start_sync().unwrap().await;
+            opened.writer.finish_sync(done).unwrap();
+            assert_eq!(pin(&opened.store, &failover, &copy, &news), END);
+            assert!(!lock(&copy.freshness).has_gap());
+        });
+    }
+
+    #[test]
+    fn a_standby_that_refuses_writes_deletes_with_its_master_and_is_then_not_whole() {
+        let env = real::env();
+        let root = tempfile::tempdir().unwrap();
+        let opened = real::block_on(open_copy(&env, root.path()));
+        let failover = failover_with(&env, root.path(), Fitness::Refusing);
+        for (log_min, has_gap) in [(0, false), (END, true)] {
+            let copy = StandbyCopy::default();
+            assert_eq!(pin(&opened.store, &failover, &copy, &master_with(log_min, 2 * END)), log_min);
+            assert_eq!(lock(&copy.freshness).has_gap(), has_gap);
+        }
+    }
+
+    #[test]
+    fn a_deletion_counts_as_new_until_the_standby_has_recorded_it_and_has_the_log_up_to_it() {
+        let env = real::env();
+        let root = tempfile::tempdir().unwrap();
+        real::block_on(async {
+            let opened = open_copy(&env, root.path()).await;
+            for (topic, at) in [("Known", 50), ("Reached", END), ("Ahead", END + 1), ("Again", 50)] {
+                opened.store.delete_topic_below(topic, PhysicalOffset(at)).await.unwrap();
+            }
+            let deleted = [("Known", 50), ("Reached", END), ("Ahead", END + 1), ("Again", 80), ("Unknown", 50)];
+            let of_master =
+                DeletedTopics { deleted: deleted.map(|(topic, at)| (topic.to_owned(), at)).into(), epoch: None };
+            let topics = newly_deleted(&opened.store, &of_master).await;
+            assert_eq!(Vec::from_iter(topics), ["Again", "Ahead", "Unknown"]);
+        });
+    }
+}
