@@ -1,17 +1,26 @@
 //! `metaq group skip`, with each kind of consumer that can be stuck at a message.
 
 use std::future::{pending, ready};
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join;
 use metaq::client::{Action, Client, ClientOptions, Credentials, OrderlyAction, PushConsumerBuilder};
 use metaq::env::real;
 use metaq::proto::body::{ConsumerData, MessageModel};
+use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::remoting::{own_request, request, response, Command};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver};
+use tokio::sync::Mutex;
 use tokio::time::timeout;
 
+use crate::store::support::failing_world;
 use crate::support::{
-    commit_offset, encoded, heartbeat, heartbeat_of, pull_command, put, set_flags, Peer, Question, Server, Tools, LIMIT,
+    self, commit_offset, create_group, encoded, eventually, free_port, heartbeat, heartbeat_of, pull_command, put,
+    set_flags, update_settings, Broker, Peer, Question, Server, Tools, LIMIT,
 };
 
 const POISON: &[u8] = b"poison";
@@ -36,6 +45,12 @@ async fn next_body(told: &mut UnboundedReceiver<Vec<u8>>) -> String {
 /// Passes over other frames, such as the broker's notices of a change of members.
 fn next_with_code(peer: &mut Peer, code: i32) -> Command {
     std::iter::repeat_with(|| peer.read().unwrap()).find(|frame| frame.code == code).unwrap()
+}
+
+/// The request to skip a message in queue 0 of `Orders`.
+fn skip(group: &str, offset: i64, position: i64) -> Command {
+    let command = Command::request(own_request::SKIP_MESSAGE).with("group", group).with("topic", "Orders");
+    command.with("queueId", "0").with("offset", &offset.to_string()).with("position", &position.to_string())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -173,10 +188,8 @@ async fn only_the_oldest_unfinished_message_of_a_group_that_shares_its_offsets_i
     let messages = server.json("group skip g --queue 0 --offset 0 --dry-run");
     let first = i64::from_str_radix(&messages[0]["offsetId"].as_str().unwrap()[16..], 16).unwrap();
     let second = first + messages[0]["size"].as_i64().unwrap();
-    let skip = |group: &str, offset: i64, position: i64| {
-        let command = Command::request(own_request::SKIP_MESSAGE).with("group", group).with("topic", "Orders");
-        command.with("queueId", "0").with("offset", &offset.to_string()).with("position", &position.to_string())
-    };
+    let mut internal = skip("g", 0, first);
+    internal.ext.set("topic", "SCHEDULE_TOPIC_XXXX");
     for (command, says) in [
         (skip("g", 0, second), "another message has that offset"),
         (skip("g", 1, second), "not the oldest"),
@@ -184,6 +197,7 @@ async fn only_the_oldest_unfinished_message_of_a_group_that_shares_its_offsets_i
         (skip("g", -1, first), "not the oldest"),
         (skip("all", 0, first), "broadcasts"),
         (skip("web", 0, first), "lite group"),
+        (internal, "does not exist"),
     ] {
         let refusal = client.ask(command).await;
         assert!(refusal.code != response::SUCCESS && refusal.remark.as_ref().unwrap().contains(says), "{refusal:?}");
@@ -209,4 +223,122 @@ async fn a_master_that_has_only_begun_to_watch_a_group_does_not_call_it_unstuck(
     client.wait_messages("g", "Orders", 0).await;
     let ran = server.run("group skip g --patience 3s");
     assert!(ran.says("has not watched it for long enough") || ran.says("this would make a dead letter"), "{ran:?}");
+}
+
+/// The group `g` stands at the first of three messages.
+async fn with_three_messages(broker: &Broker) -> support::Client {
+    let client = broker.client().await;
+    client.get(create_group(r#"{"groupName":"g"}"#)).await;
+    for body in ["a", "b", "c"] {
+        client.send("Orders", body, &[]).await;
+    }
+    client.get(commit_offset("g", 0)).await;
+    client
+}
+
+/// The request by which `g` skips the stored message at `offset`.
+async fn skip_at(client: &support::Client, offset: i64) -> Command {
+    skip("g", offset, client.wait_messages("TOOLS_CONSUMER", "Orders", offset).await[0].position)
+}
+
+/// The number of dead letters of `g`, including unconfirmed ones.
+fn dead_letters(broker: &Broker) -> i64 {
+    broker.handle().shared().store.stored_end("%DLQ%g", 0)
+}
+
+/// Plays a slave of Apache's protocol, which acknowledges nothing while `hold` is locked.
+async fn play_slave(mut master: TcpStream, hold: Arc<Mutex<()>>) -> std::io::Result<()> {
+    let mut end = 0;
+    loop {
+        drop(hold.lock().await);
+        master.write_u64(end).await?;
+        let position = master.read_u64().await?;
+        let mut records = vec![0; master.read_u32().await? as usize];
+        master.read_exact(&mut records).await?;
+        end = position + records.len() as u64;
+    }
+}
+
+#[tokio::test]
+async fn a_group_stays_at_a_message_whose_dead_letter_no_slave_has_acknowledged() {
+    let broker = Broker::start("").await;
+    let client = with_three_messages(&broker).await;
+    let first = skip_at(&client, 0).await;
+    client.get(update_settings("brokerRole=SYNC_MASTER")).await;
+
+    let refusal = client.ask(first).await;
+    assert!(refusal.remark.as_ref().is_some_and(|remark| remark.contains("too few slaves")), "{refusal:?}");
+    assert_eq!(client.committed("g").await, 0);
+}
+
+#[tokio::test]
+async fn a_skip_and_its_repeat_fail_until_the_dead_letter_topic_and_the_offset_are_saved() {
+    let (env, faults) = failing_world();
+    let broker = Broker::start_in(env, "").await;
+    let client = with_three_messages(&broker).await;
+
+    // The first skip creates the dead-letter topic. The second has only the offset to save.
+    for (offset, stored_meanwhile) in [(0, 0), (1, 2)] {
+        let request = skip_at(&client, offset).await;
+        faults.quota_used_up.store(true, Ordering::Relaxed);
+        for _ in 0..2 {
+            assert_ne!(client.ask(request.clone()).await.code, response::SUCCESS, "offset {offset}");
+            assert_eq!(dead_letters(&broker), stored_meanwhile, "offset {offset}");
+        }
+
+        faults.quota_used_up.store(false, Ordering::Relaxed);
+        client.get(request).await;
+        assert_eq!([client.committed("g").await, dead_letters(&broker)], [offset + 1; 2]);
+    }
+}
+
+#[tokio::test]
+async fn a_skip_leaves_a_group_alone_that_has_moved_while_the_dead_letter_was_stored() {
+    for (moved_to, skipped) in [(0, None), (3, Some("false"))] {
+        let broker = Broker::start(&format!("haListenPort={}\nslaveTimeout=600000\n", free_port())).await;
+        let client = with_three_messages(&broker).await;
+        client.get(commit_offset("g", 1)).await;
+        let request = skip_at(&client, 1).await;
+
+        let hold = Arc::new(Mutex::new(()));
+        let stream = TcpStream::connect(broker.handle().ha_address().unwrap()).await.unwrap();
+        tokio::spawn(play_slave(stream, Arc::clone(&hold)));
+        broker.wait_in_sync(2).await;
+        client.get(update_settings("brokerRole=SYNC_MASTER")).await;
+
+        let held = hold.lock().await;
+        let move_group = async {
+            eventually(async || dead_letters(&broker) == 1).await;
+            broker.client().await.get(commit_offset("g", moved_to)).await;
+            drop(held);
+        };
+        let (answer, ()) = join(client.ask(request), move_group).await;
+        assert_eq!((answer.ext("skipped"), client.committed("g").await), (skipped, moved_to), "{answer:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_skip_passes_over_no_message_that_the_groups_filter_matches() {
+    // A broker tests fewer messages than these against an SQL92 filter.
+    const UNWANTED: i64 = 200;
+    let broker = Broker::start("enablePropertyFilter=true\n").await;
+    let tool = broker.client().await;
+    tool.get(create_group(r#"{"groupName":"g"}"#)).await;
+    for offset in 0..UNWANTED + 2 {
+        tool.send("Orders", "x", &[("n", if offset < UNWANTED { "0" } else { "1" })]).await;
+    }
+    tool.get(commit_offset("g", 0)).await;
+    let subscription_data_set = vec![SubscriptionData::new("Orders", ExpressionType::Sql92, "n = 1", 1).unwrap()];
+    let filtering = ConsumerData { group_name: "g".into(), subscription_data_set, ..Default::default() };
+    let consumer = broker.client().await;
+    consumer.get(heartbeat_of("raw", filtering)).await;
+
+    for committed in [0, UNWANTED - 1] {
+        tool.get(commit_offset("g", committed)).await;
+        let refusal = tool.ask(skip_at(&tool, UNWANTED + 1).await).await;
+        assert!(refusal.remark.as_ref().is_some_and(|remark| remark.contains("not the oldest")), "{refusal:?}");
+        assert_eq!(tool.committed("g").await, committed);
+    }
+    tool.get(skip_at(&tool, UNWANTED).await).await;
+    assert_eq!([tool.committed("g").await, dead_letters(&broker)], [UNWANTED + 1, 1]);
 }

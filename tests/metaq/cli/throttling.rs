@@ -1,12 +1,14 @@
 //! `metaq group pause`, `resume` and `update --rate`.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::future::join;
 use metaq::proto::remoting::{request, response, Command, Language};
 use serde_json::json;
 
-use crate::support::{bodies, commit_offset, create_group, lite, messages, next_offset, pull_command, Server, LIMIT};
+use crate::support::{
+    bodies, commit_offset, create_group, create_topic, lite, messages, next_offset, pull_command, Broker, Server, LIMIT,
+};
 
 /// The group `g` has a backlog of so many messages in the only queue of `Orders`.
 fn with_backlog(count: usize) -> Server {
@@ -59,13 +61,44 @@ async fn a_pause_and_a_rate_hold_for_lite_topics() {
         client.get(lite::send("room", body)).await;
     }
     let pull = pull_command("web", "Chat", 0, Duration::from_millis(20)).with("liteTopic", "room");
+    let is_notified = async |poll_ms: &str| {
+        let ask = Command::request(request::NOTIFICATION).with("consumerGroup", "web").with("topic", "Chat");
+        let ask = ask.with("queueId", "-1").with("isLiteConsumer", "true").with("clientId", "c");
+        client.get(ask.with("pollTime", poll_ms)).await.ext("hasMsg") == Some("true")
+    };
+    assert!(is_notified("15000").await);
     server.done("group pause web");
+    assert!(!is_notified("20").await);
     assert_eq!(client.ask(lite::receive("web", 32)).await.code, response::POLLING_TIMEOUT);
     assert_eq!(client.ask(pull).await.code, response::PULL_NOT_FOUND);
 
     server.done("group update web --rate 1");
     server.done("group resume web");
     assert_eq!(bodies(&messages(&client.get(lite::receive("web", 32)).await.body)), ["a"]);
+}
+
+#[tokio::test]
+async fn pulls_and_receives_of_lite_topics_use_up_their_groups_rate() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.get(create_topic("Chat", 1, "+message.type=LITE")).await;
+    client.get(create_group(r#"{"groupName":"web","attributes":{"+lite.bind.topic":"Chat","+rate":"15"}}"#)).await;
+    client.get(lite::subscribe("web", "COMPLETE_ADD", &["room"])).await;
+    let sent = ["a", "b", "c", "d"];
+    for body in sent {
+        client.get(lite::send("room", body)).await;
+    }
+
+    let began = Instant::now();
+    for (offset, body) in sent.into_iter().enumerate() {
+        let pulled = client.get(pull_command("web", "Chat", offset as i64, LIMIT).with("liteTopic", "room")).await;
+        assert_eq!(bodies(&messages(&pulled.body)), [body]);
+        let received = client.get(lite::receive("web", 32).with("pollTime", "15000")).await;
+        assert_eq!(bodies(&messages(&received.body)), [body]);
+        client.get(lite::ack("web", "room", offset as u64, &received)).await;
+    }
+    // The group begins without credit, so seven of the eight deliveries wait for 1/15 s each.
+    assert!(began.elapsed() >= Duration::from_millis(400), "{:?}", began.elapsed());
 }
 
 #[tokio::test]
@@ -122,7 +155,7 @@ async fn a_pause_is_not_taken_for_a_stuck_member_and_allows_a_skip_by_offset() {
     server.exits(&format!("{line} --dry-run"), 0, "offset 1");
 
     client.pull("g", "Orders", 1, Duration::from_millis(1)).await;
-    let began = std::time::Instant::now();
+    let began = Instant::now();
     server.done("group resume g");
     let ran = server.run("group skip g --patience 2s --dry-run");
     assert!(ran.says("is not stuck") || began.elapsed() > Duration::from_millis(1_900), "{ran:?}");

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::{join, join3, join_all};
 use metaq::proto::body::{from_slice, GetConsumerStatusBody, MessageQueue, ResetOffsetBody, ResetOffsetBodyForC};
 use metaq::proto::remoting::requests::{GetConsumerStatus, ResetOffset, UpdateConsumerOffset};
-use metaq::proto::remoting::{request, response, Command, Language, Response};
+use metaq::proto::remoting::{own_request, request, response, Command, Language, Response};
 
 use super::locks::with_messages;
 use crate::support::{
@@ -153,6 +153,43 @@ async fn without_server_side_resets_the_members_are_told() {
     assert_eq!((list.offset_table.len(), list.offset_table[0].offset), (1, 0));
     assert!(told.body.starts_with(b"{\"offsetTable\":[{"));
     assert_eq!(tool.committed("cg").await, 10, "the members bring the new offset themselves");
+}
+
+/// Like [`consumed`], with five more messages that the member has not pulled.
+async fn five_behind(settings: &str) -> (Broker, Client) {
+    let (broker, member) = consumed(settings).await;
+    for _ in 0..5 {
+        member.send("Orders", "unread", &[]).await;
+    }
+    (broker, member)
+}
+
+#[tokio::test]
+async fn a_member_that_carries_out_a_forward_reset_is_not_led_back() {
+    let (broker, member) = five_behind("useServerSideResetOffset=false\n").await;
+    broker.client().await.get(reset(None, -1)).await;
+    commit(&member, 15).await;
+    let pulled = member.pull("cg", "Orders", 15, Duration::ZERO).await;
+    assert_eq!((pulled.code, member.committed("cg").await), (response::PULL_NOT_FOUND, 15));
+}
+
+/// A tool waits for the response to its commit. A one-way commit is that of a consumer before its heartbeat.
+#[tokio::test]
+async fn a_commit_past_unread_messages_is_a_miss_unless_a_tool_sends_it() {
+    for (is_tool, missed) in [(true, None), (false, Some(5))] {
+        let (broker, _member) = five_behind("").await;
+        let other = broker.client().await;
+        if is_tool {
+            commit(&other, 15).await;
+        } else {
+            other.tell(commit_offset("cg", 15));
+        }
+        eventually(async || other.committed("cg").await == 15).await;
+
+        let report = other.get(Command::request(own_request::GET_GROUP_REPORT).with("group", "cg")).await;
+        let report: serde_json::Value = serde_json::from_slice(&report.body).unwrap();
+        assert_eq!(report["missed"][0]["misses"][0]["count"].as_i64(), missed, "{report}");
+    }
 }
 
 #[tokio::test]

@@ -1,11 +1,19 @@
 //! What a receive gets, and what handles do.
 
+use std::os::unix::fs::FileExt;
+
 use futures::future::join;
+use metaq::proto::body::{ConsumeType, ConsumerData};
 
 use super::*;
 use crate::support::{bodies, create_topic, eventually, send_command, Broker};
 
 const HOUR: u64 = 3_600_000;
+/// No message counts as recent, so a new group does not read a queue from its beginning unasked.
+const OLD_LOG: &str = "accessMessageInMemoryMaxRatio=0\n";
+/// The values of `initMode`.
+const FROM_FIRST: &str = "0";
+const FROM_END: &str = "1";
 
 #[tokio::test]
 async fn only_the_unacknowledged_return_also_after_a_restart() {
@@ -201,4 +209,82 @@ async fn a_long_poll_gets_a_message_of_a_queue_that_is_added_meanwhile() {
     // The poll is longer than the client waits for a response.
     let (received, _) = join(receive(&client, pop(1, HOUR, 120_000)), grow).await;
     assert_eq!(offsets(&received), [0]);
+}
+
+#[tokio::test]
+async fn a_receive_above_parked_pulls_max_does_not_wait_and_the_waiting_one_is_woken() {
+    let broker = Broker::start("parkedPullsMax=1\n").await;
+    let client = broker.client().await;
+    client.get(create_topic(TOPIC, 1, "")).await;
+    assert!(receive(&client, pop(1, HOUR, 0)).await.is_empty());
+    let one_too_many = async {
+        eventually(async || field(&client.get(of_queue(request::POLLING_INFO, -1)).await, "pollingNum") == "1").await;
+        assert_eq!(client.ask(pop(1, HOUR, 120_000)).await.code, response::POLLING_FULL);
+        client.send(TOPIC, "new", &[]).await
+    };
+    let (received, _) = join(receive(&client, pop(1, HOUR, 120_000)), one_too_many).await;
+    assert_eq!(offsets(&received), [0]);
+}
+
+#[tokio::test]
+async fn a_new_group_begins_where_its_receive_asks_unless_it_has_a_start_attribute() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    client.send(TOPIC, "old", &[]).await;
+    client.wait_messages("TOOLS_CONSUMER", TOPIC, 0).await;
+    client.get(create_group(r#"{"groupName":"told","attributes":{"+start":"end"}}"#)).await;
+    // This heartbeat begins its group, and does not say where.
+    let consume_type = ConsumeType::ConsumeActively;
+    client.join_as(ConsumerData { group_name: "joined".into(), consume_type, ..Default::default() }, 1).await;
+    client.get(create_group(r#"{"groupName":"retrying"}"#)).await;
+    client.send("%RETRY%retrying", "retry", &[("RETRY_TOPIC", TOPIC)]).await;
+
+    let peek = of_queue(request::PEEK_MESSAGE, -1).with("maxMsgNums", "1");
+    for (group, mut command, expected) in [
+        ("first", pop(32, HOUR, 0).with("initMode", FROM_FIRST), &["old"][..]),
+        ("joined", pop(32, HOUR, 0).with("initMode", FROM_FIRST), &["old"]),
+        ("told", pop(32, HOUR, 0).with("initMode", FROM_FIRST), &[]),
+        ("last", pop(32, HOUR, 0).with("initMode", FROM_END), &[]),
+        ("retrying", pop(32, HOUR, 15_000).with("initMode", FROM_END), &["retry"]),
+        ("peeking", peek, &["old"]),
+    ] {
+        command.ext.set("consumerGroup", group);
+        assert_eq!(bodies(&messages(&client.ask(command).await.body)), expected, "{group}");
+    }
+}
+
+#[tokio::test]
+async fn a_first_receive_from_one_queue_begins_the_group_in_the_others_too() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    client.get(create_topic(TOPIC, 2, "")).await;
+    let pop_from = |queue_id: &str, poll_ms| {
+        let mut command = pop(32, HOUR, poll_ms).with("initMode", FROM_END);
+        command.ext.set("queueId", queue_id);
+        command
+    };
+    assert!(receive(&client, pop_from("0", 0)).await.is_empty());
+
+    let mut send = send_command(TOPIC, "new", &[]);
+    send.ext.set("e", "1");
+    client.get(send).await;
+    assert_eq!(offsets(&receive(&client, pop_from("1", 15_000)).await), [0]);
+}
+
+#[tokio::test]
+async fn a_corrupt_retry_is_reported_as_lost_and_holds_up_no_other() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.get(create_topic(TOPIC, 1, "")).await;
+    set_retries(&client, 16).await;
+    for body in ["will rot", "whole"] {
+        client.send("%RETRY%cg", body, &[("RETRY_TOPIC", TOPIC)]).await;
+    }
+    let segment = broker.directory().join("commitlog/00000000000000000000");
+    let position = std::fs::read(&segment).unwrap().windows(8).position(|bytes| bytes == b"will rot").unwrap();
+    std::fs::File::options().write(true).open(&segment).unwrap().write_all_at(b"#", position as u64).unwrap();
+
+    assert_eq!(bodies(&messages(&client.get(pop(32, HOUR, 15_000)).await.body)), ["whole"]);
+    let warning = "unacknowledged messages are lost: 1, of the consumer groups `cg`";
+    eventually(async || client.runtime_info().await.values().any(|text| text.contains(warning))).await;
 }

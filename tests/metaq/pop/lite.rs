@@ -124,6 +124,12 @@ async fn a_search_by_time_and_name_counts_within_the_name() {
         assert_eq!(found.ext("offset"), Some(offset), "{name} {queue} {time} {boundary}");
     }
     assert_eq!(client.ask(search("no name", "0", 0, "LOWER")).await.code, response::INVALID_PARAMETER);
+
+    // Both boundaries include a message that was stored at exactly that time.
+    let pull = pull_command("readers", "Chat", 0, Duration::ZERO).with("liteTopic", "a");
+    let stored = messages(&client.get(pull).await.body);
+    assert_eq!(client.get(search("a", "0", stored[0].stored.0, "LOWER")).await.ext("offset"), Some("0"));
+    assert_eq!(client.get(search("a", "0", stored[1].stored.0, "UPPER")).await.ext("offset"), Some("1"));
 }
 
 #[tokio::test]
