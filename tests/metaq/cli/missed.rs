@@ -88,6 +88,7 @@ async fn a_miss_is_listed_explained_and_counted_until_it_is_dismissed() {
     let server = with_a_miss(Server::with_http(&[])).await;
     let http = server.http();
     assert_eq!(server.rows("group missed g", ROW), "Orders broker-a/0 0..4 4 seek");
+    assert_eq!(server.rows("group missed g --topic Orders", ROW), "Orders broker-a/0 0..4 4 seek");
     assert_eq!(http.data("GET", "/groups/g/missed", ""), server.json("group missed g"));
     assert_eq!(server.json("group missed g --cause retention"), json!([]));
     server.fails("group missed g --topic Order", 1, &["topic `Order` not found"]);

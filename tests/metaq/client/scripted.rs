@@ -8,6 +8,7 @@ use metaq::env::real;
 use metaq::proto::body::{from_slice, HeartbeatData};
 use metaq::proto::remoting::{request, response, Command, Response};
 
+use super::polling::poll;
 use super::support::{push, Seen};
 use crate::support::{eventually, stored_record, ScriptedServer, LIMIT};
 
@@ -67,6 +68,39 @@ async fn nothing_begins_before_its_start_is_known() {
     assert_eq!(pull.ext("queueOffset"), Some("5000"));
     assert_eq!(broker.asked(request::QUERY_CONSUMER_OFFSET).len(), 3);
     assert_eq!(broker.asked(request::PULL_MESSAGE).len(), 1);
+}
+
+/// Otherwise a restart before the first periodic commit would skip the messages that have arrived meanwhile.
+#[tokio::test]
+async fn a_start_at_the_end_is_committed_before_the_first_pull() {
+    let (nameserver, broker) = broker(|command| match command.code {
+        request::QUERY_CONSUMER_OFFSET => Some(Response::error(response::QUERY_NOT_FOUND, "no offset")),
+        request::GET_MAX_OFFSET => Some(Response::success().with("offset", "7")),
+        _ => None,
+    })
+    .await;
+    let client = Client::new(&real::env(), &nameserver.address).unwrap();
+    let _consumer = client.pull_consumer("cg").subscribe("Orders", "*").start().await.unwrap();
+    eventually(async || broker.asked(request::PULL_MESSAGE).pop()).await;
+    let commits = broker.asked(request::UPDATE_CONSUMER_OFFSET);
+    assert_eq!(commits.first().and_then(|commit| commit.ext("commitOffset")), Some("7"));
+}
+
+#[tokio::test]
+async fn a_reader_that_commits_nothing_goes_on_where_the_broker_has_moved_it() {
+    let (nameserver, _broker) = broker(|command| match (command.code, command.ext("queueOffset")) {
+        (request::GET_MAX_OFFSET, _) => Some(Response::success().with("offset", "7")),
+        (request::PULL_MESSAGE, Some("7")) => {
+            Some(Response { code: response::PULL_OFFSET_MOVED, ..found(0, Vec::new()) })
+        }
+        (request::PULL_MESSAGE, Some("0")) => Some(found(1, stored_record(b"m0", ""))),
+        _ => None,
+    })
+    .await;
+    let client = Client::new(&real::env(), &nameserver.address).unwrap();
+    let queues = client.admin().queues("Orders").await.unwrap();
+    let mut reader = client.reader().assign(queues).start().await.unwrap();
+    assert_eq!(poll(&mut reader, 1).await, ["m0"]);
 }
 
 /// Regression test: the broker refused the hand-back, and the message was lost.

@@ -1,15 +1,18 @@
 //! Sending, pulling, waiting, and delays.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::pin::pin;
+use std::time::{Duration, Instant};
 
-use futures::future::join;
+use futures::future::{join, select, Either};
 use metaq::actors::broker::saved::Saved;
 use metaq::proto::body::DelayOffsetSerializeWrapper;
 use metaq::proto::remoting::requests::PullHeader;
 use metaq::proto::remoting::{request, response, Command};
 
-use crate::support::{bodies, eventually, heartbeat, messages, pull_command, update_settings, Broker};
+use crate::support::{
+    bodies, create_group, eventually, heartbeat, messages, pull_command, update_settings, Broker, LIMIT,
+};
 
 #[tokio::test]
 async fn a_message_is_sent_and_pulled_and_a_waiting_pull_is_woken() {
@@ -191,4 +194,36 @@ async fn a_pull_above_parked_pulls_max_does_not_wait_and_the_waiting_one_is_woke
     })
     .await;
     assert_eq!(bodies(&woken), ["b"]);
+}
+
+#[tokio::test]
+async fn a_pull_that_a_pause_holds_is_parked_and_does_not_block_its_connection() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.get(create_group(r#"{"groupName":"cg","attributes":{"+paused":"true"}}"#)).await;
+    client.send("Orders", "a", &[]).await;
+    client.wait_messages("audit", "Orders", 0).await;
+    let held = pin!(client.pull("cg", "Orders", 0, LIMIT));
+    let parked = pin!(eventually(async || client.runtime_info().await["parkedPulls"] == "1"));
+    let has_ended = matches!(select(held, parked).await, Either::Left(_));
+    assert!(!has_ended, "the pull has ended before another request saw it parked");
+}
+
+/// An application may take an empty response for the end of the queue.
+#[tokio::test]
+async fn a_rate_holds_a_pull_without_long_polling_before_it_responds_with_nothing() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.get(create_group(r#"{"groupName":"cg","attributes":{"+rate":"1"}}"#)).await;
+    for body in ["a", "b"] {
+        client.send("Orders", body, &[]).await;
+    }
+    client.wait_messages("audit", "Orders", 1).await;
+    assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["a"]);
+
+    let mut pull = pull_command("cg", "Orders", 1, Duration::ZERO);
+    pull.ext.set("sysFlag", "4");
+    let began = Instant::now();
+    let answer = client.ask(pull).await;
+    assert!(answer.code == response::SUCCESS || began.elapsed() >= Duration::from_millis(400), "{answer:?}");
 }

@@ -1,7 +1,8 @@
 //! Every message that a consumer group is owed reaches it, or is recorded as missed (INV-ACC-1 to 4).
 
+use std::path::Path;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
@@ -96,11 +97,16 @@ async fn after_a_power_cut(member: ConsumerData) -> Broker {
     if member.message_model == MessageModel::Clustering {
         client.get(commit_offset("cg", 10)).await;
     }
+    cut_power(broker, synced.path()).await
+}
+
+/// Restarts a broker with its present tables, and with the log of the earlier copy `synced`.
+async fn cut_power(broker: Broker, synced: &Path) -> Broker {
     broker
         .restarted_after(async |_, root| {
-            copy_tree(&root.join("config"), &synced.path().join("config"));
+            copy_tree(&root.join("config"), &synced.join("config"));
             std::fs::remove_dir_all(root).unwrap();
-            copy_tree(synced.path(), root);
+            copy_tree(synced, root);
             std::fs::write(root.join("abort"), "").unwrap();
         })
         .await
@@ -143,6 +149,45 @@ async fn a_broadcasting_member_is_led_back_with_the_code_that_every_client_follo
     newcomer.get(heartbeat_of("new", broadcasting())).await;
     newcomer.get(Command::request(request::GET_MAX_OFFSET).with("topic", "Orders").with("queueId", "0")).await;
     assert_eq!(outcome(&newcomer, lite_pull(0, 12)).await, (response::PULL_NOT_FOUND, 12));
+}
+
+#[tokio::test]
+async fn after_a_power_cut_a_stopped_broadcasting_member_is_led_back_also_in_a_queue_that_was_removed() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.get(create_topic("Orders", 2, "")).await;
+    for queue in 0..2 {
+        send(&client, queue, 5).await;
+    }
+    let synced = tempfile::tempdir().unwrap();
+    let broker = broker.restarted_after(async |_, root| copy_tree(root, synced.path())).await;
+    let client = broker.client().await;
+    client.join_as(broadcasting(), 1).await;
+    for queue in 0..2 {
+        send(&client, queue, 5).await;
+        client.get(lite_pull(queue, 0)).await;
+    }
+    client.get(create_topic("Orders", 1, "")).await;
+
+    let broker = cut_power(broker, synced.path()).await;
+    let client = broker.client().await;
+    client.get(create_topic("Orders", 2, "")).await;
+    for queue in 0..2 {
+        send(&client, queue, 10).await;
+    }
+    let is_led_back = async |client: &Client, member: &str| {
+        client.get(heartbeat_of(member, broadcasting())).await;
+        for queue in 0..2 {
+            let led = outcome(client, lite_pull(queue, 10)).await;
+            assert_eq!(led, (response::PULL_RETRY_IMMEDIATELY, 5), "{member} in queue {queue}");
+            client.get(lite_pull(queue, 5)).await;
+        }
+    };
+    is_led_back(&client, "running").await;
+
+    // An orderly restart ends the wait for the running members, but not that for a stopped one.
+    let broker = broker.restarted().await;
+    is_led_back(&broker.client().await, "stopped").await;
 }
 
 #[tokio::test]
@@ -290,6 +335,20 @@ async fn a_pull_consumer_keeps_its_position_in_a_queue_where_it_has_never_commit
 }
 
 #[tokio::test]
+async fn a_consumers_first_pull_gives_its_group_a_position_in_each_queue_without_a_heartbeat() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    client.get(create_topic("Orders", 2, "")).await;
+    send(&client, 0, 10).await;
+    send(&client, 1, 5).await;
+    let by_code = Command { code: request::LITE_PULL_MESSAGE, ..with(lite_pull(0, 4), "sysFlag", 4) };
+    for (group, command) in [("flag", lite_pull(0, 4)), ("code", by_code), ("commit", push_pull(4))] {
+        client.get(with(command, "consumerGroup", group)).await;
+        assert_eq!(positions(&client, group).await, [4, 5], "{group}");
+    }
+}
+
+#[tokio::test]
 async fn a_consumer_with_offsets_of_its_own_has_no_lag_and_gets_all_of_a_topic_that_was_created_again() {
     let broker = Broker::start(OLD_LOG).await;
     let client = broker.client().await;
@@ -376,6 +435,42 @@ async fn a_seek_is_recorded_until_a_reset_goes_back_over_it() {
     assert_eq!((missed(&client).await, &report(&client, "cg").await["passedOver"]), (json!([]), &json!({})));
 }
 
+#[tokio::test]
+async fn retention_is_recorded_for_the_messages_that_a_group_has_received_and_not_acknowledged() {
+    let settings = "mappedFileSizeCommitLog=65536\nfileReservedTime=0\ncleanResourceInterval=600000\n";
+    let broker = Broker::start(settings).await;
+    let client = broker.client().await;
+    client.get(create_group(r#"{"groupName":"cg","attributes":{"+start":"begin"}}"#)).await;
+    send(&client, 0, 3).await;
+    for _ in 0..2 {
+        client.send("Filler", &"x".repeat(40_000), &[]).await;
+    }
+    send(&client, 0, 1).await;
+    // The stop syncs the queues, which a deletion waits for.
+    let broker = broker.restarted().await;
+    let client = broker.client().await;
+
+    let request_of = |code| Command::request(code).with("consumerGroup", "cg").with("topic", "Orders");
+    let receive = request_of(request::POP_MESSAGE).with("queueId", "-1").with("maxMsgNums", "32");
+    let began = Instant::now();
+    let received = client.get(receive.with("invisibleTime", "600000").with("pollTime", "10000")).await;
+    assert_eq!(messages(&received.body).len(), 4);
+    let lease = ["popTime", "invisibleTime", "reviveQid"].map(|name| received.ext(name).unwrap()).join(" ");
+    let ack = request_of(request::ACK_MESSAGE).with("queueId", "0").with("offset", "1");
+    client.get(ack.with("extraInfo", &format!("1 {lease} 0 broker-a 0 1"))).await;
+    eventually(async || {
+        client.get(Command::request(request::DELETE_EXPIRED_COMMITLOG)).await;
+        let oldest = Command::request(request::GET_MIN_OFFSET).with("topic", "Orders").with("queueId", "0");
+        client.get(oldest).await.ext("offset") == Some("3")
+    })
+    .await;
+
+    // Once a second the broker drops the leases of deleted messages. If that comes first, only health counts them.
+    let recorded = missed(&client).await;
+    let expected = json!([[0, 0, 1, "retention"], [0, 2, 3, "retention"]]);
+    assert!(recorded == expected || began.elapsed() >= Duration::from_secs(1), "{recorded}");
+}
+
 fn send_back(language: Language, message: &Message) -> Command {
     let command = Command { language, ..Command::request(request::CONSUMER_SEND_MSG_BACK) };
     command.with("group", "cg").with("offset", &message.position.to_string()).with("delayLevel", "0")
@@ -418,10 +513,18 @@ async fn a_refused_send_back_of_a_client_that_goes_on_is_missed_until_the_broker
 
     let broker = broker.restarted().await;
     let client = broker.client().await;
+    // Each heartbeat begins an attempt, unless one is still running.
+    for _ in 0..3 {
+        client.join_as(push(), 1).await;
+        assert_eq!(missed(&client).await, json!([[0, 1, 2, "refusedSendBack"]]));
+    }
     permit_retries(&client, 6).await;
-    client.join_as(push(), 1).await;
+    eventually(async || {
+        client.join_as(push(), 1).await;
+        missed(&client).await == json!([])
+    })
+    .await;
     assert_eq!(retried(&client).await.len(), 1);
-    assert_eq!(missed(&client).await, json!([]));
 }
 
 #[tokio::test]

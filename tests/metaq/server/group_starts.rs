@@ -1,18 +1,23 @@
 //! Where a consumer group begins, how an operator decides that, and how long a group has been idle.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
+use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::remoting::requests::{QueryConsumerOffset, UpdateConsumerOffset};
 use metaq::proto::remoting::{request, response, Command, Response};
 
 use crate::support::{
-    commit_offset, create_group, create_topic, delete_topic, eventually, heartbeat_of, next_offset, put, query_offset,
-    set_flags, Broker, Client, Cluster, ScriptedServer, Server, Tools, LIMIT,
+    commit_offset, create_group, create_topic, delete_topic, eventually, heartbeat_of, next_offset, pull_command, put,
+    query_offset, set_flags, Broker, Client, Cluster, ScriptedServer, Server, Tools, LIMIT,
 };
 
 /// No queue with a message is young.
 const OLD_LOG: &str = "accessMessageInMemoryMaxRatio=0\n";
+/// How long a master waits for the starts of the others. On an overloaded machine it may go on without them.
+const ASK_LIMIT: Duration = Duration::from_millis(800);
+/// How long a query or a pull waits for the save of a start.
+const SAVE_LIMIT: Duration = Duration::from_secs(1);
 
 fn push(group: &str) -> ConsumerData {
     ConsumerData { group_name: group.into(), ..Default::default() }
@@ -48,6 +53,31 @@ async fn old_cluster() -> (Cluster, Client, Client) {
     send(&first, 0..2).await;
     send(&second, 0..2).await;
     (cluster, first, second)
+}
+
+/// Two masters, each with two old messages. The second knows the first only from the route of `Orders`, so it copies no
+/// starts in the background.
+async fn old_masters() -> (Broker, Broker) {
+    let first = Broker::start(OLD_LOG).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &first.address().to_string())]).await;
+    let second = Broker::start(&format!("brokerName=broker-b\nnamesrvAddr={}\n{OLD_LOG}", nameserver.address)).await;
+    send(&first.client().await, 0..2).await;
+    send(&second.client().await, 0..2).await;
+    (first, second)
+}
+
+/// The offset at which a lite pull consumer is served in queue 0, if it pulls at `from` and follows the broker.
+async fn served_at(client: &Client, group: &str, mut from: i64) -> i64 {
+    for _ in 0..5 {
+        let mut command = pull_command(group, "Orders", from, Duration::ZERO);
+        command.ext.set("sysFlag", "22");
+        let answer = client.ask(command).await;
+        if [response::SUCCESS, response::PULL_NOT_FOUND].contains(&answer.code) {
+            return from;
+        }
+        from = next_offset(&answer);
+    }
+    panic!("group {group} is not served at {from}");
 }
 
 /// Waits until the NameServer has saved the first master's name. From then on the others miss that master while it is down.
@@ -99,6 +129,9 @@ async fn a_group_that_has_offsets_but_no_start_is_owed_all_messages_at_another_m
         for member in members {
             first.join_as(member, 1).await;
         }
+        // The deletion of another topic gives the group no start in this one.
+        first.get(create_topic("Other", 1, "")).await;
+        first.get(delete_topic("Other")).await;
         second.join_as(push(group), 1).await;
         assert_eq!(second.committed(group).await, 0, "{group}");
     }
@@ -166,13 +199,18 @@ async fn a_push_consumer_is_owed_what_its_group_was_owed_before_it_joined() {
     send(&client, 0..2).await;
     client.join_as(pull("pulled"), 1).await;
     client.join_as(broadcasting("broadcast"), 1).await;
+    client.get(create_group(r#"{"groupName":"all","attributes":{"+start":"begin"}}"#)).await;
+    client.join_as(broadcasting("all"), 1).await;
     // A pull consumer that assigns queues to itself shows its topic only by asking for an offset.
     client.get(heartbeat_of("c", pull("assigned"))).await;
     assert_eq!(client.first_offset("assigned").await, None);
+    client.get(heartbeat_of("c", pull("late"))).await;
     send(&client, 2..3).await;
+    // It is owed what was sent between its first heartbeat and that query.
+    assert_eq!(client.first_offset("late").await, None);
 
-    // Broadcasting members are owed nothing as a group.
-    for (group, owed_from) in [("pulled", 2), ("assigned", 2), ("broadcast", 3)] {
+    // Broadcasting members are owed nothing as a group, and leave the group's `start` in force.
+    for (group, owed_from) in [("pulled", 2), ("assigned", 2), ("late", 2), ("broadcast", 3), ("all", 0)] {
         client.join_as(push(group), 1).await;
         assert_eq!(client.first_offset(group).await, Some(owed_from), "{group}");
     }
@@ -195,9 +233,11 @@ async fn a_group_is_owed_all_its_retries_wherever_it_begins_in_other_topics() {
     let broker = Broker::start(OLD_LOG).await;
     let client = broker.client().await;
     client.get(create_group(r#"{"groupName":"cg","attributes":{"+start":"end"}}"#)).await;
-    client.join_as(timed("cg"), 1).await;
     client.send("%RETRY%cg", "failed", &[]).await;
     client.wait_messages("audit", "%RETRY%cg", 0).await;
+    let subscription = |topic| SubscriptionData::new(topic, ExpressionType::Tag, "*", 1).unwrap();
+    let subscription_data_set = vec![subscription("Orders"), subscription("%RETRY%cg")];
+    client.get(heartbeat_of("c", ConsumerData { subscription_data_set, ..timed("cg") })).await;
     let query = Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&QueryConsumerOffset {
         consumer_group: "cg".into(),
         topic: "%RETRY%cg".into(),
@@ -226,6 +266,54 @@ async fn a_pull_consumer_that_commits_is_moved_back_from_the_end_of_a_queue_that
     assert_eq!(second.first_offset("cg").await, None);
     let moved = second.pull("cg", "Orders", 5, Duration::ZERO).await;
     assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 2));
+}
+
+#[tokio::test]
+async fn a_pull_before_any_heartbeat_is_moved_back_to_the_groups_start_at_another_master() {
+    let (first_broker, second_broker) = old_masters().await;
+    let first = first_broker.client().await;
+    let second = second_broker.client().await;
+    // A tool has set this group's offset before its first member came.
+    first.get(create_group(r#"{"groupName":"prepared"}"#)).await;
+    first.get(commit_offset("prepared", 0)).await;
+    for group in ["new", "prepared"] {
+        first.join_as(pull(group), 1).await;
+        first.get(commit_offset(group, 2)).await;
+    }
+    send(&second, 2..5).await;
+
+    for group in ["new", "prepared"] {
+        let began = Instant::now();
+        let offset = served_at(&second, group, 5).await;
+        assert!(offset == 2 || began.elapsed() >= ASK_LIMIT, "{group} is served at {offset}");
+    }
+}
+
+#[tokio::test]
+async fn a_start_whose_offsets_were_lost_still_holds_if_the_group_has_committed_at_another_master() {
+    let (first_broker, second_broker) = old_masters().await;
+    let first = first_broker.client().await;
+    let second = second_broker.client().await;
+    // The start at the first master is later than the messages at the second.
+    for client in [&second, &first] {
+        client.get(create_group(r#"{"groupName":"cg"}"#)).await;
+        client.get(commit_offset("cg", 0)).await;
+        client.join_as(pull("cg"), 1).await;
+        send(client, 2..5).await;
+    }
+    first.get(commit_offset("cg", 2)).await;
+
+    let began = Instant::now();
+    let second_broker = second_broker
+        .restarted_after(async |_, root| {
+            std::fs::write(root.join("config/consumerOffset.json"), "{}").unwrap();
+        })
+        .await;
+    let second = second_broker.client().await;
+    second.join_as(pull("cg"), 1).await;
+    assert_eq!(second.first_offset("cg").await, None);
+    let offset = served_at(&second, "cg", 5).await;
+    assert!(offset == 2 || began.elapsed() >= ASK_LIMIT, "served at {offset}");
 }
 
 #[tokio::test]
@@ -283,6 +371,28 @@ async fn a_start_is_saved_without_the_offsets_and_gives_them_again_after_a_crash
         })
         .await;
     assert_eq!(broker.client().await.first_offset("cg").await, Some(2));
+}
+
+/// After a power cut, only the start shows that the group may hold reused offsets.
+#[tokio::test]
+async fn a_start_is_saved_before_the_response_to_the_query_or_pull_that_has_caused_it() {
+    for command in [query_offset("cg", true), pull_command("cg", "Orders", 0, Duration::ZERO)] {
+        let broker = Broker::start(OLD_LOG).await;
+        let client = broker.client().await;
+        send(&client, 0..2).await;
+        client.get(create_group(r#"{"groupName":"cg"}"#)).await;
+        client.get(heartbeat_of("c", pull("cg"))).await;
+        let has_start = |suffix: &str| {
+            let file = broker.directory().join(format!("config/subscriptionGroup.json{suffix}"));
+            std::fs::read_to_string(file).is_ok_and(|groups| groups.contains("logEnd"))
+        };
+
+        let code = command.code;
+        let began = Instant::now();
+        client.ask(command).await;
+        let is_saved = has_start(".changes") || has_start("") || has_start(".bak");
+        assert!(is_saved || began.elapsed() >= SAVE_LIMIT, "request {code}");
+    }
 }
 
 #[tokio::test]
@@ -372,6 +482,22 @@ fn a_reset_of_one_queue_leaves_the_others_at_the_groups_start() {
     server.done("group create g --start end");
     server.done("group reset g T --to end --queue 0 --yes");
     assert_eq!(server.json("group show g")["lag"], 0);
+}
+
+#[tokio::test]
+async fn a_reset_of_one_queue_does_not_begin_a_new_group_at_the_end_of_the_others() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    client.get(create_topic("Orders", 2, "")).await;
+    send(&client, 0..2).await;
+    client.get(create_group(r#"{"groupName":"cg"}"#)).await;
+    let reset = Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with("topic", "Orders").with("group", "cg");
+    client.get(reset.with("queueId", "1").with("timestamp", "-1").with("isForce", "true")).await;
+
+    let member = ConsumerData { consume_from_where: ConsumeFromWhere::ConsumeFromFirstOffset, ..push("cg") };
+    client.join_as(member, 1).await;
+    // If it is told no offset, this member begins at the first message.
+    assert_eq!(client.first_offset("cg").await.unwrap_or(0), 0);
 }
 
 #[test]
