@@ -106,7 +106,8 @@ fn a_released_store_keeps_its_role_and_joins_no_group() {
 #[test]
 fn a_founder_copies_no_master_and_once_it_has_joined_only_names_its_former_groups() {
     let recovery = Some(Recovery { former_groups: vec![5], ..Recovery::default() });
-    let mut driver = Driver::opening(MemberRecord { recovery, ..record(Stage::Member) });
+    let mut driver = Driver::opening(MemberRecord { recovery: recovery.clone(), ..record(Stage::Member) });
+    assert_eq!(driver.heartbeat(Facts::default()).application.unwrap().past.recovery, recovery);
     driver.on(master_runs_at("a:10911"));
     assert_eq!(driver.names(tick()), "");
 
