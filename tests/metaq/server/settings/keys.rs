@@ -171,7 +171,7 @@ fn every_default_is_apaches_or_documented() {
     let page = include_str!("../../../../docs/reference/apache-keys.md");
     let (_, differences) = page.split_once("## Defaults that differ").unwrap();
     // These depend on the machine or on `-c`.
-    let computed = ["brokerName", "brokerIP1", "brokerConfigPath", "configStorePath"];
+    let computed = ["brokerName", "brokerIP1", "brokerConfigPath", "configStorePath", "mappedFileSizeCommitLog"];
     for (server, all) in [("broker", BROKER), ("nameserver", NAMESRV)] {
         let working = TempDir::new().unwrap();
         let mut command = metaq(&[server, "-p"]);
